@@ -1,4 +1,4 @@
-import { DanubeError } from "../errors.ts";
+import { closedError, DanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
 import { EndSignal } from "../lib/end-signal.ts";
 import { expireAfter } from "../lib/expiry.ts";
@@ -10,11 +10,14 @@ import { waitFor } from "../lib/wait-for.ts";
 import { callAs } from "./caller-context.ts";
 import type { DeadLetters } from "./dead-letters.ts";
 import { type Delivery, type DeliverySource, publicId } from "./delivery.ts";
+import { type DispatcherEvent, type DispatcherState, isStopped, nextState } from "./dispatcher-state.ts";
+import { Duplicates, type RequestDeduplication } from "./duplicates.ts";
 import { type InFlightListener, InFlightMessage } from "./in-flight-message.ts";
 import type { NackOptions } from "./message.ts";
-import { Reader } from "./reader.ts";
+import type { ResolvedSubscribeOptions } from "./options.ts";
+import { Reader, type ReaderInfo } from "./reader.ts";
 import { ReceiveQueue } from "./receive-queue.ts";
-import type { ReadOptions } from "./subscription.ts";
+import type { ReadOptions, SubscriptionStatus } from "./subscription.ts";
 import { skipExpired } from "./tasks/deadlines.ts";
 import type { Tasks } from "./tasks/tasks.ts";
 
@@ -26,72 +29,142 @@ export function retryDelayMs(attempt: number): number {
   return Math.min(30_000, 100 * 2 ** (attempt - 1)) * (1 - Math.random() / 2);
 }
 
-/** The dispatcher's view of the subscription. */
-export interface DispatcherHost<T> {
+/** The settings and services of a dispatcher and its readers. */
+export interface DispatcherConfig<T> {
   readonly events: EventLog;
   readonly tasks: Tasks;
-  readonly options: { readonly topic: string; readonly ack: "auto" | "manual" };
+  readonly options: Pick<ResolvedSubscribeOptions, "topic" | "subscription" | "type" | "ack">;
   readonly deadLetters?: DeadLetters<T> | undefined;
-  /**
-   * Called when a reader starts. `isAgain` is `true` if reading resumes after `stop()`. Throws if reading is not
-   * allowed.
-   */
-  onBegin(isAgain: boolean): void;
-  /** Called when `run` parks a message. */
-  onParked(delivery: Delivery): void;
-  /** Requeues a parked message for the next reader. */
-  unpark(delivery: Delivery): void;
+  /** The scope of the duplicate filter. */
+  readonly clusterName: string;
+  readonly requestDeduplication?: RequestDeduplication | undefined;
 }
 
-/** Passes a subscription's messages to its single reader (a loop or `run`) and tracks those in flight. */
+/** A read-only view of a dispatcher, for diagnostics. */
+export interface DispatcherSnapshot<T> {
+  readonly config: DispatcherConfig<T>;
+  readonly state: DispatcherState;
+  readonly reader: ReaderInfo | undefined;
+  /** Number of messages that are waiting for the reader. */
+  readonly queued: number;
+  readonly inFlight: ReadonlySet<InFlightMessage<T>>;
+  /** The error that has ended the subscription. */
+  readonly failure: DanubeError | undefined;
+  /** The rejection of the latest `run`. Cleared when the next reader starts. */
+  readonly runFailure: { readonly error: unknown; readonly at: number } | undefined;
+  /** When each message last failed. */
+  readonly failedAt: Pick<WeakMap<Delivery, number>, "get" | "has"> | undefined;
+  /** The longest time that the application has taken to ack or nack a message after its handler or loop body ended. */
+  readonly longestAckDelayMs: number;
+}
+
+type MessageCounts = Pick<SubscriptionStatus, "handled" | "deadLettered" | "setAside" | "dropped" | "expired">;
+
+/**
+ * Passes a subscription's messages to its single reader (a loop or `run`) and tracks those in flight. A message passes
+ * through `receive`, `take`, `startAttempt` and `finish`. {@link DispatcherState} describes stopping.
+ */
 export class Dispatcher<T> implements InFlightListener<T> {
-  readonly host: DispatcherHost<T>;
-  readonly queue: ReceiveQueue = new ReceiveQueue();
-  inFlight: Set<InFlightMessage<T>> = new Set();
-  readonly counts = { handled: 0, deadLettered: 0, setAside: 0, dropped: 0, expired: 0 };
-  decode: InFlightListener<T>["decode"];
-  reader: Reader | undefined;
-  /**
-   * The state of a stop request. A `"pending"` stop ends the current reader, or the next one if none is active. A
-   * `"spent"` stop has already ended a reader. See `drain` for `"draining"` and `"drained"`.
-   */
-  #stop: "pending" | "spent" | "draining" | "drained" | undefined;
-  #stopping = new EndSignal();
+  readonly config: DispatcherConfig<T>;
+  readonly #queue = new ReceiveQueue();
+  readonly #counts = { handled: 0, deadLettered: 0, setAside: 0, dropped: 0, expired: 0 };
+  #state: DispatcherState = "running";
+  #isClosed = false;
+  #reader: Reader | undefined;
+  #inFlight = new Set<InFlightMessage<T>>();
+  #duplicates: Duplicates | undefined;
+  #decode: InFlightListener<T>["decode"];
+  /** Interrupts the delays of nacked messages when the dispatcher stops. */
+  #retryDelays = new EndSignal();
   /** Ends when the timeout of `stop()` or `close()` expires. */
   #shutdownTimeout = new EndSignal();
-  failure: DanubeError | undefined;
-  /** The rejection of the latest `run`. Cleared when the next reader starts. */
-  runFailure: { readonly error: unknown; readonly at: number } | undefined;
-  /** When each message last failed. */
-  failedAt: WeakMap<Delivery, number> | undefined;
-  /** The longest time that the application has taken to ack or nack a message after its handler or loop body ended. */
-  longestAckDelayMs = 0;
-  #refusals: WeakMap<Delivery, number> | undefined;
+  /** The source of {@link resumeSignal}. */
+  #resumed: AbortController | undefined;
+  #failure: DanubeError | undefined;
+  #runFailure: DispatcherSnapshot<T>["runFailure"];
+  #failedAt: WeakMap<Delivery, number> | undefined;
+  #longestAckDelayMs = 0;
+  #nackCounts: WeakMap<Delivery, number> | undefined;
   #exempt: readonly object[] | undefined;
   /** Number of nacked messages that are waiting for their retry or being dead-lettered. */
   #pendingNacks = 0;
-  #whenIdle: (() => void)[] | undefined;
+  #idleWaiters: (() => void)[] | undefined;
 
-  constructor(host: DispatcherHost<T>) {
-    this.host = host;
+  constructor(config: DispatcherConfig<T>) {
+    this.config = config;
   }
 
-  push(delivery: Delivery): void {
+  get state(): DispatcherState {
+    return this.#state;
+  }
+
+  get decode(): InFlightListener<T>["decode"] {
+    return this.#decode;
+  }
+
+  setDecoder(decode: InFlightListener<T>["decode"]): void {
+    this.#decode = decode;
+  }
+
+  snapshot(): DispatcherSnapshot<T> {
+    return {
+      config: this.config,
+      state: this.#state,
+      reader: this.#reader?.info,
+      queued: this.#queue.size(),
+      inFlight: this.#inFlight,
+      failure: this.#failure,
+      runFailure: this.#runFailure,
+      failedAt: this.#failedAt,
+      longestAckDelayMs: this.#longestAckDelayMs,
+    };
+  }
+
+  /** `withheld` is the number of new messages that are waiting for the outcome of their original. */
+  counts(): MessageCounts & { duplicates: number; withheld: number } {
+    const { count: duplicates = 0, waiting = [] } = this.#duplicates ?? {};
+    return { ...this.#counts, duplicates, withheld: waiting.filter(({ attempts }) => attempts === 0).length };
+  }
+
+  /** Queues a message from a partition, unless it is a duplicate. */
+  receive(delivery: Delivery): void {
+    this.#duplicateFilter().admit(delivery);
+  }
+
+  /** Called when a partition no longer holds the message. */
+  onSettled(delivery: Delivery): void {
+    this.#duplicates?.settle(delivery);
+  }
+
+  onAckConfirmed(delivery: Delivery): void {
+    this.#duplicates?.confirm(delivery);
+  }
+
+  /** Created lazily, because applications may have thousands of idle subscriptions. */
+  #duplicateFilter(): Duplicates {
+    const { options, clusterName, requestDeduplication } = this.config;
+    this.#duplicates ??= new Duplicates(options, clusterName, requestDeduplication, (delivery) =>
+      delivery.attempts === 0 ? this.#enqueue(delivery) : this.requeue(delivery),
+    );
+    return this.#duplicates;
+  }
+
+  #enqueue(delivery: Delivery): void {
     const { source } = delivery;
-    this.queue.push(delivery);
-    while (!source.isReliable() && this.queue.size() > (source.isBehind() ? 0 : maxBuffered)) {
-      const oldest = this.queue.shift();
+    this.#queue.push(delivery);
+    while (!source.isReliable() && this.#queue.size() > (source.isBehind() ? 0 : maxBuffered)) {
+      const oldest = this.#queue.shift();
       oldest?.source.forget(oldest);
-      this.counts.dropped++;
+      this.#counts.dropped++;
       const words = `dropping the oldest messages from non-reliable topic ${source.topic}: they arrive faster than they are handled`;
-      this.host.events.warn("MESSAGES_DROPPED", words);
+      this.config.events.warn("MESSAGES_DROPPED", words);
     }
   }
 
   /** Drops queued messages that were lost to another consumer. If the loss is certain, also aborts running handlers. */
   lose(source: DeliverySource, isCertain: boolean): void {
     const isLost = (delivery: Delivery) => delivery.isLost && delivery.source === source;
-    for (const delivery of this.queue.remove(isLost)) {
+    for (const delivery of this.#queue.remove(isLost)) {
       source.forget(delivery);
     }
     this.abort((delivery) => isCertain && isLost(delivery));
@@ -99,61 +172,76 @@ export class Dispatcher<T> implements InFlightListener<T> {
 
   /** Fails the subscription permanently. */
   fail(error: DanubeError): void {
-    this.failure ??= error;
-    this.queue.wake();
+    this.#failure ??= error;
+    this.#queue.wake();
   }
 
-  /** Starts a reader. The caller must call `end` later. `onEnd` is called when the reader must stop taking messages. */
-  begin(options: ReadOptions, onEnd?: () => void): Reader {
-    this.host.onBegin(this.#stop === "spent");
-    if (this.reader) {
-      const how =
-        this.reader.concurrency > 1
+  /** Starts a reader. The caller must call `endReader`. `onEnd` is called when the reader must stop taking messages. */
+  startReader(options: ReadOptions, info: ReaderInfo = { concurrency: 1 }, onEnd?: () => void): Reader {
+    this.#checkCanRead();
+    if (this.#state === "stopped") {
+      this.#resume();
+    }
+    this.#runFailure = undefined;
+    this.#shutdownTimeout = new EndSignal();
+    this.#reader = new Reader(options, info, () => {
+      onEnd?.();
+      this.#queue.wake();
+    });
+    this.#transition("readerStart");
+    if (this.#state === "stopping") {
+      this.#reader.end();
+    }
+    return this.#reader;
+  }
+
+  #checkCanRead(): void {
+    const { type, subscription } = this.config.options;
+    if (this.#isClosed) {
+      throw closedError(`the subscription ${subscription}`);
+    }
+    if (type === "key-shared" && (this.#state === "settling" || this.#state === "stopped")) {
+      throw closedError(`the stopped key-shared subscription ${subscription}`);
+    }
+    if (this.#reader) {
+      const fix =
+        this.#reader.info.concurrency > 1
           ? "call stop() and wait for run() to resolve first"
           : 'to handle messages concurrently, set "concurrency" in run()';
-      throw new TypeError(`the subscription is already being consumed; ${how}`);
+      throw new TypeError(`the subscription is already being consumed; ${fix}`);
     }
-    this.runFailure = undefined;
-    this.#shutdownTimeout = new EndSignal();
-    this.reader = new Reader(options, () => {
-      onEnd?.();
-      this.queue.wake();
-    });
-    if (this.#stop === "pending") {
-      this.reader.end();
-    } else if (this.#stop === "spent") {
-      this.#stop = undefined;
-      this.#stopping = new EndSignal();
-    }
-    return this.reader;
   }
 
-  /** Releases the current reader. Pass `hasFailed` if the reader ended with an error instead of a result. */
-  end(hasFailed = false): void {
-    const { reason, cleanups = [] } = this.reader ?? {};
-    for (const cleanup of cleanups) {
-      cleanup?.();
+  #resume(): void {
+    this.abortResumeSignal();
+    this.#retryDelays = new EndSignal();
+    this.#duplicateFilter().resume(this.#queue.remove(({ attempts }) => attempts === 0));
+  }
+
+  /** Releases the current reader. `error` is the rejection of a `run`. */
+  endReader(error?: unknown): void {
+    const reason = this.#reader?.reason;
+    this.#reader?.dispose();
+    this.#reader = undefined;
+    if (error !== undefined) {
+      this.#runFailure = { error, at: now() };
+    } else if (reason !== "time" && reason !== "signal") {
+      this.#transition("readerEnd");
     }
-    this.reader = undefined;
-    // A reader that ended for another reason has not reported the stop() call, so the stop stays pending for the next
-    // reader.
-    if (this.#stop && !hasFailed && reason !== "time" && reason !== "signal") {
-      this.#stop = "spent";
-    }
-    this.#look();
+    this.#notifyIfIdle();
   }
 
   /** Resolves with the next message, or `undefined` when the reader must end. Rejects if the subscription failed. */
   async take(): Promise<Delivery | undefined> {
-    while (!this.reader?.reason) {
-      if (this.failure) {
-        throw this.failure;
+    while (!this.#reader?.reason) {
+      if (this.#failure) {
+        throw this.#failure;
       }
       const delivery = this.shift();
-      if (delivery || (this.#stop === "drained" && this.#pendingNacks === 0)) {
+      if (delivery || (this.#state === "flushing" && this.#pendingNacks === 0)) {
         return delivery;
       }
-      await this.queue.changed();
+      await this.#queue.changed();
     }
     return undefined;
   }
@@ -161,27 +249,57 @@ export class Dispatcher<T> implements InFlightListener<T> {
   /** Returns the next queued message that has not expired. */
   shift(): Delivery | undefined {
     for (;;) {
-      const delivery = this.queue.shift();
-      if (!delivery || !skipExpired(delivery, this.host.events, this.counts)) {
+      const delivery = this.#queue.shift();
+      if (!delivery || !this.skipIfExpired(delivery)) {
         return delivery;
       }
     }
   }
 
-  hand(delivery: Delivery): InFlightMessage<T> {
+  /** Acknowledges an expired message that has not been started. Returns whether it did. */
+  skipIfExpired(delivery: Delivery): boolean {
+    return skipExpired(delivery, this.config.events, this.#counts);
+  }
+
+  hasQueued(): boolean {
+    return this.#queue.size() > 0;
+  }
+
+  /** Resolves when a message may be available, or the reader must end. */
+  queueChanged(): Promise<void> {
+    return this.#queue.changed();
+  }
+
+  /** Returns a message that the reader has taken to its position in the queue. */
+  requeue(delivery: Delivery): void {
+    this.#queue.putBack(delivery);
+  }
+
+  /** Records that `run` keeps a failed message unacknowledged. */
+  park(delivery: Delivery): void {
+    this.#duplicateFilter().park(delivery);
+    this.#counts.setAside++;
+  }
+
+  /** Requeues a parked message for the next reader. */
+  unpark(delivery: Delivery): void {
+    this.#duplicateFilter().unpark(delivery);
+  }
+
+  startAttempt(delivery: Delivery): InFlightMessage<T> {
     delivery.attempts++;
-    const one = new InFlightMessage(delivery, this, this.host.tasks);
+    const one = new InFlightMessage(delivery, this, this.config.tasks);
     // V8 retains deleted entries of a long-lived set until the next full collection.
     if (delivery.place % 1_024 === 0) {
-      this.inFlight = new Set(this.inFlight);
+      this.#inFlight = new Set(this.#inFlight);
     }
-    this.inFlight.add(one);
+    this.#inFlight.add(one);
     return one;
   }
 
   /** Called when the application has finished with the message without an error. */
   finish(one: InFlightMessage<T>): void {
-    one.finish(this.host.options.ack === "auto" ? "ack" : undefined);
+    one.finish(this.config.options.ack === "auto" ? "ack" : undefined);
   }
 
   /** Keeps a timed-out attempt in flight until its handler has settled, for at most `ms`. */
@@ -196,12 +314,12 @@ export class Dispatcher<T> implements InFlightListener<T> {
   }
 
   tellFailed(delivery: Delivery, cause: unknown, type: "handler-failed" | "dead-lettered" = "handler-failed"): void {
-    this.failedAt ??= new WeakMap();
-    this.failedAt.set(delivery, now());
+    this.#failedAt ??= new WeakMap();
+    this.#failedAt.set(delivery, now());
     const id = publicId(delivery);
     const error = new DanubeError("HANDLER_FAILED", `message ${id}: ${errorText(cause)}`, { cause });
     const kind = type === "dead-lettered" ? { type } : { type, attempt: delivery.attempts };
-    this.host.events.emit({ ...kind, topic: delivery.source.topic, id, error });
+    this.config.events.emit({ ...kind, topic: delivery.source.topic, id, error });
   }
 
   /**
@@ -210,14 +328,14 @@ export class Dispatcher<T> implements InFlightListener<T> {
    * otherwise.
    */
   async giveUp(one: InFlightMessage<T>, error: unknown): Promise<"settled" | "open" | "aborted"> {
-    const { deadLetters, events, tasks } = this.host;
+    const { deadLetters, events, tasks } = this.config;
     const { delivery } = one;
     // Create a new attempt with a fresh signal, because `handlerTimeoutMs` may have aborted the failed attempt's
     // signal.
     const last = new InFlightMessage(delivery, this, tasks);
     last.outcome = "failed";
     const { signal } = last.controller;
-    this.inFlight.add(last);
+    this.#inFlight.add(last);
     try {
       const request = await tasks.replies.fail(delivery, signal, error);
       signal.throwIfAborted();
@@ -239,14 +357,14 @@ export class Dispatcher<T> implements InFlightListener<T> {
         events.warn("DEAD_LETTER_FAILED", `${words}: ${errorText(reason)}`);
       }
     }
-    this.inFlight.delete(last);
-    this.#look();
+    this.#inFlight.delete(last);
+    this.#notifyIfIdle();
     return delivery.isHandled ? "settled" : signal.aborted ? "aborted" : "open";
   }
 
   onAck({ delivery, message }: InFlightMessage<T>, as: "handled" | "deadLettered" = "handled"): void {
     if (!delivery.isHandled) {
-      this.counts[as]++;
+      this.#counts[as]++;
       delivery.hasSucceeded = as === "handled";
       // `Telemetry` recognizes the acknowledged message by the identity of its attributes object.
       delivery.message.attributes = message.attributes;
@@ -255,50 +373,71 @@ export class Dispatcher<T> implements InFlightListener<T> {
   }
 
   onThrough(one: InFlightMessage<T>): void {
-    this.inFlight.delete(one);
+    this.#inFlight.delete(one);
     if (one.throughAt) {
-      this.longestAckDelayMs = Math.max(this.longestAckDelayMs, now() - one.throughAt);
+      this.#longestAckDelayMs = Math.max(this.#longestAckDelayMs, now() - one.throughAt);
     }
     if (one.outcome === "left") {
-      this.queue.putBack(one.delivery);
+      this.#queue.putBack(one.delivery);
     } else if (typeof one.outcome === "object") {
       this.#pendingNacks++;
-      void this.#refused(one, one.outcome).finally(() => --this.#pendingNacks === 0 && this.queue.wake());
+      void this.#refused(one, one.outcome).finally(() => --this.#pendingNacks === 0 && this.#queue.wake());
     }
-    if (this.#whenIdle) {
+    if (this.#idleWaiters) {
       // Defer the check, because `run` may still dead-letter the message and `idle()` must wait for the dead-lettering.
-      queueMicrotask(() => this.#look());
+      queueMicrotask(() => this.#notifyIfIdle());
     }
   }
 
-  /**
-   * Ends the current reader. If no reader is active and `isAsked` is set (the application requested the stop), the next
-   * reader ends immediately.
-   */
-  stop(isAsked = true): void {
-    this.#stop = isAsked || this.#stop !== "spent" ? "pending" : "spent";
-    this.#stopping.end();
-    this.reader?.end();
-    this.#look();
+  /** Ends the current reader, or else the next one. See {@link DispatcherEvent} for the difference of `"halt"`. */
+  stop(event: "stop" | "halt" = "stop"): void {
+    this.#stopReader(event);
+    this.#duplicateFilter().pause(false);
   }
 
-  /** Ends the reader once the given promise has resolved and no message is queued or waiting for a retry. */
-  drain(last: Promise<unknown>): void {
-    this.#stop = "draining";
-    void last.then(() => {
-      if (this.#stop === "draining") {
-        this.#stop = "drained";
-      }
-      this.queue.wake();
+  #stopReader(event: "stop" | "halt"): void {
+    this.#transition(event);
+    this.#retryDelays.end();
+    this.#reader?.end();
+    this.#notifyIfIdle();
+  }
+
+  /** Ends the reader once `lastMessage` has resolved and no message is queued or waiting for a retry. */
+  drain(lastMessage: Promise<unknown>): void {
+    this.#transition("drain");
+    void lastMessage.then(() => {
+      this.#transition("lastMessage");
+      this.#queue.wake();
     });
   }
 
-  isStopped(): boolean {
-    return this.#stopping.isOver;
+  #transition(event: DispatcherEvent): void {
+    this.#state = nextState(this.#state, event);
+  }
+
+  /** Returns a signal that aborts when reading resumes after a stop. */
+  resumeSignal(): AbortSignal {
+    this.#resumed ??= new AbortController();
+    return this.#resumed.signal;
+  }
+
+  abortResumeSignal(): void {
+    this.#resumed?.abort();
+    this.#resumed = undefined;
+  }
+
+  /** Rejects further readers. The current one is not affected. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** Lets other subscriptions of this process handle the duplicates of the remaining messages. */
+  releaseClaims(): void {
+    this.#duplicateFilter().pause(true);
   }
 
   abort(which: (delivery: Delivery) => boolean = () => true): void {
-    for (const one of [...this.inFlight]) {
+    for (const one of [...this.#inFlight]) {
       if (which(one.delivery)) {
         one.controller.abort();
       }
@@ -308,18 +447,18 @@ export class Dispatcher<T> implements InFlightListener<T> {
   /** Aborts running handlers after `ms`, unless the reader has ended by then. */
   abortAfter(ms: number): void {
     const abort = () => {
-      this.stop();
+      this.#stopReader("stop");
       this.abort();
       this.onShutdownTimeout();
     };
-    this.reader?.cleanups.push(expireAfter(ms, abort));
+    this.#reader?.onDispose(expireAfter(ms, abort));
   }
 
   /** Resolves when no messages are in flight and any draining reader has ended. */
   idle(): Promise<void> {
     return new Promise((resolve) => {
-      this.#whenIdle = [...(this.#whenIdle ?? []), resolve];
-      this.#look();
+      this.#idleWaiters = [...(this.#idleWaiters ?? []), resolve];
+      this.#notifyIfIdle();
     });
   }
 
@@ -329,18 +468,18 @@ export class Dispatcher<T> implements InFlightListener<T> {
    */
   exempt(messages: readonly object[]): void {
     this.#exempt = [...(this.#exempt ?? []), ...messages];
-    this.#look();
+    this.#notifyIfIdle();
   }
 
   /** Returns the attempts that `idle()` waits for. */
   awaited(): InFlightMessage<T>[] {
-    return [...this.inFlight].filter((one) => !this.#exempt?.includes(one));
+    return [...this.#inFlight].filter((one) => !this.#exempt?.includes(one));
   }
 
-  #look(): void {
-    const isDraining = this.reader && !this.isStopped() && this.inFlight.size === 0;
+  #notifyIfIdle(): void {
+    const isDraining = this.#reader && !isStopped(this.#state) && this.#inFlight.size === 0;
     if (!isDraining && this.awaited().length === 0) {
-      for (const resolve of this.#whenIdle?.splice(0) ?? []) {
+      for (const resolve of this.#idleWaiters?.splice(0) ?? []) {
         resolve();
       }
     }
@@ -350,17 +489,17 @@ export class Dispatcher<T> implements InFlightListener<T> {
   async #refused(one: InFlightMessage<T>, { delayMs, reason = "nack() was called" }: NackOptions): Promise<void> {
     const { delivery } = one;
     this.tellFailed(delivery, new Error(reason));
-    this.#refusals ??= new WeakMap();
-    const count = (this.#refusals.get(delivery) ?? 0) + 1;
-    this.#refusals.set(delivery, count);
+    this.#nackCounts ??= new WeakMap();
+    const count = (this.#nackCounts.get(delivery) ?? 0) + 1;
+    this.#nackCounts.set(delivery, count);
     // Avoid unnecessary awaits: the next message must not overtake one that was nacked with no delay.
-    const isLastTry = this.host.deadLetters && count > defaultRetries && !delivery.isLost;
+    const isLastTry = this.config.deadLetters && count > defaultRetries && !delivery.isLost;
     if (isLastTry && (await this.giveUp(one, new Error(reason))) === "settled") {
       return;
     }
     if (delayMs !== 0) {
-      await this.#stopping.during((signal) => sleep(delayMs ?? retryDelayMs(delivery.attempts), signal));
+      await this.#retryDelays.during((signal) => sleep(delayMs ?? retryDelayMs(delivery.attempts), signal));
     }
-    this.queue.putBack(delivery);
+    this.#queue.putBack(delivery);
   }
 }

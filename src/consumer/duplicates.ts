@@ -33,11 +33,11 @@ export class Duplicates {
   count = 0;
   readonly waiting: Delivery[] = [];
   /** Whether the application has stopped reading. A paused subscription claims no new messages. */
-  isPaused = false;
+  #isPaused = false;
   #isClosed = false;
   /** Parked messages by deduplication key. They hold no claim, because their duplicates would fill the window. */
   #parked: Map<string, Delivery> | undefined;
-  readonly #options: ResolvedSubscribeOptions;
+  readonly #options: Pick<ResolvedSubscribeOptions, "topic" | "subscription" | "type">;
   readonly #handled: HandledIds;
   readonly #claims: Claims;
   readonly #deliver: (delivery: Delivery) => void;
@@ -48,7 +48,7 @@ export class Duplicates {
   #blocked: DeliverySource[] = [];
 
   constructor(
-    options: ResolvedSubscribeOptions,
+    options: Pick<ResolvedSubscribeOptions, "topic" | "subscription" | "type">,
     cluster: string,
     inRequest: RequestDeduplication | undefined,
     deliver: (delivery: Delivery) => void,
@@ -69,7 +69,7 @@ export class Duplicates {
       delete message.attributes[attribute.givenId];
     }
     const isNew = delivery.attempts === 0;
-    const id = this.#isClosed || (this.isPaused && isNew) ? undefined : this.#handled.keyOf(delivery);
+    const id = this.#isClosed || (this.#isPaused && isNew) ? undefined : this.#handled.keyOf(delivery);
     const claim = id && this.#claims.get(id);
     if (delivery.isLost) {
       source.forget(delivery);
@@ -145,13 +145,21 @@ export class Duplicates {
    * claims.
    */
   pause(isClosed: boolean): void {
-    this.isPaused = true;
+    this.#isPaused = true;
     this.#isClosed ||= isClosed;
     this.#admitWaiting();
     for (const { by, delivery } of this.#claims.values()) {
       if (by === this && (isClosed || delivery.attempts === 0)) {
         this.settle(delivery);
       }
+    }
+  }
+
+  /** Ends a pause, and claims the messages that were queued without a claim. */
+  resume(unclaimed: readonly Delivery[]): void {
+    this.#isPaused = false;
+    for (const delivery of unclaimed) {
+      this.admit(delivery);
     }
   }
 

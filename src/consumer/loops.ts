@@ -5,6 +5,7 @@ import { waitFor } from "../lib/wait-for.ts";
 import { LoopResult } from "./caller-context.ts";
 import type { Delivery } from "./delivery.ts";
 import type { Dispatcher } from "./dispatcher.ts";
+import { isStopped } from "./dispatcher-state.ts";
 import type { InFlightMessage } from "./in-flight-message.ts";
 import type { Message } from "./message.ts";
 import { checkReadOptions, type Reader } from "./reader.ts";
@@ -30,12 +31,11 @@ export function batchesOf<T>(
 ): AsyncIterableIterator<Message<T>[]> {
   checkReadOptions("batches", options);
   const { limit = 100, forMs = 1_000, signal } = options;
-  const { queue } = dispatcher;
   return new Loop(dispatcher, { signal }, async (batch, reader) => {
     const endsAt = now() + forMs;
     while (batch.length < limit && !reader.reason) {
-      if (queue.size() === 0 && !isFull() && now() < endsAt) {
-        await waitFor(queue.changed(), Math.min(quietMs, endsAt - now()));
+      if (!dispatcher.hasQueued() && !isFull() && now() < endsAt) {
+        await waitFor(dispatcher.queueChanged(), Math.min(quietMs, endsAt - now()));
       }
       const delivery = dispatcher.shift();
       if (!delivery) {
@@ -84,7 +84,7 @@ class Loop<T, V> implements AsyncIterableIterator<V>, LockstepSource<V> {
   }
 
   onReadAhead(): void {
-    const { options, events } = this.#dispatcher.host;
+    const { options, events } = this.#dispatcher.config;
     if (options.ack === "auto") {
       const problem = `a stream may acknowledge messages of ${options.topic} before they are written, and lose them if it fails`;
       const fix = `write them in a for await loop, pipe readable() directly to the destination, or set ack: "manual" and call ack() after each write`;
@@ -99,7 +99,7 @@ class Loop<T, V> implements AsyncIterableIterator<V>, LockstepSource<V> {
   async *#read(options: ReadOptions, gather: Gather | undefined): AsyncGenerator<V, void> {
     const dispatcher = this.#dispatcher;
     const given = this.#given;
-    this.#reader = dispatcher.begin(options);
+    this.#reader = dispatcher.startReader(options);
     try {
       for (let count = 0; count !== options.limit; count++) {
         const first = await dispatcher.take();
@@ -107,14 +107,14 @@ class Loop<T, V> implements AsyncIterableIterator<V>, LockstepSource<V> {
         if (first && gather) {
           await gather(batch, this.#reader);
         }
-        if (!first || dispatcher.isStopped()) {
+        if (!first || isStopped(dispatcher.state)) {
           // close() does not wait for messages that the application has not received yet.
           for (const delivery of batch) {
-            dispatcher.queue.putBack(delivery);
+            dispatcher.requeue(delivery);
           }
           return;
         }
-        given.messages = batch.map((delivery) => dispatcher.hand(delivery));
+        given.messages = batch.map((delivery) => dispatcher.startAttempt(delivery));
         yield (gather ? given.messages.map(({ message }) => message) : given.messages[0]?.message) as V;
         for (const one of given.messages) {
           dispatcher.finish(one);
@@ -125,7 +125,7 @@ class Loop<T, V> implements AsyncIterableIterator<V>, LockstepSource<V> {
       for (const one of given.messages.splice(0)) {
         one.finish("left");
       }
-      dispatcher.end();
+      dispatcher.endReader();
     }
   }
 }

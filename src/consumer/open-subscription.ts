@@ -16,7 +16,7 @@ import { noteReceived } from "../producer/forwarded-attributes.ts";
 import type { Producers } from "../producer/producers.ts";
 import { prepare } from "../schema/encode.ts";
 import { messagesOfCaller } from "./caller-context.ts";
-import { createDeadLetters, type DeadLetters } from "./dead-letters.ts";
+import { createDeadLetters } from "./dead-letters.ts";
 import { schemaAsWritten } from "./decoding/before-registry.ts";
 import { createPayloadDecoder } from "./decoding/payload-decoder.ts";
 import { createWriterSchemas, type WriterSchemas } from "./decoding/writer-schemas.ts";
@@ -27,8 +27,9 @@ import { findingsOf } from "./diagnostics/findings.ts";
 import { type Outages, ReceiveStall } from "./diagnostics/receive-stall.ts";
 import { stallsOf } from "./diagnostics/stalls.ts";
 import { tokenStall } from "./diagnostics/token-stall.ts";
-import { Dispatcher, type DispatcherHost } from "./dispatcher.ts";
-import { Duplicates, type RequestDeduplication } from "./duplicates.ts";
+import { Dispatcher } from "./dispatcher.ts";
+import { isStopped } from "./dispatcher-state.ts";
+import type { RequestDeduplication } from "./duplicates.ts";
 import type { InFlightMessage } from "./in-flight-message.ts";
 import { batchesOf, messagesOf } from "./loops.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
@@ -80,41 +81,39 @@ function timeoutOf(name: string, options: StopSubscriptionOptions): number | und
 }
 
 /**
- * An open subscription. Receives messages from its partitions, filters out duplicates and passes the remaining messages
- * to the dispatcher.
+ * An open subscription. Passes the messages of its partitions to the dispatcher, and defines the order of the steps
+ * of `stop()` and `close()`.
  */
-export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>, ConditionSource {
+export class OpenSubscription<T> implements PartitionListener, ConditionSource {
   readonly context: SubscriptionContext;
   readonly events: EventLog;
   readonly options: ResolvedSubscribeOptions;
-  readonly deadLetters: DeadLetters<T> | undefined;
   readonly temporary: TemporarySubscription | undefined;
   readonly onAckConfirmed: PartitionListener["onAckConfirmed"];
   readonly #consumers = new TopicConsumers(this);
-  readonly #dispatcher = new Dispatcher<T>(this);
+  readonly #dispatcher: Dispatcher<T>;
   readonly #receiveStall = new ReceiveStall(() => this.#unexplainedOutages());
   readonly #writers: WriterSchemas | undefined;
-  #duplicates: Duplicates | undefined;
   #cancels: CancelWatch | undefined;
   #arrived = 0;
   #missed = 0;
-  /** Set while the subscription is stopped. Aborted when the application resumes reading or closes the subscription. */
-  #pause: AbortController | undefined;
   #closed: Promise<void> | undefined;
 
   constructor(context: SubscriptionContext, options: ResolvedSubscribeOptions) {
     this.context = context;
     this.events = context.cluster.events;
     this.options = options;
-    this.deadLetters = createDeadLetters<T>(context, this.events, options);
+    this.#dispatcher = new Dispatcher({
+      events: this.events,
+      tasks: options.replies === false ? { ...context.tasks, replies: noReplies } : context.tasks,
+      options,
+      deadLetters: createDeadLetters<T>(context, this.events, options),
+      clusterName: context.clusterName,
+      requestDeduplication: context.requestDeduplication,
+    });
     this.temporary = options.temporary ? new TemporarySubscription(context.cluster, options) : undefined;
-    this.onAckConfirmed = context.requestDeduplication && ((delivery) => this.#duplicates?.confirm(delivery));
+    this.onAckConfirmed = context.requestDeduplication && ((delivery) => this.#dispatcher.onAckConfirmed(delivery));
     this.#writers = createWriterSchemas(context.cluster, options.schema, () => this.#closed !== undefined);
-  }
-
-  get tasks(): Tasks {
-    const { tasks } = this.context;
-    return this.options.replies === false ? { ...tasks, replies: noReplies } : tasks;
   }
 
   /** Resolves when the streams of all partitions are open. */
@@ -140,7 +139,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
         }
         await this.#consumers.open(signal);
         const written = await schemaAsWritten(cluster, topic, schema, signal);
-        this.#dispatcher.decode = createPayloadDecoder(written, this.#writers, this.events.warn);
+        this.#dispatcher.setDecoder(createPayloadDecoder(written, this.#writers, this.events.warn));
       });
       if (closing.aborted) {
         throw closedError("the client");
@@ -149,7 +148,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
       // Clean up in the background, so that a cancelled caller does not wait for brokers. Messages that arrive
       // meanwhile are left for the next subscription.
       keepOpenUntil(this.#consumers.close().then(() => this.#leave()));
-      this.#withDuplicates().pause(true);
+      this.#dispatcher.releaseClaims();
       const { cause } = error as DanubeError;
       throw isDanubeError(cause) && cause.code === "TOPIC_NOT_FOUND" ? cause : error;
     }
@@ -220,14 +219,14 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     this.#cancels ??= this.context.tasks.createCancelWatch();
     this.#cancels.add(delivery);
     if (this.#writers) {
-      this.#writers.whenKnown(delivery.message, () => this.#withDuplicates().admit(delivery));
+      this.#writers.whenKnown(delivery.message, () => this.#dispatcher.receive(delivery));
     } else {
-      this.#withDuplicates().admit(delivery);
+      this.#dispatcher.receive(delivery);
     }
   }
 
   onSettled(delivery: Delivery): void {
-    this.#duplicates?.settle(delivery);
+    this.#dispatcher.onSettled(delivery);
     this.#cancels?.delete(delivery);
     forgetCheckpoint(delivery);
   }
@@ -244,49 +243,25 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     }
   }
 
-  onBegin(isAgain: boolean): void {
-    const { type, subscription } = this.options;
-    if (this.#closed || (isAgain && type === "key-shared")) {
-      throw closedError(`the ${this.#closed ? "" : "stopped key-shared "}subscription ${subscription}`);
-    }
-    if (isAgain) {
-      this.#pause?.abort();
-      this.#pause = undefined;
-      const duplicates = this.#withDuplicates();
-      duplicates.isPaused = false;
-      for (const one of this.#dispatcher.queue.remove(({ attempts }) => attempts === 0)) {
-        duplicates.admit(one);
-      }
-    }
-  }
-
-  onParked(delivery: Delivery): void {
-    this.#withDuplicates().park(delivery);
-  }
-
-  unpark(delivery: Delivery): void {
-    this.#withDuplicates().unpark(delivery);
-  }
-
   status(): SubscriptionStatus {
     const { topic, subscription, name, type } = this.options;
     const partitions = this.#consumers.all().map((consumer) => consumer.status());
     const ready = partitions.every(({ state }) => state === "attached");
-    const { count: duplicates = 0, waiting = [] } = this.#duplicates ?? {};
-    const unseen = waiting.filter(({ attempts }) => attempts === 0).length;
-    const counts = { received: this.#arrived - duplicates - unseen, ...this.#dispatcher.counts };
+    const { duplicates, withheld, ...outcomes } = this.#dispatcher.counts();
+    const counts = { received: this.#arrived - duplicates - withheld, ...outcomes };
     return { topic, subscription, name, type, ready, partitions, ...counts, missed: this.#missed, duplicates };
   }
 
   conditions(stuckAfterMs?: number): Condition[] {
     const { topic, subscription, temporary } = this.options;
-    const findings = findingsOf(this.#dispatcher, this.#consumers.opened(), stuckAfterMs);
+    const snapshot = this.#dispatcher.snapshot();
+    const findings = findingsOf(snapshot, this.#consumers.opened(), stuckAfterMs);
     // A temporary subscription ends with each request, which says nothing about the next one.
-    const isIncidental = this.context.isInternal || (temporary && this.#pause !== undefined);
+    const isIncidental = this.context.isInternal || (temporary && snapshot.state !== "running");
     return [
       ...(this.#closed ? [] : tokenStall(this.context.cluster.tokenOutage(), this.options)),
       ...this.#receiveStall.stalls(this.options),
-      ...stallsOf(this.#dispatcher, this.#consumers.all(), this.options),
+      ...stallsOf(snapshot, this.#consumers.all(), this.options),
       ...findings.map(({ level, message }): Condition => {
         return { level: isIncidental && level !== "dead" ? "note" : level, message, topic, subscription };
       }),
@@ -300,9 +275,8 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
 
   #unexplainedOutages(): Outages {
     const lacksToken = tokenStall(this.context.cluster.tokenOutage(), this.options).length > 0;
-    return lacksToken || this.#dispatcher.isStopped() || this.#dispatcher.failure
-      ? new Map()
-      : this.#consumers.outages();
+    const { state, failure } = this.#dispatcher.snapshot();
+    return lacksToken || isStopped(state) || failure ? new Map() : this.#consumers.outages();
   }
 
   async close(options: StopSubscriptionOptions = {}): Promise<void> {
@@ -311,45 +285,34 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     if (!this.#closed) {
       this.#consumers.following.end();
       this.#stop();
+      this.#dispatcher.close();
       this.#closed = this.#finish(timeoutMs);
       // This cleanup may outlast the timeout of close().
       this.context.keepOpenUntil(
-        this.#closed.then(() => Promise.all([this.deadLetters?.close?.(), this.#consumers.close()])),
+        this.#closed.then(() => Promise.all([this.#dispatcher.config.deadLetters?.close?.(), this.#consumers.close()])),
       );
     }
     await this.#closed;
   }
 
-  /** Returns the duplicate filter. Created lazily, because applications may have thousands of idle subscriptions. */
-  #withDuplicates(): Duplicates {
-    const { clusterName, requestDeduplication } = this.context;
-    this.#duplicates ??= new Duplicates(this.options, clusterName, requestDeduplication, (delivery) =>
-      delivery.attempts === 0 ? this.#dispatcher.push(delivery) : this.#dispatcher.queue.putBack(delivery),
-    );
-    return this.#duplicates;
-  }
-
   #stop(timeoutMs?: number): void {
     const isKeyShared = this.options.type === "key-shared";
+    const wasRunning = this.#dispatcher.state === "running";
     if (timeoutMs !== undefined) {
       this.#dispatcher.abortAfter(timeoutMs);
     }
     if (!isKeyShared) {
-      this.#handOutNoMore(true);
+      this.#dispatcher.stop();
     }
-    if (!this.#pause) {
-      this.#pause = new AbortController();
-      const { signal } = this.#pause;
-      const left = this.#consumers.each((one) => one.leave(signal, () => this.#dispatcher.inFlight.size > 0));
+    if (wasRunning) {
+      const signal = this.#dispatcher.resumeSignal();
+      const left = this.#consumers.each((one) =>
+        one.leave(signal, () => this.#dispatcher.snapshot().inFlight.size > 0),
+      );
       if (isKeyShared) {
         this.context.keepOpenUntil(this.#drain(left));
       }
     }
-  }
-
-  #handOutNoMore(isAsked = false): void {
-    this.#dispatcher.stop(isAsked);
-    this.#withDuplicates().pause(false);
   }
 
   /**
@@ -359,10 +322,10 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   async #drain(left: Promise<void>): Promise<void> {
     this.#consumers.following.end();
     this.#dispatcher.drain(left);
-    const stopWaiting = delay(() => this.#handOutNoMore(), defaultCloseMs);
+    const stopWaiting = delay(() => this.#dispatcher.stop("halt"), defaultCloseMs);
     await this.#dispatcher.idle();
     stopWaiting();
-    this.#handOutNoMore();
+    this.#dispatcher.stop("halt");
     await this.#consumers.close();
   }
 
@@ -373,13 +336,13 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   async #finish(timeoutMs: number): Promise<void> {
     const endsAt = now() + timeoutMs;
     await this.#waitForHandlers(timeoutMs);
-    this.#handOutNoMore();
+    this.#dispatcher.stop("halt");
     const flushed = this.#consumers.each((one) => one.flush());
     await waitFor(flushed, Math.max(stepMs, endsAt - now()));
     const closed = this.#consumers.close();
-    this.#pause?.abort();
+    this.#dispatcher.abortResumeSignal();
     await waitFor(closed, stepMs);
-    this.#withDuplicates().pause(true);
+    this.#dispatcher.releaseClaims();
     await this.#leave();
     this.context.open.delete(this);
     this.context.cluster.stalls.unwatch(this);

@@ -4,32 +4,49 @@ import { onAbort } from "../lib/on-abort.ts";
 import type { Delivery } from "./delivery.ts";
 import type { ReadOptions, RunResult } from "./subscription.ts";
 
+/** What diagnostics need to know about a reader. Only `run` has the optional members. */
+export interface ReaderInfo {
+  readonly concurrency: number;
+  readonly hasHandlerTimeout?: boolean;
+  /** While a handler slot is idle, returns the messages that are waiting for an earlier message with the same key. */
+  waitingForKey?(): Delivery[];
+  /** Returns the parked messages that are still unacknowledged. */
+  parked?(): Delivery[];
+}
+
 /** The lifetime of one loop or `run`. */
 export class Reader {
-  /** Why the reader must stop taking messages, or `undefined` while it is active. */
-  reason: RunResult["reason"] | undefined;
-  /** Cleanup functions for the reader's timers and listeners. The dispatcher calls them. */
-  readonly cleanups: ((() => void) | undefined)[];
-  /**
-   * While a handler slot is idle, returns the messages that are waiting for an earlier message with the same key. Set
-   * only by `run`.
-   */
-  waitingForKey: (() => Delivery[]) | undefined;
-  /** Returns the parked messages that are still unacknowledged. Set only by `run`. */
-  parked: (() => Delivery[]) | undefined;
-  hasHandlerTimeout = false;
-  concurrency = 1;
+  readonly info: ReaderInfo;
+  readonly #cleanups: ((() => void) | undefined)[];
   readonly #onEnd: () => void;
+  #reason: RunResult["reason"] | undefined;
 
-  constructor({ forMs, signal }: ReadOptions, onEnd: () => void) {
+  constructor({ forMs, signal }: ReadOptions, info: ReaderInfo, onEnd: () => void) {
+    this.info = info;
     this.#onEnd = onEnd;
     const stopTimer = forMs === undefined ? undefined : expireAfter(forMs, () => this.end("time"));
-    this.cleanups = [stopTimer, onAbort(signal, () => this.end("signal"))];
+    this.#cleanups = [stopTimer, onAbort(signal, () => this.end("signal"))];
+  }
+
+  /** Why the reader must stop taking messages, or `undefined` while it is active. */
+  get reason(): RunResult["reason"] | undefined {
+    return this.#reason;
   }
 
   end(reason: RunResult["reason"] = "stopped"): void {
-    this.reason ??= reason;
+    this.#reason ??= reason;
     this.#onEnd();
+  }
+
+  onDispose(cleanup: () => void): void {
+    this.#cleanups.push(cleanup);
+  }
+
+  /** Removes the reader's timers and listeners. */
+  dispose(): void {
+    for (const cleanup of this.#cleanups) {
+      cleanup?.();
+    }
   }
 }
 

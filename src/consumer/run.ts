@@ -2,14 +2,12 @@ import { DanubeError, isDanubeError } from "../errors.ts";
 import { checkFunction, checkInteger, checkOneOf } from "../lib/check.ts";
 import { createInFlightWindow, type InFlightItem } from "../lib/in-flight.ts";
 import { sleep } from "../lib/sleep.ts";
-import { now } from "../lib/time.ts";
 import { errorText, syncResult } from "../lib/user-callbacks.ts";
 import { callHandler } from "./call-handler.ts";
 import { type Delivery, publicId } from "./delivery.ts";
 import { type Dispatcher, defaultRetries, retryDelayMs } from "./dispatcher.ts";
-import { checkReadOptions } from "./reader.ts";
+import { checkReadOptions, type ReaderInfo } from "./reader.ts";
 import type { Handler, RunOptions, RunResult } from "./subscription.ts";
-import { skipExpired } from "./tasks/deadlines.ts";
 
 /** Limits how many messages may wait for a handler while `run` reads ahead to find messages with other keys. */
 const maxWaiting = 1_000;
@@ -40,7 +38,7 @@ export async function run<T>(
   if (handlerTimeoutMs !== undefined) {
     checkInteger("handlerTimeoutMs", handlerTimeoutMs, 1);
   }
-  const { queue, host } = dispatcher;
+  const { events, deadLetters } = dispatcher.config;
   const over = new AbortController();
   const waiting = new Set<Task>();
   let parked: Delivery[] = [];
@@ -71,11 +69,11 @@ export async function run<T>(
 
   /** Calls the handler until it succeeds, retries are exhausted, the run ends, or another consumer takes over. */
   async function handle(delivery: Delivery): Promise<void> {
-    if (skipExpired(delivery, host.events, dispatcher.counts)) {
+    if (dispatcher.skipIfExpired(delivery)) {
       return void taken--;
     }
     for (let attempt = 1; !delivery.isLost && !reader.reason; attempt++) {
-      const one = dispatcher.hand(delivery);
+      const one = dispatcher.startAttempt(delivery);
       const thrown = await callHandler(dispatcher, handler, one, handlerTimeoutMs);
       try {
         const nack = typeof one.outcome === "object" ? one.outcome : undefined;
@@ -108,7 +106,7 @@ export async function run<T>(
         }
       }
     }
-    queue.putBack(delivery);
+    dispatcher.requeue(delivery);
   }
 
   /**
@@ -117,12 +115,11 @@ export async function run<T>(
    */
   function park(delivery: Delivery, cause: unknown): void {
     const { source, attempts } = delivery;
-    host.onParked(delivery);
+    dispatcher.park(delivery);
     parked = [...stillParked(), delivery];
-    dispatcher.counts.setAside++;
-    const remedy = host.deadLetters ? "" : '; set "deadLetter" in subscribe() to send failed messages to another topic';
+    const remedy = deadLetters ? "" : '; set "deadLetter" in subscribe() to send failed messages to another topic';
     const words = `message ${publicId(delivery)} failed after ${attempts} attempt(s) and is parked until the next run`;
-    host.events.warn("MESSAGE_SET_ASIDE", `${words}: ${errorText(cause)}${remedy}`);
+    events.warn("MESSAGE_SET_ASIDE", `${words}: ${errorText(cause)}${remedy}`);
     const count = parked.filter((one) => one.source === source).length;
     if (count >= source.window() / 2) {
       const message = `${count} messages from ${source.topic} failed and are parked, filling at least half of the delivery window`;
@@ -131,25 +128,27 @@ export async function run<T>(
     }
   }
 
-  const reader = dispatcher.begin(options, () => {
+  const info: ReaderInfo = {
+    concurrency,
+    hasHandlerTimeout: handlerTimeoutMs !== undefined,
+    waitingForKey: () =>
+      order === "key" && running < concurrency ? Array.from(waiting, ({ delivery }) => delivery) : [],
+    parked: stillParked,
+  };
+  const reader = dispatcher.startReader(options, info, () => {
     over.abort();
     // Requeue the messages whose handler has not started, so that the next reader receives them.
     for (const task of waiting) {
       if (window.remove(task) && waiting.delete(task)) {
-        queue.putBack(task.delivery);
+        dispatcher.requeue(task.delivery);
       }
     }
   });
-  reader.waitingForKey = () =>
-    order === "key" && running < concurrency ? Array.from(waiting, ({ delivery }) => delivery) : [];
-  reader.parked = stillParked;
-  reader.hasHandlerTimeout = handlerTimeoutMs !== undefined;
-  reader.concurrency = concurrency;
   try {
     while ((taken < limit || running > 0) && !reader.reason) {
       const delivery = taken < limit && waiting.size < maxWaiting ? await dispatcher.take() : undefined;
       if (delivery && reader.reason) {
-        queue.putBack(delivery);
+        dispatcher.requeue(delivery);
       } else if (delivery) {
         const task: Task = { delivery };
         taken++;
@@ -170,11 +169,10 @@ export async function run<T>(
     await oneDone();
   }
   for (const delivery of stillParked()) {
-    host.unpark(delivery);
+    dispatcher.unpark(delivery);
   }
-  dispatcher.end(failure !== undefined);
+  dispatcher.endReader(failure);
   if (failure) {
-    dispatcher.runFailure = { error: failure, at: now() };
     throw failure;
   }
   return { handled, failed, reason: reader.reason ?? "limit" };

@@ -1,18 +1,19 @@
 import type { Condition, Level } from "../../cluster/stall-monitor.ts";
 import { now } from "../../lib/time.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
-import type { Dispatcher } from "../dispatcher.ts";
+import type { DispatcherSnapshot } from "../dispatcher.ts";
+import { isStopped } from "../dispatcher-state.ts";
 import type { PartitionConsumer } from "../partition/ports.ts";
 
 type Finding = Pick<Condition, "level" | "message">;
 
 /** Returns the conditions of a subscription that are not stalls. */
 export function findingsOf<T>(
-  dispatcher: Dispatcher<T>,
+  dispatcher: DispatcherSnapshot<T>,
   consumers: readonly PartitionConsumer[],
   stuckAfterMs: number = Number.POSITIVE_INFINITY,
 ): Finding[] {
-  const { failure, reader, queue, inFlight } = dispatcher;
+  const { failure, reader, queued, inFlight } = dispatcher;
   if (failure) {
     return [{ level: "dead", message: `the subscription failed: ${failure.message}; subscribe again` }];
   }
@@ -26,12 +27,12 @@ export function findingsOf<T>(
       add("degraded", `on standby until the active consumer of ${topic} with the same name closes`);
     }
   }
-  if (dispatcher.isStopped()) {
+  if (isStopped(dispatcher.state)) {
     add("unready", "consumption was stopped by stop() or close()");
   } else if (dispatcher.runFailure) {
     add("unready", `not consuming because run() failed: ${errorMessage(dispatcher.runFailure.error)}`);
   } else if (!reader) {
-    add("note", `no loop or run() is consuming the subscription; ${queue.size()} message(s) queued`);
+    add("note", `no loop or run() is consuming the subscription; ${queued} message(s) queued`);
   }
   const running = [...inFlight].filter(({ throughAt }) => throughAt === undefined);
   const [oldest] = running;
@@ -51,7 +52,7 @@ export function findingsOf<T>(
     );
   }
   if (waiting > 0 && reader?.parked?.().length) {
-    const alternative = dispatcher.host.deadLetters ? "" : ' or set "deadLetter"';
+    const alternative = dispatcher.config.deadLetters ? "" : ' or set "deadLetter"';
     add("note", `messages were parked after repeated handler failures; call run() again${alternative}`);
   } else if (reader && waiting > 0 && inFlight.size === 0) {
     add("note", `${waiting} message(s) waiting for a retry; see the "handler-failed" event for the errors`);

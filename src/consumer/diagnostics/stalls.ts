@@ -2,7 +2,8 @@ import { type StallReport, stalledAfterMs } from "../../cluster/stall-monitor.ts
 import { now } from "../../lib/time.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
 import { type Delivery, publicId } from "../delivery.ts";
-import type { Dispatcher } from "../dispatcher.ts";
+import type { DispatcherSnapshot } from "../dispatcher.ts";
+import { isStopped } from "../dispatcher-state.ts";
 import type { PartitionConsumer } from "../partition/ports.ts";
 
 type Found = Pick<StallReport, "code" | "level" | "message">;
@@ -15,11 +16,11 @@ const minAckWaitMs = 28_000;
  * partitions.
  */
 export function stallsOf<T>(
-  dispatcher: Dispatcher<T>,
+  dispatcher: DispatcherSnapshot<T>,
   consumers: readonly PartitionConsumer[],
   { topic, subscription }: { topic: string; subscription: string },
 ): StallReport[] {
-  if (dispatcher.isStopped()) {
+  if (isStopped(dispatcher.state)) {
     return [];
   }
   const found = [
@@ -38,7 +39,7 @@ export function stallsOf<T>(
 /**
  * Detects a failed `run` that was not restarted. Allows a grace period, because applications may retry after a pause.
  */
-function failedRun<T>({ runFailure, failure }: Dispatcher<T>, what: string): Found | undefined {
+function failedRun<T>({ runFailure, failure }: DispatcherSnapshot<T>, what: string): Found | undefined {
   if (!runFailure || now() - runFailure.at < stalledAfterMs) {
     return undefined;
   }
@@ -51,8 +52,8 @@ function failedRun<T>({ runFailure, failure }: Dispatcher<T>, what: string): Fou
  * Detects a delivery window filled by messages that an application with `ack: "manual"` did not acknowledge. A late ack
  * looks like a forgotten one until it arrives, so an application that has acknowledged late is given more time.
  */
-function missingAcks<T>({ inFlight, host, longestAckDelayMs }: Dispatcher<T>): Found | undefined {
-  if (host.options.ack !== "manual") {
+function missingAcks<T>({ inFlight, config, longestAckDelayMs }: DispatcherSnapshot<T>): Found | undefined {
+  if (config.options.ack !== "manual") {
     return undefined;
   }
   const waitMs = Math.max(minAckWaitMs, 2 * longestAckDelayMs);
@@ -76,7 +77,7 @@ function missingAcks<T>({ inFlight, host, longestAckDelayMs }: Dispatcher<T>): F
  * is not reported.
  */
 function blockedWindow<T>(
-  dispatcher: Dispatcher<T>,
+  dispatcher: DispatcherSnapshot<T>,
   consumer: PartitionConsumer,
   subscription: string,
 ): Found | undefined {
@@ -90,18 +91,18 @@ function blockedWindow<T>(
   return { code: "WINDOW_BLOCKED", level: "degraded", message: `${problem}, ${cause}` };
 }
 
-function retriesIn<T>(dispatcher: Dispatcher<T>, blocking: readonly Delivery[]): string | undefined {
-  const { failedAt, inFlight, queue, host } = dispatcher;
+function retriesIn<T>(dispatcher: DispatcherSnapshot<T>, blocking: readonly Delivery[]): string | undefined {
+  const { failedAt, inFlight, queued, config } = dispatcher;
   const failed = blocking.filter((delivery) => failedAt?.has(delivery));
   // A message that has failed only once may just be queued behind a running handler.
   const keepsFailing = (delivery: Delivery) =>
     delivery.attempts > 1 && now() - (failedAt?.get(delivery) ?? 0) < stalledAfterMs;
-  const culprit = failed.find(keepsFailing) ?? (inFlight.size + queue.size() === 0 ? failed[0] : undefined);
-  const fix = `to avoid this, retry less often or sooner${host.deadLetters ? "" : ', and set "deadLetter"'}`;
+  const culprit = failed.find(keepsFailing) ?? (inFlight.size + queued === 0 ? failed[0] : undefined);
+  const fix = `to avoid this, retry less often or sooner${config.deadLetters ? "" : ', and set "deadLetter"'}`;
   return culprit && `with ${failed.length} waiting for a retry (for example ${publicId(culprit)}); ${fix}`;
 }
 
-function stuckKeyIn<T>({ reader }: Dispatcher<T>, blocking: readonly Delivery[]): string | undefined {
+function stuckKeyIn<T>({ reader }: DispatcherSnapshot<T>, blocking: readonly Delivery[]): string | undefined {
   const source = blocking[0]?.source;
   const waiting = reader?.waitingForKey?.().filter((one) => one.source === source && one.message.routingKey) ?? [];
   if (2 * waiting.length < blocking.length) {

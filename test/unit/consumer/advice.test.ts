@@ -152,12 +152,12 @@ describe("timed warnings", () => {
   ])("ACK_MISSING: %s", async (_, ackAfterMs, count, warnings) => {
     vi.useFakeTimers();
     const { dispatcher, partition, events } = readingTrial({ isManual: true });
-    const monitor = createStallMonitor(dispatcher.host.events);
-    monitor.watch({ conditions: () => stallsOf(dispatcher, [], { topic, subscription: "s" }) });
+    const monitor = createStallMonitor(dispatcher.config.events);
+    monitor.watch({ conditions: () => stallsOf(dispatcher.snapshot(), [], { topic, subscription: "s" }) });
     const rounds = Number.isFinite(ackAfterMs) ? 3 : 1;
     for (let offset = 0; offset < rounds * count; offset += count) {
       for (let i = 0; i < count; i++) {
-        const one = dispatcher.hand(partition.give(offset + i));
+        const one = dispatcher.startAttempt(partition.give(offset + i));
         one.finish();
         if (Number.isFinite(ackAfterMs)) {
           setTimeout(() => one.message.ack(), ackAfterMs);

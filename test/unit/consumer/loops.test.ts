@@ -46,23 +46,23 @@ describe("a message loop", () => {
   });
 
   test("ends the loop after the current message when stop() is called", async () => {
-    const { loop, come, partition, dispatcher, queue } = setUp();
+    const { loop, come, partition, dispatcher } = setUp();
     come(0, 1);
     for await (const _ of loop()) {
       dispatcher.stop();
     }
-    expect([partition.handled, queue.size()]).toEqual([[0], 1]);
+    expect([partition.handled, dispatcher.snapshot().queued]).toEqual([[0], 1]);
   });
 
   test("requeues an incomplete batch after stop() instead of yielding it", async () => {
-    const { batches, come, partition, dispatcher, queue } = setUp();
+    const { batches, come, partition, dispatcher } = setUp();
     come(0, 1);
     const next = batches().next();
     await new Promise((resolve) => setImmediate(resolve));
-    expect(queue.size()).toBe(0);
+    expect(dispatcher.snapshot().queued).toBe(0);
     dispatcher.stop();
     expect((await next).done).toBe(true);
-    expect([partition.handled, queue.size()]).toEqual([[], 2]);
+    expect([partition.handled, dispatcher.snapshot().queued]).toEqual([[], 2]);
   });
 
   test("requeues the current message when the loop body breaks or throws", async () => {
@@ -91,13 +91,13 @@ describe("a message loop", () => {
   });
 
   test("does not requeue a message that was acknowledged before a break statement", async () => {
-    const { loop, come, partition, queue } = setUp();
+    const { loop, come, partition, dispatcher } = setUp();
     come(0);
     for await (const { ack } of loop()) {
       ack();
       break;
     }
-    expect([partition.handled, queue.size()]).toEqual([[0], 0]);
+    expect([partition.handled, dispatcher.snapshot().queued]).toEqual([[0], 0]);
   });
 
   test("redelivers a nacked message after delayMs", async () => {

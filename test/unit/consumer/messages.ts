@@ -1,7 +1,6 @@
 import { type Delivery, offsetOf } from "../../../src/consumer/delivery.ts";
 import { Dispatcher } from "../../../src/consumer/dispatcher.ts";
 import { Ledger } from "../../../src/consumer/partition/ledger.ts";
-import type { ReceiveQueue } from "../../../src/consumer/receive-queue.ts";
 import { createTasks } from "../../../src/consumer/tasks/tasks.ts";
 import type { DanubeError } from "../../../src/errors.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
@@ -58,7 +57,6 @@ export function fakePartition(partition?: number): FakePartition {
 }
 
 export interface ReadingTrial {
-  queue: ReceiveQueue;
   dispatcher: Dispatcher<string>;
   partition: FakePartition;
   events: DanubeEvent[];
@@ -76,19 +74,19 @@ export function readingTrial({ isManual = false }: { isManual?: boolean } = {}):
   const dispatcher = new Dispatcher<string>({
     tasks: createTasks({ options: { sendTimeoutMs: 60_000 } } as never, () => ({}) as never),
     events: createEventLog((event) => events.push(event)),
-    options: { topic: "/default/t", ack: isManual ? "manual" : "auto" },
-    onBegin() {},
-    onParked() {},
-    unpark: (delivery): void => dispatcher.queue.putBack(delivery),
+    options: { topic: "/default/t", subscription: "billing", type: "shared", ack: isManual ? "manual" : "auto" },
+    clusterName: "test",
   });
-  dispatcher.decode = (_id, _message, bytes) => new TextDecoder().decode(bytes);
+  dispatcher.setDecoder((_id, _message, bytes) => new TextDecoder().decode(bytes));
   return {
-    queue: dispatcher.queue,
     dispatcher,
     partition,
     events,
-    come: (...offsets) => offsets.forEach((offset) => void dispatcher.push(partition.give(offset))),
-    rest: () => dispatcher.queue.remove(() => true).map(({ message }) => offsetOf(message)),
+    come: (...offsets) => offsets.forEach((offset) => void dispatcher.receive(partition.give(offset))),
+    rest: () =>
+      Array.from({ length: dispatcher.snapshot().queued }, () => dispatcher.shift()).flatMap((delivery) =>
+        delivery ? offsetOf(delivery.message) : [],
+      ),
     fail: (error) => dispatcher.fail(error),
   };
 }

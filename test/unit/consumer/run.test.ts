@@ -15,7 +15,7 @@ function setUp() {
     /** Enqueues messages with these keys at offsets 0, 1, … */
     comeWith(...keys: (string | undefined)[]) {
       keys.forEach((routingKey, offset) => {
-        trial.queue.push(trial.partition.give(offset, { routingKey }));
+        trial.dispatcher.receive(trial.partition.give(offset, { routingKey }));
       });
     },
   };
@@ -129,7 +129,7 @@ describe("when a handler fails", () => {
   });
 
   test("run() rejects when parked messages fill half of the delivery window", async () => {
-    const { run, comeWith, partition, queue } = setUp();
+    const { run, comeWith, partition, dispatcher } = setUp();
     comeWith(...Array(8).fill(undefined));
     const cause = new Error("database away");
     const failing = run(
@@ -139,7 +139,7 @@ describe("when a handler fails", () => {
       { retries: 0 },
     );
     await expect(failing).rejects.toMatchObject({ code: "HANDLER_FAILED", cause });
-    expect([partition.handled, queue.size()]).toEqual([[], 8]);
+    expect([partition.handled, dispatcher.snapshot().queued]).toEqual([[], 8]);
   });
 
   test("does not retry a SCHEMA_REJECTED error", async () => {
@@ -178,9 +178,9 @@ test("stop() lets in-flight handlers finish and keeps queued messages in order",
 });
 
 test("aborts the handler when another process takes over the subscription", async () => {
-  const { run, partition, dispatcher, queue, events } = setUp();
+  const { run, partition, dispatcher, events } = setUp();
   const delivery = partition.give(0);
-  queue.push(delivery);
+  dispatcher.receive(delivery);
   let tried = 0;
   const done = run(
     ({ payload }, { signal }) => {
