@@ -1,7 +1,7 @@
 import { deflateRawSync } from "node:zlib";
 import avsc from "avsc";
 import * as v from "valibot";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { avro } from "../../../src/entries/avro.ts";
 import { json, type Schema } from "../../../src/entries/main.ts";
@@ -191,6 +191,9 @@ describe("JSON", () => {
     ],
   ])("accepts %s", async (_, schema, value) => {
     const { encode, decode } = await validating(schema);
+    // The result must not depend on the speed of the machine.
+    vi.useFakeTimers({ toFake: ["performance"] });
+    onTestFinished(() => void vi.useRealTimers());
     expect(decode?.(encode(value))).toEqual(value);
   });
 
