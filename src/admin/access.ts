@@ -1,8 +1,9 @@
 import { type BindingDefinition, SecurityAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
-import { checkNonEmptyString, checkOneOf, checkOptions } from "../lib/check.ts";
+import { toBase64, utf8 } from "../lib/bytes.ts";
+import { checkInteger, checkNonEmptyString, checkOneOf, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import type { Plain } from "../wire/message.ts";
-import type { AdminBindings, AdminRoles, Binding, Permission, PrincipalType } from "./admin.ts";
+import type { AdminBindings, AdminRoles, Binding, CreateTokenOptions, Permission, PrincipalType } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { says } from "./errors.ts";
 
@@ -122,4 +123,30 @@ async function found(work: Promise<unknown>): Promise<boolean> {
     }
     throw error;
   }
+}
+
+const yearMs = 365 * 24 * 3_600_000;
+
+/** Creates a JWT with the claims that brokers read, signed with HMAC-SHA256. */
+export async function createToken(options: CreateTokenOptions): Promise<string> {
+  checkOptions("the options of create()", options, ["subject", "secretKey", "type", "expiresInMs", "issuer"]);
+  const { subject, secretKey, type = "service_account", expiresInMs = yearMs, issuer = "danube-auth" } = options;
+  for (const [name, value] of Object.entries({ subject, secretKey, issuer })) {
+    checkNonEmptyString(name, value);
+  }
+  checkOneOf("type", type, principalTypes);
+  checkInteger("expiresInMs", expiresInMs, 1);
+  const exp = Math.ceil((Date.now() + expiresInMs) / 1_000);
+  const claims = { iss: issuer, exp, sub: subject, principal_type: type, principal_name: subject };
+  const signed = [{ typ: "JWT", alg: "HS256" }, claims]
+    .map((part) => base64Url(utf8.encode(JSON.stringify(part))))
+    .join(".");
+  const algorithm = { name: "HMAC", hash: "SHA-256" };
+  const key = await crypto.subtle.importKey("raw", utf8.encode(secretKey), algorithm, false, ["sign"]);
+  const signature = await crypto.subtle.sign("HMAC", key, utf8.encode(signed));
+  return `${signed}.${base64Url(new Uint8Array(signature))}`;
+}
+
+function base64Url(bytes: Uint8Array): string {
+  return toBase64(bytes).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }

@@ -15,8 +15,10 @@ import { createCredentials, tokensOf } from "../cluster/credentials.ts";
 import { isTokenFailure } from "../cluster/token-failure.ts";
 import { closedError, type DanubeError } from "../errors.ts";
 import { createEventLog } from "../events.ts";
-import { unlessAborted } from "../lib/single-flight.ts";
-import { createSweeper } from "../lib/sweeper.ts";
+import { unlessAborted } from "../lib/abort.ts";
+import { exponentialBackoff } from "../lib/backoff.ts";
+import { now } from "../lib/time.ts";
+import { createSweeper, sleep } from "../lib/timers.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { Unimplemented } from "../wire/code.ts";
@@ -25,7 +27,6 @@ import { adminAddressOf } from "./admin-address.ts";
 import { has, judgeAdmin } from "./errors.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
 import { findOwnPort } from "./own-port.ts";
-import { retryTokenFailures } from "./token-retries.ts";
 
 /** Sends requests to the admin API. Calls reject with a `DanubeError`. */
 export interface AdminCalls {
@@ -226,4 +227,26 @@ function rpcOf<I extends DescMessage, O extends DescMessage>(
       decode: (bytes) => fromBinary(output, bytes),
     },
   };
+}
+
+/**
+ * Repeats an admin request while the token function fails, for up to `timeoutMs`. No other failure is retried, because
+ * the request may have been applied.
+ */
+async function retryTokenFailures<T>(attempt: () => Promise<T>, timeoutMs: number, closing: AbortSignal): Promise<T> {
+  const backoff = exponentialBackoff({ maxMs: 500 });
+  const deadline = now() + timeoutMs;
+  for (let failures = 1; ; failures++) {
+    try {
+      return await attempt();
+    } catch (reason) {
+      if (!isTokenFailure(reason)) {
+        throw reason;
+      }
+      await sleep(Math.max(0, Math.min(backoff(failures), Math.ceil(deadline - now()))), closing);
+      if (now() >= deadline || closing.aborted) {
+        throw reason;
+      }
+    }
+  }
 }

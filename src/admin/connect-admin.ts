@@ -1,14 +1,13 @@
 import { selectTransport } from "../transport/select-transport.ts";
 import { nodeTransports } from "../transport/tables/node.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
-import { createAdminBindings, createAdminRoles } from "./access.ts";
+import { createAdminBindings, createAdminRoles, createToken } from "./access.ts";
 import type { Admin } from "./admin.ts";
 import { createAdminBrokers } from "./brokers.ts";
 import { createAdminCalls } from "./calls.ts";
 import { createAdminNamespaces } from "./namespaces.ts";
 import { type AdminOptions, resolveAdminOptions } from "./options.ts";
 import { createAdminSubscriptions } from "./subscriptions.ts";
-import { createToken } from "./tokens.ts";
 import { createAdminTopics } from "./topics.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { DispatchStrategy, TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { DanubeError } from "../errors.ts";
-import { sleep } from "../lib/sleep.ts";
+import { sleep } from "../lib/timers.ts";
 import type { TopicSummary } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { has, says } from "./errors.ts";

@@ -1,6 +1,6 @@
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { DanubeError } from "../errors.ts";
-import { sleep } from "../lib/sleep.ts";
+import { sleep } from "../lib/timers.ts";
 import type { Ask } from "../wire/rpc.ts";
 import type { TopicSummary } from "./admin.ts";
 import { adminAddressOf } from "./admin-address.ts";

@@ -10,9 +10,9 @@ import { replayAttributes } from "../wire/replay-attributes.ts";
 import type { ReplayResult } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
+import { namespaceOf, topicsIn } from "./find-topics.ts";
 import type { OwnedPart } from "./owners.ts";
 import { createLetterRestorer, type Letter } from "./restore-letter.ts";
-import { otherTopicUsing } from "./shared-dead-letters.ts";
 
 // The broker's ReplayDlq call republishes a range of offsets, whatever their origin. It drops the key and schema of a
 // dead letter, and keeps its deadline (known issue `replay-drops-key-and-schema`). ReplayDlq does not require the
@@ -227,4 +227,25 @@ function withProgress(cause: unknown, results: readonly ReplayResult[]): unknown
   return isDanubeError(cause)
     ? new DanubeError(cause.code, [cause.message, ...progress].join("; "), { cause, retryable: cause.retryable })
     : cause;
+}
+
+const { listSubscriptions, getSubscriptionFailurePolicy } = TopicAdmin.method;
+
+/** Returns another topic or partition in the namespace of `topic` whose failure policy uses `deadLetterTopic`. */
+async function otherTopicUsing(calls: AdminCalls, deadLetterTopic: string, topic: string): Promise<string | undefined> {
+  // Brokers derive the default name from the topic, so no other topic uses it.
+  if (deadLetterTopic === `${topic}-dlq`) {
+    return undefined;
+  }
+  const all = await topicsIn(calls, namespaceOf(topic));
+  for (const { topic: other } of all.filter((one) => one.topic !== topic && one.dispatch === "reliable")) {
+    const { subscriptions } = await calls.call(listSubscriptions, { name: other }, other);
+    for (const subscription of subscriptions) {
+      const { failurePolicy } = await calls.call(getSubscriptionFailurePolicy, { topic: other, subscription }, other);
+      if (failurePolicy?.deadLetterTopic === deadLetterTopic) {
+        return other;
+      }
+    }
+  }
+  return undefined;
 }

@@ -4,7 +4,7 @@ import { maxPartitions, namesAtBrokers } from "../cluster/topic-shape.ts";
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
-import { sleep } from "../lib/sleep.ts";
+import { sleep } from "../lib/timers.ts";
 import { checkDispatch, type Dispatch, dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import type { AdminTopics, CreateTopicOptions, IntentTopicOptions, TopicSummary } from "./admin.ts";

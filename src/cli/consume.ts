@@ -2,7 +2,7 @@ import process from "node:process";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
 import { isDanubeError } from "../errors.ts";
-import { timeLimit } from "../lib/time-limit.ts";
+import { timeLimit } from "../lib/timeout.ts";
 import { subscriptionTypes } from "../protocol/subscription-type.ts";
 import { type Command, command } from "./command.ts";
 import { connectionOptions, connectTo, ownPortOption } from "./connection.ts";

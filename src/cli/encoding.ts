@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { concat } from "../lib/concat.ts";
+import { concat } from "../lib/bytes.ts";
 import { UsageError } from "./usage.ts";
 
 /** Magic numbers of unsupported file formats, with advice for each. */

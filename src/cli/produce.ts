@@ -1,20 +1,23 @@
 import { access } from "node:fs/promises";
+import type { Danube } from "../client/danube.ts";
 import { brokerMessageLimit } from "../client/options.ts";
 import type { ProducerOptions } from "../producer/options.ts";
+import type { Producer } from "../producer/producer.ts";
 import { bytes } from "../schema/plain.ts";
 import type { Schema } from "../schema/schema.ts";
 import { type Command, command } from "./command.ts";
 import { connectionOptions, connectTo } from "./connection.ts";
+import type { SchemaOfLine } from "./consume/line-schemas.ts";
 import { interrupted } from "./interrupt.ts";
 import type { Values } from "./options.ts";
 import { printError } from "./output.ts";
 import { type ColumnTypes, columnTypes } from "./produce/column-types.ts";
 import type { Table } from "./produce/columns.ts";
+import { copyVersion } from "./produce/copied-schemas.ts";
 import { withLookahead } from "./produce/csv-sample.ts";
 import { columnsOf } from "./produce/header-columns.ts";
 import { keyOptions, lineKey } from "./produce/keys.ts";
 import { lineSchema, schemaOptions } from "./produce/line-schema.ts";
-import { producersBySchema } from "./produce/producers.ts";
 import { publish } from "./produce/publish.ts";
 import { readingOf, readingOptions } from "./produce/reading-options.ts";
 import { checkJsonColumn, recordObjects } from "./produce/record-objects.ts";
@@ -218,4 +221,31 @@ function attributes(given: string[]): Record<string, string> {
       return [pair.slice(0, at), pair.slice(at + 1)];
     }),
   );
+}
+
+type Bytes = Producer<Uint8Array>;
+
+/** Returns a function that creates and caches a producer for each schema, registering the schema if it is missing. */
+function producersBySchema(
+  danube: Danube,
+  options: Omit<ProducerOptions<Uint8Array>, "schema">,
+  say: (text: string) => void,
+): (schema: SchemaOfLine) => Promise<Bytes> {
+  const made = new Map<string, Promise<Bytes>>();
+
+  async function create(schema: SchemaOfLine): Promise<Bytes> {
+    const { subject, type } = schema;
+    const version = await copyVersion(danube.schemas, schema, say);
+    return danube.createProducer({
+      ...options,
+      schema: { subject, type, version, register: false, encode: (data: Uint8Array) => data },
+    });
+  }
+
+  return (schema) => {
+    const key = `${schema.subject} ${schema.fingerprint}`;
+    const producer = made.get(key) ?? create(schema);
+    made.set(key, producer);
+    return producer;
+  };
 }

@@ -1,5 +1,5 @@
-import { delay } from "../lib/sleep.ts";
 import { now as clock } from "../lib/time.ts";
+import { delay } from "../lib/timers.ts";
 
 /** A single-line progress display on a terminal. */
 export interface Progress {

@@ -2,7 +2,7 @@ import { createCluster } from "../cluster/cluster.ts";
 import { firstAnswer } from "../cluster/ready.ts";
 import type { ClientContext } from "../context.ts";
 import { closedError } from "../errors.ts";
-import { countdown } from "../lib/countdown.ts";
+import { countdown } from "../lib/timeout.ts";
 import { type ClientScope, withScopes } from "../producer/lazy/client-scope.ts";
 import { type CloseOptions, checkCloseOptions, type ProducerOptions } from "../producer/options.ts";
 import type { Producer, ProducerStatus } from "../producer/producer.ts";

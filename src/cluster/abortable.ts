@@ -1,4 +1,4 @@
-import { onAbort } from "../lib/on-abort.ts";
+import { onAbort } from "../lib/abort.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import type { BrokerCall } from "./broker-call.ts";
 

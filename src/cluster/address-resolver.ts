@@ -1,5 +1,5 @@
 import type { TopicLookupResponse } from "../../gen/danube/danube_api_wire.ts";
-import { setNewest } from "../lib/bounded-map.ts";
+import { setNewest } from "../lib/bounded-collections.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { printable } from "../lib/safe-text.ts";
 import { errorText, syncResult } from "../lib/user-callbacks.ts";

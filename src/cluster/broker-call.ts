@@ -1,6 +1,6 @@
 import { closedError } from "../errors.ts";
 import { now } from "../lib/time.ts";
-import { timeLimit } from "../lib/time-limit.ts";
+import { timeLimit } from "../lib/timeout.ts";
 import type { BrokerTransport, Cancelable, Metadata, UnaryCallHandle } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";

@@ -1,4 +1,4 @@
-import { expireAfter } from "../lib/expiry.ts";
+import { expireAfter } from "../lib/timeout.ts";
 import {
   type BrokerTransport,
   type MessageStream,
@@ -67,9 +67,9 @@ export function openBrokerStream<I, O>(
 /** Like `expireAfter`, but also waits for incoming data that the response may be queued behind. */
 function expireResponse({ afterIncoming }: BrokerTransport, timeoutMs: number, work: () => void): () => void {
   let stopWaiting: (() => void) | undefined;
-  const stopTimer = expireAfter(timeoutMs, () => {
+  const stopTimer = expireAfter(() => {
     stopWaiting = afterIncoming ? afterIncoming(timeoutMs, work) : void work();
-  });
+  }, timeoutMs);
   return () => {
     stopTimer();
     stopWaiting?.();

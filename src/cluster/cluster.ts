@@ -1,6 +1,6 @@
 import type { EventLog } from "../events.ts";
 import type { Backoff } from "../lib/backoff.ts";
-import { createSweeper, type Sweeper } from "../lib/sweeper.ts";
+import { createSweeper, type Sweeper } from "../lib/timers.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
 import { apiKeyTokens } from "./api-key.ts";
 import { type BrokerClient, createBrokerClient } from "./broker-client.ts";

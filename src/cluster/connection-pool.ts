@@ -1,6 +1,6 @@
 import type { EventLog } from "../events.ts";
-import type { Sweeper } from "../lib/sweeper.ts";
 import { now } from "../lib/time.ts";
+import type { Sweeper } from "../lib/timers.ts";
 import { callAside } from "../lib/user-callbacks.ts";
 import { type Connection, type ConnectionOptions, type Lease, openConnection } from "./connection.ts";
 

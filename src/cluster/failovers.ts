@@ -1,5 +1,5 @@
 import type { DanubeError } from "../errors.ts";
-import { setNewest } from "../lib/bounded-map.ts";
+import { setNewest } from "../lib/bounded-collections.ts";
 import { now } from "../lib/time.ts";
 import { CallFailure, type FailureKind } from "../transport/call-failure.ts";
 

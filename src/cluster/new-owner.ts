@@ -1,5 +1,5 @@
 import { inTurn } from "../lib/in-turn.ts";
-import { sleep } from "../lib/sleep.ts";
+import { sleep } from "../lib/timers.ts";
 import { type Target, targetKey } from "./connection-pool.ts";
 import type { Answer, Inquiry } from "./inquiry.ts";
 import { patienceMs } from "./seeds.ts";

@@ -1,7 +1,7 @@
 import { healthCheck } from "../../gen/danube/danube_api_wire.ts";
 import type { EventLog } from "../events.ts";
-import { delay } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
+import { delay } from "../lib/timers.ts";
 import type { BrokerClient } from "./broker-client.ts";
 import { directTarget } from "./connection-pool.ts";
 import type { Seeds } from "./seeds.ts";

@@ -1,8 +1,8 @@
 import type { DanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
 import { singleFlight } from "../lib/single-flight.ts";
-import type { Sweeper } from "../lib/sweeper.ts";
 import { now } from "../lib/time.ts";
+import type { Sweeper } from "../lib/timers.ts";
 import type { Target } from "./connection-pool.ts";
 
 /** The broker that serves a topic. */

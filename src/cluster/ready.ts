@@ -1,7 +1,7 @@
 import { HealthCheckRequest_ClientType as ClientType, healthCheck } from "../../gen/danube/danube_api_wire.ts";
 import { DanubeError } from "../errors.ts";
 import { inTurn } from "../lib/in-turn.ts";
-import { timeLimit } from "../lib/time-limit.ts";
+import { timeLimit } from "../lib/timeout.ts";
 import type { BrokerClient } from "./broker-client.ts";
 import { directTarget } from "./connection-pool.ts";
 import { judge } from "./error-table.ts";

@@ -1,8 +1,8 @@
 import type { DanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
 import type { Backoff } from "../lib/backoff.ts";
-import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
+import { sleep } from "../lib/timers.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import type { Verdict } from "./error-table.ts";
 

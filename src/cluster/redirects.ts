@@ -1,8 +1,8 @@
+import { onAbort } from "../lib/abort.ts";
 import { detailsOf, withDetails } from "../lib/error-details.ts";
-import { onAbort } from "../lib/on-abort.ts";
 import { printable } from "../lib/safe-text.ts";
-import { delay, sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
+import { delay, sleep } from "../lib/timers.ts";
 import { CallFailure, reworded } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import { isUnspecified } from "./broker-url.ts";

@@ -1,6 +1,6 @@
 import type { EventLog, Stall } from "../events.ts";
 import { clearInterval, now, setInterval } from "../lib/time.ts";
-import { unrefTimer } from "../lib/unref-timer.ts";
+import { unrefTimer } from "../lib/timers.ts";
 
 /**
  * The effect of a condition on `health()`, which docs/reliability.md defines:

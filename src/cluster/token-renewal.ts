@@ -1,8 +1,9 @@
 import { closedError, type DanubeError } from "../errors.ts";
-import { singleFlight, unlessAborted } from "../lib/single-flight.ts";
-import { sleep } from "../lib/sleep.ts";
+import { unlessAborted } from "../lib/abort.ts";
+import { singleFlight } from "../lib/single-flight.ts";
 import { now } from "../lib/time.ts";
-import { timeLimit } from "../lib/time-limit.ts";
+import { timeLimit } from "../lib/timeout.ts";
+import { sleep } from "../lib/timers.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { isTokenFailure } from "./token-failure.ts";
 

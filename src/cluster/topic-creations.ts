@@ -1,6 +1,6 @@
-import { unlessAborted } from "../lib/single-flight.ts";
-import { sleep } from "../lib/sleep.ts";
+import { unlessAborted } from "../lib/abort.ts";
 import { now } from "../lib/time.ts";
+import { sleep } from "../lib/timers.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 
 /** Matches the broker error that means that a topic's metadata was created and the topic must be looked up again. */

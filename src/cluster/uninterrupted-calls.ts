@@ -1,6 +1,6 @@
-import { expireAfter } from "../lib/expiry.ts";
-import { onAbort } from "../lib/on-abort.ts";
-import { sleep } from "../lib/sleep.ts";
+import { onAbort } from "../lib/abort.ts";
+import { expireAfter } from "../lib/timeout.ts";
+import { sleep } from "../lib/timers.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 
 // A workaround for `canceled-creation-orphans-topic`. A broker creates a topic with several metadata writes, and stops
@@ -36,10 +36,10 @@ export function createUninterruptedCalls(): UninterruptedCalls {
         let isSent = false;
         const cancelUnsent = () => isSent || canceled.abort();
         const stopListening = onAbort(signal, cancelUnsent);
-        const stopTimer = expireAfter(timeoutMs, () => {
+        const stopTimer = expireAfter(() => {
           reject(new CallFailure("deadline", `${url} did not respond in time`));
           cancelUnsent();
-        });
+        }, timeoutMs);
         const limits = { timeoutMs: Math.max(timeoutMs, brokerDeadlineMs), signal: canceled.signal };
         const call = start(limits, () => (isSent = true))
           .then(resolve, reject)

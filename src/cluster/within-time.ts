@@ -1,6 +1,6 @@
 import { closedError, DanubeError, isDanubeError } from "../errors.ts";
 import { type TopicOperation, withDetails } from "../lib/error-details.ts";
-import { timeLimit } from "../lib/time-limit.ts";
+import { timeLimit } from "../lib/timeout.ts";
 import type { Cluster } from "./cluster.ts";
 import { tokenTimeout } from "./token-failure.ts";
 

@@ -1,4 +1,4 @@
-import { sleep } from "../lib/sleep.ts";
+import { sleep } from "../lib/timers.ts";
 import type { SubscribeOptions } from "./options.ts";
 import { endedMs } from "./partition/consumer-stream.ts";
 import type { Subscribe } from "./subscription.ts";

@@ -1,5 +1,5 @@
 import { DanubeError } from "../errors.ts";
-import { expireAfter } from "../lib/expiry.ts";
+import { expireAfter } from "../lib/timeout.ts";
 import { callAs } from "./caller-context.ts";
 import { publicId } from "./delivery.ts";
 import type { Dispatcher } from "./dispatcher.ts";
@@ -40,13 +40,13 @@ export async function callHandler<T>(
 
   function callWithin(ms: number): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      stopTimer = expireAfter(ms, () => {
+      stopTimer = expireAfter(() => {
         const message = `the handler for message ${publicId(one.delivery)} exceeded "handlerTimeoutMs" (${ms} ms)`;
         timeout = new DanubeError("TIMEOUT", message);
         reject(timeout);
         one.timeOut(timeout);
         stopped = dispatcher.releaseAfter(one, settled, Math.min(ms, maxStoppingMs));
-      });
+      }, ms);
       const settled = Promise.resolve(call()).then(resolve, reject);
     });
   }

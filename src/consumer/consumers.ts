@@ -1,13 +1,12 @@
+import { type Condition, type ConditionSource, sampleMs, stalledAfterMs } from "../cluster/stall-monitor.ts";
 import type { ClientContext } from "../context.ts";
 import { closedError } from "../errors.ts";
-import { countdown } from "../lib/countdown.ts";
 import { createKeyedLock } from "../lib/keyed-lock.ts";
-import { waitFor } from "../lib/wait-for.ts";
+import { countdown, waitFor } from "../lib/timeout.ts";
 import type { SubscriptionHooks } from "../producer/hooks.ts";
 import type { CloseOptions } from "../producer/options.ts";
 import type { CreateProducer } from "../producer/producer.ts";
 import type { Producers } from "../producer/producers.ts";
-import { pendingSubscribe } from "./diagnostics/pending-subscribe.ts";
 import type { RequestDeduplication } from "./duplicates.ts";
 import type { AcknowledgeHook } from "./hooks.ts";
 import { loadConsumer } from "./load-consumer.ts";
@@ -159,6 +158,32 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     close(closeOptions) {
       closing.abort();
       return open.size + background.size > 0 ? closeAll(closeOptions) : undefined;
+    },
+  };
+}
+
+/**
+ * Reports a `subscribe` call that has not resolved. An application is not ready until its subscriptions are open, except
+ * for the temporary ones that it opens per request. The client's own subscriptions count once they take too long.
+ */
+function pendingSubscribe(
+  { topic, subscription, temporary }: ResolvedSubscribeOptions,
+  isInternal: boolean,
+): ConditionSource {
+  let waitedMs = 0;
+  return {
+    sample() {
+      waitedMs += sampleMs;
+      return true;
+    },
+    conditions(): Condition[] {
+      if (!isInternal) {
+        return temporary ? [] : [{ level: "unready", topic, message: `subscribe() to ${topic} has not resolved` }];
+      }
+      const message = `subscription ${subscription} on ${topic} could not be opened for ${waitedMs / 1_000} s; check that the topic exists and that its broker is running`;
+      return waitedMs >= stalledAfterMs
+        ? [{ code: "RECEIVE_STALLED", level: "unready", topic, subscription, message }]
+        : [];
     },
   };
 }

@@ -1,8 +1,7 @@
 import { closedError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
-import { EndSignal } from "../lib/end-signal.ts";
-import { unlessAborted } from "../lib/single-flight.ts";
-import { delay } from "../lib/sleep.ts";
+import { EndSignal, unlessAborted } from "../lib/abort.ts";
+import { delay } from "../lib/timers.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import type { Producer } from "../producer/producer.ts";
 import type { Producers } from "../producer/producers.ts";

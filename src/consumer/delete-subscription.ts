@@ -2,9 +2,9 @@ import { unsubscribe } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { Admin } from "../admin/admin.ts";
 import { askOwner, type NewFeature } from "../cluster/ask-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { unlessAborted } from "../lib/single-flight.ts";
-import { sleep } from "../lib/sleep.ts";
-import { timeLimit } from "../lib/time-limit.ts";
+import { unlessAborted } from "../lib/abort.ts";
+import { timeLimit } from "../lib/timeout.ts";
+import { sleep } from "../lib/timers.ts";
 import { forgetSubscription } from "../protocol/subscription-epochs.ts";
 
 export const deletion: NewFeature = {

@@ -1,12 +1,10 @@
 import { closedError, DanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
-import { EndSignal } from "../lib/end-signal.ts";
-import { expireAfter } from "../lib/expiry.ts";
-import { unlessAborted } from "../lib/single-flight.ts";
-import { sleep } from "../lib/sleep.ts";
+import { EndSignal, unlessAborted } from "../lib/abort.ts";
 import { now } from "../lib/time.ts";
+import { expireAfter, waitFor } from "../lib/timeout.ts";
+import { sleep } from "../lib/timers.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import { waitFor } from "../lib/wait-for.ts";
 import { callAs } from "./caller-context.ts";
 import type { DeadLetters } from "./dead-letters.ts";
 import { type Delivery, type DeliverySource, publicId } from "./delivery.ts";
@@ -451,7 +449,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
       this.abort();
       this.onShutdownTimeout();
     };
-    this.#reader?.onDispose(expireAfter(ms, abort));
+    this.#reader?.onDispose(expireAfter(abort, ms));
   }
 
   /** Resolves when no messages are in flight and any draining reader has ended. */

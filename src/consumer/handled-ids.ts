@@ -1,5 +1,4 @@
-import { setNewest } from "../lib/bounded-map.ts";
-import { RecentSet } from "../lib/recent-set.ts";
+import { RecentSet, setNewest } from "../lib/bounded-collections.ts";
 import { epochOf } from "../protocol/subscription-epochs.ts";
 import type { Delivery } from "./delivery.ts";
 import { createSequenceSet } from "./sequence-set.ts";

@@ -1,7 +1,7 @@
 import type { LockstepSource } from "../lib/lockstep-stream.ts";
 import { inspectedCalls, isCalledByStream } from "../lib/stream-callers.ts";
 import { now } from "../lib/time.ts";
-import { waitFor } from "../lib/wait-for.ts";
+import { waitFor } from "../lib/timeout.ts";
 import { LoopResult } from "./caller-context.ts";
 import type { Delivery } from "./delivery.ts";
 import type { Dispatcher } from "./dispatcher.ts";

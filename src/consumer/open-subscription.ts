@@ -7,26 +7,23 @@ import { closedError, type DanubeError, isDanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
 import { checkInteger, checkOptions } from "../lib/check.ts";
 import { isPlain } from "../lib/cross-realm.ts";
-import { expireAfter } from "../lib/expiry.ts";
 import { lockstepStream } from "../lib/lockstep-stream.ts";
-import { delay } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
-import { waitFor } from "../lib/wait-for.ts";
+import { expireAfter, waitFor } from "../lib/timeout.ts";
+import { delay } from "../lib/timers.ts";
 import { noteReceived } from "../producer/forwarded-attributes.ts";
 import type { Producers } from "../producer/producers.ts";
 import { prepare } from "../schema/encode.ts";
 import { messagesOfCaller } from "./caller-context.ts";
 import { createDeadLetters } from "./dead-letters.ts";
-import { schemaAsWritten } from "./decoding/before-registry.ts";
-import { createPayloadDecoder } from "./decoding/payload-decoder.ts";
+import { createPayloadDecoder, schemaAsWritten } from "./decoding/payload-decoder.ts";
 import { createWriterSchemas, type WriterSchemas } from "./decoding/writer-schemas.ts";
 import type { Delivery } from "./delivery.ts";
 import { checkDispatch, warnOfClose, watchKeys } from "./diagnostics/advice.ts";
 import { explain } from "./diagnostics/explain.ts";
 import { findingsOf } from "./diagnostics/findings.ts";
 import { type Outages, ReceiveStall } from "./diagnostics/receive-stall.ts";
-import { stallsOf } from "./diagnostics/stalls.ts";
-import { tokenStall } from "./diagnostics/token-stall.ts";
+import { stallsOf, tokenStall } from "./diagnostics/stalls.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { isStopped } from "./dispatcher-state.ts";
 import type { RequestDeduplication } from "./duplicates.ts";
@@ -352,11 +349,14 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
   async #waitForHandlers(timeoutMs: number): Promise<void> {
     const dispatcher = this.#dispatcher;
     let aborted: InFlightMessage<T>[] = [];
-    const cancelAbort = expireAfter(Math.max(timeoutMs - stepMs, 0.9 * timeoutMs), () => {
-      aborted = dispatcher.awaited().filter(({ isStopping }) => !isStopping);
-      dispatcher.abort();
-    });
-    const cancelTimeout = expireAfter(timeoutMs, () => dispatcher.onShutdownTimeout());
+    const cancelAbort = expireAfter(
+      () => {
+        aborted = dispatcher.awaited().filter(({ isStopping }) => !isStopping);
+        dispatcher.abort();
+      },
+      Math.max(timeoutMs - stepMs, 0.9 * timeoutMs),
+    );
+    const cancelTimeout = expireAfter(() => dispatcher.onShutdownTimeout(), timeoutMs);
     await waitFor(dispatcher.idle(), timeoutMs);
     cancelAbort();
     cancelTimeout();

@@ -1,6 +1,6 @@
+import { onAbort } from "../lib/abort.ts";
 import { checkInteger, checkOptions, checkSignal } from "../lib/check.ts";
-import { expireAfter } from "../lib/expiry.ts";
-import { onAbort } from "../lib/on-abort.ts";
+import { expireAfter } from "../lib/timeout.ts";
 import type { Delivery } from "./delivery.ts";
 import type { ReadOptions, RunResult } from "./subscription.ts";
 
@@ -24,7 +24,7 @@ export class Reader {
   constructor({ forMs, signal }: ReadOptions, info: ReaderInfo, onEnd: () => void) {
     this.info = info;
     this.#onEnd = onEnd;
-    const stopTimer = forMs === undefined ? undefined : expireAfter(forMs, () => this.end("time"));
+    const stopTimer = forMs === undefined ? undefined : expireAfter(() => this.end("time"), forMs);
     this.#cleanups = [stopTimer, onAbort(signal, () => this.end("signal"))];
   }
 

@@ -1,4 +1,4 @@
-import { toBase64 } from "../lib/base64.ts";
+import { toBase64 } from "../lib/bytes.ts";
 import { checkInteger, checkOptions, checkString } from "../lib/check.ts";
 import { parseJson } from "../lib/json.ts";
 import { attribute } from "../wire/attributes.ts";

@@ -1,7 +1,7 @@
 import { DanubeError, isDanubeError } from "../errors.ts";
 import { checkFunction, checkInteger, checkOneOf } from "../lib/check.ts";
 import { createInFlightWindow, type InFlightItem } from "../lib/in-flight.ts";
-import { sleep } from "../lib/sleep.ts";
+import { sleep } from "../lib/timers.ts";
 import { errorText, syncResult } from "../lib/user-callbacks.ts";
 import { callHandler } from "./call-handler.ts";
 import { type Delivery, publicId } from "./delivery.ts";

@@ -1,4 +1,4 @@
-import { setNewest } from "../lib/bounded-map.ts";
+import { setNewest } from "../lib/bounded-collections.ts";
 
 /** A set of message sequence numbers, grouped by producer session. */
 export interface SequenceSet {

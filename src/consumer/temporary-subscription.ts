@@ -1,6 +1,6 @@
 import { askOwner } from "../cluster/ask-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { unlessAborted } from "../lib/single-flight.ts";
+import { unlessAborted } from "../lib/abort.ts";
 import { recordOf } from "../protocol/topic-admin.ts";
 import { deleteSubscription, deletion } from "./delete-subscription.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";

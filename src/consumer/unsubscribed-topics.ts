@@ -1,6 +1,6 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { nameAtBroker } from "../cluster/topic-shape.ts";
-import { setNewest } from "../lib/bounded-map.ts";
+import { setNewest } from "../lib/bounded-collections.ts";
 import { subscriptionsOf } from "../protocol/subscription-queries.ts";
 
 /**

@@ -1,8 +1,8 @@
-import { createEventLoopRef } from "./event-loop-ref.ts";
-import { graceMs } from "./expiry.ts";
+import { createEventLoopRef } from "./event-loop.ts";
 import { createLinkedList, type LinkedItem, type LinkedList } from "./linked-list.ts";
-import { maxTimerMs } from "./sleep.ts";
 import { clearTimeout, now, setTimeout } from "./time.ts";
+import { graceMs } from "./timeout.ts";
+import { maxTimerMs } from "./timers.ts";
 
 /** An item with a deadline, measured with the monotonic clock in `time.ts`. */
 export interface Due<T> extends LinkedItem<T> {

@@ -1,4 +1,4 @@
-import { unlessAborted } from "./single-flight.ts";
+import { unlessAborted } from "./abort.ts";
 
 /** Runs calls with the same key sequentially. If `signal` aborts while a call waits, its `work` starts immediately. */
 export type KeyedLock = <T>(key: string, signal: AbortSignal, work: () => Promise<T>) => Promise<T>;

@@ -1,4 +1,4 @@
-import { onAbort } from "./on-abort.ts";
+import { unlessAborted } from "./abort.ts";
 
 /**
  * Deduplicates concurrent calls: callers with the same key share one run of `work`. Results are not cached. A caller
@@ -48,14 +48,4 @@ export function singleFlight<K, V>(): SingleFlight<K, V> {
       }
     }
   };
-}
-
-/** Returns a promise that settles like `promise`, but rejects with the abort reason if `signal` aborts first. */
-export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (!signal) {
-    return promise;
-  }
-  return new Promise<T>((resolve, reject) => {
-    promise.then(resolve, reject).finally(onAbort(signal, () => reject(signal.reason)));
-  });
 }

@@ -8,7 +8,7 @@ import type { Admin } from "../admin/admin.ts";
 import { askOwner, type NewFeature } from "../cluster/ask-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { namesAtBrokers } from "../cluster/topic-shape.ts";
-import { unlessAborted } from "../lib/single-flight.ts";
+import { unlessAborted } from "../lib/abort.ts";
 import { storedRangeOf } from "../protocol/stored-log.ts";
 import type { Ask } from "../wire/rpc.ts";
 import type { ResolvedProducerOptions } from "./options.ts";

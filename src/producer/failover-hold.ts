@@ -1,7 +1,7 @@
 import type { Failover } from "../cluster/failovers.ts";
-import { onAbort } from "../lib/on-abort.ts";
-import { delay, sleep } from "../lib/sleep.ts";
+import { onAbort } from "../lib/abort.ts";
 import { now } from "../lib/time.ts";
+import { delay, sleep } from "../lib/timers.ts";
 import type { QueueEntry } from "./queue-entry.ts";
 
 /** What a hold needs to know about the sender of its partition. */

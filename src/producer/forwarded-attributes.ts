@@ -1,5 +1,5 @@
 import type { EventLog } from "../events.ts";
-import { RecentSet } from "../lib/recent-set.ts";
+import { RecentSet } from "../lib/bounded-collections.ts";
 import { attribute } from "../wire/attributes.ts";
 import { attributesOn } from "../wire/control-attributes.ts";
 import type { SendOptions } from "./options.ts";

@@ -1,7 +1,7 @@
 import { topicPartitions } from "../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { partitionCount, shapeOf } from "../cluster/topic-shape.ts";
-import { setNewest } from "../lib/bounded-map.ts";
+import { setNewest } from "../lib/bounded-collections.ts";
 import { now } from "../lib/time.ts";
 import type { ProducerOptions } from "./options.ts";
 import type { Purpose } from "./purpose.ts";

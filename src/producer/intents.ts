@@ -6,7 +6,7 @@ import { findShape } from "../cluster/find-shape.ts";
 import { recover } from "../cluster/recovery.ts";
 import { namesAtBrokers } from "../cluster/topic-shape.ts";
 import type { ClientContext } from "../context.ts";
-import { unlessAborted } from "../lib/single-flight.ts";
+import { unlessAborted } from "../lib/abort.ts";
 import { dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import type { ResolvedProducerOptions } from "./options.ts";

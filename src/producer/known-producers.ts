@@ -1,4 +1,4 @@
-import { setNewest } from "../lib/bounded-map.ts";
+import { setNewest } from "../lib/bounded-collections.ts";
 import { now } from "../lib/time.ts";
 import type { Schema } from "../schema/schema.ts";
 import type { ResolvedProducerOptions } from "./options.ts";

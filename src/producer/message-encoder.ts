@@ -1,5 +1,5 @@
 import { StreamMessage } from "../../gen/danube/danube_api_wire.ts";
-import { writeUint32 } from "../lib/uint32.ts";
+import { writeUint32 } from "../lib/bytes.ts";
 import { prefixBytes } from "../transport/broker-transport.ts";
 import { utf8Length, varintLength, writeText, writeVarint } from "../wire/bytes.ts";
 

@@ -6,8 +6,8 @@ import { judge, type Verdict } from "../cluster/error-table.ts";
 import type { Failover } from "../cluster/failovers.ts";
 import { recover } from "../cluster/recovery.ts";
 import { DanubeError, withOutcome } from "../errors.ts";
+import { nextMicrotask } from "../lib/event-loop.ts";
 import { createInFlightWindow } from "../lib/in-flight.ts";
-import { nextMicrotask } from "../lib/next-microtask.ts";
 import { now } from "../lib/time.ts";
 import { maxTimeoutMs } from "../transport/broker-transport.ts";
 import { FailoverHold } from "./failover-hold.ts";
@@ -15,7 +15,6 @@ import type { SendAttemptHook, SentMessage } from "./hooks.ts";
 import { isFor, type MessageId, readdressed, release, sizeOf } from "./message.ts";
 import type { Order, Resend } from "./options.ts";
 import type { MessageSender, QueueEntry } from "./queue-entry.ts";
-import { SendLatency } from "./send-latency.ts";
 import type { Destination } from "./send-stalls.ts";
 import type { BrokerProducer, TopicProducer } from "./topic-producer.ts";
 
@@ -307,4 +306,39 @@ export function tooLarge(size: number, limit: number): DanubeError {
 function asUnknown(error: DanubeError): DanubeError {
   const message = `${error.message}; the message may have been accepted and was not retried`;
   return new DanubeError("UNAVAILABLE", message, { cause: error, outcome: "unknown" });
+}
+
+/** The weight of a new sample in the moving average, as in TCP's estimate of the round-trip time. */
+const weight = 1 / 8;
+
+/** Estimates how long a successful send attempt takes. Times one attempt at a time, so most messages cost nothing. */
+class SendLatency {
+  #averageMs: number | undefined;
+  #timed: object | undefined;
+  #startedAt = 0;
+
+  get averageMs(): number | undefined {
+    return this.#averageMs;
+  }
+
+  onStart(message: object): void {
+    if (!this.#timed) {
+      this.#timed = message;
+      this.#startedAt = now();
+    }
+  }
+
+  onAcknowledged(message: object): void {
+    if (this.#timed === message) {
+      const ms = now() - this.#startedAt;
+      this.#averageMs = weight * ms + (1 - weight) * (this.#averageMs ?? ms);
+      this.#timed = undefined;
+    }
+  }
+
+  onFailed(message: object): void {
+    if (this.#timed === message) {
+      this.#timed = undefined;
+    }
+  }
 }

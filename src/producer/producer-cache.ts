@@ -4,14 +4,18 @@ import { directTarget } from "../cluster/connection-pool.ts";
 import type { ClusterOptions } from "../cluster/options.ts";
 import type { Owner } from "../cluster/ownership.ts";
 import { maxPartitions, partitionName } from "../cluster/topic-shape.ts";
+import { unlessAborted } from "../lib/abort.ts";
 import { printable } from "../lib/safe-text.ts";
-import { unlessAborted } from "../lib/single-flight.ts";
-import { timeLimit } from "../lib/time-limit.ts";
+import { timeLimit } from "../lib/timeout.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import type { Codec } from "../schema/encode.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
-import type { ProducerCache } from "./producer-state.ts";
-import { type ProducerStateStore, partitionsTrustMs, type TopicProducersState } from "./producer-state.ts";
+import {
+  type ProducerCache,
+  type ProducerStateStore,
+  partitionsTrustMs,
+  type TopicProducersState,
+} from "./producer-state.ts";
 import { hashModulo } from "./routing.ts";
 import type { BrokerProducer, TopicProducerState } from "./topic-producer.ts";
 

@@ -1,5 +1,5 @@
 import { DanubeError } from "../errors.ts";
-import { nextMicrotask } from "../lib/next-microtask.ts";
+import { nextMicrotask } from "../lib/event-loop.ts";
 import { createQueue } from "../lib/queue.ts";
 import { clearTimeout, setTimeout } from "../lib/time.ts";
 import type { SendRate } from "./send-rate.ts";

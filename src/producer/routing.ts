@@ -1,5 +1,5 @@
-import { setNewest } from "../lib/bounded-map.ts";
-import { utf8 } from "../lib/utf8.ts";
+import { setNewest } from "../lib/bounded-collections.ts";
+import { utf8 } from "../lib/bytes.ts";
 
 /** The message fields that are passed to a {@link Route}. */
 export interface RoutedMessage {

@@ -1,8 +1,8 @@
 import { DanubeError } from "../errors.ts";
 import type { Tally } from "../events.ts";
 import type { Deadlines } from "../lib/deadlines.ts";
-import { expireAfter } from "../lib/expiry.ts";
 import { now } from "../lib/time.ts";
+import { expireAfter } from "../lib/timeout.ts";
 import type { EncodedMessage } from "./message.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 import type { PartitionSender } from "./partition-sender.ts";
@@ -144,7 +144,7 @@ export function closeSendQueue(topic: string, queue: SendQueue): Closing {
   return {
     done,
     giveUpAfter(timeoutMs) {
-      void done.then(expireAfter(timeoutMs, giveUp));
+      void done.then(expireAfter(giveUp, timeoutMs));
     },
   };
 }

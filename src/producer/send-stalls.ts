@@ -2,7 +2,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { isBrokerDown } from "../cluster/failovers.ts";
 import { type ConditionSource, type StallReport, sampleMs, stalledAfterMs } from "../cluster/stall-monitor.ts";
 import { type DanubeError, isDanubeError } from "../errors.ts";
-import { setNewest } from "../lib/bounded-map.ts";
+import { setNewest } from "../lib/bounded-collections.ts";
 import { now } from "../lib/time.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 import { watchRetries } from "./retried-failure.ts";

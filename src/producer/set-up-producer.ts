@@ -3,17 +3,17 @@ import { namesAtBrokers, partitionCount } from "../cluster/topic-shape.ts";
 import { type CallLimits, withinTime } from "../cluster/within-time.ts";
 import type { ClientContext } from "../context.ts";
 import { DanubeError, inFullEntries, isDanubeError } from "../errors.ts";
-import { unlessAborted } from "../lib/single-flight.ts";
+import { unlessAborted } from "../lib/abort.ts";
 import { now } from "../lib/time.ts";
 import { prepare } from "../schema/encode.ts";
 import { newest } from "../wire/generation.ts";
 import { extendSubscriptions } from "./added-partitions.ts";
-import { withFirstSendCheck } from "./first-send.ts";
 import type { SubscriptionHooks } from "./hooks.ts";
 import { applyIntent } from "./intents.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 import { prefetchOwners } from "./prefetch.ts";
 import type { ProducerStateStore } from "./producer-state.ts";
+import type { TopicProducer } from "./topic-producer.ts";
 import {
   createTopicProducers,
   releaseTopicProducers,
@@ -148,4 +148,32 @@ function explainMismatch(error: unknown, topic: string): unknown {
     return new DanubeError(error.code, message, { cause: error });
   }
   return error;
+}
+
+/** Runs `check` once, when the first message is sent, and holds messages back until it has finished. */
+function withFirstSendCheck(topicProducer: TopicProducer, check: (() => Promise<void>) | undefined): TopicProducer {
+  if (!check) {
+    return topicProducer;
+  }
+  let checking: Promise<unknown> | undefined;
+  let isChecked = false;
+  return {
+    topic: topicProducer.topic,
+    state: topicProducer.state,
+    lost: (producer, because) => topicProducer.lost(producer, because),
+    alive: (producer, signal) => topicProducer.alive(producer, signal),
+    latest: () => topicProducer.latest(),
+    trouble: () => topicProducer.trouble(),
+    troubledSince: () => topicProducer.troubledSince(),
+    failover: () => topicProducer.failover(),
+    dispatch: () => topicProducer.dispatch(),
+    leave: topicProducer.leave,
+    current: () => (isChecked ? topicProducer.current() : undefined),
+    async get(signal) {
+      // The check outlives a message that times out, so that short timeouts cannot restart it forever.
+      checking ??= check().then(() => (isChecked = true));
+      await unlessAborted(checking, signal);
+      return topicProducer.get(signal);
+    },
+  };
 }

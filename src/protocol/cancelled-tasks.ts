@@ -1,4 +1,4 @@
-import { RecentSet } from "../lib/recent-set.ts";
+import { RecentSet } from "../lib/bounded-collections.ts";
 import { attribute } from "../wire/attributes.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
 

@@ -1,8 +1,8 @@
 import { nack, topicLookup } from "../../gen/danube/danube_api_wire.ts";
 import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
-import { onAbort } from "../lib/on-abort.ts";
-import { sleep } from "../lib/sleep.ts";
+import { onAbort } from "../lib/abort.ts";
+import { sleep } from "../lib/timers.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";

@@ -4,7 +4,7 @@
 
 import { getTopicTimeRange, type PeekedMessage, peekMessages } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { DanubeError } from "../errors.ts";
-import { sleep } from "../lib/sleep.ts";
+import { sleep } from "../lib/timers.ts";
 import type { Ask } from "../wire/rpc.ts";
 
 const maxAttempts = 4;

@@ -1,7 +1,7 @@
 // The process remembers handled messages and checkpoints by topic and subscription name. Deleting a subscription or
 // moving its cursor starts a new epoch. State from earlier epochs no longer applies and is eventually evicted.
 
-import { setNewest } from "../lib/bounded-map.ts";
+import { setNewest } from "../lib/bounded-collections.ts";
 
 /** Maximum number of tracked subscriptions. An eviction starts a new epoch, which at worst causes duplicates. */
 const maxSubscriptions = 16_384;

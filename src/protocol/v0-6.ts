@@ -1,11 +1,13 @@
 import { createProducer, DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_api_wire.ts";
 import type { BrokerClient } from "../cluster/broker-client.ts";
+import type { Target } from "../cluster/connection-pool.ts";
 import type { EventLog } from "../events.ts";
+import { now } from "../lib/time.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
-import type { Dialect } from "./dialect.ts";
+import type { Dialect, Limits } from "./dialect.ts";
+import { knowsExtendVisibility } from "./feature-probes.ts";
 import { warnOfRetention } from "./retention.ts";
-import { createStrictness } from "./strict-dispatch.ts";
 
 export interface RegistryDialectOptions {
   brokers: BrokerClient;
@@ -46,4 +48,30 @@ function unlessRefused(reason: unknown): undefined {
   if (!isAnswer(reason) || reason.status !== Code.FailedPrecondition) {
     throw reason;
   }
+}
+
+/**
+ * Whether the broker rejects a non-reliable producer on a reliable topic, as Danube 0.16 and earlier do. On such a
+ * broker, creating a producer reveals the topic's dispatch mode without another call.
+ */
+type IsStrict = (target: Target, limits: Limits) => Promise<boolean>;
+
+/**
+ * How long a probe result is cached. The result expires because the broker may be upgraded or a proxy may route to a
+ * different broker.
+ */
+const trustMs = 60_000;
+
+/** Creates an {@link IsStrict} check that probes each broker at most once a minute. */
+function createStrictness(brokers: BrokerClient): IsStrict {
+  const known = new WeakMap<Target, { readonly until: number; readonly answer: Promise<boolean> }>();
+  return (target, limits) => {
+    let last = known.get(target);
+    if (!last || last.until < now()) {
+      const isLater = knowsExtendVisibility(brokers, target, limits).catch(() => true);
+      last = { until: now() + trustMs, answer: isLater.then((yes) => !yes) };
+      known.set(target, last);
+    }
+    return last.answer;
+  };
 }

@@ -1,8 +1,9 @@
-import type { GetSchemaResponse, RegisterSchemaResponse } from "../../gen/danube_schema/schema_registry_wire.ts";
 import {
+  type GetSchemaResponse,
   getLatestSchema,
   getSchema,
   listVersions,
+  type RegisterSchemaResponse,
   registerSchema,
 } from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -10,7 +11,7 @@ import { directTarget } from "../cluster/connection-pool.ts";
 import { recover } from "../cluster/recovery.ts";
 import type { DanubeError } from "../errors.ts";
 import { jsonable } from "../lib/bigint-json.ts";
-import { utf8 } from "../lib/utf8.ts";
+import { utf8 } from "../lib/bytes.ts";
 import { isUnknownCall } from "../protocol/other-generation.ts";
 import { unwrapDefinition } from "../schema/definitions.ts";
 import type { SchemaType } from "../schema/schema.ts";

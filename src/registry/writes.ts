@@ -1,7 +1,7 @@
 import { deleteSchemaVersion, setCompatibilityMode } from "../../gen/danube_schema/schema_registry_wire.ts";
 import { isDanubeError } from "../errors.ts";
-import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
+import { sleep } from "../lib/timers.ts";
 import type { Definition, RegistrationNotes, Registry } from "./registry.ts";
 import type { Compatibility, Registration } from "./schemas.ts";
 

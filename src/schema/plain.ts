@@ -1,7 +1,7 @@
+import { utf8 } from "../lib/bytes.ts";
 import { checkString, kindOf } from "../lib/check.ts";
 import { bytesIn } from "../lib/cross-realm.ts";
 import { whatToAwait } from "../lib/json.ts";
-import { utf8 } from "../lib/utf8.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions } from "./schema.ts";
 
 // Schemas without a definition, which the broker identifies by their type alone.

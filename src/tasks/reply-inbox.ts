@@ -6,7 +6,6 @@ import { DanubeError } from "../errors.ts";
 import { detailsOf } from "../lib/error-details.ts";
 import { now } from "../lib/time.ts";
 import { attribute } from "../wire/attributes.ts";
-import { ReplyLag } from "./reply-lag.ts";
 import { RequestSlots } from "./request-slots.ts";
 
 /** The largest safe backlog. Danube 0.17 and earlier lose messages if a subscription falls further behind. */
@@ -235,5 +234,34 @@ export class ReplyInbox {
     this.#previous?.requests.clear();
     this.#removePreviousIfUnused();
     await Promise.all([this.#previous?.removed, this.#remove(this.#current)]);
+  }
+}
+
+/**
+ * A subscription is behind if it has received this many consecutive replies for other clients, and their age exceeds
+ * the baseline by at least `minLagMs`.
+ */
+const minStreak = 20;
+const minLagMs = 1_000;
+
+/** Detects that a reply subscription is behind because of replies for other clients. */
+class ReplyLag {
+  #streak = 0;
+  /** The lowest reply age seen so far, which reflects latency plus clock skew. */
+  #baselineMs = Number.POSITIVE_INFINITY;
+  #lagMs = 0;
+  #readAt = 0;
+
+  onReply(publishedAt: Date, isOwn: boolean): void {
+    const ageMs = Date.now() - publishedAt.getTime();
+    this.#baselineMs = Math.min(this.#baselineMs, ageMs);
+    this.#lagMs = ageMs - this.#baselineMs;
+    this.#streak = isOwn ? 0 : this.#streak + 1;
+    this.#readAt = now();
+  }
+
+  /** Whether the subscription has a backlog. A subscription that has received nothing recently counts as caught up. */
+  isBehind(): boolean {
+    return this.#streak >= minStreak && this.#lagMs >= minLagMs && now() - this.#readAt < minLagMs;
   }
 }

@@ -3,10 +3,10 @@ import { tokenTimeout } from "../cluster/token-failure.ts";
 import type { Message } from "../consumer/message.ts";
 import { closedError, DanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
+import { onAbort } from "../lib/abort.ts";
 import { checkOptions } from "../lib/check.ts";
-import { expireAfter } from "../lib/expiry.ts";
-import { onAbort } from "../lib/on-abort.ts";
 import { now } from "../lib/time.ts";
+import { expireAfter } from "../lib/timeout.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import { givenAttributes } from "../producer/forwarded-attributes.ts";
 import { checkSendOptions, type SendOptions } from "../producer/options.ts";
@@ -111,7 +111,7 @@ export async function request<T, R>(
       stops.push(
         onAbort(closed, () => fail(closedError(`the requester of ${topic}`))),
         onAbort(signal, () => fail(new DanubeError("CANCELED", "the request was aborted", { cause: signal?.reason }))),
-        expireAfter(timeoutMs, () => fail(timedOut())),
+        expireAfter(() => fail(timedOut()), timeoutMs),
       );
       send(inbox.add(id, { topic, tasks: tasksOf(attributes), answer, fail })).catch(fail);
     });

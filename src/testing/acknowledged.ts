@@ -1,7 +1,7 @@
 import { DanubeError } from "../errors.ts";
 import { printable } from "../lib/safe-text.ts";
-import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
+import { sleep } from "../lib/timers.ts";
 import type { ClusterTopics } from "./cluster-topics.ts";
 import type { Stored } from "./consumers/stored.ts";
 

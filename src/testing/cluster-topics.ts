@@ -1,6 +1,6 @@
 import { DanubeError } from "../errors.ts";
-import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
+import { sleep } from "../lib/timers.ts";
 import type { ClusterMetadata, TopicRecord } from "./metadata.ts";
 import type { Topic } from "./topic.ts";
 

@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { checkOptions } from "../lib/check.ts";
-import { sleep } from "../lib/sleep.ts";
+import { sleep } from "../lib/timers.ts";
 import type { Exchange } from "./http2/exchange.ts";
 import type { Fault, Rpc } from "./types.ts";
 

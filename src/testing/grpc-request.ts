@@ -1,5 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { readUint32 } from "../lib/uint32.ts";
+import { readUint32 } from "../lib/bytes.ts";
 import { prefixBytes } from "../transport/broker-transport.ts";
 import { type Exchange, headerOf } from "./http2/exchange.ts";
 

@@ -1,5 +1,5 @@
-import { toBase64 } from "../lib/base64.ts";
 import { digits, jsonForm } from "../lib/bigint-json.ts";
+import { toBase64 } from "../lib/bytes.ts";
 import { isBytes } from "../lib/cross-realm.ts";
 
 const form = jsonForm((value) => (isBytes(value) ? toBase64(value) : digits(value)));

@@ -1,4 +1,4 @@
-import { sleep } from "../lib/sleep.ts";
+import { sleep } from "../lib/timers.ts";
 import { has } from "../protocol/features.ts";
 import type { Broker } from "./broker.ts";
 import type { ServedTopic } from "./cluster-topics.ts";

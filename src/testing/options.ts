@@ -1,6 +1,7 @@
 import { isUnspecified, typedUrl } from "../cluster/broker-url.ts";
 import { checkInteger, checkNonEmptyString, checkOneOf, checkOptions, describe } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
+import { isRuntimeBefore, runtimeVersion } from "../lib/runtime-version.ts";
 import { has, type Version } from "../protocol/features.ts";
 import { resolveFaults } from "./broker-faults.ts";
 import { createRedelivery } from "./consumers/redelivery.ts";
@@ -8,7 +9,6 @@ import type { Dispatch } from "./consumers/subscription.ts";
 import { hasAdminPort, versionOf } from "./generations.ts";
 import { createTimers } from "./timers.ts";
 import type { BrokerOptions, WebOptions } from "./types.ts";
-import { resolveWebOptions } from "./web/options.ts";
 
 // biome-ignore format: a list of words
 const optionNames = [
@@ -111,4 +111,36 @@ function inUrls(name: string, host: string): string {
 /** Replaces a wildcard address with the loopback address. */
 function reachable(host: string): string {
   return !isUnspecified(`http://${host}`) ? host : host === "0.0.0.0" ? "127.0.0.1" : "[::1]";
+}
+
+/** Validates the `web` option. Returns `undefined` if gRPC-Web is off. */
+function resolveWebOptions(web: BrokerOptions["web"]): WebOptions | undefined {
+  if (web === undefined || web === false) {
+    return undefined;
+  }
+  // Older versions of Bun cannot send response headers ahead of the body, so subscribe() would hang.
+  if (isRuntimeBefore("Bun", "1.2.23")) {
+    throw optionError("web", `requires Bun 1.2.23 or later; the current version is ${runtimeVersion.Bun}`);
+  }
+  if (web === true) {
+    return {};
+  }
+  checkOptions('the "web" option', web, ["port", "origins"]);
+  checkInteger("web.port", web.port ?? 0, 0, 65_535);
+  if (web.origins !== undefined && !Array.isArray(web.origins)) {
+    throw optionError("web.origins", `must be an array; received ${describe(web.origins)}`);
+  }
+  return { port: web.port, origins: web.origins?.map(normalizeOrigin) };
+}
+
+/** Returns the origin as browsers send it: in lowercase, without a default port or a trailing slash. */
+function normalizeOrigin(given: string): string {
+  const url = URL.canParse(given) ? new URL(given) : undefined;
+  if (!url || url.href !== `${url.origin}/` || url.hostname.includes("*")) {
+    throw optionError(
+      "web.origins",
+      `must contain origins such as "https://app.example.com"; received ${describe(given)}`,
+    );
+  }
+  return url.origin;
 }

@@ -1,6 +1,6 @@
 import { createServer, type Server } from "node:net";
-import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
+import { sleep } from "../lib/timers.ts";
 
 const patienceMs = 10_000;
 const tries = 20;

@@ -1,8 +1,8 @@
 import { create } from "@bufbuild/protobuf";
 import { type StreamMessage, StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
+import { utf8 } from "../lib/bytes.ts";
 import { checkOptions, checkString } from "../lib/check.ts";
 import { bytesIn } from "../lib/cross-realm.ts";
-import { utf8 } from "../lib/utf8.ts";
 import { defaultRoute, type Route } from "../producer/routing.ts";
 import type { BinaryData } from "../schema/plain.ts";
 import type { ClusterTopics } from "./cluster-topics.ts";

@@ -7,7 +7,7 @@ import { DanubeError, isDanubeError, topicNotFound } from "../errors.ts";
 import { checkOptions } from "../lib/check.ts";
 import { createKeyedLock } from "../lib/keyed-lock.ts";
 import { clearTimeout, setTimeout } from "../lib/time.ts";
-import { waitFor } from "../lib/wait-for.ts";
+import { waitFor } from "../lib/timeout.ts";
 import { selectTransport, type TransportTable } from "../transport/select-transport.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
 import { messageInJson } from "./message-in-json.ts";

@@ -1,17 +1,23 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { EmptySchema } from "@bufbuild/protobuf/wkt";
-import type { ConnectRouter } from "@connectrpc/connect";
+import { Code, type ConnectRouter } from "@connectrpc/connect";
 import {
   Discovery,
   TopicLookupResponse_LookupType as LookupType,
   ProducerService,
 } from "../../gen/danube/danube_api_pb.ts";
-import { sleep } from "../lib/sleep.ts";
-import { has } from "../protocol/features.ts";
+import { AuthService, ErrorType, Discovery as LegacyDiscovery } from "../../gen/danube_0_4/danube_api_pb.ts";
+import { sleep } from "../lib/timers.ts";
+import { type Feature, has, type Version } from "../protocol/features.ts";
+import { type AccessRecords, registerSecurityAdmin } from "./admin/access.ts";
+import { registerBrokerAdmin, registerNamespaceAdmin } from "./admin/brokers.ts";
+import type { AdminServiceOptions } from "./admin/cluster.ts";
+import { registerTopicAdmin } from "./admin/topics.ts";
 import type { Around } from "./around.ts";
 import type { Broker } from "./broker.ts";
 import { producerRequestReader } from "./producer-request.ts";
 import type { Shared } from "./shared.ts";
+import type { BrokerFault } from "./types.ts";
 
 /** How long a real broker takes to write the metadata of a new topic. */
 const creationMs = 10;
@@ -91,4 +97,74 @@ export function registerServices(
       return { requestId: wanted.requestId, producerId, producerName: wanted.name };
     }),
   );
+}
+
+/** Registers the RPCs that only older brokers have. */
+export function registerLegacyServices(
+  router: ConnectRouter,
+  { shared, around }: { shared: Shared; around: Around },
+): void {
+  const { metadata, failures, credentials, topicNames } = shared;
+
+  router.rpc(AuthService.method.authenticate, ({ apiKey }, context) =>
+    around("Authenticate", context, () => ({ token: credentials.exchange(apiKey) })),
+  );
+
+  router.rpc(LegacyDiscovery.method.getSchema, ({ requestId, topic }, context) =>
+    around("GetSchema", context, () => {
+      // Real brokers assume that all partitions share a schema, and that any topic whose name starts with the requested
+      // name is a partition.
+      const [first] = metadata.partitionsOf(topicNames(topic));
+      if (first === undefined) {
+        const message = `Unable to find the requested topic: ${topic}`;
+        throw failures.of(message, Code.NotFound, ErrorType.TOPIC_NOT_FOUND);
+      }
+      const schema = metadata.topics.get(first)?.schema;
+      if (!schema) {
+        return { requestId };
+      }
+      const { name, type, definition } = schema;
+      return { requestId, schema: { name, typeSchema: type, schemaData: new Uint8Array(definition) } };
+    }),
+  );
+}
+
+/** Path prefixes of RPCs, each paired with the feature that a broker needs in order to serve those RPCs. */
+const calls: readonly (readonly [feature: Feature, path: string])[] = [
+  ["inlineSchema", "/danube.Discovery/GetSchema"],
+  ["apiKeys", "/danube.AuthService/"],
+  ["registry", "/danube_schema.SchemaRegistry/"],
+  ["topicSchemaConfig", "/danube_schema.SchemaRegistry/ConfigureTopicSchema"],
+  ["topicSchemaConfig", "/danube_schema.SchemaRegistry/UpdateTopicValidationPolicy"],
+  ["topicSchemaConfig", "/danube_schema.SchemaRegistry/GetTopicSchemaConfig"],
+  ["listSubjects", "/danube_schema.SchemaRegistry/ListSubjects"],
+  ["nack", "/danube.ConsumerService/Nack"],
+  ["leases", "/danube.ConsumerService/ExtendVisibility"],
+  ["tasks", "/danube.ConsumerService/ReportProgress"],
+  ["tasks", "/danube.ConsumerService/CancelTaskTree"],
+  ["adminWithClients", "/danube_admin."],
+];
+
+/** Removes from the router the RPCs that the given Danube version does not implement. */
+export function removeMissing({ handlers }: ConnectRouter, version: Version, faults: ReadonlySet<BrokerFault>): void {
+  const missing = calls.filter(
+    ([feature]) => !has(version, feature) || (feature === "leases" && faults.has("ack-timeout-is-fixed")),
+  );
+  const present = handlers.filter(({ requestPath }) => !missing.some(([, path]) => requestPath.startsWith(path)));
+  handlers.splice(0, handlers.length, ...present);
+}
+
+/**
+ * Registers a broker's admin API, which uses the error messages of Danube 0.15.1. The roles and bindings in `access`
+ * are shared by all brokers.
+ */
+export function registerAdminServices(
+  router: ConnectRouter,
+  options: AdminServiceOptions,
+  access: AccessRecords,
+): void {
+  registerBrokerAdmin(router, options);
+  registerNamespaceAdmin(router, options);
+  registerTopicAdmin(router, options);
+  registerSecurityAdmin(router, options, access);
 }

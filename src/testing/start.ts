@@ -2,9 +2,8 @@ import type { ConnectRouter } from "@connectrpc/connect";
 import { createAcknowledged } from "./acknowledged.ts";
 import type { AccessRecords } from "./admin/access.ts";
 import type { AdminCluster } from "./admin/cluster.ts";
-import { registerAdminServices } from "./admin/service.ts";
 import { createAround } from "./around.ts";
-import { createBroker } from "./broker.ts";
+import { type Broker, createBroker } from "./broker.ts";
 import type { BugStall, Loss } from "./bug-reports.ts";
 import { createClusterTopics } from "./cluster-topics.ts";
 import { connectCalls } from "./connect-calls.ts";
@@ -12,14 +11,12 @@ import { registerConsumerService } from "./consumers/service.ts";
 import { createTopic } from "./create-topic.ts";
 import { createAcceptedCredentials } from "./credentials.ts";
 import { createFailures } from "./failures.ts";
-import { watchTimers } from "./faked-timers.ts";
 import { createFaults } from "./faults.ts";
 import type { RequestHandler } from "./http2/exchange.ts";
-import { registerLegacyServices } from "./legacy-services.ts";
+import { schemaState } from "./inline-schema.ts";
 import { messageCalls } from "./message-calls.ts";
 import { messageInJson } from "./message-in-json.ts";
 import { createMetadata, type TopicRecord } from "./metadata.ts";
-import { removeMissing } from "./missing-calls.ts";
 import { type Node, Nodes } from "./nodes.ts";
 import { resolveBrokerOptions } from "./options.ts";
 import { retainPorts } from "./ports.ts";
@@ -27,12 +24,18 @@ import { createProxy } from "./proxy.ts";
 import { createPublish } from "./publish.ts";
 import { registerSchemaService } from "./schema/service.ts";
 import { createHttp2Server } from "./server.ts";
-import { type Advertised, registerServices } from "./services.ts";
+import {
+  type Advertised,
+  registerAdminServices,
+  registerLegacyServices,
+  registerServices,
+  removeMissing,
+} from "./services.ts";
 import type { Shared } from "./shared.ts";
+import { watchTimers } from "./timers.ts";
 import { maxAccepted } from "./topic.ts";
 import { createTopicNames } from "./topic-names.ts";
-import { topicState } from "./topic-state.ts";
-import type { BrokerOptions, SuspendableBroker } from "./types.ts";
+import type { BrokerOptions, SuspendableBroker, TopicState } from "./types.ts";
 import type { WebServer } from "./web/server.ts";
 
 /**
@@ -236,4 +239,25 @@ export async function startObservedBroker(
   };
   const stalls = () => nodes.all.flatMap(({ broker }) => [...broker.loaded.values()].flatMap((one) => one.stalls()));
   return { broker, stalls };
+}
+
+/** Builds the entry that `topics()` returns for a topic. */
+function topicState(record: TopicRecord, brokers: readonly Broker[]): TopicState {
+  const { name: topic, reliable, schema, retention, owner } = record;
+  const holders = brokers.filter(({ loaded }) => loaded.has(topic));
+  return {
+    topic,
+    dispatch: reliable ? "reliable" : "non-reliable",
+    ...(schema && { schema: schemaState(schema) }),
+    ...(retention && { retention }),
+    owner,
+    servedBy: holders.map(({ index }) => index),
+    producers: holders.flatMap(({ index, loaded }) =>
+      [...(loaded.get(topic)?.producers.values() ?? [])].map(({ name, exclusive }) => ({
+        name,
+        access: exclusive ? ("exclusive" as const) : ("shared" as const),
+        broker: index,
+      })),
+    ),
+  };
 }

@@ -1,8 +1,8 @@
 import type { Message, NackOptions } from "../consumer/message.ts";
 import type { HandlerContext } from "../consumer/subscription.ts";
+import { utf8 } from "../lib/bytes.ts";
 import { checkOptions } from "../lib/check.ts";
 import { isBytes } from "../lib/cross-realm.ts";
-import { utf8 } from "../lib/utf8.ts";
 
 /** A message created by {@link createTestMessage}. It records the handler's `ack()`, `nack()` and `reply()` calls. */
 export interface TestMessage<T = Uint8Array> extends Message<T> {

@@ -1,5 +1,5 @@
+import { nextMicrotask } from "../lib/event-loop.ts";
 import { createFairQueue } from "../lib/fair-queue.ts";
-import { nextMicrotask } from "../lib/next-microtask.ts";
 import { createSendWindow } from "../lib/send-window.ts";
 import { now } from "../lib/time.ts";
 import type { BrokerTransport, Cancelable, UnaryCallHandle, UnaryListener, UnaryRequest } from "./broker-transport.ts";

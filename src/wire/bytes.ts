@@ -1,4 +1,4 @@
-import { utf8 } from "../lib/utf8.ts";
+import { utf8 } from "../lib/bytes.ts";
 
 // Protobuf encoding primitives for the per-message hot path.
 

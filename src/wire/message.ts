@@ -1,6 +1,5 @@
-import { concat } from "../lib/concat.ts";
+import { concat, utf8 } from "../lib/bytes.ts";
 import { isBytes } from "../lib/cross-realm.ts";
-import { utf8 } from "../lib/utf8.ts";
 
 // Encodes and decodes Protobuf with the field tables that `buf generate` writes to gen/. Loading protobuf-es would take
 // longer than loading the rest of the client. The tests in test/unit/wire compare this codec with protobuf-es.

@@ -1,7 +1,7 @@
 import type { ConnectOptions } from "@danube-messaging/client";
 import type { BrokerOptions } from "@danube-messaging/client/testing";
 import { describe, expect, test } from "vitest";
-import { sleep } from "../../src/lib/sleep.ts";
+import { sleep } from "../../src/lib/timers.ts";
 import { refusingPort } from "../refusing-port.ts";
 import { manners } from "../soak/publisher.ts";
 import { runRound } from "../soak/round.ts";

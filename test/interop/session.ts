@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { sleep } from "../../src/lib/sleep.ts";
+import { sleep } from "../../src/lib/timers.ts";
 import type { CallFailure } from "../../src/transport/call-failure.ts";
 import { dialNode } from "../../src/transport/dial/node.ts";
 import { prepareFields } from "../../src/transport/http2/hpack/encoder.ts";

@@ -1,5 +1,5 @@
 import type { EmbeddedBroker } from "@danube-messaging/client/testing";
-import { sleep } from "../../src/lib/sleep.ts";
+import { sleep } from "../../src/lib/timers.ts";
 import type { BugWindows } from "./bug-windows.ts";
 import type { HandledAccount, HandledLedger } from "./handled.ts";
 import type { Publisher } from "./publisher.ts";

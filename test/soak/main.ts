@@ -24,7 +24,7 @@ import { readFileSync } from "node:fs";
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { connect, type DanubeEvent } from "@danube-messaging/client";
-import { sleep } from "../../src/lib/sleep.ts";
+import { sleep } from "../../src/lib/timers.ts";
 import type { BrokerGeneration } from "../../src/testing/generations.ts";
 import { realBrokers } from "../real-brokers.ts";
 import { seeded } from "../unit/support/random.ts";

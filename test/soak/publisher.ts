@@ -1,5 +1,5 @@
 import type { Danube, DanubeError, DanubeEvent, Producer, ProducerOptions } from "@danube-messaging/client";
-import { sleep } from "../../src/lib/sleep.ts";
+import { sleep } from "../../src/lib/timers.ts";
 import type { Random } from "../unit/support/random.ts";
 import { type Accepted, type Account, Ledger } from "./ledger.ts";
 import type { Watch, World } from "./world.ts";

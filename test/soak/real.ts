@@ -2,7 +2,7 @@ import process from "node:process";
 import type { DanubeError } from "@danube-messaging/client";
 import { connectAdmin } from "@danube-messaging/client/admin";
 import { openReader, type Reader } from "@danube-messaging/client/testing";
-import { sleep } from "../../src/lib/sleep.ts";
+import { sleep } from "../../src/lib/timers.ts";
 import type { BugTrigger } from "./bug-windows.ts";
 import type { Received } from "./ledger.ts";
 import { relaysTo, type Watch, type World } from "./world.ts";

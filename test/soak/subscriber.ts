@@ -1,5 +1,5 @@
 import type { Danube, DanubeError, DanubeEvent, Message, Subscription } from "@danube-messaging/client";
-import { sleep } from "../../src/lib/sleep.ts";
+import { sleep } from "../../src/lib/timers.ts";
 import { type Random, seeded } from "../unit/support/random.ts";
 import { BugWindows } from "./bug-windows.ts";
 import { type Consumer, type HandledAccount, HandledLedger } from "./handled.ts";

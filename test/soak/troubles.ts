@@ -1,4 +1,4 @@
-import { sleep } from "../../src/lib/sleep.ts";
+import { sleep } from "../../src/lib/timers.ts";
 import type { Random } from "../unit/support/random.ts";
 import type { Relay } from "./relay.ts";
 import type { Troubles } from "./round.ts";

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import type { Subscription } from "../../consumer/subscription.ts";
-import { delay, sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
+import { delay, sleep } from "../../lib/timers.ts";
 import type { Producer } from "../../producer/producer.ts";
 import { createLatencies, type Latencies } from "./latencies.ts";
 

@@ -1,6 +1,6 @@
 import type { Subscription } from "../../consumer/subscription.ts";
 import { isDanubeError } from "../../errors.ts";
-import { sleep } from "../../lib/sleep.ts";
+import { sleep } from "../../lib/timers.ts";
 import { self } from "../called.ts";
 import type { ConnectionValues } from "../connection.ts";
 import { describeError } from "../describe.ts";

@@ -2,7 +2,7 @@ import { closeSync, constants, fstatSync, lstatSync, openSync, readdirSync, read
 import { Socket } from "node:net";
 import process from "node:process";
 import { setImmediate } from "node:timers";
-import { sleep } from "../../lib/sleep.ts";
+import { sleep } from "../../lib/timers.ts";
 
 // Data written to a pipe stays buffered until the reader consumes it, and is lost if the reader exits first. Node does
 // not report when the data is read or when the reader exits. On Linux, a process can reopen its pipe to check for

@@ -1,8 +1,8 @@
 import type { Message } from "../../consumer/message.ts";
 import type { Subscription } from "../../consumer/subscription.ts";
 import { isDanubeError } from "../../errors.ts";
-import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
 import { describeError } from "../describe.ts";
 import { printError } from "../output.ts";
 import type { Payload } from "./payload.ts";

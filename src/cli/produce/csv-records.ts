@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { concat } from "../../lib/concat.ts";
+import { concat } from "../../lib/bytes.ts";
 import { columnsIn, type Dialect, mayHaveLoneQuotes, shapeOf, type Table } from "./columns.ts";
 import { separatorOf } from "./csv-separator.ts";
 import { type Line, latin1 } from "./lines.ts";

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
-import { unlessAborted } from "../../lib/single-flight.ts";
-import { type TimeLimit, timeLimit } from "../../lib/time-limit.ts";
+import { unlessAborted } from "../../lib/abort.ts";
+import { type TimeLimit, timeLimit } from "../../lib/timeout.ts";
 import { type Convention, conventionOf, isAmbiguousNumber } from "./cell-numbers.ts";
 import type { ColumnTypes } from "./column-types.ts";
 import { quotedCells, type Table } from "./columns.ts";

@@ -1,5 +1,5 @@
 import process from "node:process";
-import { unlessAborted } from "../../lib/single-flight.ts";
+import { unlessAborted } from "../../lib/abort.ts";
 import type { Producer } from "../../producer/producer.ts";
 import { attributesOn } from "../../wire/control-attributes.ts";
 import { interrupted, onInterrupt } from "../interrupt.ts";

@@ -1,6 +1,6 @@
 import type { ClientContext } from "../../context.ts";
 import { DanubeError } from "../../errors.ts";
-import { onAbort } from "../../lib/on-abort.ts";
+import { onAbort } from "../../lib/abort.ts";
 import type { Requester, RequesterOptions } from "../../tasks/requester.ts";
 import type { Requesters } from "../../tasks/requesters.ts";
 import { startLeakCheck, watchRequester } from "./requester-leaks.ts";

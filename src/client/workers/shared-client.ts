@@ -1,3 +1,4 @@
+import type { RequestDeduplication } from "../../consumer/duplicates.ts";
 import { closedError, withOutcome } from "../../errors.ts";
 import { createKnownProducers } from "../../producer/known-producers.ts";
 import { type ClientScope, withScopes } from "../../producer/lazy/client-scope.ts";
@@ -11,8 +12,13 @@ import { healthAfterClose } from "../health.ts";
 import { historyOf } from "../history.ts";
 import type { ConnectArgument } from "../options.ts";
 import { type ClientSetup, createSetup } from "../setup.ts";
-import { perRequestBuild } from "./per-request-build.ts";
-import { createRequestContexts, type RequestContext } from "./request-contexts.ts";
+import {
+  createRequestContexts,
+  type RequestContext,
+  type RequestContexts,
+  type RequestOwned,
+} from "./request-contexts.ts";
+import { bindToRequest } from "./request-requesters.ts";
 import { sharedProducer } from "./shared-producer.ts";
 
 /**
@@ -94,4 +100,33 @@ export function connectShared(argument: ConnectArgument, build: Build, thisReque
     ...withScopes({ options: setup.options, current: currentScope, find: () => requests.find(latest)?.own.scope }),
   };
   return setup.telemetry ? setup.telemetry.instrument(danube) : danube;
+}
+
+type ThisRequest = () => () => boolean;
+
+/** Adapts a build to clients that each serve one request or Durable Object, which can end without closing anything. */
+function perRequestBuild(build: Build, thisRequest: ThisRequest): Build {
+  return {
+    ...build,
+    createConsumers: (context, options) =>
+      build.createConsumers(context, { ...options, findDeduplication: () => deduplicationOfRequest(thisRequest) }),
+    createRequesters: (context, ...rest) =>
+      bindToRequest(build.createRequesters(context, ...rest), context, thisRequest),
+    createHealth: (client, cluster) => build.createHealth(client, cluster, true),
+  };
+}
+
+/** Shared by all clients, so that a consumer of one client can take over from another's within the same request. */
+const pools = /* @__PURE__ */ new WeakMap<ThisRequest, RequestContexts<RequestDeduplication & RequestOwned>>();
+
+/** Returns the deduplication state of the current request or Durable Object. */
+function deduplicationOfRequest(thisRequest: ThisRequest): RequestDeduplication {
+  const pool = pools.get(thisRequest) ?? createRequestContexts({ thisRequest, make: createState });
+  pools.set(thisRequest, pool);
+  return pool.here().own;
+}
+
+/** A client keeps the state that it uses, so an eviction can only cause duplicates between two clients. */
+function createState(): RequestDeduplication & RequestOwned {
+  return { claims: new Map(), unconfirmed: new Map(), isBusy: () => false, aliveAt: () => 0 };
 }

@@ -1,7 +1,7 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import { isTokenFailure } from "../../cluster/token-failure.ts";
 import { DanubeError } from "../../errors.ts";
-import { timeLimit } from "../../lib/time-limit.ts";
+import { timeLimit } from "../../lib/timeout.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import { createRegistry } from "../../registry/registry.ts";
 import type { RegisteredSchema } from "../../registry/schemas.ts";

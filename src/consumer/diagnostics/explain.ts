@@ -2,7 +2,7 @@ import { explainConsumerStall } from "../../../gen/danube_admin/danube_admin_wir
 import { askOwner, type NewFeature } from "../../cluster/ask-owner.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Condition } from "../../cluster/stall-monitor.ts";
-import { timeLimit } from "../../lib/time-limit.ts";
+import { timeLimit } from "../../lib/timeout.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import { type BrokerDiagnosis, toDiagnosis } from "../../protocol/topic-admin.ts";
 import type { SubscribeOptions } from "../options.ts";

@@ -1,4 +1,5 @@
 import { type StallReport, stalledAfterMs } from "../../cluster/stall-monitor.ts";
+import type { TokenOutage } from "../../cluster/token-renewal.ts";
 import { now } from "../../lib/time.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
 import { type Delivery, publicId } from "../delivery.ts";
@@ -112,4 +113,21 @@ function stuckKeyIn<T>({ reader }: DispatcherSnapshot<T>, blocking: readonly Del
   const ifHung = reader?.hasHandlerTimeout ? "" : ', or set "handlerTimeoutMs" in run() if a handler hangs';
   const fix = `to avoid this, increase max_unacked_messages on the brokers${ifHung}`;
   return `with ${waiting.length} queued behind a handler for the same key (for example ${key}); ${fix}`;
+}
+
+/** Shorter than for other stalls, because neither a slow broker nor a topic move explains a missing token. */
+const tokenStalledAfterMs = 10_000;
+
+/** Reports a subscription that has no token. Its streams may stay open, so it can appear to be working. */
+export function tokenStall(
+  outage: Readonly<TokenOutage> | undefined,
+  { topic, subscription }: { topic: string; subscription: string },
+): StallReport[] {
+  if (!outage || now() - outage.since < tokenStalledAfterMs) {
+    return [];
+  }
+  const seconds = Math.round((now() - outage.since) / 1_000);
+  const problem = `subscription ${subscription} on ${topic} cannot acknowledge messages or reconnect: no token for ${seconds} s`;
+  const message = `${problem} (${outage.error?.message ?? "the token request has not completed"}); check the token service`;
+  return [{ code: "TOKEN_UNAVAILABLE", level: "unready", topic, subscription, message }];
 }

@@ -1,5 +1,5 @@
 import { ack, MsgID } from "../../../gen/danube/danube_api_wire.ts";
-import { writeUint32 } from "../../lib/uint32.ts";
+import { writeUint32 } from "../../lib/bytes.ts";
 import { prefixBytes } from "../../transport/broker-transport.ts";
 import { prefixed } from "../../transport/grpc/messages.ts";
 import { varintLength, writeVarint } from "../../wire/bytes.ts";

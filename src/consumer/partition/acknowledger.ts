@@ -4,9 +4,9 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import type { Lease } from "../../cluster/connection.ts";
 import { type Target, targetKey } from "../../cluster/connection-pool.ts";
 import { isTokenFailure } from "../../cluster/token-failure.ts";
-import { endOfTurn } from "../../lib/end-of-turn.ts";
-import { sleep } from "../../lib/sleep.ts";
+import { endOfTurn } from "../../lib/event-loop.ts";
 import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
 import {
   type BrokerTransport,
   type Cancelable,

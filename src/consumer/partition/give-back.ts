@@ -1,6 +1,6 @@
-import { onAbort } from "../../lib/on-abort.ts";
-import { sleep } from "../../lib/sleep.ts";
+import { onAbort } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
 import { type Delivery, offsetOf } from "../delivery.ts";
 import { endedMs } from "./consumer-stream.ts";
 import type { SessionView } from "./ports.ts";

@@ -1,4 +1,4 @@
-import { RecentSet } from "../../lib/recent-set.ts";
+import { RecentSet } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import { readDeduplicationId, readGivenId } from "../../producer/deduplication-id.ts";
 import { type DeliveredMessage, idOf } from "../../wire/delivered-message.ts";

@@ -1,4 +1,4 @@
-import { delay } from "../../lib/sleep.ts";
+import { delay } from "../../lib/timers.ts";
 import type { Delivery } from "../delivery.ts";
 
 /** A range of publish times, in milliseconds since the epoch. `from` is `-Infinity` if the start is unknown. */

@@ -1,5 +1,5 @@
-import { delay } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
+import { delay } from "../../lib/timers.ts";
 import { type Loss, type PublishTimeRange, rangeBetween } from "./loss-reports.ts";
 
 /** How long to wait for a gap to fill, because messages that are published concurrently may arrive out of order. */

@@ -4,7 +4,7 @@ import type { CallOptions } from "../../cluster/broker-client.ts";
 import type { Owner } from "../../cluster/ownership.ts";
 import type { DanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
-import type { EndSignal } from "../../lib/end-signal.ts";
+import type { EndSignal } from "../../lib/abort.ts";
 import type { KeyedLock } from "../../lib/keyed-lock.ts";
 import type { CommandQueueState } from "../../protocol/blocked-subscription.ts";
 import type { LeaseAnswer } from "../../protocol/extend-visibility.ts";
@@ -196,4 +196,9 @@ export interface SessionView extends Pick<PartitionConsumer, "flush"> {
   renew(): void;
   /** Marks messages as lost to another consumer. Defaults to all unacknowledged messages. */
   lose(isCertain: boolean, deliveries?: Delivery[]): void;
+}
+
+/** Whether the consumer is waiting for a blocked subscription. Without a stream, it has no other suspicion. */
+export function isBlocked(consumer: PartitionConsumer): boolean {
+  return consumer.status().state !== "attached" && consumer.suspicions().length > 0;
 }

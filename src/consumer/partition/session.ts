@@ -1,11 +1,10 @@
 import { brokerUrlOf } from "../../cluster/connection-pool.ts";
 import type { Owner } from "../../cluster/ownership.ts";
 import { DanubeError } from "../../errors.ts";
-import { EndSignal } from "../../lib/end-signal.ts";
+import { EndSignal, untilAborted } from "../../lib/abort.ts";
 import { detailsOf } from "../../lib/error-details.ts";
-import { untilAborted } from "../../lib/on-abort.ts";
-import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { compact, type DeliveredMessage } from "../../wire/delivered-message.ts";
 import { judgeConsumer } from "../consumer-errors.ts";

@@ -2,10 +2,10 @@
 // previous stream. The displaced consumer must check that the other consumer is really reading: the other client may
 // have died after its Subscribe, or its call may have arrived late.
 
-import { untilAborted } from "../../lib/on-abort.ts";
-import { delay, sleep } from "../../lib/sleep.ts";
+import { untilAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
-import { waitFor } from "../../lib/wait-for.ts";
+import { waitFor } from "../../lib/timeout.ts";
+import { delay, sleep } from "../../lib/timers.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { type ConsumerRef, type ConsumerStream, type ConsumerStreamListener, endedMs } from "./consumer-stream.ts";
 import type { Driver } from "./ports.ts";

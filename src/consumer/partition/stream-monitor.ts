@@ -1,5 +1,5 @@
 import { clearInterval, now, setInterval } from "../../lib/time.ts";
-import { unrefTimer } from "../../lib/unref-timer.ts";
+import { unrefTimer } from "../../lib/timers.ts";
 
 /** A consumer with an open stream that needs periodic checks. */
 interface Monitored {

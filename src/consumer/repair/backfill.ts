@@ -1,13 +1,12 @@
-import { RecentSet } from "../../lib/recent-set.ts";
-import { sleep } from "../../lib/sleep.ts";
+import { RecentSet } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
 import { getsAll } from "../../protocol/subscription-type.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { type Delivery, offsetOf } from "../delivery.ts";
 import { Ledger } from "../partition/ledger.ts";
 import { LogPosition } from "../partition/log-position.ts";
 import { type Loss, rangeBetween, republishAdvice, unhandledLoss } from "../partition/loss-reports.ts";
-import { backlogGap } from "./backlog-gap.ts";
 import type { RepairContext } from "./context.ts";
 import { maxMessages, type UndeliveredMessages } from "./undelivered-messages.ts";
 
@@ -156,4 +155,26 @@ function splitAt(messages: Delivery[], firstNew: Delivery | undefined): { earlie
   const newest = messages.at(-1);
   const isAdjacent = newest && firstNew && offsetOf(newest.message) + 1 === offsetOf(firstNew.message);
   return { earlier: index < 0 ? messages : messages.slice(0, index), hasReached: index >= 0 || isAdjacent === true };
+}
+
+/** What the offsets of the recovered messages say about the backlog of a deleted subscription. */
+interface BacklogGap {
+  /** Number of messages that this consumer has neither received nor recovered. More may be missing. */
+  readonly missing: number;
+  /** Whether the messages continue from `position` without a gap, so that nothing was lost. */
+  readonly isComplete: boolean;
+}
+
+/** Compares the messages that follow a repair with the consumer's position before the repair. */
+function backlogGap(position: LogPosition, messages: readonly DeliveredMessage[]): BacklogGap {
+  if (position.offset < 0) {
+    return { missing: 0, isComplete: false };
+  }
+  // The end of an old log is gone with its broker, so only the start of the new log can be counted.
+  const isNewLog = messages.some((message) => position.isInNewLog(message));
+  const start = isNewLog ? 0 : position.offset + 1;
+  const offsets = new Set(messages.map(offsetOf).filter((offset) => offset <= position.offset === isNewLog));
+  const end = [...offsets].reduce((highest, offset) => Math.max(highest, offset + 1), start);
+  const missing = end - start - offsets.size;
+  return { missing, isComplete: !isNewLog && offsets.size > 0 && missing === 0 };
 }

@@ -1,6 +1,6 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { knowsExtendVisibility } from "../../protocol/knows-extend-visibility.ts";
+import { knowsExtendVisibility } from "../../protocol/feature-probes.ts";
 import type { PartitionOptions } from "../partition/ports.ts";
 
 export interface RepairContext {

@@ -1,6 +1,6 @@
-import { unlessAborted } from "../../lib/single-flight.ts";
-import { sleep } from "../../lib/sleep.ts";
+import { unlessAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
 import type { CommandQueueState } from "../../protocol/blocked-subscription.ts";
 import type { StallEvidence } from "./stall-evidence.ts";
 

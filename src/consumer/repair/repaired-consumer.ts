@@ -1,14 +1,14 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { untilAborted } from "../../lib/on-abort.ts";
+import { untilAborted } from "../../lib/abort.ts";
+import { now } from "../../lib/time.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import type { Delivery } from "../delivery.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
 import type { PartitionConsumer, PartitionEvent, PartitionOptions } from "../partition/ports.ts";
-import type { RepairContext } from "./context.ts";
+import { needsRepairs, type RepairContext } from "./context.ts";
 import { Repairer } from "./repairer.ts";
 import { SubscriptionPolicy } from "./sixth-delivery-stops-subscription.ts";
-import { topicMover } from "./topic-mover.ts";
 
 /**
  * A partition consumer that uses the admin API to work around the stalls of Danube 0.16 and earlier. A watcher compares
@@ -95,5 +95,26 @@ export function createRepairedConsumer(
       closed ??= repairer.close();
       return closed;
     },
+  };
+}
+
+const moveEveryMs = 60_000;
+
+/**
+ * Returns a function that moves the topic to another broker. Danube 0.16 and earlier skip messages for a lagging
+ * consumer, but with shared storage the next owner delivers them.
+ */
+function topicMover(context: RepairContext): () => Promise<void> {
+  const { closing } = context;
+  const { topicName: topic, subscription } = context.options;
+  let movedAt = Number.NEGATIVE_INFINITY;
+  return async () => {
+    if (!closing.aborted && now() - movedAt >= moveEveryMs) {
+      movedAt = now();
+      if (await needsRepairs(context, closing)) {
+        await context.admin.topics.unload(topic);
+        context.cluster.events.emit({ type: "subscription-repaired", topic, subscription, how: "moved", late: 0 });
+      }
+    }
   };
 }

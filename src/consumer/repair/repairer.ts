@@ -1,13 +1,13 @@
 import { type DanubeError, isDanubeError } from "../../errors.ts";
-import { untilAborted } from "../../lib/on-abort.ts";
-import { sleep } from "../../lib/sleep.ts";
-import { timeLimit } from "../../lib/time-limit.ts";
+import { untilAborted } from "../../lib/abort.ts";
+import { timeLimit } from "../../lib/timeout.ts";
+import { sleep } from "../../lib/timers.ts";
 import { type CommandQueueState, checkCommandQueue } from "../../protocol/blocked-subscription.ts";
 import { endedMs } from "../partition/consumer-stream.ts";
+import { republishAdvice } from "../partition/loss-reports.ts";
 import type { PartitionConsumer } from "../partition/ports.ts";
 import { Backfill, type Backfilled } from "./backfill.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
-import { reportRenewal } from "./report-renewal.ts";
 import type { SubscriptionPolicy } from "./sixth-delivery-stops-subscription.ts";
 import { SubscriptionWatcher, type WatchedSubscription } from "./subscription-watcher.ts";
 
@@ -196,5 +196,18 @@ export class Repairer implements WatchedSubscription {
       watcher.onReplaced();
     }
     backfill.end();
+  }
+}
+
+/** Reports that a subscription was recreated, which deletes its backlog. */
+function reportRenewal({ cluster, options }: RepairContext, { count, loss }: Backfilled): void {
+  const { topicName: topic, subscription, listener } = options;
+  const { events } = cluster;
+  events.emit({ type: "subscription-repaired", topic, subscription, how: "renewed", late: count });
+  if (loss) {
+    listener.onEvent?.({ type: "missed", count: loss.count });
+    const effect = loss.count > 0 ? `lost at least ${loss.count} message(s)` : "may have lost messages";
+    const problem = `subscription ${subscription} on ${topic} stalled, was recreated, and ${effect}`;
+    events.warn("MESSAGES_MISSED", `${problem}; ${republishAdvice(loss)}, and upgrade to Danube 0.18 or later`);
   }
 }

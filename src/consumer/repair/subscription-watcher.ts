@@ -1,12 +1,10 @@
 import type { Owner } from "../../cluster/ownership.ts";
-import { untilAborted } from "../../lib/on-abort.ts";
-import { unlessAborted } from "../../lib/single-flight.ts";
-import { sleep } from "../../lib/sleep.ts";
-import { timeLimit } from "../../lib/time-limit.ts";
+import { unlessAborted, untilAborted } from "../../lib/abort.ts";
+import { timeLimit } from "../../lib/timeout.ts";
+import { sleep } from "../../lib/timers.ts";
 import { probeSubscription } from "../../protocol/known-subscription.ts";
 import type { Delivery } from "../delivery.ts";
-import { isBlocked } from "../partition/is-blocked.ts";
-import type { PartitionConsumer, Suspicion } from "../partition/ports.ts";
+import { isBlocked, type PartitionConsumer, type Suspicion } from "../partition/ports.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
 import { type Repairable, RepairSchedule } from "./repair-schedule.ts";
 import type { SubscriptionPolicy } from "./sixth-delivery-stops-subscription.ts";

@@ -1,4 +1,4 @@
-import { RecentSet } from "../../lib/recent-set.ts";
+import { RecentSet } from "../../lib/bounded-collections.ts";
 import { compact } from "../../wire/delivered-message.ts";
 import type { Delivery } from "../delivery.ts";
 

@@ -1,7 +1,7 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import { isDanubeError } from "../../errors.ts";
-import { sleep } from "../../lib/sleep.ts";
-import { timeLimit } from "../../lib/time-limit.ts";
+import { timeLimit } from "../../lib/timeout.ts";
+import { sleep } from "../../lib/timers.ts";
 import type { Delivery } from "../delivery.ts";
 import { endedMs } from "../partition/consumer-stream.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";

@@ -1,6 +1,6 @@
 import type { ClientContext } from "../../context.ts";
-import { delay } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
+import { delay } from "../../lib/timers.ts";
 import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
 import { wasCancelledHere } from "../../protocol/cancelled-tasks.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";

@@ -1,7 +1,7 @@
+import { utf8 } from "../../lib/bytes.ts";
 import { describe } from "../../lib/check.ts";
 import { bytesIn } from "../../lib/cross-realm.ts";
 import { checkNothingEmptied, parseJson } from "../../lib/json.ts";
-import { utf8 } from "../../lib/utf8.ts";
 
 /** The contents of a checkpoint or a reply, readable as bytes, text or JSON. */
 export interface Contents {

@@ -1,7 +1,7 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { checkOptions } from "../../lib/check.ts";
 import { now } from "../../lib/time.ts";
-import { timeLimit } from "../../lib/time-limit.ts";
+import { timeLimit } from "../../lib/timeout.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
 import { checkSendOptions } from "../../producer/options.ts";
 import type { CreateProducer } from "../../producer/producer.ts";

@@ -1,4 +1,4 @@
-import { unlessAborted } from "../../lib/single-flight.ts";
+import { unlessAborted } from "../../lib/abort.ts";
 import type { CreateProducer, Producer } from "../../producer/producer.ts";
 import { forPurpose } from "../../producer/purpose.ts";
 

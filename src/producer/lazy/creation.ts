@@ -1,6 +1,6 @@
 import { tokenTimeout } from "../../cluster/token-failure.ts";
 import { DanubeError, isDanubeError, withOutcome } from "../../errors.ts";
-import { onAbort } from "../../lib/on-abort.ts";
+import { onAbort } from "../../lib/abort.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import type { Producer, ProducerStatus } from "../producer.ts";
 import { watchRetries } from "../retried-failure.ts";

@@ -1,8 +1,7 @@
 import { DanubeError } from "../../errors.ts";
 import { jsonable } from "../../lib/bigint-json.ts";
-import { countdown } from "../../lib/countdown.ts";
-import { expireAfter } from "../../lib/expiry.ts";
 import { now } from "../../lib/time.ts";
+import { countdown, expireAfter } from "../../lib/timeout.ts";
 import type { MessageId } from "../message.ts";
 import { type CloseOptions, checkSendOptions, type ResolvedProducerOptions, type SendOptions } from "../options.ts";
 import { tooLarge } from "../partition-sender.ts";
@@ -130,7 +129,7 @@ export function createScopedProducer<T>(
   async function close({ timeoutMs }: CloseOptions = {}): Promise<void> {
     const remainingMs = countdown(timeoutMs);
     const abort = () => creation?.abort(closedBeforeSending);
-    const cancelTimer = timeoutMs === undefined ? undefined : expireAfter(timeoutMs, abort);
+    const cancelTimer = timeoutMs === undefined ? undefined : expireAfter(abort, timeoutMs);
     await Promise.all(buffered);
     cancelTimer?.();
     // Releases the callers of `ready()`.

@@ -1,6 +1,6 @@
 import type { DanubeError } from "../../errors.ts";
-import { expireAfter } from "../../lib/expiry.ts";
-import { onAbort } from "../../lib/on-abort.ts";
+import { onAbort } from "../../lib/abort.ts";
+import { expireAfter } from "../../lib/timeout.ts";
 import { sendAborted } from "../queue-entry.ts";
 
 export interface WaitLimits {
@@ -43,7 +43,7 @@ export function createWaitingCalls<T>({ timeoutError, onEmpty }: WaitingCallsOpt
         },
       };
       calls.add(call);
-      const cancelTimer = expireAfter(timeoutMs, () => call.reject(timeoutError(timeoutMs)));
+      const cancelTimer = expireAfter(() => call.reject(timeoutError(timeoutMs)), timeoutMs);
       const stopListening = signal && onAbort(signal, () => call.reject(sendAborted(signal)));
 
       function remove(): void {

@@ -1,7 +1,7 @@
+import { utf8 } from "../../lib/bytes.ts";
 import { checkBoolean } from "../../lib/check.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { checkNothingEmptied, parseJson, textWithBigints } from "../../lib/json.ts";
-import { utf8 } from "../../lib/utf8.ts";
 import { earlierDefinitions } from "../definitions.ts";
 import { rejected, snapshots } from "../encode.ts";
 import { isStackOverflow, LimitError, stackLimit, validationBudget, warningBudget } from "../limits.ts";

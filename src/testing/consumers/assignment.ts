@@ -1,5 +1,5 @@
 import { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
-import { utf8 } from "../../lib/utf8.ts";
+import { utf8 } from "../../lib/bytes.ts";
 import { hashModulo } from "../../producer/routing.ts";
 import type { BrokerFault } from "../types.ts";
 import type { Consumer } from "./consumer.ts";

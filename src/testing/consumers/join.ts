@@ -3,7 +3,7 @@ import {
   type ConsumerRequest,
   ConsumerRequest_SubscriptionType as SubscriptionType,
 } from "../../../gen/danube/danube_api_pb.ts";
-import { untilAborted } from "../../lib/on-abort.ts";
+import { untilAborted } from "../../lib/abort.ts";
 import { has, type Version } from "../../protocol/features.ts";
 import { randomId } from "../random-id.ts";
 import type { Topic } from "../topic.ts";

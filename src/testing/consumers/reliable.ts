@@ -1,7 +1,7 @@
 import { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
-import { toBase64 } from "../../lib/base64.ts";
-import { sleep } from "../../lib/sleep.ts";
+import { toBase64 } from "../../lib/bytes.ts";
 import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
 import type { BrokerFault } from "../types.ts";
 import { assignment } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";

@@ -2,7 +2,7 @@ import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type Empty, EmptySchema } from "@bufbuild/protobuf/wkt";
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { type ConsumerRequest, ConsumerRequestSchema, ConsumerService } from "../../../gen/danube/danube_api_pb.ts";
-import { untilAborted } from "../../lib/on-abort.ts";
+import { untilAborted } from "../../lib/abort.ts";
 import { has, type Version } from "../../protocol/features.ts";
 import type { Around } from "../around.ts";
 import type { Broker } from "../broker.ts";

@@ -1,5 +1,4 @@
-import { concat } from "../../lib/concat.ts";
-import { readUint32 } from "../../lib/uint32.ts";
+import { concat, readUint32 } from "../../lib/bytes.ts";
 import { type ControlOptions, createControlFrames, size } from "../../transport/http2/control-frames.ts";
 import * as ErrorCode from "../../transport/http2/error-code.ts";
 import { ConnectionError, StreamError } from "../../transport/http2/failures.ts";

@@ -1,10 +1,11 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { fingerprinted } from "../../schema/fingerprint.ts";
-import { loadJsonSchemaLibrary } from "../../schema/json/validator.ts";
+import { type JsonSchemaLibrary, jsonSchemaValidator, loadJsonSchemaLibrary } from "../../schema/json/validator.ts";
+import { validationBudget } from "../../schema/limits.ts";
 import { panic } from "../panic.ts";
 import { avroCheck, loadAvroLibrary } from "./avro.ts";
-import { fromUtf8, type Json, sha256, telling } from "./json.ts";
-import { jsonSchemaCheck } from "./json-schema.ts";
+import { fromUtf8, isObject, type Json, sha256, telling } from "./json.ts";
+import { schemaFault } from "./json-schema-faults.ts";
 
 type StoredSchemaType = "bytes" | "string" | "number" | "avro" | "json_schema" | "protobuf";
 
@@ -109,4 +110,24 @@ async function needs<T>(name: string, load: () => Promise<T>): Promise<T> {
     const message = `the embedded broker requires the package ${name} for this schema; run npm install ${name} and restart the broker`;
     throw new ConnectError(message, Code.Unimplemented);
   }
+}
+
+const drafts = /^https?:\/\/json-schema\.org\/(draft-0[467]|draft\/(2019-09|2020-12))\/schema#?$/;
+
+/** Compiles a JSON schema and returns a validator that throws for invalid values. */
+function jsonSchemaCheck(library: JsonSchemaLibrary, schema: Json): (value: Json) => void {
+  const named = isObject(schema) ? schema["$schema"] : undefined;
+  const draft = typeof named === "string" ? named : "https://json-schema.org/draft/2020-12/schema";
+  const unknown = drafts.test(draft) ? undefined : `Unknown meta-schema: '${draft}'`;
+  const fault = unknown ?? schemaFault(library, schema, draft);
+  if (fault !== undefined) {
+    throw new Error(fault);
+  }
+  const validate = jsonSchemaValidator(library, JSON.stringify(schema));
+  return (value) => {
+    const complaint = validate(value, validationBudget(JSON.stringify(value).length));
+    if (complaint !== undefined) {
+      throw new Error(complaint);
+    }
+  };
 }

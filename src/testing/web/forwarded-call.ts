@@ -1,5 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { onAbort } from "../../lib/on-abort.ts";
+import { onAbort } from "../../lib/abort.ts";
 import { prefixBytes } from "../../transport/broker-transport.ts";
 import { toFields, toHeaders } from "../../transport/grpc/header-fields.ts";
 import { createMessageSplitter, prefixed } from "../../transport/grpc/messages.ts";

@@ -1,8 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { withDetails } from "../../lib/error-details.ts";
 import { CallFailure } from "../call-failure.ts";
-import { findCause, isForbidden, notHttp2Hint } from "../error-causes.ts";
-import { plainWords } from "../error-words.ts";
+import { findCause, isForbidden, notHttp2Hint, plainWords } from "../error-causes.ts";
 import { byHttpStatus, failureByStatus, redirectTo, statusFailure } from "../grpc/status.ts";
 import { inadequateSecurity } from "../http2/error-code.ts";
 

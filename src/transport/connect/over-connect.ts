@@ -1,7 +1,17 @@
-import type { DescMessage, DescMethodServerStreaming, DescMethodUnary } from "@bufbuild/protobuf";
-import { fromBinary, type MessageShape, toBinary } from "@bufbuild/protobuf";
+import {
+  create,
+  type DescMessage,
+  type DescMethodServerStreaming,
+  type DescMethodUnary,
+  fromBinary,
+  type Message,
+  type MessageShape,
+  toBinary,
+} from "@bufbuild/protobuf";
+import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import type { Transport } from "@connectrpc/connect";
 import { createAsyncIterable } from "@connectrpc/connect/protocol";
+import { type ProducerRequest, SchemaReferenceSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { errorText, syncResult } from "../../lib/user-callbacks.ts";
 import { maxTimeoutMs, prefixBytes, type StreamingTransport } from "../broker-transport.ts";
 import { CallFailure, isAnswer } from "../call-failure.ts";
@@ -9,7 +19,6 @@ import { prefixed } from "../grpc/messages.ts";
 import { promisedStream } from "../grpc/promised-stream.ts";
 import { methodOf } from "./methods.ts";
 import { createResponseTimers } from "./response-timer.ts";
-import { unmistakable } from "./unmistakable.ts";
 
 /** A closable Connect transport whose calls reject with {@link CallFailure}. */
 export interface ConnectTransport extends Transport {
@@ -99,4 +108,26 @@ function encoded(output: DescMessage, answer: { message: unknown } | undefined):
   } catch (cause) {
     throw new CallFailure("garbled", `the response is not a valid ${output.typeName}: ${errorText(cause)}`, { cause });
   }
+}
+
+/**
+ * Restores the field that protobuf-es drops when it decodes a CreateProducer request. The request sets two fields of
+ * the version oneof, so that Danube 0.5 brokers cannot misread it (see registry/registry-client.ts). protobuf-es keeps
+ * only the last of the two fields.
+ */
+function unmistakable<M extends Message>(message: M): M {
+  const { schemaRef } = message as Partial<ProducerRequest>;
+  if (message.$typeName !== "danube.ProducerRequest" || !schemaRef || schemaRef.versionRef.case === undefined) {
+    return message;
+  }
+  const { subject, versionRef } = schemaRef;
+  if (versionRef.case === "pinnedVersion") {
+    return message;
+  }
+  const { useLatest, minVersion } = SchemaReferenceSchema.field;
+  const [field, value] = versionRef.case === "minVersion" ? [minVersion, versionRef.value] : [useLatest, 1];
+  const both = create(SchemaReferenceSchema, { subject, versionRef: { case: "pinnedVersion", value: 1 } });
+  // Unknown fields are serialized after known fields.
+  both.$unknown = [{ no: field.number, wireType: WireType.Varint, data: new BinaryWriter().uint32(value).finish() }];
+  return { ...message, schemaRef: both };
 }

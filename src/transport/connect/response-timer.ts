@@ -1,5 +1,5 @@
-import { expireAfter } from "../../lib/expiry.ts";
 import { now } from "../../lib/time.ts";
+import { expireAfter } from "../../lib/timeout.ts";
 
 /**
  * Times the responses of a transport that cannot observe its connection. A response may be queued behind the messages
@@ -20,12 +20,12 @@ export function createResponseTimers(): ResponseTimers {
   return {
     start(timeoutMs, expire) {
       const number = ++started;
-      let stop = expireAfter(timeoutMs, check);
+      let stop = expireAfter(check, timeoutMs);
 
       function check(): void {
         const leftMs = messageAt + timeoutMs - now();
         if (lastAnswered < number && leftMs > 0) {
-          stop = expireAfter(leftMs, check);
+          stop = expireAfter(check, leftMs);
         } else {
           expire();
         }

@@ -1,4 +1,4 @@
-import { expireAfter } from "../../lib/expiry.ts";
+import { expireAfter } from "../../lib/timeout.ts";
 import type { Cancelable, CreateStreamingTransport } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 
@@ -68,10 +68,10 @@ export function inTurns(create: CreateStreamingTransport): CreateStreamingTransp
             },
           });
         };
-        const stopWaiting = expireAfter(call.timeoutMs, () => {
+        const stopWaiting = expireAfter(() => {
           waiting.delete(begin);
           listener.onFailure(new CallFailure("refused", `${url} did not accept the call in time`));
-        });
+        }, call.timeoutMs);
         waiting.add(begin);
         beginNext();
         return {

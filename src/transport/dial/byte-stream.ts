@@ -1,4 +1,4 @@
-import { nextMicrotask } from "../../lib/next-microtask.ts";
+import { nextMicrotask } from "../../lib/event-loop.ts";
 import type { CallFailure } from "../call-failure.ts";
 import type { DialOptions } from "../transport-options.ts";
 

@@ -1,6 +1,6 @@
+import { unlessAborted } from "../../lib/abort.ts";
 import { checkOptions, kindOf } from "../../lib/check.ts";
-import { unlessAborted } from "../../lib/single-flight.ts";
-import { timeLimit } from "../../lib/time-limit.ts";
+import { timeLimit } from "../../lib/timeout.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { DialOptions, TlsOptions, TlsSettings } from "../transport-options.ts";
 import { checkTls, tlsNames } from "./check-tls.ts";

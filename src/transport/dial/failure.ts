@@ -1,8 +1,7 @@
 import { withDetails } from "../../lib/error-details.ts";
 import { runtimeVersion } from "../../lib/runtime-version.ts";
 import { CallFailure } from "../call-failure.ts";
-import { findCause, isForbidden, messageOf } from "../error-causes.ts";
-import { plainWords } from "../error-words.ts";
+import { findCause, isForbidden, messageOf, plainWords } from "../error-causes.ts";
 import { endpointOf } from "./endpoint.ts";
 
 /** Matches runtime errors for an unreachable host. Any other failure of a TLS connection is treated as a TLS error. */

@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import { kindOf } from "../../lib/check.ts";
 import { optionError, withDetails } from "../../lib/error-details.ts";
 import { CallFailure } from "../call-failure.ts";
-import { plainWords } from "../error-words.ts";
+import { plainWords } from "../error-causes.ts";
 import { permissionDenial } from "./failure.ts";
 
 /** An HTTP proxy that supports CONNECT tunnels (RFC 9110 §9.3.6). */

@@ -1,5 +1,5 @@
 import { connect, type Socket } from "node:net";
-import { delay } from "../../lib/sleep.ts";
+import { delay } from "../../lib/timers.ts";
 import { CallFailure } from "../call-failure.ts";
 import { createTunnelHandshake, type HttpProxy } from "./http-proxy.ts";
 

@@ -1,6 +1,6 @@
 // A workaround for Bun before 1.4. Delete this file when those versions are no longer supported.
 
-import { endOfTurn } from "../../lib/end-of-turn.ts";
+import { endOfTurn } from "../../lib/event-loop.ts";
 import { isRuntimeBefore } from "../../lib/runtime-version.ts";
 import type { ByteStreamListener } from "./byte-stream.ts";
 

@@ -4,12 +4,11 @@
 // cannot abort a handshake. To resolve a host name, they also need network permission for the name server. Deno's
 // native sockets have none of these problems.
 
-import { nextMicrotask } from "../../lib/next-microtask.ts";
-import { onAbort } from "../../lib/on-abort.ts";
+import { onAbort, unlessAborted } from "../../lib/abort.ts";
+import { nextMicrotask } from "../../lib/event-loop.ts";
 import { isRuntimeBefore } from "../../lib/runtime-version.ts";
-import { unlessAborted } from "../../lib/single-flight.ts";
-import { delay } from "../../lib/sleep.ts";
-import { timeLimit } from "../../lib/time-limit.ts";
+import { timeLimit } from "../../lib/timeout.ts";
+import { delay } from "../../lib/timers.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { DialOptions } from "../transport-options.ts";
 import type { Dial } from "./byte-stream.ts";

@@ -1,7 +1,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { optionError } from "../../lib/error-details.ts";
 import { isRuntimeBefore } from "../../lib/runtime-version.ts";
-import { plainWords } from "../error-words.ts";
+import { plainWords } from "../error-causes.ts";
 import type { TlsOptions } from "../transport-options.ts";
 
 /** Certificates and keys in a form that every runtime accepts. */

@@ -1,7 +1,6 @@
 import { bunBuildHint } from "../../lib/bun-build-hint.ts";
 import { CallFailure } from "../call-failure.ts";
-import { isForbidden } from "../error-causes.ts";
-import { plainWords } from "../error-words.ts";
+import { isForbidden, plainWords } from "../error-causes.ts";
 import { byHttpStatus, redirectTo, unknownCoding } from "../grpc/status.ts";
 
 // Runtimes report fetch failures differently. Node and edge-runtime put an error code in the chain of causes, Bun sets

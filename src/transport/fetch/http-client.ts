@@ -1,5 +1,5 @@
 import { getAbortSignalReason, type UniversalClientFn } from "@connectrpc/connect/protocol";
-import { concat } from "../../lib/concat.ts";
+import { concat } from "../../lib/bytes.ts";
 import { CallFailure } from "../call-failure.ts";
 import { toConnectError } from "../connect/connect-errors.ts";
 import type { PostWeb } from "./calls.ts";

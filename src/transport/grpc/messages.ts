@@ -1,5 +1,4 @@
-import { concat } from "../../lib/concat.ts";
-import { readUint32, writeUint32 } from "../../lib/uint32.ts";
+import { concat, readUint32, writeUint32 } from "../../lib/bytes.ts";
 import { prefixBytes } from "../broker-transport.ts";
 
 /** Frames a message for gRPC: uncompressed and length-prefixed. */

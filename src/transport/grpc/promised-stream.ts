@@ -1,4 +1,4 @@
-import { expireAfter } from "../../lib/expiry.ts";
+import { expireAfter } from "../../lib/timeout.ts";
 import type { MessageStream, StreamListener } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 
@@ -38,7 +38,7 @@ export function promisedStream(
   const stopWaiting =
     timeoutMs === undefined
       ? () => {}
-      : expireAfter(timeoutMs, () => fail(new CallFailure("deadline", `the stream from ${url} timed out`)));
+      : expireAfter(() => fail(new CallFailure("deadline", `the stream from ${url} timed out`)), timeoutMs);
 
   /** Marks the stream as finished and returns whether it was still open. */
   function finish(): boolean {

@@ -1,4 +1,4 @@
-import { readUint32 } from "../../lib/uint32.ts";
+import { readUint32 } from "../../lib/bytes.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError } from "./failures.ts";
 import * as Flag from "./flag.ts";

@@ -1,4 +1,4 @@
-import { writeUint32 } from "../../lib/uint32.ts";
+import { writeUint32 } from "../../lib/bytes.ts";
 import { frameHeaderBytes } from "./constants.ts";
 import * as Flag from "./flag.ts";
 import * as FrameType from "./frame-type.ts";

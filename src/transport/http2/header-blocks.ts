@@ -1,4 +1,4 @@
-import { concat } from "../../lib/concat.ts";
+import { concat } from "../../lib/bytes.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError } from "./failures.ts";
 import * as Flag from "./flag.ts";

@@ -1,4 +1,4 @@
-import { readUint32 } from "../../lib/uint32.ts";
+import { readUint32 } from "../../lib/bytes.ts";
 import { type ControlOptions, createControlFrames, size } from "./control-frames.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError, StreamError, StreamFailure } from "./failures.ts";

@@ -1,6 +1,6 @@
 import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
-import { delay } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
+import { delay } from "../../lib/timers.ts";
 import { createResets } from "../http2/resets.ts";
 
 /** Number of unsent bytes above which a canceled stream is reset immediately, to free the buffered data. */

@@ -1,11 +1,10 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type OutgoingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
-import { unlessAborted } from "../../lib/single-flight.ts";
+import { unlessAborted } from "../../lib/abort.ts";
 import { CallFailure } from "../call-failure.ts";
 import { dialFailure } from "../dial/failure.ts";
 import { openSocket } from "../dial/node-socket.ts";
-import { notHttp2Hint } from "../error-causes.ts";
-import { plainWords } from "../error-words.ts";
+import { notHttp2Hint, plainWords } from "../error-causes.ts";
 import type { DialOptions } from "../transport-options.ts";
 import { spaceResets } from "./resets.ts";
 

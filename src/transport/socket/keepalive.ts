@@ -1,5 +1,5 @@
 import { clearInterval, setInterval } from "../../lib/time.ts";
-import { unrefTimer } from "../../lib/unref-timer.ts";
+import { unrefTimer } from "../../lib/timers.ts";
 import type { Http2Connection } from "../http2/connection.ts";
 
 /** Interval between keepalive checks (ticks), in milliseconds. */

@@ -1,8 +1,7 @@
 import { withDetails } from "../../lib/error-details.ts";
-import { createEventLoopRef } from "../../lib/event-loop-ref.ts";
-import { nextMicrotask } from "../../lib/next-microtask.ts";
-import { delay } from "../../lib/sleep.ts";
+import { createEventLoopRef, nextMicrotask } from "../../lib/event-loop.ts";
 import { now } from "../../lib/time.ts";
+import { delay } from "../../lib/timers.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { Dial } from "../dial/byte-stream.ts";
 import { notHttp2Hint } from "../error-causes.ts";

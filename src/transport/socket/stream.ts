@@ -1,4 +1,4 @@
-import { expireAfter } from "../../lib/expiry.ts";
+import { expireAfter } from "../../lib/timeout.ts";
 import {
   type CreateStreamingTransport,
   type MessageStream,
@@ -77,8 +77,9 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
   start(timeoutMs: number | undefined): void {
     if (timeoutMs !== undefined) {
       const { url } = this.#shared;
-      this.#stopWaiting = expireAfter(timeoutMs, () =>
-        this.#giveUp(new CallFailure("deadline", `the stream from ${url} timed out`)),
+      this.#stopWaiting = expireAfter(
+        () => this.#giveUp(new CallFailure("deadline", `the stream from ${url} timed out`)),
+        timeoutMs,
       );
     }
     this.begin();

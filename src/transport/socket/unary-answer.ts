@@ -1,4 +1,4 @@
-import { readUint32 } from "../../lib/uint32.ts";
+import { readUint32 } from "../../lib/bytes.ts";
 import { prefixBytes } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import { toHeaders } from "../grpc/header-fields.ts";

@@ -1,7 +1,8 @@
-import { concat } from "../../lib/concat.ts";
+import { concat } from "../../lib/bytes.ts";
 import { createDeadlines, type Due } from "../../lib/deadlines.ts";
 import type { LinkedList } from "../../lib/linked-list.ts";
 import { now } from "../../lib/time.ts";
+import { delay } from "../../lib/timers.ts";
 import {
   type BrokerTransport,
   maxTimeoutMs,
@@ -11,8 +12,8 @@ import {
 } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { HeaderFields } from "../http2/fields.ts";
-import { afterIncoming } from "./after-incoming.ts";
-import { type RequestHead, requestHeads, SocketCall } from "./call.ts";
+import type { Marker } from "../http2/markers.ts";
+import { type Peer, type RequestHead, requestHeads, SocketCall } from "./call.ts";
 import type { SocketSession } from "./session.ts";
 import { type AnswerCheck, createAnswerCheck, failureOf } from "./unary-answer.ts";
 
@@ -204,4 +205,33 @@ class UnaryCall extends SocketCall implements UnaryCallHandle, Due<UnaryCall> {
       this.#listener.onAnswer(body);
     }
   }
+}
+
+const pollMs = 20;
+/**
+ * How long to wait, as a multiple of a marker's round trip. The acknowledgement of a marker queues only behind the data
+ * in the network, while a response also waits in the broker for its turn among the other streams.
+ */
+const roundTrips = 3;
+
+/** Implements `BrokerTransport.afterIncoming` for one connection. */
+function afterIncoming(peer: Peer | undefined, timeoutMs: number, work: () => void): () => void {
+  const startedAt = now();
+  let marker: Marker | undefined;
+  let stop: (() => void) | undefined;
+
+  function check(): void {
+    const at = now();
+    const hasWaited = marker?.readAt !== undefined && at - startedAt >= roundTrips * (marker.readAt - startedAt);
+    // Half of the timeout tolerates TCP retransmissions. A dead link has been silent for longer when a call expires.
+    if (peer && !hasWaited && at - peer.connection.progressAt() < timeoutMs / 2) {
+      marker ??= peer.connection.mark();
+      stop = delay(check, pollMs);
+    } else {
+      work();
+    }
+  }
+
+  check();
+  return () => stop?.();
 }

@@ -5,7 +5,7 @@ import { type BrokerClientOptions, createBrokerClient } from "../../../src/clust
 import type { Target } from "../../../src/cluster/connection-pool.ts";
 import { type Credentials, createCredentials, type TokenSource, tokensOf } from "../../../src/cluster/credentials.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
-import { createSweeper } from "../../../src/lib/sweeper.ts";
+import { createSweeper } from "../../../src/lib/timers.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
 import { rejection, settled, watch } from "../support/outcomes.ts";
 import { type FakeCall, fakeTransports } from "../support/scripted-brokers.ts";

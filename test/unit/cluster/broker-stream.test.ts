@@ -5,7 +5,7 @@ import { openBrokerStream } from "../../../src/cluster/broker-stream.ts";
 import type { Target } from "../../../src/cluster/connection-pool.ts";
 import { createCredentials, type TokenSource, tokensOf } from "../../../src/cluster/credentials.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
-import { createSweeper } from "../../../src/lib/sweeper.ts";
+import { createSweeper } from "../../../src/lib/timers.ts";
 import type { StreamListener, StreamRequest } from "../../../src/transport/broker-transport.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
 import { prefixed } from "../../../src/transport/grpc/messages.ts";

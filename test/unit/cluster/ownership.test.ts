@@ -2,7 +2,7 @@ import { describe, expect, test, vi } from "vitest";
 import { createOwnership, type Owner } from "../../../src/cluster/ownership.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
-import { createSweeper } from "../../../src/lib/sweeper.ts";
+import { createSweeper } from "../../../src/lib/timers.ts";
 import { rejection, settled, watch } from "../support/outcomes.ts";
 
 const topic = "/default/t";

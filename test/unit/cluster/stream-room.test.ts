@@ -5,7 +5,7 @@ import { type BrokerStream, openBrokerStream } from "../../../src/cluster/broker
 import { directTarget } from "../../../src/cluster/connection-pool.ts";
 import { createCredentials } from "../../../src/cluster/credentials.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
-import { createSweeper } from "../../../src/lib/sweeper.ts";
+import { createSweeper } from "../../../src/lib/timers.ts";
 import type { StreamListener } from "../../../src/transport/broker-transport.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { prefixed } from "../../../src/transport/grpc/messages.ts";

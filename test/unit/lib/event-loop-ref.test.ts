@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createEventLoopRef } from "../../../src/lib/event-loop-ref.ts";
+import { createEventLoopRef } from "../../../src/lib/event-loop.ts";
 import { settled } from "../support/outcomes.ts";
 
 function setUp() {

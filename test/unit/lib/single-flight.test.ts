@@ -1,6 +1,7 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, test, vi } from "vitest";
-import { singleFlight, unlessAborted } from "../../../src/lib/single-flight.ts";
+import { unlessAborted } from "../../../src/lib/abort.ts";
+import { singleFlight } from "../../../src/lib/single-flight.ts";
 import { rejection, settled, watch } from "../support/outcomes.ts";
 
 /** A work function whose runs the test settles manually. */

@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { sleep } from "../../../src/lib/sleep.ts";
+import { sleep } from "../../../src/lib/timers.ts";
 import { settled, watch } from "../support/outcomes.ts";
 
 beforeEach(() => void vi.useFakeTimers());

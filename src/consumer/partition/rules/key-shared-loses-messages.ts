@@ -1,5 +1,5 @@
-import { sleep } from "../../../lib/sleep.ts";
 import { now } from "../../../lib/time.ts";
+import { sleep } from "../../../lib/timers.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { type Delivery, offsetOf } from "../../delivery.ts";
 import { endedMs } from "../consumer-stream.ts";

@@ -2,7 +2,7 @@ import { targetKey } from "../../../cluster/connection-pool.ts";
 import type { Owner } from "../../../cluster/ownership.ts";
 import { DanubeError } from "../../../errors.ts";
 import { withDetails } from "../../../lib/error-details.ts";
-import { sleep } from "../../../lib/sleep.ts";
+import { sleep } from "../../../lib/timers.ts";
 import { isTimeout } from "../../../protocol/blocked-dispatcher.ts";
 import type { SessionView, Suspicion } from "../ports.ts";
 import type { Rule } from "./rule.ts";

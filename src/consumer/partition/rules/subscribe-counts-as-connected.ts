@@ -1,6 +1,6 @@
 import type { DanubeError } from "../../../errors.ts";
-import { sleepUnref } from "../../../lib/sleep.ts";
 import { now } from "../../../lib/time.ts";
+import { sleepUnref } from "../../../lib/timers.ts";
 import { CallFailure } from "../../../transport/call-failure.ts";
 import type { ConsumerRef } from "../consumer-stream.ts";
 import type { SessionView } from "../ports.ts";

@@ -1,8 +1,8 @@
 import { abortable } from "../../../cluster/abortable.ts";
 import { targetKey } from "../../../cluster/connection-pool.ts";
 import type { Owner } from "../../../cluster/ownership.ts";
-import { sleep } from "../../../lib/sleep.ts";
-import { timeLimit } from "../../../lib/time-limit.ts";
+import { timeLimit } from "../../../lib/timeout.ts";
+import { sleep } from "../../../lib/timers.ts";
 import { type ConsumerRef, type ConsumerStream, endedMs, isNotFound } from "../consumer-stream.ts";
 import type { JoinCalls, SessionView } from "../ports.ts";
 import type { Attach, Rule } from "./rule.ts";

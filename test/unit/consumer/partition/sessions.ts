@@ -12,7 +12,7 @@ import { rulesFor } from "../../../../src/consumer/partition/rules/index.ts";
 import type { Rule } from "../../../../src/consumer/partition/rules/rule.ts";
 import { Session } from "../../../../src/consumer/partition/session.ts";
 import { createKeyedLock } from "../../../../src/lib/keyed-lock.ts";
-import { sleep } from "../../../../src/lib/sleep.ts";
+import { sleep } from "../../../../src/lib/timers.ts";
 import type { SubscriptionType } from "../../../../src/protocol/subscription-type.ts";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
 import { NotFound } from "../../../../src/wire/code.ts";

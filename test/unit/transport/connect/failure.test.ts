@@ -2,8 +2,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
 import { CallFailure, type FailureKind } from "../../../../src/transport/call-failure.ts";
 import { type CallFacts, toCallFailure } from "../../../../src/transport/connect/failure.ts";
-import { findCause, notHttp2Hint } from "../../../../src/transport/error-causes.ts";
-import { plainWords } from "../../../../src/transport/error-words.ts";
+import { findCause, notHttp2Hint, plainWords } from "../../../../src/transport/error-causes.ts";
 
 const url = "http://broker:6650";
 const facts = (options: Partial<CallFacts> = {}): CallFacts => ({

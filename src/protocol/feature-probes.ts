@@ -4,7 +4,7 @@ import { undecodable } from "../cluster/error-table.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
-import { subscribeWithNumber } from "../wire/probes.ts";
+import { extendNothing, subscribeWithNumber } from "../wire/probes.ts";
 
 /**
  * Whether the broker supports key-shared subscriptions (Danube 0.12 or later). The feature added no new call, only the
@@ -25,6 +25,29 @@ export async function knowsKeyShared(brokers: BrokerClient, target: Target, opti
       if (reason.status === Code.InvalidArgument || reason.status === Code.PermissionDenied) {
         return false;
       }
+    }
+    throw reason;
+  }
+}
+
+/**
+ * Whether the broker supports ExtendVisibility. Support identifies Danube 0.17 or later, whose other changes cannot be
+ * detected. The probe omits the message ID, so a newer broker rejects it as invalid and an older broker rejects it as
+ * unimplemented. Rejects with `CallFailure` if the probe is inconclusive. Repeat the probe on each new connection,
+ * because the broker may have been upgraded or a proxy may route to a different broker.
+ */
+export async function knowsExtendVisibility(
+  brokers: BrokerClient,
+  target: Target,
+  options: CallOptions,
+): Promise<boolean> {
+  try {
+    await brokers.unary(target, extendNothing, {}, options);
+    return true;
+  } catch (reason) {
+    const status = isAnswer(reason) && !isHttpAnswer(reason) && reason.status;
+    if (status === Code.InvalidArgument || status === Code.Unimplemented) {
+      return status === Code.InvalidArgument;
     }
     throw reason;
   }

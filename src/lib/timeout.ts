@@ -1,0 +1,80 @@
+import { onAbort, unlessAborted } from "./abort.ts";
+import { clearTimeout, now, setTimeout } from "./time.ts";
+import { maxTimerMs } from "./timers.ts";
+
+/** Maximum timer lag, in milliseconds, that is considered normal. */
+const usualMs = 20;
+/** The maximum grace period. */
+const longestMs = 5_000;
+
+/**
+ * Returns the grace period for a timeout whose timer fired `lateMs` milliseconds late. After a pause (blocking
+ * computation, process suspension or machine sleep), timers fire before pending responses are read. Nothing can be sent
+ * during the pause either, so the grace period makes up for the lost time. A result of 0 defers the timeout only to the
+ * next event loop turn, after pending input has been read.
+ */
+export function graceMs(lateMs: number): number {
+  return lateMs > usualMs ? Math.min(lateMs, longestMs) : 0;
+}
+
+/** Runs `work` after `ms` milliseconds plus the grace period. Returns a function that cancels the timer. */
+export function expireAfter(work: () => void, ms: number): () => void {
+  const dueAt = now() + ms;
+  let timer = setTimeout(
+    () => {
+      timer = setTimeout(work, graceMs(now() - dueAt));
+    },
+    Math.min(maxTimerMs, ms),
+  );
+  return () => clearTimeout(timer);
+}
+
+/** A timeout for one operation. */
+export interface TimeLimit {
+  /** Aborts when the timeout expires, when a signal passed to `timeLimit` aborts, or when `end()` is called. */
+  readonly signal: AbortSignal;
+  /** Whether the timeout expired before `end()` was called. */
+  isOver(): boolean;
+  /** Clears the timer and aborts any remaining work. Must be called when the operation completes or fails. */
+  end(): void;
+}
+
+export function timeLimit(ms: number, ...others: (AbortSignal | undefined)[]): TimeLimit {
+  const own = new AbortController();
+  const abort = () => own.abort();
+  let over = false;
+  // Avoid AbortSignal.any, which in Node 24 leaks memory for as long as any of its source signals is alive.
+  const stops = others.map((signal) => onAbort(signal, abort));
+  stops.push(
+    expireAfter(() => {
+      over = true;
+      abort();
+    }, ms),
+  );
+  return {
+    signal: own.signal,
+    isOver: () => over,
+    end() {
+      for (const stop of stops) {
+        stop?.();
+      }
+      abort();
+    },
+  };
+}
+
+/** Waits until `work` settles, for at most `ms` milliseconds. Never rejects. */
+export async function waitFor(work: Promise<unknown>, ms: number): Promise<void> {
+  const limit = timeLimit(ms);
+  await unlessAborted(work, limit.signal).catch(() => {});
+  limit.end();
+}
+
+/**
+ * Starts a countdown and returns a function that reports the remaining time in milliseconds. That function returns
+ * `undefined` if `timeoutMs` is `undefined`.
+ */
+export function countdown(timeoutMs: number | undefined): () => number | undefined {
+  const startedAt = now();
+  return () => (timeoutMs === undefined ? undefined : Math.max(0, Math.round(timeoutMs - (now() - startedAt))));
+}

@@ -1,0 +1,94 @@
+import { onAbort, untilAborted } from "./abort.ts";
+import { clearInterval, clearTimeout, setInterval, setTimeout } from "./time.ts";
+
+/** The maximum timer delay in milliseconds (about 25 days). A longer delay would fire immediately. */
+export const maxTimerMs = 0x7fff_ffff;
+
+/** Resolves after `ms` milliseconds, or as soon as `signal` is aborted; never rejects. */
+export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    let stopListening: (() => void) | undefined;
+    const done = () => {
+      clearTimeout(timer);
+      stopListening?.();
+      resolve();
+    };
+    const timer = setTimeout(done, Math.min(maxTimerMs, ms));
+    stopListening = onAbort(signal, done);
+  });
+}
+
+/** Runs `work` after `ms` milliseconds, without keeping the process alive. Returns a cancel function. */
+export function delay(work: () => void, ms: number): () => void {
+  const timer = setTimeout(work, ms);
+  unrefTimer(timer);
+  return () => clearTimeout(timer);
+}
+
+/** Like {@link sleep}, but does not keep the process alive. */
+export async function sleepUnref(ms: number, signal: AbortSignal): Promise<void> {
+  const over = new AbortController();
+  const stop = delay(() => over.abort(), ms);
+  await untilAborted(over.signal, signal);
+  stop();
+}
+
+const { Deno } = globalThis as { Deno?: { unrefTimer?(id: number): void } };
+
+/** Lets the process exit while this timer is pending. In browsers and Workers, timers never keep anything alive. */
+export function unrefTimer(timer: number | { unref?(): unknown }): void {
+  if (typeof timer === "number") {
+    // Deno before 2.8 returns timer IDs, as browsers do.
+    Deno?.unrefTimer?.(timer);
+  } else {
+    timer.unref?.();
+  }
+}
+
+/** Runs cleanup callbacks periodically, with one shared timer that does not keep the process alive. */
+export interface Sweeper {
+  /** Registers a callback that runs on every sweep until it returns `true`. It must not throw. Ignores duplicates. */
+  add(visit: () => boolean): void;
+  /** Stops sweeping, and ignores later calls to `add`. */
+  close(): void;
+}
+
+export function createSweeper(everyMs: number): Sweeper {
+  const visits = new Set<() => boolean>();
+  let timer: ReturnType<typeof setInterval> | undefined;
+  let closed = false;
+
+  function sweep(): void {
+    for (const visit of visits) {
+      if (visit()) {
+        visits.delete(visit);
+      }
+    }
+    if (visits.size === 0) {
+      stop();
+    }
+  }
+
+  function stop(): void {
+    clearInterval(timer);
+    timer = undefined;
+  }
+
+  return {
+    add(visit) {
+      if (closed) {
+        return;
+      }
+      visits.add(visit);
+      if (timer === undefined) {
+        timer = setInterval(sweep, everyMs);
+        unrefTimer(timer);
+      }
+    },
+    close() {
+      closed = true;
+      visits.clear();
+      stop();
+    },
+  };
+}
