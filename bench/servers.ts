@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import process from "node:process";
 import { startBrokerProcess } from "../scripts/embedded.ts";
 import { environment, run } from "../scripts/run.ts";
-import { listedIn } from "../src/cluster/seed-urls.ts";
+import { listedIn } from "../src/cluster/routing/brokers-option.ts";
 import { cargo } from "./cargo.ts";
 
 export type ServerName = "plain" | "broker";

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { bundle } from "../test/bundle.ts";
-import { serveWorkerd } from "../test/contract-edge/workerd-itself.ts";
+import { serveWorkerd } from "../test/contract-edge/workerd-process.ts";
 import { ways } from "./loads.ts";
 import { type Row, settleMs } from "./row.ts";
 import type { ServerName } from "./servers.ts";

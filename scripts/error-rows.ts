@@ -16,10 +16,10 @@
 //                           a topic and a subject created before quorum was lost (no-quorum)
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { runEmbedded } from "../test/errors/embedded.ts";
+import { runRow } from "../test/errors/fixture.ts";
 import { realWorld } from "../test/errors/real.ts";
 import { type ErrorRow, type Setup, setups } from "../test/errors/row.ts";
 import { errorRows } from "../test/errors/rows.ts";
-import { runRow } from "../test/errors/world.ts";
 import { markdownTables, type Results, type RowResult } from "./error-table.ts";
 import { run as runCommand } from "./run.ts";
 

@@ -1,5 +1,5 @@
 import process from "node:process";
-import { listedIn } from "../src/cluster/seed-urls.ts";
+import { listedIn } from "../src/cluster/routing/brokers-option.ts";
 
 /** A real cluster that tests may damage: they create and delete topics, and drain brokers. */
 export interface RealBrokers {

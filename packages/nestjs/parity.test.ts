@@ -36,7 +36,7 @@ import {
 } from "rxjs";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../test/interop/programs.ts";
-import { world } from "../../test/unit/support/world.ts";
+import { world } from "../../test/unit/support/fixture.ts";
 import { DanubeClient, type DanubeContext, DanubeRecord, DanubeServer } from "./src/index.ts";
 
 type Context = { getPattern(): string; getMetadata(): unknown };

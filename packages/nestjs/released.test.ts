@@ -2,6 +2,7 @@
 import "reflect-metadata";
 import { concat, lastValueFrom, of, throwError } from "rxjs";
 import { expect, onTestFinished, test } from "vitest";
+import { world } from "../../test/unit/support/fixture.ts";
 import {
   answer,
   restore,
@@ -10,7 +11,6 @@ import {
   setTime,
   stored,
 } from "../../test/unit/support/released.ts";
-import { world } from "../../test/unit/support/world.ts";
 import { DanubeClient, type DanubeContext, DanubeRecord, DanubeServer } from "./src/index.ts";
 
 type Stored = {

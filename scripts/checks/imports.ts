@@ -44,7 +44,7 @@ const layerOrder = [
   "admin",
   "producer",
   "consumer",
-  "tasks",
+  "requester",
   "client",
   "otel",
   "testing",

@@ -42,7 +42,7 @@ export function typesHaveOwnNames(): void {
 }
 
 /** Files that are kept separate so that an entry point, a bundler or a maintainer can omit them. */
-const apart = /\/(rules\/|entries\/|tables\/|open-reader|index\.ts|version\.ts)/;
+const apart = /\/(workarounds\/|entries\/|tables\/|open-reader|index\.ts|version\.ts)/;
 const fewLines = 15;
 
 export function smallFilesHaveSeveralUsers(): void {

@@ -8,11 +8,11 @@ import {
   toBinary,
 } from "@bufbuild/protobuf";
 import { BrokerAdmin, type BrokerInfo, EmptySchema } from "../../gen/danube_admin/danube_admin_pb.ts";
-import { createAddressResolver } from "../cluster/address-resolver.ts";
-import { createBrokerClient } from "../cluster/broker-client.ts";
-import { directTarget } from "../cluster/connection-pool.ts";
-import { createCredentials, tokensOf } from "../cluster/credentials.ts";
-import { isTokenFailure } from "../cluster/token-failure.ts";
+import { createCredentials, tokensOf } from "../cluster/auth/credentials.ts";
+import { isTokenFailure } from "../cluster/auth/token-failure.ts";
+import { createBrokerClient } from "../cluster/connections/broker-client.ts";
+import { directTarget } from "../cluster/connections/connection-pool.ts";
+import { createAddressResolver } from "../cluster/routing/address-resolver.ts";
 import { closedError, type DanubeError } from "../errors.ts";
 import { createEventLog } from "../events.ts";
 import { unlessAborted } from "../lib/abort.ts";
@@ -25,8 +25,8 @@ import { Unimplemented } from "../wire/code.ts";
 import type { Ask, RpcMethod } from "../wire/rpc.ts";
 import { adminAddressOf } from "./admin-address.ts";
 import { has, judgeAdmin } from "./errors.ts";
+import { findOwnPort } from "./legacy-port.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
-import { findOwnPort } from "./own-port.ts";
 
 /** Sends requests to the admin API. Calls reject with a `DanubeError`. */
 export interface AdminCalls {

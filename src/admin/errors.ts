@@ -1,5 +1,5 @@
-import { type Judge, judgeWith, type Row } from "../cluster/error-table.ts";
-import { nameHint } from "../cluster/topic-name.ts";
+import { type Judge, judgeWith, type Row } from "../cluster/errors/error-table.ts";
+import { nameHint } from "../cluster/topics/topic-name.ts";
 import { type DanubeError, type DanubeErrorCode, isDanubeError } from "../errors.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { FailedPrecondition, Internal, InvalidArgument, NotFound, Unimplemented } from "../wire/code.ts";

@@ -1,11 +1,11 @@
-import { isLoopback, typedUrl } from "../cluster/broker-url.ts";
-import { isToken, type TokenSource, tokenForm } from "../cluster/credentials.ts";
-import { listedIn } from "../cluster/seed-urls.ts";
+import { isToken, type TokenSource, tokenForm } from "../cluster/auth/credentials.ts";
+import { isLoopback, typedUrl } from "../cluster/routing/broker-url.ts";
+import { listedIn } from "../cluster/routing/brokers-option.ts";
 import { checkBoolean, checkFunction, checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import { tlsNames } from "../transport/dial/check-tls.ts";
 import type { TlsOptions, TlsSource } from "../transport/transport-options.ts";
-import { atOwnPort } from "./own-port.ts";
+import { atOwnPort } from "./legacy-port.ts";
 
 /** Options for {@link connectAdmin}. Only `url` is required. */
 export interface AdminOptions<Tls extends TlsSource = TlsOptions> {

@@ -12,7 +12,7 @@ import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 import { namespaceOf, topicsIn } from "./find-topics.ts";
 import type { OwnedPart } from "./owners.ts";
-import { createLetterRestorer, type Letter } from "./restore-letter.ts";
+import { createLetterRestorer, type Letter } from "./restore-dead-letter.ts";
 
 // The broker's ReplayDlq call republishes a range of offsets, whatever their origin. It drops the key and schema of a
 // dead letter, and keeps its deadline (known issue `replay-drops-key-and-schema`). ReplayDlq does not require the

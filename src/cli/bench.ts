@@ -1,12 +1,12 @@
 import type { Danube } from "../entries/main.ts";
-import { flood, type Load, onSchedule, smallestSize, watchArrivals } from "./bench/loads.ts";
 import { asJson, asText, type Report } from "./bench/report.ts";
-import { self } from "./called.ts";
+import { flood, type Load, onSchedule, smallestSize, watchArrivals } from "./bench/workloads.ts";
 import { type Command, command } from "./command.ts";
+import { withNearAdmin } from "./companion-admin.ts";
 import { connectionOptions, connectTo, ownPortOption } from "./connection.ts";
-import { describeError } from "./describe.ts";
+import { describeError } from "./describe-error.ts";
 import { interrupted, onInterrupt } from "./interrupt.ts";
-import { withNearAdmin } from "./near-admin.ts";
+import { self } from "./invocation.ts";
 import type { Values } from "./options.ts";
 import { print, printError } from "./output.ts";
 import { checked, duration, wholeNumber } from "./usage.ts";

@@ -1,6 +1,6 @@
-import { self } from "./called.ts";
 import { contextOptions, hintAtContext, withContext } from "./contexts.ts";
 import { glossary, optionHelp, wrap } from "./help.ts";
+import { self } from "./invocation.ts";
 import type { Options, Values } from "./options.ts";
 import { parse, UsageError } from "./usage.ts";
 

@@ -1,5 +1,5 @@
-import { self } from "./called.ts";
 import { type CommandGroup, listOf } from "./command.ts";
+import { self } from "./invocation.ts";
 
 // Commands are loaded lazily for fast startup. Loading the embedded broker would more than double the load time of
 // `produce`.

@@ -1,9 +1,9 @@
-import { self } from "./called.ts";
 import { type Command, type CommandGroup, command } from "./command.ts";
 import { bash } from "./completion/bash.ts";
+import { type Place, placesOf } from "./completion/command-tree.ts";
 import { fish } from "./completion/fish.ts";
-import { type Place, placesOf } from "./completion/place.ts";
 import { zsh } from "./completion/zsh.ts";
+import { self } from "./invocation.ts";
 import { print } from "./output.ts";
 import { UsageError } from "./usage.ts";
 

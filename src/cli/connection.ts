@@ -1,14 +1,14 @@
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import type { ConnectOptions } from "../client/options.ts";
-import { listedIn, resolveSeeds } from "../cluster/seed-urls.ts";
+import { listedIn, resolveSeeds } from "../cluster/routing/brokers-option.ts";
 import { connect, type Danube } from "../entries/main.ts";
 import type { TlsOptions } from "../transport/transport-options.ts";
 import { generations } from "../wire/generation.ts";
+import { inFlags } from "./error-messages.ts";
+import { tellTrouble } from "./event-reporter.ts";
 import type { Values } from "./options.ts";
-import { tellTrouble } from "./trouble.ts";
 import { checked, oneOf, UsageError, unreadableFile } from "./usage.ts";
-import { inFlags } from "./wording.ts";
 
 const seedOptions = {
   broker: {

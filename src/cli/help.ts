@@ -1,4 +1,4 @@
-import { self } from "./called.ts";
+import { self } from "./invocation.ts";
 import type { Options } from "./options.ts";
 
 /** Terminal width that help is wrapped to. */

@@ -6,14 +6,14 @@
  */
 
 import process from "node:process";
-import { self } from "./called.ts";
 import type { Command, CommandGroup } from "./command.ts";
 import { danube } from "./commands.ts";
-import { describeError } from "./describe.ts";
-import { inOwnWords, ofOtherProgram } from "./other-command.ts";
+import { describeError } from "./describe-error.ts";
+import { self } from "./invocation.ts";
+import { inOwnWords, ofOtherProgram } from "./official-cli.ts";
 import { print, printError } from "./output.ts";
-import { similar } from "./similar.ts";
 import { watchOutput } from "./stdout.ts";
+import { similar } from "./suggestions.ts";
 import { nameIn, UsageError, withoutStrayCredentials } from "./usage.ts";
 import { version } from "./version.ts";
 

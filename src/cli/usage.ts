@@ -1,7 +1,7 @@
 import { type ParseArgsConfig, parseArgs } from "node:util";
+import { inFlags } from "./error-messages.ts";
 import type { Option } from "./options.ts";
-import { similar } from "./similar.ts";
-import { inFlags } from "./wording.ts";
+import { similar } from "./suggestions.ts";
 
 /**
  * Invalid command line usage. Results in exit code 2. The message states the option and the expected form, but not the

@@ -1,13 +1,13 @@
 import { createCluster } from "../cluster/cluster.ts";
-import { firstAnswer } from "../cluster/ready.ts";
+import { firstAnswer } from "../cluster/health/ready.ts";
 import type { ClientContext } from "../context.ts";
 import { closedError } from "../errors.ts";
 import { countdown } from "../lib/timeout.ts";
+import { createProducers, type Producers } from "../producer/create-producer.ts";
+import type { ProducerHandle } from "../producer/handle.ts";
 import { type ClientScope, withScopes } from "../producer/lazy/client-scope.ts";
 import { type CloseOptions, checkCloseOptions, type ProducerOptions } from "../producer/options.ts";
-import type { Producer, ProducerStatus } from "../producer/producer.ts";
-import type { ProducerHandle } from "../producer/producer-handle.ts";
-import { createProducers, type Producers } from "../producer/producers.ts";
+import type { Producer, ProducerStatus } from "../producer/types.ts";
 import { createRegistryClient } from "../registry/registry-client.ts";
 import type { Build } from "./builds/build.ts";
 import type { Danube, DanubeStatus } from "./danube.ts";

@@ -1,16 +1,16 @@
-import type { ConnectionStatus } from "../cluster/connection-pool.ts";
+import type { ConnectionStatus } from "../cluster/connections/connection-pool.ts";
 import type { SubscribeOptions } from "../consumer/options.ts";
 import type { Subscription, SubscriptionStatus } from "../consumer/subscription.ts";
 import type { DanubeError } from "../errors.ts";
 import type { DanubeEvent, Stall, WarningEvent } from "../events.ts";
 import type { Payload } from "../producer/message.ts";
 import type { CloseOptions, ProducerOptions } from "../producer/options.ts";
-import type { Producer, ProducerStatus } from "../producer/producer.ts";
+import type { Producer, ProducerStatus } from "../producer/types.ts";
 import type { Schemas } from "../registry/schemas.ts";
+import type { CancelOptions } from "../requester/cancel.ts";
+import type { Requester, RequesterOptions } from "../requester/types.ts";
 import type { BinaryData } from "../schema/plain.ts";
 import type { Schema } from "../schema/schema.ts";
-import type { CancelOptions } from "../tasks/cancel.ts";
-import type { Requester, RequesterOptions } from "../tasks/requester.ts";
 import type { Generation } from "../wire/generation.ts";
 
 /**

@@ -1,5 +1,5 @@
 import type { Cluster } from "../cluster/cluster.ts";
-import type { Condition } from "../cluster/stall-monitor.ts";
+import type { Condition } from "../cluster/health/stall-monitor.ts";
 import { checkGiven, checkInteger, checkOptions } from "../lib/check.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import type { Danube, DanubeStatus, Health, HealthOptions } from "./danube.ts";

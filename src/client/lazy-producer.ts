@@ -12,8 +12,8 @@ import {
   resolveProducerOptions,
   type SendOptions,
 } from "../producer/options.ts";
-import type { CreateProducer, Producer } from "../producer/producer.ts";
 import { createSharedRoutes } from "../producer/routing.ts";
+import type { CreateProducer, Producer } from "../producer/types.ts";
 import type { BinaryData } from "../schema/plain.ts";
 import { checkRegistered, type Schema } from "../schema/schema.ts";
 import type { Danube } from "./danube.ts";

@@ -1,5 +1,5 @@
 import type { EventLog } from "../events.ts";
-import type { Producer } from "../producer/producer.ts";
+import type { Producer } from "../producer/types.ts";
 import type { DanubeStatus } from "./danube.ts";
 import type { ResolvedOptions } from "./options.ts";
 

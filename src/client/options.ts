@@ -1,8 +1,8 @@
 import type { Interceptor } from "@connectrpc/connect";
-import { isLoopback } from "../cluster/broker-url.ts";
-import { isToken, type TokenSource, tokenForm } from "../cluster/credentials.ts";
+import { isToken, type TokenSource, tokenForm } from "../cluster/auth/credentials.ts";
 import type { ClusterOptions } from "../cluster/options.ts";
-import { resolveSeeds } from "../cluster/seed-urls.ts";
+import { isLoopback } from "../cluster/routing/broker-url.ts";
+import { resolveSeeds } from "../cluster/routing/brokers-option.ts";
 import type { DanubeEvent } from "../events.ts";
 import { type Backoff, type BackoffOptions, exponentialBackoff } from "../lib/backoff.ts";
 import {
@@ -16,7 +16,7 @@ import {
 } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
-import type { ProducerCache } from "../producer/producer-state.ts";
+import type { ProducerCache } from "../producer/cache/snapshot.ts";
 import { tlsNames } from "../transport/dial/check-tls.ts";
 import { type TransportFactory, type TransportName, transportNames } from "../transport/select-transport.ts";
 import type { TlsOptions, TlsSource } from "../transport/transport-options.ts";

@@ -1,9 +1,9 @@
 import { type ClientState, createClientState } from "../cluster/client-state.ts";
-import { createGrowthWatches, type WatchGrowth } from "../producer/growth-watch.ts";
-import type { KnownProducers } from "../producer/known-producers.ts";
-import { openCache, type ProducerStateStore } from "../producer/producer-state.ts";
+import type { KnownProducers } from "../producer/cache/memory-cache.ts";
+import { openCache, type ProducerStateStore } from "../producer/cache/snapshot.ts";
+import { createGrowthWatches, type WatchGrowth } from "../producer/diagnostics/growth-watcher.ts";
+import type { Silences } from "../producer/diagnostics/send-stalls.ts";
 import { createSharedRoutes, type RouteFor } from "../producer/routing.ts";
-import type { Silences } from "../producer/send-stalls.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
 import { selectTransport } from "../transport/select-transport.ts";
 import type { Build } from "./builds/build.ts";

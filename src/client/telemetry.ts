@@ -1,6 +1,6 @@
 import type { AcknowledgedMessage, AcknowledgeHook, OnEnd } from "../consumer/hooks.ts";
 import type { SendAttemptHook, SentMessage } from "../producer/hooks.ts";
-import type { CreateProducer } from "../producer/producer.ts";
+import type { CreateProducer } from "../producer/types.ts";
 import type { Danube } from "./danube.ts";
 
 /**

@@ -1,12 +1,12 @@
 import { createEventLog, type EventLog } from "../events.ts";
 import { newest, type ProtocolState } from "../wire/generation.ts";
-import { type AddressResolver, createAddressResolver } from "./address-resolver.ts";
-import type { TokenState } from "./credentials.ts";
-import type { FailoverRecords } from "./failovers.ts";
+import type { TokenState } from "./auth/credentials.ts";
+import { createTokenForm, type TokenForm } from "./auth/token-format.ts";
 import type { ClusterOptions } from "./options.ts";
-import { createSeeds, type Seeds } from "./seeds.ts";
-import { createTokenForm, type TokenForm } from "./token-form.ts";
-import type { CreationState } from "./topic-creations.ts";
+import { type AddressResolver, createAddressResolver } from "./routing/address-resolver.ts";
+import type { FailoverRecords } from "./routing/failovers.ts";
+import { createSeeds, type Seeds } from "./routing/seed-selector.ts";
+import type { CreationState } from "./topics/topic-creations.ts";
 
 /**
  * The cached state of a client, shared by the requests of a Cloudflare Worker. It must hold only plain data, because a

@@ -2,19 +2,19 @@ import type { EventLog } from "../events.ts";
 import type { Backoff } from "../lib/backoff.ts";
 import { createSweeper, type Sweeper } from "../lib/timers.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
-import { apiKeyTokens } from "./api-key.ts";
-import { type BrokerClient, createBrokerClient } from "./broker-client.ts";
+import { apiKeyTokens } from "./auth/api-key.ts";
+import { type Credentials, createCredentials, type Tokens, tokensOf } from "./auth/credentials.ts";
 import { type ClientState, createClientState } from "./client-state.ts";
-import { type Credentials, createCredentials, type Tokens, tokensOf } from "./credentials.ts";
-import type { FailoverRecords } from "./failovers.ts";
-import { createLookups, type Lookups } from "./lookup.ts";
+import { type BrokerClient, createBrokerClient } from "./connections/broker-client.ts";
+import { createOutageWatch, type OutageWatch } from "./health/outage-monitor.ts";
+import { createStallMonitor, type StallMonitor } from "./health/stall-monitor.ts";
 import type { ClusterOptions } from "./options.ts";
-import { createOutageWatch, type OutageWatch } from "./outage-watch.ts";
-import { createOwnership, type Ownership } from "./ownership.ts";
-import type { Seeds } from "./seeds.ts";
-import { createStallMonitor, type StallMonitor } from "./stall-monitor.ts";
-import { createTopicCreations, type TopicCreations } from "./topic-creations.ts";
-import { createShapeLookup, type TopicShape } from "./topic-shape.ts";
+import type { FailoverRecords } from "./routing/failovers.ts";
+import { createLookups, type Lookups } from "./routing/lookup.ts";
+import { createOwnership, type Ownership } from "./routing/ownership.ts";
+import type { Seeds } from "./routing/seed-selector.ts";
+import { createShapeLookup, type TopicShape } from "./topics/partition-layout.ts";
+import { createTopicCreations, type TopicCreations } from "./topics/topic-creations.ts";
 
 /** A client's view of its cluster: topic owners and the connections to them. */
 export interface Cluster {

@@ -2,7 +2,7 @@ import type { Interceptor } from "@connectrpc/connect";
 import type { DanubeEvent } from "../events.ts";
 import type { Backoff } from "../lib/backoff.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
-import type { TokenSource } from "./credentials.ts";
+import type { TokenSource } from "./auth/credentials.ts";
 
 /** The validated connection options of `connect`, with defaults applied. */
 export interface ClusterOptions {

@@ -1,5 +1,5 @@
+import type { createTasks } from "./jobs/services.ts";
 import type { OpenSubscription } from "./open-subscription.ts";
-import type { createTasks } from "./tasks/tasks.ts";
 
 interface ConsumerCode {
   readonly OpenSubscription: typeof OpenSubscription;
@@ -17,7 +17,7 @@ export async function loadConsumer(): Promise<ConsumerCode> {
   if (!loaded) {
     const [{ OpenSubscription }, { createTasks }] = await Promise.all([
       import("./open-subscription.ts"),
-      import("./tasks/tasks.ts"),
+      import("./jobs/services.ts"),
     ]);
     loaded = { OpenSubscription, createTasks };
   }

@@ -1,7 +1,7 @@
 import type { SendOptions } from "../producer/options.ts";
 import type { Schema } from "../schema/schema.ts";
-import type { DeadLetter } from "./dead-letter.ts";
-import type { Contents } from "./tasks/contents.ts";
+import type { DeadLetter } from "./dead-letters/attributes.ts";
+import type { Contents } from "./jobs/payload.ts";
 
 /** Options for {@link Message.nack}. */
 export interface NackOptions {

@@ -9,8 +9,8 @@ import { fullBuild } from "../client/builds/full.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
+import { thisRequest } from "../client/workers/current-request.ts";
 import { connectShared } from "../client/workers/shared-client.ts";
-import { thisRequest } from "../client/workers/this-request.ts";
 import { fullWorkerdTransports } from "../transport/tables/workerd-full.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
 

@@ -7,8 +7,8 @@
 import { publishOnlyBuild } from "../client/builds/publish-only.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
+import { thisRequest } from "../client/workers/current-request.ts";
 import { connectShared } from "../client/workers/shared-client.ts";
-import { thisRequest } from "../client/workers/this-request.ts";
 import { workerdTransports } from "../transport/tables/workerd.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
 

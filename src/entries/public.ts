@@ -4,13 +4,13 @@
 // For applications.
 export { DanubeError, isDanubeError } from "../errors.ts";
 export { lazyProducer } from "../client/lazy-producer.ts";
-export { cacheIn } from "../producer/producer-cache.ts";
+export { cacheIn } from "../producer/cache/external-cache.ts";
 export { reliable } from "../protocol/dispatch.ts";
 export { json } from "../schema/json/json.ts";
 export { bytes, double, int64, text } from "../schema/plain.ts";
-export { ownSchema } from "../schema/own-schema.ts";
+export { ownSchema } from "../schema/custom-schema.ts";
 
-export type { DeadLetter } from "../consumer/dead-letter.ts";
+export type { DeadLetter } from "../consumer/dead-letters/attributes.ts";
 export type { Message, NackOptions } from "../consumer/message.ts";
 export type { PartitionShare, SubscribeOptions } from "../consumer/options.ts";
 export type { PayloadDecoder } from "../schema/schema.ts";
@@ -30,9 +30,9 @@ export type {
   SubscriptionStatus,
 } from "../consumer/subscription.ts";
 export type { Danube, DanubeStatus, Health, HealthOptions } from "../client/danube.ts";
-export type { CancelOptions } from "../tasks/cancel.ts";
-export type { ExpiringToken, TokenSource } from "../cluster/credentials.ts";
-export type { ConnectionStatus } from "../cluster/connection-pool.ts";
+export type { CancelOptions } from "../requester/cancel.ts";
+export type { ExpiringToken, TokenSource } from "../cluster/auth/credentials.ts";
+export type { ConnectionStatus } from "../cluster/connections/connection-pool.ts";
 export type { DanubeErrorCode, DanubeErrorOptions, SendOutcome } from "../errors.ts";
 export type {
   AttachedEvent,
@@ -54,14 +54,14 @@ export type {
 } from "../events.ts";
 export type { Backoff, BackoffOptions } from "../lib/backoff.ts";
 export type { ConnectOptions } from "../client/options.ts";
-export type { ProducerCache } from "../producer/producer-state.ts";
-export type { CacheStore } from "../producer/producer-cache.ts";
-export type { Access } from "../producer/access.ts";
+export type { ProducerCache } from "../producer/cache/snapshot.ts";
+export type { CacheStore } from "../producer/cache/external-cache.ts";
+export type { Access } from "../producer/setup/access.ts";
 export type { Dispatch, Intent, ReliableDispatch, ReliableOptions } from "../protocol/dispatch.ts";
 export type { BinaryData } from "../schema/plain.ts";
 export type { MessageId, Payload } from "../producer/message.ts";
 export type { CloseOptions, Order, ProducerOptions, ProducerSubscription, SendOptions } from "../producer/options.ts";
-export type { Producer, ProducerStatus } from "../producer/producer.ts";
+export type { Producer, ProducerStatus } from "../producer/types.ts";
 export type { LazyProducer } from "../client/lazy-producer.ts";
 export type { Resend } from "../producer/options.ts";
 export type { Route, RoutedMessage } from "../producer/routing.ts";
@@ -90,8 +90,8 @@ export type { StandardSchema } from "../schema/json/standard/standard-schema.ts"
 export type { Telemetry, TelemetryOptions } from "../client/telemetry.ts";
 export type { AcknowledgedMessage, OnEnd } from "../consumer/hooks.ts";
 export type { TopicSchema } from "../protocol/dialect.ts";
-export type { Contents } from "../consumer/tasks/contents.ts";
-export type { Reply, Requester, RequesterOptions, RequestOptions } from "../tasks/requester.ts";
+export type { Contents } from "../consumer/jobs/payload.ts";
+export type { Reply, Requester, RequesterOptions, RequestOptions } from "../requester/types.ts";
 export type { ReplyOptions } from "../consumer/message.ts";
 export type { Position } from "../admin/seek.ts";
 export type { BrokerDiagnosis } from "../protocol/topic-admin.ts";

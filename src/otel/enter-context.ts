@@ -2,7 +2,7 @@
 // `@opentelemetry/api` has no other public way, and this file uses two private fields. Delete it, and call
 // `context.attach`, when 1.10 is the oldest supported version.
 
-import { canEnterContexts } from "../consumer/caller-context.ts";
+import { canEnterContexts } from "../consumer/dispatch/caller-context.ts";
 import type { OpenTelemetryApi } from "./api.ts";
 
 /** The part of the Node SDK's context manager that stores the active context. */

@@ -3,10 +3,10 @@ import type { Telemetry } from "../client/telemetry.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
 import type { OpenTelemetryApi } from "./api.ts";
+import { ClientReadings, SubscriptionReadings } from "./metric-readings.ts";
 import { createOperations, type Operation } from "./operations.ts";
 import { instrumentProducer } from "./producer.ts";
-import { ClientReadings, SubscriptionReadings } from "./readings.ts";
-import { Sending } from "./sending.ts";
+import { Sending } from "./send-tracker.ts";
 import { type Source, sourcesOf } from "./sources.ts";
 import { instrumentSubscription, type Process } from "./subscription.ts";
 

@@ -1,10 +1,10 @@
 import type { SendOptions } from "../producer/options.ts";
-import type { Producer } from "../producer/producer.ts";
+import type { Producer } from "../producer/types.ts";
 import { createWritable } from "../producer/writable.ts";
 import type { OpenTelemetryApi } from "./api.ts";
+import type { Outbox } from "./metric-readings.ts";
 import type { Operations } from "./operations.ts";
-import type { Outbox } from "./readings.ts";
-import { Sending } from "./sending.ts";
+import { Sending } from "./send-tracker.ts";
 
 /** Wraps a producer to trace each send and propagate its trace context in the message attributes. */
 export function instrumentProducer<T, Context>(

@@ -1,7 +1,7 @@
 import type { Admin } from "../admin/admin.ts";
 import { checkAdmin } from "../admin/check-admin.ts";
-import { checkTopic } from "../cluster/topic-name.ts";
-import { maxPartitions } from "../cluster/topic-shape.ts";
+import { maxPartitions } from "../cluster/topics/partition-layout.ts";
+import { checkTopic } from "../cluster/topics/topic-name.ts";
 import {
   checkBoolean,
   checkFunction,
@@ -25,9 +25,9 @@ import {
 import { subscriptionTypes } from "../protocol/subscription-type.ts";
 import { anything } from "../schema/plain.ts";
 import { checkSchema, type Schema } from "../schema/schema.ts";
-import type { Access } from "./access.ts";
 import type { Payload } from "./message.ts";
 import { defaultRoute, type Route } from "./routing.ts";
+import type { Access } from "./setup/access.ts";
 
 /**
  * The ordering guarantee within a topic or partition. The client sends ordered messages one at a time, because brokers

@@ -1,6 +1,6 @@
 import { topicLookup } from "../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { Target } from "../cluster/connection-pool.ts";
+import type { Target } from "../cluster/connections/connection-pool.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 

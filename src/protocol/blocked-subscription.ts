@@ -3,7 +3,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { now } from "../lib/time.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import { type DispatcherCall, isTimeout } from "./blocked-dispatcher.ts";
-import { hasSubscription, noSubscription } from "./known-subscription.ts";
+import { hasSubscription, noSubscription } from "./subscription-probe.ts";
 
 /** The wait for the subscription, apart from the network. It is short, because a waiting Nack locks its topic. */
 const minWaitMs = 200;

@@ -1,14 +1,13 @@
-import type { BrokerClient } from "../cluster/broker-client.ts";
-import { type Target, targetKey } from "../cluster/connection-pool.ts";
+import type { BrokerClient } from "../cluster/connections/broker-client.ts";
+import { type Target, targetKey } from "../cluster/connections/connection-pool.ts";
 import type { EventLog } from "../events.ts";
 import { singleFlight } from "../lib/single-flight.ts";
 import { isAnswer } from "../transport/call-failure.ts";
-import type { Generation } from "../wire/generation.ts";
-import { newest, type ProtocolState } from "../wire/generation.ts";
+import { type Generation, newest, type ProtocolState } from "../wire/generation.ts";
 import type { Dialect } from "./dialect.ts";
 import { hasRegistry, isTelling } from "./has-registry.ts";
-import { isForeign } from "./other-generation.ts";
 import type { Protocol } from "./protocol.ts";
+import { isForeign } from "./version-mismatch.ts";
 
 export interface DetectingProtocolOptions {
   dialects: Readonly<Record<Generation, Dialect>>;

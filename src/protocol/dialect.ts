@@ -1,6 +1,6 @@
 import type { SchemaReference } from "../../gen/danube/danube_api_wire.ts";
-import type { CallOptions } from "../cluster/broker-client.ts";
-import type { Target } from "../cluster/connection-pool.ts";
+import type { CallOptions } from "../cluster/connections/broker-client.ts";
+import type { Target } from "../cluster/connections/connection-pool.ts";
 import type { Codec, SchemaMark } from "../schema/encode.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
 import type { Generation } from "../wire/generation.ts";

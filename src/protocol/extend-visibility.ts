@@ -1,6 +1,6 @@
 import { extendVisibility } from "../../gen/danube/danube_api_wire.ts";
-import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
-import type { Target } from "../cluster/connection-pool.ts";
+import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
+import type { Target } from "../cluster/connections/connection-pool.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";

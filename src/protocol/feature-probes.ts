@@ -1,6 +1,6 @@
-import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
-import type { Target } from "../cluster/connection-pool.ts";
-import { undecodable } from "../cluster/error-table.ts";
+import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
+import type { Target } from "../cluster/connections/connection-pool.ts";
+import { undecodable } from "../cluster/errors/error-table.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";

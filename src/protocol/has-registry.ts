@@ -1,12 +1,11 @@
 import { listVersions } from "../../gen/danube_schema/schema_registry_wire.ts";
-import type { BrokerClient } from "../cluster/broker-client.ts";
-import type { Target } from "../cluster/connection-pool.ts";
-import type { CallFailure } from "../transport/call-failure.ts";
-import { isAnswer } from "../transport/call-failure.ts";
+import type { BrokerClient } from "../cluster/connections/broker-client.ts";
+import type { Target } from "../cluster/connections/connection-pool.ts";
+import { type CallFailure, isAnswer } from "../transport/call-failure.ts";
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
 import type { Limits } from "./dialect.ts";
-import { isUnknownCall } from "./other-generation.ts";
+import { isUnknownCall } from "./version-mismatch.ts";
 
 /** The gRPC statuses that may come from a proxy or from the gRPC library rather than from a broker. */
 const inconclusive: readonly (number | undefined)[] = [

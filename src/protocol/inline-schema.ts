@@ -3,8 +3,8 @@ import {
   type Schema as InlineSchema,
   Schema_TypeSchema as InlineType,
 } from "../../gen/danube_0_4/danube_api_wire.ts";
-import type { BrokerClient } from "../cluster/broker-client.ts";
-import type { Target } from "../cluster/connection-pool.ts";
+import type { BrokerClient } from "../cluster/connections/broker-client.ts";
+import type { Target } from "../cluster/connections/connection-pool.ts";
 import { DanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
 import { unlessAborted } from "../lib/abort.ts";
@@ -17,7 +17,7 @@ import { CallFailure, isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { Generation } from "../wire/generation.ts";
 import type { Dialect, Limits, TopicSchema, WantedProducer } from "./dialect.ts";
-import { onlyLater } from "./other-generation.ts";
+import { onlyLater } from "./version-mismatch.ts";
 
 // Danube 0.5 and earlier have no registry. A topic keeps the schema that it was created with (a name, a type and, for
 // JSON, a definition) and reports it to consumers. These brokers never compare schemas, so the client compares them

@@ -1,4 +1,4 @@
-import type { Target } from "../cluster/connection-pool.ts";
+import type { Target } from "../cluster/connections/connection-pool.ts";
 import type { Generation } from "../wire/generation.ts";
 import type { Dialect } from "./dialect.ts";
 

@@ -1,6 +1,6 @@
 import { explainConsumerStall, listSubscriptions } from "../../gen/danube_admin/danube_admin_wire.ts";
-import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
-import type { Target } from "../cluster/connection-pool.ts";
+import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
+import type { Target } from "../cluster/connections/connection-pool.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { Ask } from "../wire/rpc.ts";

@@ -1,6 +1,6 @@
 import { createProducer, DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_api_wire.ts";
-import type { BrokerClient } from "../cluster/broker-client.ts";
-import type { Target } from "../cluster/connection-pool.ts";
+import type { BrokerClient } from "../cluster/connections/broker-client.ts";
+import type { Target } from "../cluster/connections/connection-pool.ts";
 import type { EventLog } from "../events.ts";
 import { now } from "../lib/time.ts";
 import { isAnswer } from "../transport/call-failure.ts";

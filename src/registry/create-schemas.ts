@@ -1,7 +1,7 @@
 import * as rpc from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { checkTopic } from "../cluster/topic-name.ts";
-import { withinTime } from "../cluster/within-time.ts";
+import { withinTime } from "../cluster/errors/operation-timeout.ts";
+import { checkTopic } from "../cluster/topics/topic-name.ts";
 import { closedError } from "../errors.ts";
 import { jsonable } from "../lib/bigint-json.ts";
 import { checkInteger } from "../lib/check.ts";

@@ -1,4 +1,4 @@
-import { type CallName, type Judge, judgeWith, type Row } from "../cluster/error-table.ts";
+import { type CallName, type Judge, judgeWith, type Row } from "../cluster/errors/error-table.ts";
 import { DanubeError } from "../errors.ts";
 import { FailedPrecondition, Internal, InvalidArgument, NotFound, Unimplemented } from "../wire/code.ts";
 

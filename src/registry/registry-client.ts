@@ -1,6 +1,6 @@
 import type { SchemaReference } from "../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { judge } from "../cluster/error-table.ts";
+import { judge } from "../cluster/errors/error-table.ts";
 import { createRegistry, type Registry } from "./registry.ts";
 import { createSchemaResolver, type SchemaResolver } from "./resolve.ts";
 

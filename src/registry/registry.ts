@@ -7,12 +7,12 @@ import {
   registerSchema,
 } from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { directTarget } from "../cluster/connection-pool.ts";
-import { recover } from "../cluster/recovery.ts";
+import { directTarget } from "../cluster/connections/connection-pool.ts";
+import { recover } from "../cluster/errors/recovery.ts";
 import type { DanubeError } from "../errors.ts";
 import { jsonable } from "../lib/bigint-json.ts";
 import { utf8 } from "../lib/bytes.ts";
-import { isUnknownCall } from "../protocol/other-generation.ts";
+import { isUnknownCall } from "../protocol/version-mismatch.ts";
 import { unwrapDefinition } from "../schema/definitions.ts";
 import type { SchemaType } from "../schema/schema.ts";
 import { CallFailure } from "../transport/call-failure.ts";

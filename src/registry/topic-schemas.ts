@@ -3,11 +3,11 @@ import {
   getTopicSchemaConfig,
   updateTopicValidationPolicy,
 } from "../../gen/danube_schema/schema_registry_wire.ts";
-import { atOwner } from "../cluster/at-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { Target } from "../cluster/connection-pool.ts";
-import { findShape } from "../cluster/find-shape.ts";
-import { partitionName } from "../cluster/topic-shape.ts";
+import type { Target } from "../cluster/connections/connection-pool.ts";
+import { atOwner } from "../cluster/routing/owner-retry.ts";
+import { findShape } from "../cluster/topics/find-layout.ts";
+import { partitionName } from "../cluster/topics/partition-layout.ts";
 import { topicNotFound } from "../errors.ts";
 import { jsonable } from "../lib/bigint-json.ts";
 import type { Limits, TopicSchema } from "../protocol/dialect.ts";

@@ -1,4 +1,4 @@
-import { avroForm } from "./avro/form.ts";
+import { avroForm } from "./avro/canonical-form.ts";
 import { readExact, writeExact } from "./exact-json.ts";
 import type { SchemaType } from "./schema.ts";
 

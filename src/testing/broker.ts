@@ -2,13 +2,13 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import type { StreamMessage } from "../../gen/danube/danube_api_pb.ts";
 import { ErrorType } from "../../gen/danube_0_4/danube_api_pb.ts";
 import { has } from "../protocol/features.ts";
+import type { Shared } from "./cluster-context.ts";
 import type { KnownConsumer } from "./consumers/subscription.ts";
 import type { TopicRecord } from "./metadata.ts";
 import { newTopic } from "./new-topic.ts";
 import { panic } from "./panic.ts";
 import type { RequestedProducer } from "./producer-request.ts";
 import { randomId } from "./random-id.ts";
-import type { Shared } from "./shared.ts";
 import { type KnownProducer, loadTopic, type Topic } from "./topic.ts";
 
 /**

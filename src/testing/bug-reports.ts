@@ -1,5 +1,5 @@
 // What the emulated bugs have done. The simulation uses this to tell the brokers' losses and stalls from the client's.
-import type { Stored } from "./consumers/stored.ts";
+import type { Stored } from "./consumers/stored-message.ts";
 import type { BrokerFault } from "./types.ts";
 
 /** Messages that the brokers will not deliver to a subscription. */

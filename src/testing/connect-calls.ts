@@ -1,8 +1,8 @@
 import { Code, ConnectError, type ConnectRouter, createConnectRouter, createContextValues } from "@connectrpc/connect";
 import type { UniversalServerResponse } from "@connectrpc/connect/protocol";
 import { toFields, toHeaders } from "../transport/grpc/header-fields.ts";
-import { exchangeKey } from "./around.ts";
 import { type Exchange, headerOf, mostBodyBytes, type RequestHandler } from "./http2/exchange.ts";
+import { exchangeKey } from "./middleware.ts";
 
 /** Handles RPCs with Connect. `missing` is called with the name of any RPC that has no handler. */
 export function connectCalls(routes: (router: ConnectRouter) => void, missing: (call: string) => void): RequestHandler {

@@ -2,10 +2,10 @@ import { Schema_TypeSchema as Type } from "../../gen/danube_0_4/danube_api_pb.ts
 import { checkInteger, checkOneOf, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import { has } from "../protocol/features.ts";
+import type { Shared } from "./cluster-context.ts";
 import { type IntentSettings, intentNames, intentOf } from "./intents.ts";
 import type { TopicRecord } from "./metadata.ts";
 import { newTopic } from "./new-topic.ts";
-import type { Shared } from "./shared.ts";
 import type { NewTopicOptions } from "./types.ts";
 
 /** Adds a topic, or its partitions, to the cluster metadata for `EmbeddedBroker.createTopic()`. */

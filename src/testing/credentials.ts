@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { has, type Version } from "../protocol/features.ts";
-import type { Failures } from "./failures.ts";
+import type { Failures } from "./errors.ts";
 import type { BrokerOptions } from "./types.ts";
 
 /**

@@ -5,10 +5,10 @@ import {
   SubscriptionFailurePolicySchema,
 } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { defaultPolicy, type KnownPolicy, knownPolicy } from "./admin/failure-policy.ts";
-import type { Stored } from "./consumers/stored.ts";
+import type { Shared } from "./cluster-context.ts";
+import type { Stored } from "./consumers/stored-message.ts";
 import { addTopic } from "./create-topic.ts";
 import type { TopicRecord } from "./metadata.ts";
-import type { Shared } from "./shared.ts";
 
 /**
  * Dead-letters a message that has exhausted its delivery attempts, creating the dead-letter topic if necessary. Returns

@@ -1,7 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { Code } from "@connectrpc/connect";
-import type { StreamMessage } from "../../gen/danube/danube_api_pb.ts";
-import { StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
+import { type StreamMessage, StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
 import {
   ack,
   HealthCheckResponse_ClientStatus as ClientStatus,
@@ -11,14 +10,14 @@ import {
 } from "../../gen/danube/danube_api_wire.ts";
 import { has, type Version } from "../protocol/features.ts";
 import { receiveMessages } from "../wire/delivered-message.ts";
-import type { Around } from "./around.ts";
 import type { Broker } from "./broker.ts";
+import type { Shared } from "./cluster-context.ts";
 import { messageFinder, queueCommand } from "./consumers/acknowledged-message.ts";
 import { deliveries } from "./consumers/deliveries.ts";
-import { answer, ofGrpc, refuse } from "./grpc-answer.ts";
 import { messageOf } from "./grpc-request.ts";
+import { answer, ofGrpc, refuse } from "./grpc-response.ts";
 import type { Exchange, RequestHandler } from "./http2/exchange.ts";
-import type { Shared } from "./shared.ts";
+import type { Around } from "./middleware.ts";
 import type { Rpc } from "./types.ts";
 
 export interface MessageCallsOptions {

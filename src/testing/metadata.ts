@@ -1,5 +1,5 @@
 import type { KnownPolicy } from "./admin/failure-policy.ts";
-import type { Stored } from "./consumers/stored.ts";
+import type { Stored } from "./consumers/stored-message.ts";
 import type { TopicInlineSchema } from "./inline-schema.ts";
 import type { IntentSettings } from "./intents.ts";
 import { createSchemaStore, type SchemaStore } from "./schema/store.ts";

@@ -1,10 +1,10 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { has } from "../protocol/features.ts";
+import type { Shared } from "./cluster-context.ts";
 import { known } from "./inline-schema.ts";
 import type { IntentSettings } from "./intents.ts";
 import { type ClusterMetadata, namespaceOf, type TopicRecord } from "./metadata.ts";
 import type { RequestedProducer } from "./producer-request.ts";
-import type { Shared } from "./shared.ts";
 
 /** Builds the record of a topic that a producer creates. Throws if a real broker would reject the creation. */
 export function newTopic(

@@ -1,4 +1,4 @@
-import { grpcHead } from "./grpc-answer.ts";
+import { grpcHead } from "./grpc-response.ts";
 import { headerOf, type RequestHandler } from "./http2/exchange.ts";
 import { createHttp2Server, type Server } from "./server.ts";
 

@@ -1,7 +1,7 @@
 import { type ConnectOptions, resolveOptions } from "../client/options.ts";
 import { createCluster } from "../cluster/cluster.ts";
-import { findShape } from "../cluster/find-shape.ts";
-import { withinTime } from "../cluster/within-time.ts";
+import { withinTime } from "../cluster/errors/operation-timeout.ts";
+import { findShape } from "../cluster/topics/find-layout.ts";
 import { createPartitionConsumer } from "../consumer/partition/partition-consumer.ts";
 import { DanubeError, isDanubeError, topicNotFound } from "../errors.ts";
 import { checkOptions } from "../lib/check.ts";
@@ -10,7 +10,7 @@ import { clearTimeout, setTimeout } from "../lib/time.ts";
 import { waitFor } from "../lib/timeout.ts";
 import { selectTransport, type TransportTable } from "../transport/select-transport.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
-import { messageInJson } from "./message-in-json.ts";
+import { messageInJson } from "./message-json.ts";
 
 /** Timeout for each step of closing a reader: flushing the acknowledgements and ending the stream. */
 const closeMs = 1_000;

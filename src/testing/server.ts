@@ -2,7 +2,7 @@ import type { Buffer } from "node:buffer";
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { delay } from "../lib/timers.ts";
-import { grpcHead, grpcOk } from "./grpc-answer.ts";
+import { grpcHead, grpcOk } from "./grpc-response.ts";
 import { createServerConnection } from "./http2/connection.ts";
 import type { RequestHandler } from "./http2/exchange.ts";
 import { listenAgain, listenAnywhere } from "./ports.ts";

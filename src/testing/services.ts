@@ -13,10 +13,10 @@ import { type AccessRecords, registerSecurityAdmin } from "./admin/access.ts";
 import { registerBrokerAdmin, registerNamespaceAdmin } from "./admin/brokers.ts";
 import type { AdminServiceOptions } from "./admin/cluster.ts";
 import { registerTopicAdmin } from "./admin/topics.ts";
-import type { Around } from "./around.ts";
 import type { Broker } from "./broker.ts";
+import type { Shared } from "./cluster-context.ts";
+import type { Around } from "./middleware.ts";
 import { producerRequestReader } from "./producer-request.ts";
-import type { Shared } from "./shared.ts";
 import type { BrokerFault } from "./types.ts";
 
 /** How long a real broker takes to write the metadata of a new topic. */

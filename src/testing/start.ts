@@ -1,22 +1,23 @@
 import type { ConnectRouter } from "@connectrpc/connect";
-import { createAcknowledged } from "./acknowledged.ts";
+import { createAcknowledged } from "./ack-waiter.ts";
 import type { AccessRecords } from "./admin/access.ts";
 import type { AdminCluster } from "./admin/cluster.ts";
-import { createAround } from "./around.ts";
 import { type Broker, createBroker } from "./broker.ts";
 import type { BugStall, Loss } from "./bug-reports.ts";
+import type { Shared } from "./cluster-context.ts";
 import { createClusterTopics } from "./cluster-topics.ts";
 import { connectCalls } from "./connect-calls.ts";
 import { registerConsumerService } from "./consumers/service.ts";
 import { createTopic } from "./create-topic.ts";
 import { createAcceptedCredentials } from "./credentials.ts";
-import { createFailures } from "./failures.ts";
-import { createFaults } from "./faults.ts";
+import { createFailures } from "./errors.ts";
+import { createFaults } from "./fault-injector.ts";
 import type { RequestHandler } from "./http2/exchange.ts";
 import { schemaState } from "./inline-schema.ts";
 import { messageCalls } from "./message-calls.ts";
-import { messageInJson } from "./message-in-json.ts";
+import { messageInJson } from "./message-json.ts";
 import { createMetadata, type TopicRecord } from "./metadata.ts";
+import { createAround } from "./middleware.ts";
 import { type Node, Nodes } from "./nodes.ts";
 import { resolveBrokerOptions } from "./options.ts";
 import { retainPorts } from "./ports.ts";
@@ -31,7 +32,6 @@ import {
   registerServices,
   removeMissing,
 } from "./services.ts";
-import type { Shared } from "./shared.ts";
 import { watchTimers } from "./timers.ts";
 import { maxAccepted } from "./topic.ts";
 import { createTopicNames } from "./topic-names.ts";

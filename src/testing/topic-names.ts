@@ -1,5 +1,5 @@
 import { has, type Version } from "../protocol/features.ts";
-import type { Failures } from "./failures.ts";
+import type { Failures } from "./errors.ts";
 
 /** Resolves a requested topic name to its full form. Throws the real broker's error for an invalid name. */
 export type TopicNames = (given: string) => string;

@@ -3,15 +3,15 @@ import type {
   ConsumerRequest_SubscriptionType as SubscriptionType,
 } from "../../gen/danube/danube_api_pb.ts";
 import type { BugStall, Loss } from "./bug-reports.ts";
+import type { Shared } from "./cluster-context.ts";
 import { nonReliableSubscription } from "./consumers/non-reliable.ts";
 import { reliableSubscription } from "./consumers/reliable.ts";
-import { createSkipped } from "./consumers/skipped.ts";
-import type { Stored } from "./consumers/stored.ts";
+import { createSkipped } from "./consumers/skipped-messages.ts";
+import type { Stored } from "./consumers/stored-message.ts";
 import type { KnownConsumer, Subscription } from "./consumers/subscription.ts";
 import { usualPolicy } from "./dead-letters.ts";
 import type { Log, TopicRecord } from "./metadata.ts";
 import { createTopicSchema, type StoredTopicSchema } from "./schema/topic-schema.ts";
-import type { Shared } from "./shared.ts";
 
 /** A registered producer. It stays registered until the topic is unloaded. */
 export interface KnownProducer {

@@ -1,8 +1,8 @@
 // Runs the contract suite in a browser, one case per call.
 import "./node-for-avsc.ts";
 import { everywhereCases } from "../contract/all-cases.ts";
+import { runCase, type World } from "../contract/fixture.ts";
 import { webInstruments } from "../contract/instruments-web.ts";
-import { runCase, type World } from "../contract/world.ts";
 
 declare global {
   /** Runs a case and returns its failure, if any. */

@@ -5,7 +5,7 @@ import { versionOf } from "../../src/testing/generations.ts";
 import { bundle, withEntry } from "../bundle.ts";
 import { everywhereCases } from "../contract/all-cases.ts";
 import { clusterCases } from "../contract/cluster.ts";
-import { casesFor, type World } from "../contract/world.ts";
+import { casesFor, type World } from "../contract/fixture.ts";
 import { freePort, startGrpcWebEnvoy } from "../interop/programs.ts";
 import { refusingPort } from "../refusing-port.ts";
 import { openPage, startChromium, startSite } from "./chromium.ts";

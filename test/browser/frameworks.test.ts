@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { install, must, startProgram } from "../examples/project.ts";
 import { freePort } from "../interop/programs.ts";
-import { soon, world } from "../unit/support/world.ts";
+import { soon, world } from "../unit/support/fixture.ts";
 import { openPage, startChromium } from "./chromium.ts";
 
 async function served(args: string[], cwd?: string) {

@@ -14,8 +14,8 @@ import {
 } from "../../scripts/checks/names.ts";
 import { pathsExist } from "../../scripts/checks/paths.ts";
 import { generated, protoFiles } from "../../scripts/checks/proto.ts";
-import { rulesHaveOneName } from "../../scripts/checks/rules.ts";
 import { command } from "../../scripts/checks/support.ts";
+import { rulesHaveOneName } from "../../scripts/checks/workarounds.ts";
 import { checkVersion } from "../../scripts/release.ts";
 
 /** Each check throws if it finds a problem. */

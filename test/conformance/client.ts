@@ -9,8 +9,8 @@ import {
   ClientErrorResultSchema,
 } from "../../.conformance/gen/connectrpc/conformance/v1/client_compat_pb.ts";
 import { chainText } from "../../src/transport/error-causes.ts";
-import { byConnect } from "./by-connect.ts";
-import { ownCalls } from "./own-calls.ts";
+import { byConnect } from "./connect-calls.ts";
+import { ownCalls } from "./native-calls.ts";
 
 const [, , transport = "", way] = process.argv;
 const { call, close } = way === "own" ? ownCalls() : byConnect(transport);

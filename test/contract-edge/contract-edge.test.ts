@@ -3,10 +3,10 @@ import { versionOf } from "../../src/testing/generations.ts";
 import { everywhereCases } from "../contract/all-cases.ts";
 import { useBrokers } from "../contract/brokers.ts";
 import { clusterCases } from "../contract/cluster.ts";
-import { casesFor } from "../contract/world.ts";
-import type { Order, Verdict } from "./answer.ts";
-import { cannot } from "./cannot.ts";
+import { casesFor } from "../contract/fixture.ts";
 import { type Host, hosts } from "./hosts.ts";
+import type { Order, Verdict } from "./response.ts";
+import { cannot } from "./unsupported.ts";
 
 // Runs the contract suite in runtimes without a test runner. Each case is a request to a program in that runtime, which
 // serves several concurrently.

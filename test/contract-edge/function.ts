@@ -1,6 +1,6 @@
 // An edge function that runs one contract case per request.
 import { webInstruments } from "../contract/instruments-web.ts";
-import { answering } from "./answer.ts";
+import { answering } from "./response.ts";
 
 /** The fetch event of edge-runtime. */
 interface FetchEvent extends Event {

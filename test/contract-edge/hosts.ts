@@ -1,7 +1,7 @@
 import { EdgeRuntime } from "edge-runtime";
 import { bundle, withEntry } from "../bundle.ts";
 import { serveWorker } from "../workers/workerd.ts";
-import { serveWorkerd } from "./workerd-itself.ts";
+import { serveWorkerd } from "./workerd-process.ts";
 
 export type HostName = "miniflare" | "workerd" | "edge-runtime";
 

@@ -4,9 +4,9 @@ import { openReaderOver } from "../../src/testing/reader.ts";
 import { dialWorkerd } from "../../src/transport/dial/workerd.ts";
 import { socketConnect } from "../../src/transport/socket/intercepted.ts";
 import { fullWorkerdTransports } from "../../src/transport/tables/workerd-full.ts";
+import type { Instruments } from "../contract/fixture.ts";
 import { webInstruments } from "../contract/instruments-web.ts";
-import type { Instruments } from "../contract/world.ts";
-import { answering } from "./answer.ts";
+import { answering } from "./response.ts";
 
 const socket = socketConnect(dialWorkerd);
 const overSockets: Instruments = {

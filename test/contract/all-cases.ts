@@ -8,7 +8,7 @@ import { positionCases } from "./consumers/positions.ts";
 import { redeliveryCases } from "./consumers/redelivery.ts";
 import { subscriptionCases } from "./consumers/subscriptions.ts";
 import { taskCases } from "./consumers/tasks.ts";
-import type { Case } from "./world.ts";
+import type { Case } from "./fixture.ts";
 
 /** The cases for Node, Deno and Bun. */
 export const allCases: readonly Case[] = [

@@ -1,5 +1,6 @@
 import { avro } from "@danube-messaging/client/avro";
 import { codeOf, equal } from "./assert.ts";
+import type { Case } from "./fixture.ts";
 import {
   accepted,
   bytesToTheTopic,
@@ -10,7 +11,6 @@ import {
   roundTrip,
 } from "./schema-checks.ts";
 import { noteWarnings, raw, recordOf } from "./support.ts";
-import type { Case } from "./world.ts";
 
 const encodings = ["datum", "container", "json"] as const;
 const row = recordOf({ name: "id", type: "int" }, { name: "note", type: "string", default: "" });

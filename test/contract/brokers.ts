@@ -4,7 +4,7 @@ import { freePort, type Program, startEnvoy, startGrpcWebEnvoy, startNghttpx } f
 import { realBrokers } from "../real-brokers.ts";
 import { refusingPort } from "../refusing-port.ts";
 import type { Parameters } from "../runner/suites.ts";
-import type { World } from "./world.ts";
+import type { World } from "./fixture.ts";
 
 type StartProxy = (port: number, brokerUrls: string[]) => Promise<Program>;
 

@@ -3,6 +3,7 @@ import { clusterCases } from "./cluster.ts";
 import { codecCases } from "./codecs.ts";
 import { compatibilityCases } from "./compatibility.ts";
 import { dispatchCases } from "./dispatch.ts";
+import type { Case } from "./fixture.ts";
 import { inlineSchemaCases } from "./inline-schema.ts";
 import { keyCases } from "./keys.ts";
 import { lifecycleCases } from "./lifecycle.ts";
@@ -17,7 +18,6 @@ import { schemaPolicyCases } from "./schema-policy.ts";
 import { schemaVersionCases } from "./schema-versions.ts";
 import { schemaCases } from "./schemas.ts";
 import { topicSchemaCases } from "./topic-schemas.ts";
-import type { Case } from "./world.ts";
 
 /** The publishing and schema cases. Each must pass on every runtime, and on every broker with the features it needs. */
 export const cases: readonly Case[] = [

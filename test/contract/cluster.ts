@@ -1,6 +1,6 @@
 import { codeOf, equal, ok, rejection } from "./assert.ts";
+import type { Case } from "./fixture.ts";
 import { textsOf } from "./support.ts";
-import type { Case } from "./world.ts";
 
 /** Owner lookup and producer creation. */
 export const clusterCases: Case[] = [

@@ -2,9 +2,9 @@ import { bytes, double, int64, json, ownSchema, type Schema, text } from "@danub
 import { protobuf } from "@danube-messaging/client/protobuf";
 import { StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
 import { equal, ok } from "./assert.ts";
+import type { Case } from "./fixture.ts";
 import { roundTrip } from "./schema-checks.ts";
 import { objectOf } from "./support.ts";
-import type { Case } from "./world.ts";
 
 /** Encoding and decoding with each schema type. */
 export const codecCases: Case[] = [

@@ -1,7 +1,7 @@
 import type { Compatibility } from "@danube-messaging/client";
 import { codeOf, equal, ok, rejection } from "./assert.ts";
+import { type Case, type CaseContext, needing } from "./fixture.ts";
 import { objectOf, recordOf } from "./support.ts";
-import { type Case, type CaseContext, needing } from "./world.ts";
 
 interface Evolution {
   compatibility?: Compatibility;

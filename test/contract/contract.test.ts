@@ -2,9 +2,9 @@ import { expect, inject, test } from "vitest";
 import { generations, versionOf } from "../../src/testing/generations.ts";
 import { allCases as cases } from "./all-cases.ts";
 import { useBrokers } from "./brokers.ts";
+import { casesFor, runCase } from "./fixture.ts";
 import { nodeInstruments } from "./instruments-node.ts";
 import { peers } from "./peers.ts";
-import { casesFor, runCase } from "./world.ts";
 
 const { runtime, generation } = inject("run");
 const world = await useBrokers(inject("run"));

@@ -1,7 +1,7 @@
 import { type ReliableDispatch, type ReliableOptions, reliable } from "@danube-messaging/client";
 import { codeOf, equal, ok } from "./assert.ts";
+import type { Case, CaseContext } from "./fixture.ts";
 import { noteWarnings, textsOf } from "./support.ts";
-import type { Case, CaseContext } from "./world.ts";
 
 const options: ReliableOptions[] = [
   { segmentSizeMb: 5, retention: "until-expired", retentionSeconds: 3_600 },

@@ -2,9 +2,9 @@ import { double, int64, json, text } from "@danube-messaging/client";
 import { protobuf } from "@danube-messaging/client/protobuf";
 import { MsgIDSchema } from "../../gen/danube/danube_api_pb.ts";
 import { codeOf, equal, ok, rejection } from "./assert.ts";
+import { type Case, needing } from "./fixture.ts";
 import { bytesToTheTopic } from "./schema-checks.ts";
 import { noteWarnings, objectOf, textsOf } from "./support.ts";
-import { type Case, needing } from "./world.ts";
 
 /** Brokers without a schema registry, where each topic stores one schema. */
 export const inlineSchemaCases: Case[] = needing(

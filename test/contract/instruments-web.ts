@@ -1,7 +1,7 @@
 import { openReaderOver } from "../../src/testing/reader.ts";
 import { fetchConnect } from "../../src/transport/fetch/intercepted.ts";
 import { fullWebTransports } from "../../src/transport/tables/web-full.ts";
-import type { Instruments } from "./world.ts";
+import type { Instruments } from "./fixture.ts";
 
 /** For runtimes that only have fetch. Calls go through the proxy, with a header that selects the broker. */
 export function webInstruments(proxy: string): Instruments {

@@ -1,6 +1,6 @@
 import { equal, ok } from "./assert.ts";
+import type { Case } from "./fixture.ts";
 import { textsOf } from "./support.ts";
-import type { Case } from "./world.ts";
 
 /** FNV-1a 64 of each key, modulo 3, as the other clients compute it. */
 const partitionOf: Record<string, number> = { "user-1": 2, c: 0, "order:42": 1 };

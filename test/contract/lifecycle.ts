@@ -1,6 +1,6 @@
 import type { DanubeError, DanubeEvent, DanubeStatus } from "@danube-messaging/client";
 import { codeOf, equal, ok, rejection } from "./assert.ts";
-import type { Case } from "./world.ts";
+import type { Case } from "./fixture.ts";
 
 /** Flushing, closing, backpressure and status. */
 export const lifecycleCases: Case[] = [

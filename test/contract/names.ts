@@ -1,7 +1,7 @@
 import type { Reader } from "@danube-messaging/client/testing";
 import { codeOf, equal, ok, rejection } from "./assert.ts";
+import type { Case, CaseContext } from "./fixture.ts";
 import { textsOf } from "./support.ts";
-import type { Case, CaseContext } from "./world.ts";
 
 /**
  * Creates the topics in order, publishes to each through every seed, and reads the messages back. The first name is a

@@ -1,5 +1,5 @@
 import { codeOf, equal, ok, rejection } from "./assert.ts";
-import type { Case } from "./world.ts";
+import type { Case } from "./fixture.ts";
 
 /** Partitioned topics. Each partition is a separate topic with its own owner. */
 export const partitionCases: Case[] = [

@@ -1,6 +1,6 @@
 import { type ConnectOptions, type DanubeEvent, type Generation, text } from "@danube-messaging/client";
 import { equal, ok, rejection } from "./assert.ts";
-import type { Case, CaseContext } from "./world.ts";
+import type { Case, CaseContext } from "./fixture.ts";
 
 /** Creates a client that records its calls and events. */
 function watched({ connect }: CaseContext, options: Partial<ConnectOptions> = {}) {

@@ -1,6 +1,6 @@
 import { codeOf, equal, ok, rejection } from "./assert.ts";
+import type { Case } from "./fixture.ts";
 import { textsOf } from "./support.ts";
-import type { Case } from "./world.ts";
 
 /**
  * Ordered sends take one round trip each, and the last one waits for all of them. In a browser on a busy machine, that

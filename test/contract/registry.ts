@@ -1,6 +1,6 @@
 import { codeOf, equal, ok, rejection } from "./assert.ts";
+import { type Case, needing } from "./fixture.ts";
 import { objectOf, recordOf } from "./support.ts";
-import { type Case, needing } from "./world.ts";
 
 const jsonText = `{ "type": "object",  "properties": {"name": {"type": "string"}} }`;
 const proto = 'syntax = "proto3";\nmessage Order { string id = 1; }\n';

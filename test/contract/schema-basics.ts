@@ -1,8 +1,8 @@
 import { bytes, json, reliable, text } from "@danube-messaging/client";
 import { equal, ok, rejection } from "./assert.ts";
+import type { Case } from "./fixture.ts";
 import { failure } from "./schema-checks.ts";
 import { objectOf, textsOf } from "./support.ts";
-import type { Case } from "./world.ts";
 
 /** Schema behaviour that is common to all broker versions. */
 export const schemaBasicCases: Case[] = [

@@ -1,7 +1,7 @@
 import type { Danube, Producer, Schema, SchemaType, ValidationOptions } from "@danube-messaging/client";
 import { equal, rejection } from "./assert.ts";
+import type { CaseContext } from "./fixture.ts";
 import { noteWarnings } from "./support.ts";
-import type { CaseContext } from "./world.ts";
 
 // Schema assertions that several cases share.
 

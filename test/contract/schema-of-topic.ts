@@ -1,7 +1,7 @@
 import { bytes, int64, json, type Schema, type TopicSchema, text } from "@danube-messaging/client";
 import { codeOf, equal } from "./assert.ts";
+import type { Case, CaseContext } from "./fixture.ts";
 import { objectOf } from "./support.ts";
-import type { Case, CaseContext } from "./world.ts";
 
 const definition = objectOf({ id: "integer" });
 

@@ -2,9 +2,9 @@ import { double, int64, json, type Schema, text } from "@danube-messaging/client
 import { protobuf } from "@danube-messaging/client/protobuf";
 import { MsgIDSchema } from "../../gen/danube/danube_api_pb.ts";
 import { equal } from "./assert.ts";
+import { type Case, needing } from "./fixture.ts";
 import { accepted, checkedProducer, failure, refused } from "./schema-checks.ts";
 import { objectOf, raw } from "./support.ts";
-import { type Case, needing } from "./world.ts";
 
 const orders = objectOf({ id: "integer", "note?": "string" });
 

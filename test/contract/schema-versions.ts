@@ -1,7 +1,7 @@
 import { json, type SchemaVersion } from "@danube-messaging/client";
 import { codeOf, equal } from "./assert.ts";
+import { type Case, type CaseContext, needing } from "./fixture.ts";
 import { objectOf, textsOf, versionsOf } from "./support.ts";
-import { type Case, type CaseContext, needing } from "./world.ts";
 
 const growing = [
   objectOf({ id: "integer" }),

@@ -2,9 +2,9 @@ import { bytes, double, int64, json, type Schema, type SchemaType, text } from "
 import { protobuf } from "@danube-messaging/client/protobuf";
 import { MsgIDSchema } from "../../gen/danube/danube_api_pb.ts";
 import { codeOf, equal, ok, rejection } from "./assert.ts";
+import { type Case, needing } from "./fixture.ts";
 import { registeredAs } from "./schema-checks.ts";
 import { noteWarnings, objectOf, raw, textsOf, versionsOf } from "./support.ts";
-import { type Case, needing } from "./world.ts";
 
 /** Schema registration by producers, and the schema ID and version that their messages carry. */
 export const schemaCases: Case[] = needing(

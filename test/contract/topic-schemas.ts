@@ -1,7 +1,7 @@
 import { json, text } from "@danube-messaging/client";
 import { codeOf, equal, rejection } from "./assert.ts";
+import { type Case, needing } from "./fixture.ts";
 import { objectOf, versionsOf } from "./support.ts";
-import { type Case, needing } from "./world.ts";
 
 async function outcomeOf(sending: Promise<unknown>): Promise<string> {
   const { code, outcome } = (await rejection(sending)) as { code?: string; outcome?: string };

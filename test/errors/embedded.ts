@@ -2,9 +2,9 @@ import { Code } from "@connectrpc/connect";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { embeddedArrivals } from "./arrivals.ts";
 import { calling } from "./calls.ts";
-import type { Outcome } from "./judge.ts";
+import { runRow, type World } from "./fixture.ts";
 import type { ErrorRow, Rpc, Setup } from "./row.ts";
-import { runRow, type World } from "./world.ts";
+import type { Outcome } from "./verify.ts";
 
 /** The setups that the embedded broker can emulate. The others depend on a real broker's files and processes. */
 const options: Partial<Record<Setup, BrokerOptions>> = {

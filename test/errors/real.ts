@@ -2,11 +2,11 @@ import { exec } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
 import type { Interceptor } from "@connectrpc/connect";
-import { listedIn } from "../../src/cluster/seed-urls.ts";
+import { listedIn } from "../../src/cluster/routing/brokers-option.ts";
 import { readArrivals } from "./arrivals.ts";
+import type { World } from "./fixture.ts";
 import type { Setup } from "./row.ts";
 import { brokerHeader } from "./rows/any.ts";
-import type { World } from "./world.ts";
 
 const run = promisify(exec);
 

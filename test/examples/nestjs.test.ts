@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@danube-messaging/client";
 import { expect, onTestFinished, test } from "vitest";
-import { take } from "../contract/consumers/gather.ts";
+import { take } from "../contract/consumers/collect.ts";
 import { startBrokers } from "./brokers.ts";
 import { install, must, startProgram } from "./project.ts";
 

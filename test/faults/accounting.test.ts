@@ -3,9 +3,9 @@ import type { BrokerOptions } from "@danube-messaging/client/testing";
 import { describe, expect, test } from "vitest";
 import { sleep } from "../../src/lib/timers.ts";
 import { refusingPort } from "../refusing-port.ts";
+import { embeddedWorld, type World } from "../soak/fixture.ts";
 import { manners } from "../soak/publisher.ts";
 import { runRound } from "../soak/round.ts";
-import { embeddedWorld, type World } from "../soak/world.ts";
 import { seeded } from "../unit/support/random.ts";
 import { connect } from "./connect.ts";
 

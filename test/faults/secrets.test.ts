@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
 import { refusingPort } from "../refusing-port.ts";
 import { connect } from "./connect.ts";
-import { type Answer, type Came, type HandMade, handMade, served } from "./hand-made.ts";
+import { type Answer, type Came, type HandMade, handMade, served } from "./raw-servers.ts";
 
 // Passes distinctive secrets (canaries) through many failures, then searches all output for them.
 

@@ -4,7 +4,7 @@ import { startBroker } from "@danube-messaging/client/testing";
 import { afterEach, describe, expect, test } from "vitest";
 import { TopicPartitionsResponseSchema } from "../../gen/danube/danube_api_pb.ts";
 import { connect } from "./connect.ts";
-import { type Answer, answerWith, type Came, type HandMade, handMade, redirectTo, served } from "./hand-made.ts";
+import { type Answer, answerWith, type Came, type HandMade, handMade, redirectTo, served } from "./raw-servers.ts";
 
 // Hostile broker responses, and where tokens are sent. See docs/security.md for the guarantees.
 

@@ -74,7 +74,7 @@ test.each(["plain", "intercepted"])("does not time out %s calls because of a blo
   const broker = await startBroker();
   broker.fault({ rpc: "SendMessage", delayMs: 300, times: 1_000 });
   const topic = "/default/held-up";
-  const child = fileURLToPath(new URL("./held-up-child.ts", import.meta.url));
+  const child = fileURLToPath(new URL("./blocked-loop-child.ts", import.meta.url));
   const command = "Deno" in globalThis ? ["run", "-A", child] : [child];
   const { stdout } = await promisify(execFile)(process.execPath, [...command, broker.urls[0] as string, topic, how]);
   expect(stdout.trim()).toBe("20 acknowledged");
@@ -83,7 +83,7 @@ test.each(["plain", "intercepted"])("does not time out %s calls because of a blo
 });
 
 test("sends no duplicates to a broker whose event loop was blocked", async () => {
-  const child = fileURLToPath(new URL("./held-up-broker.ts", import.meta.url));
+  const child = fileURLToPath(new URL("./blocked-loop-broker.ts", import.meta.url));
   const broker = fork(child, { stdio: ["ignore", "inherit", "inherit", "ipc"] });
   onTestFinished(() => void broker.kill());
   const told = async () => (await once(broker, "message"))[0];

@@ -6,12 +6,12 @@ import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { danube } from "../../src/cli/commands.ts";
 import { bash } from "../../src/cli/completion/bash.ts";
+import { type Place, placesOf } from "../../src/cli/completion/command-tree.ts";
 import { fish } from "../../src/cli/completion/fish.ts";
-import { type Place, placesOf } from "../../src/cli/completion/place.ts";
 import { zsh } from "../../src/cli/completion/zsh.ts";
 import { shell } from "../unit/support/command.ts";
+import { world } from "../unit/support/fixture.ts";
 import { folderWith } from "../unit/support/folder.ts";
-import { world } from "../unit/support/world.ts";
 
 let places: Place[];
 let folder: string;

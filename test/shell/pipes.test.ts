@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { json } from "../../src/entries/main.ts";
 import { broker, environment, newTopic, subscribed, subscriptionsOf, texts } from "../unit/support/cli-broker.ts";
 import { shell } from "../unit/support/command.ts";
-import { world } from "../unit/support/world.ts";
+import { world } from "../unit/support/fixture.ts";
 
 test("round-trips arbitrary bytes through produce and consume --raw", async () => {
   const topic = await newTopic();

@@ -28,12 +28,12 @@ import { sleep } from "../../src/lib/timers.ts";
 import type { BrokerGeneration } from "../../src/testing/generations.ts";
 import { realBrokers } from "../real-brokers.ts";
 import { seeded } from "../unit/support/random.ts";
+import { randomTroubles } from "./faults.ts";
+import { embeddedWorld, type World } from "./fixture.ts";
 import { manners } from "./publisher.ts";
-import { realWorld } from "./real.ts";
+import { ways } from "./read-modes.ts";
+import { realWorld } from "./real-cluster.ts";
 import { runRound } from "./round.ts";
-import { randomTroubles } from "./troubles.ts";
-import { ways } from "./ways-to-read.ts";
-import { embeddedWorld, type World } from "./world.ts";
 
 const { values } = parseArgs({
   options: {

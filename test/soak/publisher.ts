@@ -1,8 +1,8 @@
 import type { Danube, DanubeError, DanubeEvent, Producer, ProducerOptions } from "@danube-messaging/client";
 import { sleep } from "../../src/lib/timers.ts";
 import type { Random } from "../unit/support/random.ts";
+import type { Watch, World } from "./fixture.ts";
 import { type Accepted, type Account, Ledger } from "./ledger.ts";
-import type { Watch, World } from "./world.ts";
 
 /** A producer configuration, and the errors that its sends may return during faults. */
 export interface Manner {

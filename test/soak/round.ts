@@ -2,13 +2,13 @@ import type { Danube, DanubeEvent } from "@danube-messaging/client";
 import type { EmbeddedBroker } from "../../src/testing/types.ts";
 import type { Random } from "../unit/support/random.ts";
 import type { BugWindows } from "./bug-windows.ts";
+import type { World } from "./fixture.ts";
 import type { HandledAccount, HandledLedger } from "./handled.ts";
-import { acceptedBy, logOf } from "./held-against.ts";
 import type { Account } from "./ledger.ts";
 import { type Manner, type Publisher, startPublisher } from "./publisher.ts";
+import type { Way } from "./read-modes.ts";
 import { type Subscriber, startSubscriber } from "./subscriber.ts";
-import type { Way } from "./ways-to-read.ts";
-import type { World } from "./world.ts";
+import { acceptedBy, logOf } from "./violations.ts";
 
 /** The results of a round. */
 export interface Round {

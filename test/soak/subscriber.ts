@@ -2,10 +2,10 @@ import type { Danube, DanubeError, DanubeEvent, Message, Subscription } from "@d
 import { sleep } from "../../src/lib/timers.ts";
 import { type Random, seeded } from "../unit/support/random.ts";
 import { BugWindows } from "./bug-windows.ts";
+import type { World } from "./fixture.ts";
 import { type Consumer, type HandledAccount, HandledLedger } from "./handled.ts";
-import type { HeldAgainst } from "./held-against.ts";
-import { type Way, workMs } from "./ways-to-read.ts";
-import type { World } from "./world.ts";
+import { type Way, workMs } from "./read-modes.ts";
+import type { HeldAgainst } from "./violations.ts";
 
 export interface SubscriberOptions {
   danube: Danube;

@@ -6,8 +6,8 @@ import { describe, expect, test } from "vitest";
 import { avro } from "../../src/entries/avro.ts";
 import { json, type Message, type PayloadDecoder } from "../../src/entries/main.ts";
 import { run } from "./support/command.ts";
+import { world } from "./support/fixture.ts";
 import { folderWith } from "./support/folder.ts";
-import { world } from "./support/world.ts";
 
 const topic = "/default/t";
 const secret = "tulip-42";

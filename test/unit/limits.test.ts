@@ -1,17 +1,17 @@
 import { expect, test } from "vitest";
 import type { Cluster } from "../../src/cluster/cluster.ts";
-import { createStallMonitor } from "../../src/cluster/stall-monitor.ts";
+import { createStallMonitor } from "../../src/cluster/health/stall-monitor.ts";
+import { HandledIds } from "../../src/consumer/deduplication/handled-ids.ts";
 import type { Delivery } from "../../src/consumer/delivery.ts";
-import { HandledIds } from "../../src/consumer/handled-ids.ts";
 import type { Message } from "../../src/entries/main.ts";
-import { createGrowthWatches } from "../../src/producer/growth-watch.ts";
-import { createKnownProducers } from "../../src/producer/known-producers.ts";
+import { createKnownProducers } from "../../src/producer/cache/memory-cache.ts";
+import { createGrowthWatches } from "../../src/producer/diagnostics/growth-watcher.ts";
+import { SendStalls } from "../../src/producer/diagnostics/send-stalls.ts";
 import type { ResolvedProducerOptions } from "../../src/producer/options.ts";
 import { createSharedRoutes } from "../../src/producer/routing.ts";
-import { SendStalls } from "../../src/producer/send-stalls.ts";
 import { epochOf } from "../../src/protocol/subscription-epochs.ts";
-import { numbered } from "../contract/consumers/gather.ts";
-import { texts, warningsOf, world } from "./support/world.ts";
+import { numbered } from "../contract/consumers/collect.ts";
+import { texts, warningsOf, world } from "./support/fixture.ts";
 
 // Exceeds each internal limit slightly. An eviction may cost time or a duplicate, but never a message or its order.
 // docs/contributing/architecture.md lists the limits, including those that are tested elsewhere.

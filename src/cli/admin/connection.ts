@@ -2,9 +2,9 @@ import process from "node:process";
 import type { Admin } from "../../admin/admin.ts";
 import { connectAdmin } from "../../entries/admin.ts";
 import { accessOf, accessOptions, namedBrokers, ownPortOption, urlsOf } from "../connection.ts";
+import { inFlags } from "../error-messages.ts";
 import type { Values } from "../options.ts";
 import { checked, UsageError, wholeNumber } from "../usage.ts";
-import { inFlags } from "../wording.ts";
 
 const ownOptions = {
   json: { type: "boolean", help: "print the result as JSON" },

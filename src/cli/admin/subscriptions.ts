@@ -1,14 +1,14 @@
 import process from "node:process";
 import type { Admin, FailurePolicy } from "../../admin/admin.ts";
-import { isUnavailableFeature } from "../../cluster/ask-owner.ts";
-import { beginSubscription } from "../../consumer/begin-subscription.ts";
+import { isUnavailableFeature } from "../../cluster/routing/admin-query.ts";
 import { adviceOf } from "../../consumer/diagnostics/explain.ts";
-import { keepsNothing, unlessHeld } from "../../consumer/subscription-setup.ts";
+import { beginSubscription } from "../../consumer/provisioning/create-subscription.ts";
+import { keepsNothing, unlessHeld } from "../../consumer/provisioning/subscription-setup.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { getsAll, subscriptionTypes } from "../../protocol/subscription-type.ts";
 import { type Command, command, type Listed } from "../command.ts";
+import { withNearAdmin } from "../companion-admin.ts";
 import { accessOf, connectTo, namedBrokers } from "../connection.ts";
-import { withNearAdmin } from "../near-admin.ts";
 import type { Values } from "../options.ts";
 import { print, printError, toJson } from "../output.ts";
 import { plain, table } from "../table.ts";

@@ -1,6 +1,6 @@
 import { count } from "../progress.ts";
 import type { Latencies } from "./latencies.ts";
-import type { Rate, Timed } from "./loads.ts";
+import type { Rate, Timed } from "./workloads.ts";
 
 /** The benchmark results. Measurements that were skipped are `undefined`. */
 export interface Report {

@@ -1,4 +1,4 @@
-import { type Place, takesFile, valuesOf } from "./place.ts";
+import { type Place, takesFile, valuesOf } from "./command-tree.ts";
 
 /** Generates the bash completion script. It must work in bash 3.2, the version that macOS ships. */
 export function bash(places: readonly Place[]): string {

@@ -1,4 +1,4 @@
-import { type Place, takesFile, valuesOf } from "./place.ts";
+import { type Place, takesFile, valuesOf } from "./command-tree.ts";
 
 const fromBrokers = "(type -q danube; and danube __complete (commandline -cp) 2>/dev/null)";
 

@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util";
 import type { Command, CommandGroup } from "../command.ts";
 import { withContext } from "../contexts.ts";
-import { inOwnWords } from "../other-command.ts";
+import { inOwnWords } from "../official-cli.ts";
 
 /**
  * Returns the topic or subscription names that can complete the last word of a command line. Returns an empty array if

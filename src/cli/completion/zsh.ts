@@ -1,5 +1,5 @@
 import type { Option } from "../options.ts";
-import { type Place, takesFile, valuesOf } from "./place.ts";
+import { type Place, takesFile, valuesOf } from "./command-tree.ts";
 
 export function zsh(places: readonly Place[]): string {
   const functions = places.map((place) => (place.commands.length > 0 ? groupOf(place) : commandOf(place)));

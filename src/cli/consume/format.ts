@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { nameAtBroker } from "../../cluster/topic-shape.ts";
+import { nameAtBroker } from "../../cluster/topics/partition-layout.ts";
 import type { Message } from "../../consumer/message.ts";
 import { UsageError } from "../usage.ts";
 import { isText, type Payload } from "./payload.ts";

@@ -1,7 +1,7 @@
+import type { ReceivedMessage } from "../../consumer/dispatch/received-message.ts";
 import type { Message } from "../../consumer/message.ts";
-import type { ReceivedMessage } from "../../consumer/received-message.ts";
 import type { Compatibility, RegisteredSchema, Schemas } from "../../registry/schemas.ts";
-import { describeError } from "../describe.ts";
+import { describeError } from "../describe-error.ts";
 import { printError } from "../output.ts";
 
 /** A schema version, identified by fingerprint because version numbers differ between clusters. */

@@ -5,7 +5,7 @@ import type { RegisteredSchema } from "../../registry/schemas.ts";
 import type { AvroOptions } from "../../schema/avro/avro.ts";
 import { double, int64 } from "../../schema/plain.ts";
 import type { PayloadDecoder, Schema } from "../../schema/schema.ts";
-import { self } from "../called.ts";
+import { self } from "../invocation.ts";
 import { withPackage } from "../optional-package.ts";
 import { lineKindNamed } from "../schema-names.ts";
 import { UsageError } from "../usage.ts";

@@ -1,6 +1,6 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Position } from "../../admin/seek.ts";
-import { nameAtBroker, partitionName } from "../../cluster/topic-shape.ts";
+import { nameAtBroker, partitionName } from "../../cluster/topics/partition-layout.ts";
 import type { Message } from "../../consumer/message.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { Values } from "../options.ts";

@@ -3,7 +3,7 @@ import type { Subscription } from "../../consumer/subscription.ts";
 import { isDanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
-import { describeError } from "../describe.ts";
+import { describeError } from "../describe-error.ts";
 import { printError } from "../output.ts";
 import type { Payload } from "./payload.ts";
 import type { RangeEnd } from "./range.ts";

@@ -1,7 +1,7 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { Registration, Schemas } from "../../registry/schemas.ts";
-import { self } from "../called.ts";
 import type { SchemaOfLine } from "../consume/line-schemas.ts";
+import { self } from "../invocation.ts";
 
 /**
  * Returns this cluster's version number for a schema from `consume --json` output. If the version is missing,

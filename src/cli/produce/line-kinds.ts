@@ -1,14 +1,14 @@
 import type { RegisteredSchema } from "../../registry/schemas.ts";
 import type { AvroEncoding } from "../../schema/avro/avro.ts";
+import { ownSchema } from "../../schema/custom-schema.ts";
 import { json } from "../../schema/json/json.ts";
 import { LongNumber, parseExact } from "../../schema/long-numbers.ts";
-import { ownSchema } from "../../schema/own-schema.ts";
 import { bytes, double, int64, text } from "../../schema/plain.ts";
 import type { Register, Schema, SchemaVersion } from "../../schema/schema.ts";
 import { withPackage } from "../optional-package.ts";
 import { UsageError } from "../usage.ts";
 import { jsonIn, numberIn, ofLines, textIn, wholeNumberIn, withoutMark } from "./line-values.ts";
-import { asRegistered } from "./registered.ts";
+import { asRegistered } from "./registered-schema.ts";
 
 interface Wanted {
   subject: string;

@@ -2,12 +2,12 @@ import type { Schemas } from "../../registry/schemas.ts";
 import { checkSubject, maxVersion, type Register, type Schema, type SchemaVersion } from "../../schema/schema.ts";
 import { readDefinitionText } from "../input.ts";
 import type { Values } from "../options.ts";
-import { includeOption, withOtherFiles } from "../schema/several-files.ts";
+import { includeOption, withOtherFiles } from "../schema/includes.ts";
 import { lineKindNamed, protobufMessageOption } from "../schema-names.ts";
-import { similar } from "../similar.ts";
+import { similar } from "../suggestions.ts";
 import { oneOf, UsageError, unreadableFile, wholeNumber } from "../usage.ts";
 import { lineKinds } from "./line-kinds.ts";
-import { registered } from "./registered.ts";
+import { registered } from "./registered-schema.ts";
 
 /** The options that select the schema of the input lines. */
 export const schemaOptions = {

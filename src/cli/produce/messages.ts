@@ -9,7 +9,7 @@ import { jsonLayoutOf } from "./json-syntax.ts";
 import { jsonValues } from "./json-values.ts";
 import { invalidUtf8 } from "./line-values.ts";
 import { type Line, lines } from "./lines.ts";
-import { createNotes } from "./notes.ts";
+import { createNotes } from "./warnings.ts";
 
 /** How a file is split into messages. */
 export type Format = "lines" | "csv" | "json" | "messages";

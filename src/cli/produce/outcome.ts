@@ -1,6 +1,6 @@
 import { isDanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
-import { describeError } from "../describe.ts";
+import { describeError } from "../describe-error.ts";
 import { printError } from "../output.ts";
 import { count, type Progress, summary } from "../progress.ts";
 import type { Source } from "./source.ts";

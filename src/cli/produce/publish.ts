@@ -1,6 +1,6 @@
 import process from "node:process";
 import { unlessAborted } from "../../lib/abort.ts";
-import type { Producer } from "../../producer/producer.ts";
+import type { Producer } from "../../producer/types.ts";
 import { attributesOn } from "../../wire/control-attributes.ts";
 import { interrupted, onInterrupt } from "../interrupt.ts";
 import { createProgress } from "../progress.ts";

@@ -3,7 +3,7 @@ import type { SchemaType } from "../../schema/schema.ts";
 import { readDefinitionText } from "../input.ts";
 import { typeNamed } from "../schema-names.ts";
 import { UsageError } from "../usage.ts";
-import { includeOption, withOtherFiles } from "./several-files.ts";
+import { includeOption, withOtherFiles } from "./includes.ts";
 
 /** The options of commands that read a schema definition. */
 export const typeOption = {

@@ -1,8 +1,8 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { RegisteredSchema } from "../../registry/schemas.ts";
 import { maxVersion } from "../../schema/schema.ts";
-import { self } from "../called.ts";
 import { type Command, command, type Listed } from "../command.ts";
+import { self } from "../invocation.ts";
 import { print, printError, toJson, writeText } from "../output.ts";
 import { plain, table } from "../table.ts";
 import { wholeNumber } from "../usage.ts";

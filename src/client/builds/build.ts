@@ -1,9 +1,9 @@
-import type { Consumers, ConsumersOptions } from "../../consumer/consumers.ts";
+import type { Consumers, ConsumersOptions } from "../../consumer/subscribe.ts";
 import type { ClientContext } from "../../context.ts";
-import type { CreateProtocol } from "../../protocol/dialects.ts";
+import type { CreateProtocol } from "../../protocol/all-dialects.ts";
 import type { createSchemas } from "../../registry/create-schemas.ts";
-import type { cancel } from "../../tasks/cancel.ts";
-import type { createRequesters } from "../../tasks/requesters.ts";
+import type { cancel } from "../../requester/cancel.ts";
+import type { createRequesters } from "../../requester/create-requester.ts";
 import type { TransportTable } from "../../transport/select-transport.ts";
 import type { createHealth } from "../health.ts";
 import type { ResolvedOptions } from "../options.ts";

@@ -1,8 +1,8 @@
-import { type ConsumersOptions, createConsumers } from "../../consumer/consumers.ts";
-import { everyGeneration } from "../../protocol/dialects.ts";
+import { type ConsumersOptions, createConsumers } from "../../consumer/subscribe.ts";
+import { everyGeneration } from "../../protocol/all-dialects.ts";
 import { createSchemas } from "../../registry/create-schemas.ts";
-import { cancel } from "../../tasks/cancel.ts";
-import { createRequesters } from "../../tasks/requesters.ts";
+import { cancel } from "../../requester/cancel.ts";
+import { createRequesters } from "../../requester/create-requester.ts";
 import type { TransportTable } from "../../transport/select-transport.ts";
 import { createHealth } from "../health.ts";
 import type { Build } from "./build.ts";

@@ -1,5 +1,5 @@
 import { DanubeError, inFullEntries } from "../../errors.ts";
-import { createOneGeneration } from "../../protocol/one-generation.ts";
+import { createOneGeneration } from "../../protocol/fixed-protocol.ts";
 import { registryDialect } from "../../protocol/v0-6.ts";
 import { schemasBy } from "../../registry/schema-calls.ts";
 import type { TransportTable } from "../../transport/select-transport.ts";

@@ -1,9 +1,9 @@
-import type { RequestDeduplication } from "../../consumer/duplicates.ts";
+import type { RequestDeduplication } from "../../consumer/deduplication/duplicate-filter.ts";
 import { closedError, withOutcome } from "../../errors.ts";
-import { createKnownProducers } from "../../producer/known-producers.ts";
+import { createKnownProducers } from "../../producer/cache/memory-cache.ts";
 import { type ClientScope, withScopes } from "../../producer/lazy/client-scope.ts";
 import { checkCloseOptions, type ProducerOptions } from "../../producer/options.ts";
-import type { Producer } from "../../producer/producer.ts";
+import type { Producer } from "../../producer/types.ts";
 import { type SchemasMethod, schemasBy } from "../../registry/schema-calls.ts";
 import type { Build } from "../builds/build.ts";
 import { type Client, createClient } from "../create-client.ts";
@@ -18,7 +18,7 @@ import {
   type RequestContexts,
   type RequestOwned,
 } from "./request-contexts.ts";
-import { bindToRequest } from "./request-requesters.ts";
+import { bindToRequest } from "./scoped-requester.ts";
 import { sharedProducer } from "./shared-producer.ts";
 
 /**

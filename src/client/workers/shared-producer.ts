@@ -1,9 +1,8 @@
 import { closedError, withOutcome } from "../../errors.ts";
+import type { ProducerHandle } from "../../producer/handle.ts";
 import type { MessageId } from "../../producer/message.ts";
-import type { SendOptions } from "../../producer/options.ts";
-import { checkCloseOptions } from "../../producer/options.ts";
-import type { Producer } from "../../producer/producer.ts";
-import type { ProducerHandle } from "../../producer/producer-handle.ts";
+import { checkCloseOptions, type SendOptions } from "../../producer/options.ts";
+import type { Producer } from "../../producer/types.ts";
 import { createWritable } from "../../producer/writable.ts";
 import type { Client } from "../create-client.ts";
 import type { RequestContext, RequestContexts } from "./request-contexts.ts";

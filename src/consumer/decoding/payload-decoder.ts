@@ -1,7 +1,7 @@
 import type { Cluster } from "../../cluster/cluster.ts";
-import { directTarget } from "../../cluster/connection-pool.ts";
-import { judge } from "../../cluster/error-table.ts";
-import { recover } from "../../cluster/recovery.ts";
+import { directTarget } from "../../cluster/connections/connection-pool.ts";
+import { judge } from "../../cluster/errors/error-table.ts";
+import { recover } from "../../cluster/errors/recovery.ts";
 import { DanubeError } from "../../errors.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
 import { hasRegistry } from "../../protocol/has-registry.ts";

@@ -1,5 +1,5 @@
+import { isTokenFailure } from "../../cluster/auth/token-failure.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { isTokenFailure } from "../../cluster/token-failure.ts";
 import { DanubeError } from "../../errors.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { errorText } from "../../lib/user-callbacks.ts";

@@ -3,8 +3,8 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { EventLog } from "../../events.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
-import type { InFlightMessage } from "../in-flight-message.ts";
-import type { OnTaken } from "../run.ts";
+import type { InFlightMessage } from "../dispatch/in-flight-message.ts";
+import type { OnTaken } from "../dispatch/run.ts";
 import type { RunOptions } from "../subscription.ts";
 
 /** Number of keyless messages that must be queued, while a handler slot is idle, to trigger the warning. */

@@ -1,8 +1,8 @@
-import type { Condition, Level } from "../../cluster/stall-monitor.ts";
+import type { Condition, Level } from "../../cluster/health/stall-monitor.ts";
 import { now } from "../../lib/time.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
-import type { DispatcherSnapshot } from "../dispatcher.ts";
-import { isStopped } from "../dispatcher-state.ts";
+import type { DispatcherSnapshot } from "../dispatch/dispatcher.ts";
+import { isStopped } from "../dispatch/dispatcher-state.ts";
 import type { PartitionConsumer } from "../partition/ports.ts";
 
 type Finding = Pick<Condition, "level" | "message">;

@@ -1,4 +1,4 @@
-import { type StallReport, sampleMs, stalledAfterMs } from "../../cluster/stall-monitor.ts";
+import { type StallReport, sampleMs, stalledAfterMs } from "../../cluster/health/stall-monitor.ts";
 import { now } from "../../lib/time.ts";
 import type { Outage } from "../partition/ports.ts";
 

@@ -1,10 +1,10 @@
-import { type StallReport, stalledAfterMs } from "../../cluster/stall-monitor.ts";
-import type { TokenOutage } from "../../cluster/token-renewal.ts";
+import type { TokenOutage } from "../../cluster/auth/token-renewal.ts";
+import { type StallReport, stalledAfterMs } from "../../cluster/health/stall-monitor.ts";
 import { now } from "../../lib/time.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
 import { type Delivery, publicId } from "../delivery.ts";
-import type { DispatcherSnapshot } from "../dispatcher.ts";
-import { isStopped } from "../dispatcher-state.ts";
+import type { DispatcherSnapshot } from "../dispatch/dispatcher.ts";
+import { isStopped } from "../dispatch/dispatcher-state.ts";
 import type { PartitionConsumer } from "../partition/ports.ts";
 
 type Found = Pick<StallReport, "code" | "level" | "message">;

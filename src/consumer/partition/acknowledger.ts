@@ -1,9 +1,9 @@
 import { ack } from "../../../gen/danube/danube_api_wire.ts";
-import type { BrokerCall, BrokerCallRequest } from "../../cluster/broker-call.ts";
+import { isTokenFailure } from "../../cluster/auth/token-failure.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import type { Lease } from "../../cluster/connection.ts";
-import { type Target, targetKey } from "../../cluster/connection-pool.ts";
-import { isTokenFailure } from "../../cluster/token-failure.ts";
+import type { BrokerCall, BrokerCallRequest } from "../../cluster/connections/broker-call.ts";
+import type { Lease } from "../../cluster/connections/connection.ts";
+import { type Target, targetKey } from "../../cluster/connections/connection-pool.ts";
 import { endOfTurn } from "../../lib/event-loop.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";

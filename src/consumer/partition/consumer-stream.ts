@@ -1,7 +1,11 @@
-import { abortable } from "../../cluster/abortable.ts";
-import { type BrokerStream, type BrokerStreamListener, openBrokerStream } from "../../cluster/broker-stream.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import type { Owner } from "../../cluster/ownership.ts";
+import { abortable } from "../../cluster/connections/abortable-call.ts";
+import {
+  type BrokerStream,
+  type BrokerStreamListener,
+  openBrokerStream,
+} from "../../cluster/connections/broker-stream.ts";
+import type { Owner } from "../../cluster/routing/ownership.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { NotFound } from "../../wire/code.ts";
 import { type DeliveredMessage, receiveMessages } from "../../wire/delivered-message.ts";

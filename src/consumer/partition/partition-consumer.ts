@@ -5,33 +5,33 @@ import {
   nack,
   subscribe,
 } from "../../../gen/danube/danube_api_wire.ts";
-import { atOwner } from "../../cluster/at-owner.ts";
-import type { CallOptions } from "../../cluster/broker-client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { brokerUrlOf, targetKey } from "../../cluster/connection-pool.ts";
-import type { Owner } from "../../cluster/ownership.ts";
+import type { CallOptions } from "../../cluster/connections/broker-client.ts";
+import { brokerUrlOf, targetKey } from "../../cluster/connections/connection-pool.ts";
+import { atOwner } from "../../cluster/routing/owner-retry.ts";
+import type { Owner } from "../../cluster/routing/ownership.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { checkCommandQueue } from "../../protocol/blocked-subscription.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
 import { knowsExtendVisibility, knowsKeyShared } from "../../protocol/feature-probes.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
-import { hasSubscription } from "../../protocol/known-subscription.ts";
+import { hasSubscription } from "../../protocol/subscription-probe.ts";
 import { hasConnectedConsumer, positionOf } from "../../protocol/subscription-queries.ts";
 import { wireTypes } from "../../protocol/subscription-type.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
-import { type ConsumerCall, judgeConsumer } from "../consumer-errors.ts";
+import { type ConsumerCall, judgeConsumer } from "../errors.ts";
 import { Acknowledger } from "./acknowledger.ts";
-import { silenceOf } from "./broker-silence.ts";
+import { silenceOf } from "./broker-liveness.ts";
 import { type ConsumerRef, type ConsumerStreamListener, openConsumerStream } from "./consumer-stream.ts";
-import { FailoverWatch } from "./failover-watch.ts";
+import { FailoverWatch } from "./failover-watcher.ts";
 import type { Driver, PartitionConsumer, PartitionOptions } from "./ports.ts";
 import { ReplicaCheck } from "./replica-check.ts";
-import { rulesFor } from "./rules/index.ts";
 import { Session } from "./session.ts";
 import { monitorOf } from "./stream-monitor.ts";
 import { TokenOutageGuard } from "./token-outage-guard.ts";
+import { rulesFor } from "./workarounds/index.ts";
 
 export function createPartitionConsumer(cluster: Cluster, options: PartitionOptions): PartitionConsumer {
   return new BrokerDriver(cluster, options).session;

@@ -1,7 +1,7 @@
 // The interfaces between a session and its subscription, its I/O driver, and its workarounds for broker bugs (rules).
 
-import type { CallOptions } from "../../cluster/broker-client.ts";
-import type { Owner } from "../../cluster/ownership.ts";
+import type { CallOptions } from "../../cluster/connections/broker-client.ts";
+import type { Owner } from "../../cluster/routing/ownership.ts";
 import type { DanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
 import type { EndSignal } from "../../lib/abort.ts";
@@ -14,7 +14,7 @@ import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { Delivery, DeliverySource } from "../delivery.ts";
 import type { AcknowledgeHook } from "../hooks.ts";
 import type { SubscribedPartition } from "../subscription.ts";
-import type { BrokerSilence } from "./broker-silence.ts";
+import type { BrokerSilence } from "./broker-liveness.ts";
 import type { ConsumerRef, ConsumerStream, ConsumerStreamListener } from "./consumer-stream.ts";
 import type { Leases } from "./leases.ts";
 import type { Ledger, LedgerListener } from "./ledger.ts";

@@ -1,6 +1,6 @@
-import type { Owner } from "../../cluster/ownership.ts";
+import type { Owner } from "../../cluster/routing/ownership.ts";
 import type { SessionView } from "./ports.ts";
-import type { Rule } from "./rules/rule.ts";
+import type { Rule } from "./workarounds/workaround.ts";
 
 /**
  * While a consumer is disconnected, another replica may take over and handle messages. Their offsets then look like a

@@ -1,13 +1,13 @@
 import { getsAll } from "../../protocol/subscription-type.ts";
 import { offsetOf } from "../delivery.ts";
-import { continuesExpired } from "../tasks/expired-jobs.ts";
+import { continuesExpired } from "../jobs/expired-jobs.ts";
 import type { ConsumerStream } from "./consumer-stream.ts";
 import { createLeases } from "./leases.ts";
 import { Ledger } from "./ledger.ts";
 import { LossThrottle, republishAdvice } from "./loss-reports.ts";
 import { type GapListener, OffsetGaps } from "./offset-gaps.ts";
 import type { SessionView } from "./ports.ts";
-import type { Rule } from "./rules/rule.ts";
+import type { Rule } from "./workarounds/workaround.ts";
 
 type Messages = NonNullable<SessionView["messages"]>;
 

@@ -1,5 +1,5 @@
-import { brokerUrlOf } from "../../cluster/connection-pool.ts";
-import type { Owner } from "../../cluster/ownership.ts";
+import { brokerUrlOf } from "../../cluster/connections/connection-pool.ts";
+import type { Owner } from "../../cluster/routing/ownership.ts";
 import { DanubeError } from "../../errors.ts";
 import { EndSignal, untilAborted } from "../../lib/abort.ts";
 import { detailsOf } from "../../lib/error-details.ts";
@@ -7,11 +7,10 @@ import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { compact, type DeliveredMessage } from "../../wire/delivered-message.ts";
-import { judgeConsumer } from "../consumer-errors.ts";
 import type { Delivery } from "../delivery.ts";
+import { judgeConsumer } from "../errors.ts";
 import type { SubscribedPartition } from "../subscription.ts";
 import { type ConsumerRef, type ConsumerStream, endedMs, isNotFound, type StreamEnd } from "./consumer-stream.ts";
-import { giveBack } from "./give-back.ts";
 import type {
   Driver,
   JoinCalls,
@@ -21,9 +20,10 @@ import type {
   SessionView,
   Suspicion,
 } from "./ports.ts";
-import type { Rule } from "./rules/rule.ts";
+import { giveBack } from "./release-messages.ts";
 import { createMessages } from "./session-messages.ts";
 import { type Contest, onceSettled, standBy } from "./standby.ts";
+import type { Rule } from "./workarounds/workaround.ts";
 
 /** If a stream is lost within this time after it opens, a competing consumer is assumed to have taken it. */
 const contestedMs = 1_000;

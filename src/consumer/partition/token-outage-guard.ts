@@ -1,7 +1,7 @@
-import type { Credentials } from "../../cluster/credentials.ts";
+import type { Credentials } from "../../cluster/auth/credentials.ts";
 import { now } from "../../lib/time.ts";
 import type { SessionView } from "./ports.ts";
-import type { Rule } from "./rules/rule.ts";
+import type { Rule } from "./workarounds/workaround.ts";
 
 /** The time without a token after which the stream is closed, in ack timeouts. */
 const maxAckTimeouts = 2;

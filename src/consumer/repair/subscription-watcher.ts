@@ -1,8 +1,8 @@
-import type { Owner } from "../../cluster/ownership.ts";
+import type { Owner } from "../../cluster/routing/ownership.ts";
 import { unlessAborted, untilAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
-import { probeSubscription } from "../../protocol/known-subscription.ts";
+import { probeSubscription } from "../../protocol/subscription-probe.ts";
 import type { Delivery } from "../delivery.ts";
 import { isBlocked, type PartitionConsumer, type Suspicion } from "../partition/ports.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";

@@ -1,7 +1,7 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { CloseOptions } from "../options.ts";
-import type { ProducerStatus } from "../producer.ts";
 import type { RouteFor } from "../routing.ts";
+import type { ProducerStatus } from "../types.ts";
 
 /**
  * The key of a client's {@link ClientScopes}. A registered symbol, because frameworks bundle the package more than once

@@ -1,9 +1,9 @@
-import { tokenTimeout } from "../../cluster/token-failure.ts";
+import { tokenTimeout } from "../../cluster/auth/token-failure.ts";
 import { DanubeError, isDanubeError, withOutcome } from "../../errors.ts";
 import { onAbort } from "../../lib/abort.ts";
+import { watchRetries } from "../diagnostics/retried-failure.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
-import type { Producer, ProducerStatus } from "../producer.ts";
-import { watchRetries } from "../retried-failure.ts";
+import type { Producer, ProducerStatus } from "../types.ts";
 import type { ClientScope } from "./client-scope.ts";
 import { createWaitingCalls, type WaitLimits } from "./waiting-calls.ts";
 

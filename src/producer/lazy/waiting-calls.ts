@@ -1,7 +1,7 @@
 import type { DanubeError } from "../../errors.ts";
 import { onAbort } from "../../lib/abort.ts";
 import { expireAfter } from "../../lib/timeout.ts";
-import { sendAborted } from "../queue-entry.ts";
+import { sendAborted } from "../pipeline/queue-entry.ts";
 
 export interface WaitLimits {
   readonly timeoutMs: number;

@@ -8,9 +8,9 @@ import { checkSchemaArguments, type Schema, type SchemaOptions, type Warn } from
 import { Buffer } from "./buffer.ts";
 import { avroContainers } from "./container.ts";
 import { withDecimalStrings } from "./decimal-strings.ts";
+import { decoderOf as decoderOfWritten } from "./decoder.ts";
 import { avroFaults } from "./evolution.ts";
 import { fromText, toText } from "./json.ts";
-import { decoderOf as decoderOfWritten } from "./reading.ts";
 import { bundleAvro } from "./references.ts";
 import { type AvroType, readerOf, type Writer, writerOf } from "./types.ts";
 import { JsonValue, type UnknownField, writable } from "./values.ts";

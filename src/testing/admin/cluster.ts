@@ -1,7 +1,7 @@
-import type { Around } from "../around.ts";
 import type { Broker } from "../broker.ts";
+import type { Shared } from "../cluster-context.ts";
 import type { TopicRecord } from "../metadata.ts";
-import type { Shared } from "../shared.ts";
+import type { Around } from "../middleware.ts";
 
 /** The cluster operations that the admin API needs. */
 export interface AdminCluster {

@@ -6,7 +6,7 @@ import {
   SubscriptionFailurePolicySchema,
 } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import type { Redelivery } from "../consumers/redelivery.ts";
-import type { Stored } from "../consumers/stored.ts";
+import type { Stored } from "../consumers/stored-message.ts";
 
 /** A subscription's failure policy and the redelivery behavior derived from it. */
 export interface KnownPolicy {

@@ -1,6 +1,6 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import type { Stored } from "../consumers/stored.ts";
+import type { Stored } from "../consumers/stored-message.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 
 const ofDeadLetter =

@@ -1,8 +1,8 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { has } from "../../protocol/features.ts";
 import type { Broker } from "../broker.ts";
+import type { Shared } from "../cluster-context.ts";
 import { panic } from "../panic.ts";
-import type { Shared } from "../shared.ts";
 import type { Topic } from "../topic.ts";
 import type { Subscription } from "./subscription.ts";
 

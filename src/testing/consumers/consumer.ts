@@ -1,5 +1,5 @@
 import { now } from "../../lib/time.ts";
-import type { Stored } from "./stored.ts";
+import type { Stored } from "./stored-message.ts";
 
 /** A consumer and its delivery queue. The subscription remembers the consumer by name until the topic is unloaded. */
 export interface Consumer {

@@ -2,13 +2,13 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { has, type Version } from "../../protocol/features.ts";
 import { prefixed } from "../../transport/grpc/messages.ts";
 import { receiveMessages } from "../../wire/delivered-message.ts";
-import type { Around } from "../around.ts";
 import type { Broker } from "../broker.ts";
-import { grpcHead, grpcOk, refuse } from "../grpc-answer.ts";
 import { messageOf } from "../grpc-request.ts";
+import { grpcHead, grpcOk, refuse } from "../grpc-response.ts";
 import type { Exchange, RequestHandler } from "../http2/exchange.ts";
+import type { Around } from "../middleware.ts";
 import type { Attachment, Consumer } from "./consumer.ts";
-import { delivered } from "./stored.ts";
+import { delivered } from "./stored-message.ts";
 import type { Dispatch, KnownConsumer } from "./subscription.ts";
 
 type Faults = Dispatch["faults"];

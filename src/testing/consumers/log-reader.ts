@@ -1,4 +1,4 @@
-import type { Stored } from "./stored.ts";
+import type { Stored } from "./stored-message.ts";
 
 /** A subscription's read position in its topic's log. */
 export interface LogReader {

@@ -1,7 +1,7 @@
 import type { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
 import { assignment } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";
-import { watchReading } from "./read-watch.ts";
+import { watchReading } from "./read-monitor.ts";
 import type { Dispatch, Subscription } from "./subscription.ts";
 
 /**

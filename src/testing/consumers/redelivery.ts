@@ -1,4 +1,4 @@
-import type { Stored } from "./stored.ts";
+import type { Stored } from "./stored-message.ts";
 
 /** The redelivery settings of a subscription. */
 export interface Redelivery {

@@ -6,11 +6,11 @@ import type { BrokerFault } from "../types.ts";
 import { assignment } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";
 import { createLogReader } from "./log-reader.ts";
-import { createOpenMessages, type OpenMessage } from "./open-messages.ts";
 import type { Redelivery } from "./redelivery.ts";
-import type { Skipped } from "./skipped.ts";
-import { type Stored, withCheckpoint } from "./stored.ts";
+import type { Skipped } from "./skipped-messages.ts";
+import { type Stored, withCheckpoint } from "./stored-message.ts";
 import type { Dispatch, Subscription } from "./subscription.ts";
+import { createOpenMessages, type OpenMessage } from "./unacked-messages.ts";
 import { createWorkQueue } from "./work-queue.ts";
 
 // The emulated bugs are documented on the BrokerFault type in ../types.ts.

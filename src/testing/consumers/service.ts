@@ -4,12 +4,12 @@ import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { type ConsumerRequest, ConsumerRequestSchema, ConsumerService } from "../../../gen/danube/danube_api_pb.ts";
 import { untilAborted } from "../../lib/abort.ts";
 import { has, type Version } from "../../protocol/features.ts";
-import type { Around } from "../around.ts";
 import type { Broker } from "../broker.ts";
+import type { Shared } from "../cluster-context.ts";
+import type { Around } from "../middleware.ts";
 import { decode } from "../prost.ts";
-import type { Shared } from "../shared.ts";
 import { messageFinder, queueCommand } from "./acknowledged-message.ts";
-import { joinTopic } from "./join.ts";
+import { joinTopic } from "./subscribe.ts";
 
 const maxCheckpointBytes = 65_536;
 

@@ -3,7 +3,7 @@ import type { Timers } from "../timers.ts";
 import type { BrokerFault } from "../types.ts";
 import type { Consumer } from "./consumer.ts";
 import type { Redelivery } from "./redelivery.ts";
-import type { Stored } from "./stored.ts";
+import type { Stored } from "./stored-message.ts";
 
 /** The settings that control how a broker dispatches messages. */
 export interface Dispatch {

@@ -5,7 +5,7 @@ import { validationBudget } from "../../schema/limits.ts";
 import { panic } from "../panic.ts";
 import { avroCheck, loadAvroLibrary } from "./avro.ts";
 import { fromUtf8, isObject, type Json, sha256, telling } from "./json.ts";
-import { schemaFault } from "./json-schema-faults.ts";
+import { schemaFault } from "./meta-schema.ts";
 
 type StoredSchemaType = "bytes" | "string" | "number" | "avro" | "json_schema" | "protobuf";
 

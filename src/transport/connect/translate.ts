@@ -5,8 +5,8 @@ import type { CreateStreamingTransport } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { TransportFactory } from "../select-transport.ts";
 import type { TransportOptions } from "../transport-options.ts";
+import { type ConnectTransport, overConnect } from "./adapter.ts";
 import { type CallFacts, httpStatus, toCallFailure } from "./failure.ts";
-import { type ConnectTransport, overConnect } from "./over-connect.ts";
 
 /** The connection underneath a built-in Connect transport. */
 interface Connection {

@@ -3,9 +3,9 @@ import { createBufferPool } from "../../lib/buffer-pool.ts";
 import type { CallFailure } from "../call-failure.ts";
 import type { Dial } from "./byte-stream.ts";
 import { dialFailure, lostConnection } from "./failure.ts";
-import { http1Failure } from "./http1-answer.ts";
+import { http1Failure } from "./http1-response.ts";
+import { deferFullReads } from "./legacy-bun.ts";
 import { openSocket } from "./node-socket.ts";
-import { deferFullReads } from "./old-bun.ts";
 
 const readBytes = 65_536;
 /** Maximum size of a chunk that is copied into a shared slab, in bytes. */

@@ -1,6 +1,6 @@
 import { createTransport } from "@connectrpc/connect/protocol-grpc-web";
 import { type CreateStreamingTransport, maxReceiveBytes } from "../broker-transport.ts";
-import { type ConnectTransport, overConnect } from "../connect/over-connect.ts";
+import { type ConnectTransport, overConnect } from "../connect/adapter.ts";
 import { protocolOptions } from "../connect/protocol-options.ts";
 import { withCallFailures } from "../connect/translate.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";

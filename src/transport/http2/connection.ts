@@ -1,4 +1,5 @@
 import { isError } from "../../lib/cross-realm.ts";
+import { createGivenUp } from "./canceled-streams.ts";
 import { maxStreamId } from "./constants.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError, StreamFailure, type StreamFailureKind } from "./failures.ts";
@@ -6,7 +7,6 @@ import type { HeaderFields } from "./fields.ts";
 import { createFloodGuard } from "./flood-guard.ts";
 import { createFrameReader } from "./frame-reader.ts";
 import { createFrameWriter } from "./frame-writer.ts";
-import { createGivenUp } from "./given-up.ts";
 import { createIncoming } from "./incoming.ts";
 import { createMarkers, type Marker } from "./markers.ts";
 import { createOutgoing } from "./outgoing.ts";

@@ -1,4 +1,5 @@
 import { readUint32 } from "../../lib/bytes.ts";
+import type { GivenUp, Late } from "./canceled-streams.ts";
 import { type ControlOptions, createControlFrames, size } from "./control-frames.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError, StreamError, StreamFailure } from "./failures.ts";
@@ -6,7 +7,6 @@ import { checkFields, type HeaderFields, statusOf } from "./fields.ts";
 import * as Flag from "./flag.ts";
 import type { OnFrame } from "./frame-reader.ts";
 import * as FrameType from "./frame-type.ts";
-import type { GivenUp, Late } from "./given-up.ts";
 import { contentEnd, contentStart, createHeaderBlocks } from "./header-blocks.ts";
 import type { Outgoing } from "./outgoing.ts";
 import type { Stream } from "./stream.ts";

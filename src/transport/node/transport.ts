@@ -1,9 +1,9 @@
 import type { Transport } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { type CreateStreamingTransport, maxReceiveBytes } from "../broker-transport.ts";
-import { type ConnectTransport, overConnect } from "../connect/over-connect.ts";
+import { type ConnectTransport, overConnect } from "../connect/adapter.ts";
+import { inTurns } from "../connect/stream-limiter.ts";
 import { withCallFailures } from "../connect/translate.ts";
-import { inTurns } from "../connect/turns.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";
 import { createNodeSession } from "./session.ts";
 import { createSessionManager } from "./session-manager.ts";

@@ -6,7 +6,7 @@ import {
 import { toConnectError } from "../connect/connect-errors.ts";
 import { copyInto, requestFields, toFields, toHeaders } from "../grpc/header-fields.ts";
 import { prepareFields } from "../http2/hpack/encoder.ts";
-import { createIncomingAnswer } from "./incoming-answer.ts";
+import { createIncomingAnswer } from "./incoming-response.ts";
 import { type SocketRequest, startRequest } from "./request.ts";
 import type { SocketSession } from "./session.ts";
 

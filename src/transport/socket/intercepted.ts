@@ -1,9 +1,9 @@
 import { createTransport } from "@connectrpc/connect/protocol-grpc";
 import type { CreateStreamingTransport } from "../broker-transport.ts";
-import { type ConnectTransport, overConnect } from "../connect/over-connect.ts";
+import { type ConnectTransport, overConnect } from "../connect/adapter.ts";
 import { protocolOptions } from "../connect/protocol-options.ts";
+import { inTurns } from "../connect/stream-limiter.ts";
 import { withCallFailures } from "../connect/translate.ts";
-import { inTurns } from "../connect/turns.ts";
 import type { Dial } from "../dial/byte-stream.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";
 import { createHttpClient } from "./http-client.ts";

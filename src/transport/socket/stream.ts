@@ -14,7 +14,7 @@ import { type Peer, type RequestHead, requestHeads, SocketCall } from "./call.ts
 import type { SocketSession } from "./session.ts";
 import { socketSessions } from "./transport.ts";
 import { createSocketUnary } from "./unary.ts";
-import { failureByFields, isCompressed, notGrpc } from "./unary-answer.ts";
+import { failureByFields, isCompressed, notGrpc } from "./unary-response.ts";
 
 /** Returns a factory for streaming gRPC transports that use our HTTP/2 implementation over sockets from `dial`. */
 export function streamingSocketTransport(dial: Dial): CreateStreamingTransport {

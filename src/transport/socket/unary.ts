@@ -15,7 +15,7 @@ import type { HeaderFields } from "../http2/fields.ts";
 import type { Marker } from "../http2/markers.ts";
 import { type Peer, type RequestHead, requestHeads, SocketCall } from "./call.ts";
 import type { SocketSession } from "./session.ts";
-import { type AnswerCheck, createAnswerCheck, failureOf } from "./unary-answer.ts";
+import { type AnswerCheck, createAnswerCheck, failureOf } from "./unary-response.ts";
 
 // Unary calls that bypass Connect. Every message requires a call, and Connect's overhead exceeds the cost of the call
 // itself. Interceptors and compression are not supported.

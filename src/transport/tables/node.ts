@@ -1,7 +1,7 @@
 import { isRuntimeBefore, runtimeVersion } from "../../lib/runtime-version.ts";
+import { dialOldDeno, isOldDeno } from "../dial/legacy-deno.ts";
 import { dialNode } from "../dial/node.ts";
 import { checkDialOptions as dials } from "../dial/node-socket.ts";
-import { dialOldDeno, isOldDeno } from "../dial/old-deno.ts";
 import { lazily } from "../lazy-transport.ts";
 import type { BuiltInTransport, TransportTable } from "../select-transport.ts";
 import { adaptLazily, fetchWithConnect, socketWithConnect } from "./with-connect.ts";

@@ -1,6 +1,6 @@
 import { equal, ok } from "../assert.ts";
-import type { Case } from "../world.ts";
-import { leave, numbered, take, textsOf } from "./gather.ts";
+import type { Case } from "../fixture.ts";
+import { leave, numbered, take, textsOf } from "./collect.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 const types = ["exclusive", "shared"] as const;

@@ -1,6 +1,6 @@
 import { equal } from "../assert.ts";
-import type { Case } from "../world.ts";
-import { numbered, take, textsOf } from "./gather.ts";
+import type { Case } from "../fixture.ts";
+import { numbered, take, textsOf } from "./collect.ts";
 
 export const deadLetterCases: Case[] = [
   {

@@ -1,7 +1,7 @@
 import type { Message, SubscribeOptions, Subscription } from "@danube-messaging/client";
 import { codeOf, equal, ok } from "../assert.ts";
-import { type Case, type CaseContext, needing } from "../world.ts";
-import { gather, numbered, take, textsOf } from "./gather.ts";
+import { type Case, type CaseContext, needing } from "../fixture.ts";
+import { gather, numbered, take, textsOf } from "./collect.ts";
 
 type Dispatch = "reliable" | "non-reliable";
 

@@ -1,6 +1,6 @@
 import { equal } from "../assert.ts";
-import type { Case, CaseContext } from "../world.ts";
-import { leave, numbered, take, textsOf } from "./gather.ts";
+import type { Case, CaseContext } from "../fixture.ts";
+import { leave, numbered, take, textsOf } from "./collect.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

@@ -1,7 +1,7 @@
 import type { SubscribeOptions } from "@danube-messaging/client";
 import { codeOf, equal } from "../assert.ts";
-import type { Case, CaseContext } from "../world.ts";
-import { gather, numbered, take } from "./gather.ts";
+import type { Case, CaseContext } from "../fixture.ts";
+import { gather, numbered, take } from "./collect.ts";
 
 const partitions = 3;
 

@@ -1,6 +1,6 @@
 import { equal } from "../assert.ts";
-import { type Case, needing } from "../world.ts";
-import { gather, numbered, take, textsOf } from "./gather.ts";
+import { type Case, needing } from "../fixture.ts";
+import { gather, numbered, take, textsOf } from "./collect.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

@@ -1,5 +1,5 @@
 import type { Subscription } from "@danube-messaging/client";
-import type { CaseContext } from "../world.ts";
+import type { CaseContext } from "../fixture.ts";
 
 export interface ReliableTopic {
   send(payload: string | Uint8Array): Promise<unknown>;

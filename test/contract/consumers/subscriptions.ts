@@ -1,7 +1,7 @@
 import { int64, json, type Schema, type SubscribeOptions, text } from "@danube-messaging/client";
 import { codeOf, equal, ok } from "../assert.ts";
-import type { Case, CaseContext } from "../world.ts";
-import { gather, numbered, take, textsOf } from "./gather.ts";
+import type { Case, CaseContext } from "../fixture.ts";
+import { gather, numbered, take, textsOf } from "./collect.ts";
 
 const types = ["shared", "exclusive"] as const;
 

@@ -1,7 +1,7 @@
 import { describe, expect } from "vitest";
 import type { DanubeError } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numbered } from "../../contract/consumers/gather.ts";
+import { numbered } from "../../contract/consumers/collect.ts";
 import { watch } from "../../unit/support/outcomes.ts";
 import { failoverMs, ownerOf, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";

@@ -1,7 +1,7 @@
 import { describe, expect } from "vitest";
 import type { Subscription } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numbered } from "../../contract/consumers/gather.ts";
+import { numbered } from "../../contract/consumers/collect.ts";
 import { failoverMs, ownerOf, setUp, texts, warningsOf } from "../fixture.ts";
 import type { Warning } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";

@@ -1,7 +1,7 @@
 import { describe, expect } from "vitest";
 import type { ConnectOptions, Danube } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numbered } from "../../contract/consumers/gather.ts";
+import { numbered } from "../../contract/consumers/collect.ts";
 import { rejection, watch } from "../../unit/support/outcomes.ts";
 import { allBugsOf } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";

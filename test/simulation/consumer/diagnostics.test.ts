@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import type { RunOptions, Subscription } from "../../../src/entries/main.ts";
-import { numbered } from "../../contract/consumers/gather.ts";
+import { numbered } from "../../contract/consumers/collect.ts";
 import { denied, setUp, soon } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";

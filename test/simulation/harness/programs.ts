@@ -8,7 +8,7 @@ import type * as avro from "../../../src/entries/avro.ts";
 import type * as main from "../../../src/entries/main.ts";
 import type * as testing from "../../../src/entries/testing.ts";
 import type * as start from "../../../src/testing/start.ts";
-import type { ConnectTransport } from "../../../src/transport/connect/over-connect.ts";
+import type { ConnectTransport } from "../../../src/transport/connect/adapter.ts";
 import { type Globals, globalNames } from "./globals.ts";
 
 /** The exports of the package, as one process has loaded them. */

@@ -1,7 +1,7 @@
 import { describe, expect } from "vitest";
 import type { ProducerOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numbered } from "../../contract/consumers/gather.ts";
+import { numbered } from "../../contract/consumers/collect.ts";
 import { rejection } from "../../unit/support/outcomes.ts";
 import { ownerOf, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";

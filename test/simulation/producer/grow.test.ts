@@ -1,5 +1,5 @@
 import { describe, expect } from "vitest";
-import { numbered } from "../../contract/consumers/gather.ts";
+import { numbered } from "../../contract/consumers/collect.ts";
 import { denied, setUp, texts, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster } from "../harness/simulation.ts";

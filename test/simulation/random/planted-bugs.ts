@@ -11,32 +11,32 @@ interface PlantedBug {
 /** One-line bugs that the random scenarios must find. They show that the invariants can fail. */
 export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   "ordered-sends-overlap": {
-    file: "producer/partition-sender.ts",
+    file: "producer/pipeline/partition-sender.ts",
     original: "createInFlightWindow<QueueEntry>({ order, maxInFlight,",
     replacement: 'createInFlightWindow<QueueEntry>({ order: "none", maxInFlight,',
   },
   "unknown-outcome-is-forgotten": {
-    file: "producer/partition-sender.ts",
+    file: "producer/pipeline/partition-sender.ts",
     original: 'entry.outcome = before === "unknown" ? "unknown" : (error.outcome ?? before);',
     replacement: "entry.outcome = error.outcome ?? before;",
   },
   "at-most-once-is-resent": {
-    file: "producer/partition-sender.ts",
+    file: "producer/pipeline/partition-sender.ts",
     original: 'resend === "never" && (doubtful || entry.outcome === "unknown")',
     replacement: 'resend === "never" && doubtful',
   },
   "owner-is-never-forgotten": {
-    file: "cluster/recovery.ts",
+    file: "cluster/errors/recovery.ts",
     original: "forget?.(error);",
     replacement: "",
   },
   "retries-end-after-five": {
-    file: "cluster/recovery.ts",
+    file: "cluster/errors/recovery.ts",
     original: 'if (action === "again") {',
     replacement: 'if (action === "again" || action === "locate") {',
   },
   "stalls-are-sampled-rarely": {
-    file: "cluster/stall-monitor.ts",
+    file: "cluster/health/stall-monitor.ts",
     original: "setInterval(sampleAll, sampleMs)",
     replacement: "setInterval(sampleAll, 10 * sampleMs)",
   },
@@ -46,7 +46,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     replacement: "",
   },
   "aborted-job-is-acknowledged": {
-    file: "consumer/run.ts",
+    file: "consumer/dispatch/run.ts",
     original: "// The attempt was interrupted, so do not retry or dead-letter the message.",
     replacement: "delivery.source.handled(delivery);",
   },
@@ -56,7 +56,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     replacement: "",
   },
   "handled-ids-are-not-recorded": {
-    file: "consumer/duplicates.ts",
+    file: "consumer/deduplication/duplicate-filter.ts",
     original: "this.#handled.add(delivery, id);",
     replacement: "",
   },

@@ -1,6 +1,6 @@
 import { describe, expect } from "vitest";
 import type { Message } from "../../../src/entries/main.ts";
-import { numbered } from "../../contract/consumers/gather.ts";
+import { numbered } from "../../contract/consumers/collect.ts";
 import { failure, setUp, soon, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { numbered } from "../../contract/consumers/gather.ts";
+import { numbered } from "../../contract/consumers/collect.ts";
 import { failure, setUp, soon, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 

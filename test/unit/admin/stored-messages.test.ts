@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { numbered } from "../../contract/consumers/gather.ts";
-import { denied, failure, soon, texts, world } from "../support/world.ts";
+import { numbered } from "../../contract/consumers/collect.ts";
+import { denied, failure, soon, texts, world } from "../support/fixture.ts";
 
 const topic = "/default/jobs";
 const workers = { topic, subscription: "workers" };

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createLatencies } from "../../../src/cli/bench/latencies.ts";
-import { type Arrivals, onSchedule } from "../../../src/cli/bench/loads.ts";
 import { asText } from "../../../src/cli/bench/report.ts";
+import { type Arrivals, onSchedule } from "../../../src/cli/bench/workloads.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
-import type { Producer } from "../../../src/producer/producer.ts";
+import type { Producer } from "../../../src/producer/types.ts";
 import { run } from "../support/command.ts";
 
 let broker: EmbeddedBroker;

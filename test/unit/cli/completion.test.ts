@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { danube } from "../../../src/cli/commands.ts";
 import { bash } from "../../../src/cli/completion/bash.ts";
+import { placesOf } from "../../../src/cli/completion/command-tree.ts";
 import { fish } from "../../../src/cli/completion/fish.ts";
-import { placesOf } from "../../../src/cli/completion/place.ts";
 import { zsh } from "../../../src/cli/completion/zsh.ts";
 import { run } from "../support/command.ts";
 

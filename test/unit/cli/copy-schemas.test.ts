@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { avro } from "../../../src/entries/avro.ts";
 import type { Compatibility } from "../../../src/entries/main.ts";
 import { run } from "../support/command.ts";
-import { world } from "../support/world.ts";
+import { world } from "../support/fixture.ts";
 
 const topic = "/default/users";
 const definitionOf = (version: number, hasDefaults: boolean) => ({

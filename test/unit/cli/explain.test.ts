@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { numbered } from "../../contract/consumers/gather.ts";
+import { numbered } from "../../contract/consumers/collect.ts";
 import { run } from "../support/command.ts";
-import { world } from "../support/world.ts";
+import { world } from "../support/fixture.ts";
 
 test("subscriptions explain prints the backlog and the broker's diagnosis", async () => {
   const topic = "/default/orders";

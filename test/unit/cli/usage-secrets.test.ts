@@ -4,8 +4,8 @@ import type { Command, CommandGroup, Listed } from "../../../src/cli/command.ts"
 import { danube } from "../../../src/cli/commands.ts";
 import { nameIn, UsageError } from "../../../src/cli/usage.ts";
 import { run } from "../support/command.ts";
+import { world } from "../support/fixture.ts";
 import { check } from "../support/property.ts";
-import { world } from "../support/world.ts";
 
 const secret = "s3cr3tTulip";
 

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { run } from "../support/command.ts";
-import { world } from "../support/world.ts";
+import { world } from "../support/fixture.ts";
 
 vi.setConfig({ testTimeout: 60_000 });
 const topic = "/default/orders";

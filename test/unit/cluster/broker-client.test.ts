@@ -1,9 +1,14 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { healthCheck, topicLookup } from "../../../gen/danube/danube_api_wire.ts";
-import { type BrokerClientOptions, createBrokerClient } from "../../../src/cluster/broker-client.ts";
-import type { Target } from "../../../src/cluster/connection-pool.ts";
-import { type Credentials, createCredentials, type TokenSource, tokensOf } from "../../../src/cluster/credentials.ts";
+import {
+  type Credentials,
+  createCredentials,
+  type TokenSource,
+  tokensOf,
+} from "../../../src/cluster/auth/credentials.ts";
+import { type BrokerClientOptions, createBrokerClient } from "../../../src/cluster/connections/broker-client.ts";
+import type { Target } from "../../../src/cluster/connections/connection-pool.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { createSweeper } from "../../../src/lib/timers.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
@@ -525,7 +530,7 @@ describe("close()", () => {
 describe("a token function that never resolves", () => {
   const never = () => new Promise<string>(() => {});
 
-  // An aborted send leaves its partition's queue only when its call has ended: see producer/partition-sender.ts.
+  // An aborted send leaves its partition's queue only when its call has ended: see producer/pipeline/partition-sender.ts.
   test("rejects the call when its signal aborts", async () => {
     const { call } = setUp({ token: never });
     const controller = new AbortController();

@@ -1,9 +1,9 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { createBrokerClient } from "../../../src/cluster/broker-client.ts";
-import { openBrokerStream } from "../../../src/cluster/broker-stream.ts";
-import type { Target } from "../../../src/cluster/connection-pool.ts";
-import { createCredentials, type TokenSource, tokensOf } from "../../../src/cluster/credentials.ts";
+import { createCredentials, type TokenSource, tokensOf } from "../../../src/cluster/auth/credentials.ts";
+import { createBrokerClient } from "../../../src/cluster/connections/broker-client.ts";
+import { openBrokerStream } from "../../../src/cluster/connections/broker-stream.ts";
+import type { Target } from "../../../src/cluster/connections/connection-pool.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { createSweeper } from "../../../src/lib/timers.ts";
 import type { StreamListener, StreamRequest } from "../../../src/transport/broker-transport.ts";

@@ -1,5 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { isLoopback, isSameHost, isUnspecified, normaliseUrl, typedUrl } from "../../../src/cluster/broker-url.ts";
+import {
+  isLoopback,
+  isSameHost,
+  isUnspecified,
+  normaliseUrl,
+  typedUrl,
+} from "../../../src/cluster/routing/broker-url.ts";
 
 describe("normaliseUrl", () => {
   test.each([

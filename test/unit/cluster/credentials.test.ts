@@ -1,5 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { createCredentials, type ExpiringToken, type TokenSource, tokensOf } from "../../../src/cluster/credentials.ts";
+import {
+  createCredentials,
+  type ExpiringToken,
+  type TokenSource,
+  tokensOf,
+} from "../../../src/cluster/auth/credentials.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { rejection } from "../support/outcomes.ts";
 

@@ -1,7 +1,7 @@
 import { Code } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
-import type { Action, Verdict } from "../../../src/cluster/error-table.ts";
-import { type ConsumerCall, judgeConsumer } from "../../../src/consumer/consumer-errors.ts";
+import type { Action, Verdict } from "../../../src/cluster/errors/error-table.ts";
+import { type ConsumerCall, judgeConsumer } from "../../../src/consumer/errors.ts";
 import { DanubeError, type DanubeErrorCode, type SendOutcome } from "../../../src/errors.ts";
 import { type ErrorDetails, withDetails } from "../../../src/lib/error-details.ts";
 import { judgeRegistry } from "../../../src/registry/errors.ts";
@@ -26,7 +26,7 @@ const status = (code: Code, message: string) => new CallFailure("status", messag
 
 describe("known broker errors and variants of their messages", () => {
   const actions = { none: ["fail", "ask"], few: ["again"], time: ["locate", "repeat", "outlast"] } as const;
-  // The other rows are not failures, or are not reported to the caller: see cluster/lookup.ts.
+  // The other rows are not failures, or are not reported to the caller: see cluster/routing/lookup.ts.
   const judged = errorRows.filter(({ id, status, error }) => status !== 0 && error && id !== "lookup-no-owner");
 
   /** A crashed broker handler resets the stream without a status. */

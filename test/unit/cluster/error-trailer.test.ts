@@ -2,7 +2,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import { Code, encodeBinaryHeader } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
 import { ErrorMessageSchema, ErrorType } from "../../../gen/danube_0_4/danube_api_pb.ts";
-import { withPlainStatus } from "../../../src/cluster/error-trailer.ts";
+import { withPlainStatus } from "../../../src/cluster/errors/error-trailer.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 
 const trailer = (errorType: ErrorType, errorMessage = "words") =>

@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { judge } from "../../../src/cluster/error-table.ts";
+import { judge } from "../../../src/cluster/errors/error-table.ts";
 import {
   type FailoverRecord,
   type FailoverRecords,
   failoverRecordOf,
   recordCreation,
   recordFailure,
-} from "../../../src/cluster/failovers.ts";
+} from "../../../src/cluster/routing/failovers.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { NotFound, Unavailable } from "../../../src/wire/code.ts";
 

@@ -1,7 +1,7 @@
 import { expect, vi } from "vitest";
-import { createLookups, type LookupOptions } from "../../../src/cluster/lookup.ts";
-import type { Owner } from "../../../src/cluster/ownership.ts";
-import { createSeeds } from "../../../src/cluster/seeds.ts";
+import { createLookups, type LookupOptions } from "../../../src/cluster/routing/lookup.ts";
+import type { Owner } from "../../../src/cluster/routing/ownership.ts";
+import { createSeeds } from "../../../src/cluster/routing/seed-selector.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import * as Code from "../../../src/wire/code.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
-import { createOwnership, type Owner } from "../../../src/cluster/ownership.ts";
+import { createOwnership, type Owner } from "../../../src/cluster/routing/ownership.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { createSweeper } from "../../../src/lib/timers.ts";

@@ -1,6 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
-import { firstAnswer } from "../../../src/cluster/ready.ts";
+import { firstAnswer } from "../../../src/cluster/health/ready.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { rejection } from "../support/outcomes.ts";

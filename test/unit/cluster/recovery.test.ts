@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import type { Action } from "../../../src/cluster/error-table.ts";
-import { type RecoveryOptions, recover } from "../../../src/cluster/recovery.ts";
+import type { Action } from "../../../src/cluster/errors/error-table.ts";
+import { type RecoveryOptions, recover } from "../../../src/cluster/errors/recovery.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { createEventLog } from "../../../src/events.ts";
 import { settled, watch } from "../support/outcomes.ts";

@@ -1,7 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
-import { createCredentials } from "../../../src/cluster/credentials.ts";
-import { redact } from "../../../src/cluster/redact.ts";
+import { createCredentials } from "../../../src/cluster/auth/credentials.ts";
+import { redact } from "../../../src/cluster/errors/redact.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 
 const hide = (text: string) => text.replaceAll("canary", "[secret]");

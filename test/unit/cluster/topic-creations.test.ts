@@ -1,6 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { describe, expect, test, vi } from "vitest";
-import { createTopicCreations } from "../../../src/cluster/topic-creations.ts";
+import { createTopicCreations } from "../../../src/cluster/topics/topic-creations.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { rejection, settled, watch } from "../support/outcomes.ts";
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import { createStallMonitor } from "../../../src/cluster/stall-monitor.ts";
-import { createDeadLetters } from "../../../src/consumer/dead-letters.ts";
+import { createStallMonitor } from "../../../src/cluster/health/stall-monitor.ts";
+import { createDeadLetters } from "../../../src/consumer/dead-letters/publisher.ts";
 import { stallsOf } from "../../../src/consumer/diagnostics/stalls.ts";
 import type { ResolvedSubscribeOptions } from "../../../src/consumer/options.ts";
 import { connect, type Message, type RunOptions, type SubscribeOptions } from "../../../src/entries/main.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from "vitest";
-import { createSequenceSet } from "../../../src/consumer/sequence-set.ts";
+import { createSequenceSet } from "../../../src/consumer/deduplication/sequence-set.ts";
 import {
   connect,
   type Danube,

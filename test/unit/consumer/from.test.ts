@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { seek } from "../../../src/admin/seek.ts";
-import { numbered } from "../../contract/consumers/gather.ts";
-import { denied, failure, soon, texts, warningsOf, world } from "../support/world.ts";
+import { numbered } from "../../contract/consumers/collect.ts";
+import { denied, failure, soon, texts, warningsOf, world } from "../support/fixture.ts";
 
 const topic = "/default/orders";
 const late = { topic, subscription: "late", from: "beginning" } as const;

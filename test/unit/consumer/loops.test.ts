@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
-import { batchesOf, messagesOf } from "../../../src/consumer/loops.ts";
+import { batchesOf, messagesOf } from "../../../src/consumer/dispatch/loops.ts";
 import type { BatchOptions, ReadOptions } from "../../../src/consumer/subscription.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { readingTrial } from "./messages.ts";

@@ -1,7 +1,7 @@
 import { type Delivery, offsetOf } from "../../../src/consumer/delivery.ts";
-import { Dispatcher } from "../../../src/consumer/dispatcher.ts";
+import { Dispatcher } from "../../../src/consumer/dispatch/dispatcher.ts";
+import { createTasks } from "../../../src/consumer/jobs/services.ts";
 import { Ledger } from "../../../src/consumer/partition/ledger.ts";
-import { createTasks } from "../../../src/consumer/tasks/tasks.ts";
 import type { DanubeError } from "../../../src/errors.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import type { DeliveredMessage } from "../../../src/wire/delivered-message.ts";

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { batchesOf, messagesOf } from "../../../src/consumer/loops.ts";
-import { run } from "../../../src/consumer/run.ts";
+import { batchesOf, messagesOf } from "../../../src/consumer/dispatch/loops.ts";
+import { run } from "../../../src/consumer/dispatch/run.ts";
 import type { Handler, RunOptions } from "../../../src/consumer/subscription.ts";
 import { readingTrial } from "./messages.ts";
 

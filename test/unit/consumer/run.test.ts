@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { run } from "../../../src/consumer/run.ts";
+import { run } from "../../../src/consumer/dispatch/run.ts";
 import type { Handler, RunOptions } from "../../../src/consumer/subscription.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { readingTrial } from "./messages.ts";

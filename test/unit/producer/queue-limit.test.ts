@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { createQueueLimit } from "../../../src/producer/queue-limit.ts";
+import { createQueueLimit } from "../../../src/producer/pipeline/queue-limit.ts";
 import { settled, watch } from "../support/outcomes.ts";
 import { seeded } from "../support/random.ts";
 

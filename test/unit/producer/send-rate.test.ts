@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createSendRate } from "../../../src/producer/send-rate.ts";
+import { createSendRate } from "../../../src/producer/pipeline/send-rate.ts";
 
 function setUp(horizonMs: number, concurrency = 1) {
   let time = 0;

@@ -1,9 +1,8 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { type ConnectOptions, connect, type DanubeEvent, type ProducerOptions } from "../../../src/entries/main.ts";
-import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
-import { startBroker } from "../../../src/entries/testing.ts";
-import { texts as nextTexts, world } from "../support/world.ts";
+import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
+import { texts as nextTexts, world } from "../support/fixture.ts";
 
 // Covers producers that start before the consumers of a reliable topic.
 

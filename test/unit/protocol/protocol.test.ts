@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { DanubeEvent } from "../../../src/events.ts";
 import { createDetectingProtocol } from "../../../src/protocol/detecting-protocol.ts";
 import type { Dialect } from "../../../src/protocol/dialect.ts";
-import { createOneGeneration } from "../../../src/protocol/one-generation.ts";
+import { createOneGeneration } from "../../../src/protocol/fixed-protocol.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import type { Generation } from "../../../src/wire/generation.ts";
 import { rejection } from "../support/outcomes.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { json } from "../../../src/entries/main.ts";
-import { world } from "../support/world.ts";
+import { world } from "../support/fixture.ts";
 
 const of = (type: string) => ({ type: "object", properties: { a: { type: "array", items: { type } } } });
 

@@ -1,7 +1,7 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { createSeeds } from "../../../src/cluster/seeds.ts";
-import type { TopicShape } from "../../../src/cluster/topic-shape.ts";
+import { createSeeds } from "../../../src/cluster/routing/seed-selector.ts";
+import type { TopicShape } from "../../../src/cluster/topics/partition-layout.ts";
 import { createSchemas } from "../../../src/registry/create-schemas.ts";
 import { createRegistryClient } from "../../../src/registry/registry-client.ts";
 import type { Schemas } from "../../../src/registry/schemas.ts";

@@ -2,8 +2,8 @@ import type { Interceptor } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { expect, test } from "vitest";
 import { cacheIn, type ProducerOptions, type TransportFactory } from "../../../src/entries/main.ts";
+import { world } from "../support/fixture.ts";
 import { stored } from "../support/released.ts";
-import { world } from "../support/world.ts";
 
 type Stored = { brokers: string[]; producers: ProducerOptions[]; entries: Record<string, string> };
 const { brokers, producers, entries } = stored<Stored>("a3eb78c", "cache.json");

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { json } from "../../../src/entries/main.ts";
+import { world } from "../support/fixture.ts";
 import { restore, restoreSchemas, type StoredTopic, stored, take } from "../support/released.ts";
-import { world } from "../support/world.ts";
 
 const deadLetterTopic = "/default/failed";
 const create = { dispatch: "reliable" } as const;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { world } from "../support/fixture.ts";
 import { restore, type StoredMessage, stored, take } from "../support/released.ts";
-import { world } from "../support/world.ts";
 
 const create = { dispatch: "reliable" } as const;
 const given = stored<Record<"messages" | "partitioned", StoredMessage[]>>("b97d5b85", "deduplication-ids.json");

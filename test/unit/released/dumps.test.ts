@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { avro } from "../../../src/entries/avro.ts";
 import { run } from "../support/command.ts";
+import { world } from "../support/fixture.ts";
 import { storedText, take } from "../support/released.ts";
-import { world } from "../support/world.ts";
 
 const topic = "/default/copy";
 

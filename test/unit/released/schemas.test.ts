@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { avro } from "../../../src/entries/avro.ts";
 import { json, type StandardSchema } from "../../../src/entries/main.ts";
+import { warningsOf, world } from "../support/fixture.ts";
 import { restore, restoreSchemas, type StoredTopic, stored, take } from "../support/released.ts";
-import { warningsOf, world } from "../support/world.ts";
 
 const create = { dispatch: "reliable" } as const;
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { failure, texts, world } from "../support/fixture.ts";
 import {
   answer,
   restore,
@@ -8,7 +9,6 @@ import {
   stored,
   take,
 } from "../support/released.ts";
-import { failure, texts, world } from "../support/world.ts";
 
 const create = { dispatch: "reliable" } as const;
 

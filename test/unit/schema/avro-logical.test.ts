@@ -3,8 +3,8 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { avroText } from "../../../src/cli/consume/avro-text.ts";
 import { avroOfJson } from "../../../src/cli/produce/avro-lines.ts";
 import { avro } from "../../../src/entries/avro.ts";
+import { warningsOf, world } from "../support/fixture.ts";
 import { check } from "../support/property.ts";
-import { warningsOf, world } from "../support/world.ts";
 
 const record = (fields: object, name = "R") => ({
   type: "record",

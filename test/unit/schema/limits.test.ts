@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { avro } from "../../../src/entries/avro.ts";
 import { json, type Schema } from "../../../src/entries/main.ts";
-import { failure, warningsOf, world } from "../support/world.ts";
+import { failure, warningsOf, world } from "../support/fixture.ts";
 
 // Without its limit, each of these inputs takes minutes or exhausts memory, so a regression times out.
 

@@ -1,7 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { StreamMessageSchema } from "../../../gen/danube/danube_api_pb.ts";
-import { type BrokerClient, createBrokerClient } from "../../../src/cluster/broker-client.ts";
-import { createCredentials, type TokenSource, tokensOf } from "../../../src/cluster/credentials.ts";
+import { createCredentials, type TokenSource, tokensOf } from "../../../src/cluster/auth/credentials.ts";
+import { type BrokerClient, createBrokerClient } from "../../../src/cluster/connections/broker-client.ts";
 import { createEventLog } from "../../../src/events.ts";
 import { type CreateTransport, prefixBytes } from "../../../src/transport/broker-transport.ts";
 import type { CallFailure } from "../../../src/transport/call-failure.ts";

@@ -4,7 +4,7 @@ import { avro } from "../../../src/entries/avro.ts";
 import type { Message, SendOptions } from "../../../src/entries/main.ts";
 import { type ControlKind, type ControlOperation, keptOn } from "../../../src/wire/control-attributes.ts";
 import { run } from "../support/command.ts";
-import { denied, failure, soon, warningsOf, world } from "../support/world.ts";
+import { denied, failure, soon, warningsOf, world } from "../support/fixture.ts";
 
 const topic = "/default/orders";
 const [events, replies, dead] = ["/default/events", "/default/answers", "/default/dead"];

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { DispatchStrategy, TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
-import { connection, subscriber } from "./consumers/world.ts";
+import { connection, subscriber } from "./consumers/fixture.ts";
 import { failure } from "./generations.ts";
 
 // test/simulation/broker/intents.test.ts covers the failure policies of the intents.

@@ -12,7 +12,7 @@ import {
 import { sendMessage } from "../../../gen/danube/danube_api_wire.ts";
 import type { BrokerTransport } from "../../../src/transport/broker-transport.ts";
 import type { CallFailure } from "../../../src/transport/call-failure.ts";
-import type { ConnectTransport } from "../../../src/transport/connect/over-connect.ts";
+import type { ConnectTransport } from "../../../src/transport/connect/adapter.ts";
 import { fetchConnect } from "../../../src/transport/fetch/intercepted.ts";
 import { fetchTransport } from "../../../src/transport/fetch/transport.ts";
 import { unaryBytes } from "../support/unary-bytes.ts";

@@ -1,8 +1,8 @@
 import { gzipSync } from "node:zlib";
 import { expect, test, vi } from "vitest";
 import { run } from "../../support/command.ts";
+import { world } from "../../support/fixture.ts";
 import { folderWith } from "../../support/folder.ts";
-import { world } from "../../support/world.ts";
 
 vi.setConfig({ testTimeout: 60_000 });
 const at = "2026-12-01T10:00:00Z";

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { readingOf } from "../../../../src/cli/produce/reading-options.ts";
+import { readingOf } from "../../../../src/cli/produce/input-options.ts";
 import { readSource, wholeSource } from "../../../../src/cli/produce/source.ts";
 
 test("does not count read-ahead bytes as progress", async () => {

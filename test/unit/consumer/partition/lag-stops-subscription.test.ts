@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from "vitest";
 import type { SessionView } from "../../../../src/consumer/partition/ports.ts";
-import { LagStopsSubscription } from "../../../../src/consumer/partition/rules/lag-stops-subscription.ts";
+import { LagStopsSubscription } from "../../../../src/consumer/partition/workarounds/lag-stops-subscription.ts";
 import { EndSignal } from "../../../../src/lib/abort.ts";
 import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts";
 

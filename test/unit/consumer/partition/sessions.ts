@@ -1,6 +1,6 @@
-import type { Owner } from "../../../../src/cluster/ownership.ts";
+import type { Owner } from "../../../../src/cluster/routing/ownership.ts";
 import { type Delivery, offsetOf } from "../../../../src/consumer/delivery.ts";
-import { BrokerSilence } from "../../../../src/consumer/partition/broker-silence.ts";
+import { BrokerSilence } from "../../../../src/consumer/partition/broker-liveness.ts";
 import type {
   ConsumerRef,
   ConsumerStream,
@@ -8,9 +8,9 @@ import type {
   StreamEnd,
 } from "../../../../src/consumer/partition/consumer-stream.ts";
 import type { Driver, PartitionEvent } from "../../../../src/consumer/partition/ports.ts";
-import { rulesFor } from "../../../../src/consumer/partition/rules/index.ts";
-import type { Rule } from "../../../../src/consumer/partition/rules/rule.ts";
 import { Session } from "../../../../src/consumer/partition/session.ts";
+import { rulesFor } from "../../../../src/consumer/partition/workarounds/index.ts";
+import type { Rule } from "../../../../src/consumer/partition/workarounds/workaround.ts";
 import { createKeyedLock } from "../../../../src/lib/keyed-lock.ts";
 import { sleep } from "../../../../src/lib/timers.ts";
 import type { SubscriptionType } from "../../../../src/protocol/subscription-type.ts";

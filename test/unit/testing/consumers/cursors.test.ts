@@ -3,8 +3,8 @@ import { connectAdmin } from "../../../../src/entries/admin.ts";
 import { connect } from "../../../../src/entries/main.ts";
 import { startBroker } from "../../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../../src/testing/types.ts";
-import { denied } from "../../support/world.ts";
-import { connection, eventually, numbered, publisher, sleep, subscriber, useBroker } from "./world.ts";
+import { denied } from "../../support/fixture.ts";
+import { connection, eventually, numbered, publisher, sleep, subscriber, useBroker } from "./fixture.ts";
 
 useBroker();
 

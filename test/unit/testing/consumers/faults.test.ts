@@ -9,7 +9,7 @@ import {
 import { resolveFaults } from "../../../../src/testing/broker-faults.ts";
 import { startBroker } from "../../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../../src/testing/types.ts";
-import { connection, numbered, sleep, subscriber } from "./world.ts";
+import { connection, numbered, sleep, subscriber } from "./fixture.ts";
 
 // test/simulation/broker/faults.test.ts covers the other emulated bugs.
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
-import { brokerMs, publisher, sleep, subscriber, useBroker } from "./world.ts";
+import { brokerMs, publisher, sleep, subscriber, useBroker } from "./fixture.ts";
 
 useBroker({ times: 10, faults: ["key-shared-name-expires", "key-shared-loses-messages"] });
 

@@ -1,8 +1,7 @@
 import { expect, test } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
-import type { BrokerGeneration, BrokerOptions } from "../../../../src/entries/testing.ts";
-import { startBroker } from "../../../../src/entries/testing.ts";
-import { connection, failure, sleep, subscriber } from "./world.ts";
+import { type BrokerGeneration, type BrokerOptions, startBroker } from "../../../../src/entries/testing.ts";
+import { connection, failure, sleep, subscriber } from "./fixture.ts";
 
 const topic = "/default/orders";
 const redeliveryMs = 300;

@@ -1,8 +1,7 @@
 import { Code } from "@connectrpc/connect";
 import { expect, test } from "vitest";
-import type { BrokerOptions, EmbeddedBroker } from "../../../../src/entries/testing.ts";
-import { startBroker } from "../../../../src/entries/testing.ts";
-import { connection, eventually, failure, type Subscriber, sleep, subscriber } from "./world.ts";
+import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../../src/entries/testing.ts";
+import { connection, eventually, failure, type Subscriber, sleep, subscriber } from "./fixture.ts";
 
 const topic = "/default/orders";
 

@@ -1,7 +1,7 @@
 // Bugs that the embedded broker emulates only if they are listed by name.
 import { expect, test } from "vitest";
 import { DispatchStrategy, ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
-import { brokerMs, connection, failure, newTopicName, publisher, sleep, subscriber, useBroker } from "./world.ts";
+import { brokerMs, connection, failure, newTopicName, publisher, sleep, subscriber, useBroker } from "./fixture.ts";
 
 useBroker({
   times: 10,

@@ -1,8 +1,7 @@
 import { expect, test } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
-import type { BrokerGeneration } from "../../../../src/entries/testing.ts";
-import { startBroker } from "../../../../src/entries/testing.ts";
-import { connection, eventually, sleep, subscriber } from "./world.ts";
+import { type BrokerGeneration, startBroker } from "../../../../src/entries/testing.ts";
+import { connection, eventually, sleep, subscriber } from "./fixture.ts";
 
 // When each emulated broker version considers a consumer connected.
 

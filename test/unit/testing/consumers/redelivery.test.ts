@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
-import { brokerMs, eventually, numbered, publisher, realUrl, sleep, subscriber, useBroker } from "./world.ts";
+import { brokerMs, eventually, numbered, publisher, realUrl, sleep, subscriber, useBroker } from "./fixture.ts";
 
 // Against a real broker, these tests take four minutes.
 useBroker({ times: 50 });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
-import { connection, eventually, numbered, publisher, sleep, subscriber, useBroker } from "./world.ts";
+import { connection, eventually, numbered, publisher, sleep, subscriber, useBroker } from "./fixture.ts";
 
 useBroker();
 

@@ -1,8 +1,7 @@
 import { expect, test } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
-import type { BrokerOptions } from "../../../../src/entries/testing.ts";
-import { startBroker } from "../../../../src/entries/testing.ts";
-import { connection, failure, type Stream, sleep, subscriber } from "./world.ts";
+import { type BrokerOptions, startBroker } from "../../../../src/entries/testing.ts";
+import { connection, failure, type Stream, sleep, subscriber } from "./fixture.ts";
 
 // Deadlines, task cancellation and checkpoints.
 

@@ -10,7 +10,7 @@ import {
   sleep,
   subscriber,
   useBroker,
-} from "./world.ts";
+} from "./fixture.ts";
 
 useBroker();
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createGivenUp } from "../../../../src/transport/http2/given-up.ts";
+import { createGivenUp } from "../../../../src/transport/http2/canceled-streams.ts";
 import { heldBytes } from "../../support/held-bytes.ts";
 import { seeded } from "../../support/random.ts";
 import {

@@ -3,7 +3,7 @@ import { MessageResponseSchema } from "../../../../gen/danube/danube_api_pb.ts";
 import { sendMessage } from "../../../../gen/danube/danube_api_wire.ts";
 import type { BrokerTransport } from "../../../../src/transport/broker-transport.ts";
 import type { CallFailure } from "../../../../src/transport/call-failure.ts";
-import type { ConnectTransport } from "../../../../src/transport/connect/over-connect.ts";
+import type { ConnectTransport } from "../../../../src/transport/connect/adapter.ts";
 import { socketConnect } from "../../../../src/transport/socket/intercepted.ts";
 import { socketTransport } from "../../../../src/transport/socket/transport.ts";
 import { unaryBytes } from "../../support/unary-bytes.ts";

@@ -1,0 +1,140 @@
+import { type Metadata, maxTimeoutMs, prefixBytes } from "../../transport/broker-transport.ts";
+import { CallFailure } from "../../transport/call-failure.ts";
+import { prefixed } from "../../transport/grpc/messages.ts";
+import type { RpcMethod } from "../../wire/rpc.ts";
+import type { Credentials } from "../auth/credentials.ts";
+import { abortable } from "./abortable-call.ts";
+import { BrokerCall, type BrokerCallRequest, type CallContext } from "./broker-call.ts";
+import {
+  type ConnectionPoolOptions,
+  type ConnectionStatus,
+  createConnectionPool,
+  type Target,
+} from "./connection-pool.ts";
+import { createUninterruptedCalls, type UninterruptedCalls } from "./uninterrupted-calls.ts";
+
+export interface CallOptions {
+  /** Timeout of this attempt, in milliseconds. */
+  timeoutMs: number;
+  signal?: AbortSignal | undefined;
+  /** Whether to send the call without a token. Set for the call that obtains the token. */
+  withoutToken?: boolean | undefined;
+  /** Whether the call may create a topic. Such a call is not cancelled; see {@link UninterruptedCalls.run}. */
+  mayCreateTopic?: boolean | undefined;
+}
+
+/**
+ * Sends calls to brokers over pooled connections. Calls reject with {@link CallFailure}, or with a `DanubeError`:
+ * `UNAUTHENTICATED` if no token is available, `CLOSED` after `close()`.
+ */
+export interface BrokerClient {
+  unary<I, O>(target: Target, rpc: RpcMethod<I, O>, request: Partial<I>, options: CallOptions): Promise<O>;
+  /** Creates a unary or streaming call without starting it. The result is passed to the callbacks of `request`. */
+  call<A>(request: BrokerCallRequest<A>): Pick<BrokerCall<A>, "begin" | "cancel">;
+  /** Whether any connection is making progress with a backlog. */
+  isTransferring(): boolean;
+  status(): ConnectionStatus[];
+  /** Waits for the calls that may be creating a topic. Call this before `close`, which resets them. */
+  finishCreations: UninterruptedCalls["finish"];
+  close(): void;
+}
+
+export interface BrokerClientOptions extends ConnectionPoolOptions {
+  credentials: Credentials;
+}
+
+export function createBrokerClient({ credentials, ...options }: BrokerClientOptions): BrokerClient {
+  const pool = createConnectionPool(options);
+  let closed = false;
+  const context: CallContext = { pool, credentials, headers: createHeaders(), closed: () => closed };
+  const creations = createUninterruptedCalls();
+
+  function unary<I, O>(
+    target: Target,
+    rpc: RpcMethod<I, O>,
+    request: Partial<I>,
+    { signal, ...limits }: CallOptions,
+    onSending: () => void = () => {},
+  ): Promise<O> {
+    const timeoutMs = Math.min(maxTimeoutMs, limits.timeoutMs);
+    const encoded = prefixed(rpc.input.encode(request));
+    return abortable(
+      signal,
+      (resolve, reject) =>
+        new BrokerCall<Uint8Array>(context, {
+          ...limits,
+          target,
+          send: (transport, header, call) => transport.unary({ rpc, request: encoded, header, timeoutMs }, call),
+          onSending,
+          onAnswer(answer, lease) {
+            try {
+              resolve(rpc.output.decode(answer.subarray(prefixBytes)));
+              lease.done();
+            } catch (cause) {
+              const words = `invalid ${rpc.name} response from ${target.url}`;
+              const failure = new CallFailure("garbled", words, { cause });
+              lease.done(failure);
+              reject(failure);
+            }
+          },
+          onFailure: reject,
+        }),
+    );
+  }
+
+  return {
+    call: (request) => new BrokerCall(context, request),
+    unary: (target, rpc, request, options) =>
+      options.mayCreateTopic
+        ? creations.run(target.url, options, (limits, onSending) => unary(target, rpc, request, limits, onSending))
+        : unary(target, rpc, request, options),
+    finishCreations: creations.finish,
+    isTransferring: pool.isTransferring,
+    status: pool.status,
+    close() {
+      closed = true;
+      creations.close();
+      pool.close();
+    },
+  };
+}
+
+/** The headers of a call, and the values that they were built from. */
+interface CallMetadata {
+  authorization: string | undefined;
+  behindProxy: string | undefined;
+  header: Metadata;
+}
+
+/**
+ * Creates a function that returns the headers of a call. Consecutive calls usually have the same headers, or rotate
+ * among brokers behind a proxy. Headers are built once per target and never mutated, so that transports can cache them
+ * by identity.
+ */
+function createHeaders() {
+  const made = new WeakMap<Target, CallMetadata>();
+  let last: CallMetadata | undefined;
+  return (target: Target, authorization: string | undefined): Metadata => {
+    const { behindProxy } = target;
+    if (last?.authorization !== authorization || last?.behindProxy !== behindProxy || !last) {
+      const before = made.get(target);
+      last =
+        before && before.authorization === authorization
+          ? before
+          : { authorization, behindProxy, header: headersOf(authorization, behindProxy) };
+      made.set(target, last);
+    }
+    return last.header;
+  };
+}
+
+function headersOf(authorization: string | undefined, behindProxy: string | undefined): Metadata {
+  const header = new Map<string, string>();
+  if (authorization !== undefined) {
+    header.set("authorization", authorization);
+  }
+  if (behindProxy !== undefined) {
+    header.set("x-danube-broker-url", behindProxy);
+  }
+  return header;
+}

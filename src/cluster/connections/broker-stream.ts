@@ -1,0 +1,308 @@
+import { expireAfter } from "../../lib/timeout.ts";
+import {
+  type BrokerTransport,
+  type MessageStream,
+  type Metadata,
+  prefixBytes,
+  type StreamListener,
+} from "../../transport/broker-transport.ts";
+import { CallFailure } from "../../transport/call-failure.ts";
+import { prefixed } from "../../transport/grpc/messages.ts";
+import type { RpcMethod } from "../../wire/rpc.ts";
+import type { BrokerCall, BrokerCallRequest } from "./broker-call.ts";
+import type { BrokerClient } from "./broker-client.ts";
+import type { Lease, LongStream } from "./connection.ts";
+import type { ConnectionPool, PooledConnection, Target } from "./connection-pool.ts";
+import { enterRoom, freeOn, offerRoom } from "./stream-capacity.ts";
+
+/** The request and target of a server-streaming call. */
+export interface BrokerStreamRequest<I, O> {
+  target: Target;
+  rpc: RpcMethod<I, O>;
+  request: Partial<I>;
+  /** Time in milliseconds to wait for the broker to start responding. Does not limit how long the stream stays open. */
+  timeoutMs: number;
+}
+
+/** A handle to a server-streaming call. */
+export interface BrokerStream extends MessageStream {
+  /**
+   * Checks whether the pool has replaced the stream's connection. The check is needed because not every transport
+   * detects a dead connection. Call this method when the broker reports that the stream is open.
+   */
+  isLeftBehind(): boolean;
+  /**
+   * The target for health checks. If the stream's connection has spare capacity, health checks use that connection,
+   * which verifies that it is alive.
+   */
+  readonly probe: Target;
+}
+
+/** Receives the events of a stream, in order. Must not throw. */
+export interface BrokerStreamListener<O> {
+  /** Called when the broker starts to respond. A server that checks the token later may still reject the call. */
+  onOpen(): void;
+  /** Called for each message. Pass `bytes` to {@link MessageStream.taken} once the message has been consumed. */
+  onMessage(message: O, bytes: number): void;
+  /** Called when the broker ends the stream normally. No events follow. */
+  onEnd(): void;
+  /** Called when the stream fails with a `CallFailure` or `DanubeError`; see {@link BrokerClient}. No events follow. */
+  onFailure(reason: unknown): void;
+}
+
+/**
+ * Opens a stream from a broker on a connection with spare capacity. This function is separate from {@link BrokerClient}
+ * so that publish-only builds do not include it.
+ */
+export function openBrokerStream<I, O>(
+  brokers: Pick<BrokerClient, "call">,
+  request: BrokerStreamRequest<I, O>,
+  listener: BrokerStreamListener<O>,
+): BrokerStream {
+  const stream = new StreamingCall(brokers, request, listener);
+  stream.begin();
+  return stream;
+}
+
+/** Like `expireAfter`, but also waits for incoming data that the response may be queued behind. */
+function expireResponse({ afterIncoming }: BrokerTransport, timeoutMs: number, work: () => void): () => void {
+  let stopWaiting: (() => void) | undefined;
+  const stopTimer = expireAfter(() => {
+    stopWaiting = afterIncoming ? afterIncoming(timeoutMs, work) : void work();
+  }, timeoutMs);
+  return () => {
+    stopTimer();
+    stopWaiting?.();
+  };
+}
+
+/** Receives the transport's events for the current attempt. */
+interface AttemptListener {
+  opened(): void;
+  /** Called for each message, with the stream that delivered it. */
+  came(message: Uint8Array, stream: MessageStream | undefined): void;
+  ended(): void;
+  failed(failure: CallFailure): void;
+}
+
+/**
+ * A server-streaming call. Implemented as a class to avoid per-instance closures, since thousands of streams may be
+ * open.
+ */
+class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, BrokerStream, LongStream {
+  readonly target: Target;
+  readonly timeoutMs: number;
+  readonly #rpc: RpcMethod<I, O>;
+  readonly #request: Partial<I>;
+  readonly #listener: BrokerStreamListener<O>;
+  readonly #brokers: Pick<BrokerClient, "call">;
+  #pool: ConnectionPool | undefined;
+  #connection: PooledConnection | undefined;
+  // The connection that unary calls used when the stream opened.
+  #forCalls: PooledConnection | undefined;
+  #call: Pick<BrokerCall<void>, "begin" | "cancel"> | undefined;
+  // The current attempt. Until a message arrives, the call may be retried with another token.
+  #attempt: Attempt | undefined;
+  // Whether the call has received a response. From then on, this object is responsible for releasing the connection.
+  #isAnswered = false;
+  #isOpen = false;
+  #isOver = false;
+  #stopWaiting: (() => void) | undefined;
+
+  constructor(
+    brokers: Pick<BrokerClient, "call">,
+    { target, rpc, request, timeoutMs }: BrokerStreamRequest<I, O>,
+    listener: BrokerStreamListener<O>,
+  ) {
+    this.#brokers = brokers;
+    this.target = target;
+    this.timeoutMs = timeoutMs;
+    this.#rpc = rpc;
+    this.#request = request;
+    this.#listener = listener;
+  }
+
+  begin(): void {
+    this.#call = this.#brokers.call<void>(this);
+    this.#call.begin();
+  }
+
+  lease(pool: ConnectionPool): Lease {
+    this.#leave();
+    this.#pool = pool;
+    this.#connection = enterRoom(pool, this.target, this);
+    return pool.lease(this.#connection.target);
+  }
+
+  move(): void {
+    if (!this.#isOpen) {
+      this.#leave();
+      this.#call?.cancel();
+      this.begin();
+    }
+  }
+
+  taken(bytes: number): void {
+    this.#attempt?.stream?.taken(bytes);
+  }
+
+  isLeftBehind(): boolean {
+    // Take over the lease, which the call would otherwise hold until the first message arrives.
+    this.#takeLease();
+    const connection = this.#connection;
+    if (connection?.current && freeOn(connection) <= 0 && this.#forCalls?.current === false) {
+      // This connection has no capacity for a health check, and the connection that unary calls used has failed.
+      this.#pool?.replace(connection);
+    }
+    return connection?.current === false;
+  }
+
+  get probe(): Target {
+    const connection = this.#connection;
+    return connection && !this.#isOver && freeOn(connection) > 0 ? connection.target : this.target;
+  }
+
+  cancel(): void {
+    if (this.#isOver) {
+      return;
+    }
+    this.#end();
+    if (this.#isOpen) {
+      // Cancelling an open stream does not indicate a dead connection, no matter how long the stream was idle.
+      this.#takeLease();
+    }
+    if (this.#isAnswered) {
+      this.#attempt?.stream?.cancel();
+      this.#connection?.done();
+    } else {
+      this.#call?.cancel();
+    }
+  }
+
+  send(transport: BrokerTransport, header: Metadata, call: BrokerCall<void>): MessageStream {
+    if (!transport.stream) {
+      throw new TypeError(`this transport does not support streaming, which ${this.#rpc.name} requires`);
+    }
+    const attempt = new Attempt(this, call);
+    this.#attempt = attempt;
+    this.#endWaiting();
+    this.#stopWaiting = expireResponse(transport, this.timeoutMs, () => {
+      attempt.stream?.cancel();
+      call.onFailure(new CallFailure("deadline", `${this.target.url} did not respond in time`));
+    });
+    const request = prefixed(this.#rpc.input.encode(this.#request));
+    attempt.stream = transport.stream({ rpc: this.#rpc, request, header, timeoutMs: undefined }, attempt);
+    return attempt.stream;
+  }
+
+  onSending(): void {}
+
+  onAnswer(): void {
+    this.#isAnswered = true;
+  }
+
+  onFailure(reason: unknown): void {
+    if (!this.#isOver) {
+      this.#end();
+      this.#listener.onFailure(reason);
+    }
+  }
+
+  opened(): void {
+    this.#endWaiting();
+    if (!this.#isOpen) {
+      this.#isOpen = true;
+      this.#forCalls = offerRoom(this.#pool as ConnectionPool, this.#connection as PooledConnection);
+      this.#listener.onOpen();
+    }
+  }
+
+  came(bytes: Uint8Array, stream: MessageStream | undefined): void {
+    this.#takeLease();
+    let message: O;
+    try {
+      message = this.#rpc.output.decode(bytes.subarray(prefixBytes));
+    } catch (cause) {
+      stream?.cancel();
+      this.failed(new CallFailure("garbled", `invalid ${this.#rpc.name} message from ${this.target.url}`, { cause }));
+      return;
+    }
+    // A listener of the "connected" event may have cancelled the stream.
+    if (!this.#isOver) {
+      this.#listener.onMessage(message, bytes.length);
+    }
+  }
+
+  ended(): void {
+    this.#takeLease();
+    if (!this.#isOver) {
+      this.#end();
+      this.#connection?.done();
+      this.#listener.onEnd();
+    }
+  }
+
+  failed(failure: CallFailure): void {
+    const call = this.#attempt?.call;
+    const connection = this.#connection as PooledConnection;
+    if (!this.#isAnswered) {
+      call?.onFailure(failure);
+    } else if (!this.#isOver) {
+      const told = call?.understood(failure, connection);
+      connection.done(told);
+      this.onFailure(told);
+    }
+  }
+
+  /** Takes over the connection lease from the call. After that, the call is no longer retried. */
+  #takeLease(): void {
+    if (!this.#isAnswered) {
+      this.#attempt?.call.onAnswer();
+    }
+  }
+
+  #end(): void {
+    this.#isOver = true;
+    this.#leave();
+    this.#endWaiting();
+  }
+
+  #leave(): void {
+    this.#connection?.streams.delete(this);
+  }
+
+  /** Cancels the response timeout and drops the reference to it, because the stream may stay open for a long time. */
+  #endWaiting(): void {
+    this.#stopWaiting?.();
+    this.#stopWaiting = undefined;
+  }
+}
+
+/** One attempt to open the stream. Forwards the transport's events to an {@link AttemptListener}. */
+class Attempt implements StreamListener {
+  readonly #told: AttemptListener;
+  readonly call: BrokerCall<void>;
+  /** The transport's stream, or `undefined` if the transport reports a failure before it has returned the stream. */
+  stream: MessageStream | undefined;
+
+  constructor(told: AttemptListener, call: BrokerCall<void>) {
+    this.#told = told;
+    this.call = call;
+  }
+
+  onOpen(): void {
+    this.#told.opened();
+  }
+
+  onMessage(message: Uint8Array): void {
+    this.#told.came(message, this.stream);
+  }
+
+  onEnd(): void {
+    this.#told.ended();
+  }
+
+  onFailure(failure: CallFailure): void {
+    this.#told.failed(failure);
+  }
+}

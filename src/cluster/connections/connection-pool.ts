@@ -1,0 +1,165 @@
+import type { EventLog } from "../../events.ts";
+import { now } from "../../lib/time.ts";
+import type { Sweeper } from "../../lib/timers.ts";
+import { callAside } from "../../lib/user-callbacks.ts";
+import { type Connection, type ConnectionOptions, type Lease, openConnection } from "./connection.ts";
+
+/** The destination of a call. */
+export interface Target {
+  /** The URL to connect to, which belongs to a broker or to a proxy in front of the broker. */
+  url: string;
+  /** The URL of the destination broker, if `url` is a proxy. Every call sends this URL in a routing header. */
+  behindProxy: string | undefined;
+  /** The address as a broker advertised it, before normalization and `mapBrokerUrl`. */
+  advertised?: string | undefined;
+  /** Index of an additional connection to the same target, starting at 1. */
+  nth?: number;
+}
+
+/** A target without a proxy. */
+export function directTarget(url: string): Target {
+  return { url, behindProxy: undefined };
+}
+
+/** Returns a map key that identifies a target by value. */
+export function targetKey({ url, behindProxy, nth }: Target): string {
+  return `${url} ${behindProxy} ${nth}`;
+}
+
+/** Returns the URL of the destination broker, even if the broker is behind a proxy. */
+export function brokerUrlOf({ url, behindProxy }: Target): string {
+  return behindProxy ?? url;
+}
+
+export type PooledConnection = Connection<Target>;
+
+/** The state of one connection, as reported by `status()`. */
+export interface ConnectionStatus {
+  /** The URL that the client connects to. */
+  url: string;
+  /** URL of the destination broker, if the connection goes through a proxy. */
+  brokerUrl?: string | undefined;
+  /** Whether the broker has responded on this connection. */
+  answered: boolean;
+  /** Number of in-flight calls and open streams. */
+  callsInFlight: number;
+}
+
+/**
+ * The connections of a client. The pool has one connection per broker, whether the broker is reached directly or
+ * through a proxy. Connections are opened on demand, replaced on failure and closed when idle. stream-capacity.ts opens
+ * additional connections when the stream limit is reached.
+ */
+export interface ConnectionPool {
+  /** Returns the target's current connection and increments its count of in-flight calls. */
+  lease(target: Target): Lease;
+  /** Returns the target's current connection without leasing it. */
+  connection(target: Target): PooledConnection;
+  /** The current connections, by target key. */
+  readonly connections: ReadonlyMap<string, PooledConnection>;
+  /** Routes future calls to the target over this connection. */
+  assign(one: PooledConnection, target: Target): void;
+  /** Retires a connection, so that future calls and monitored streams use a different connection. */
+  replace(one: PooledConnection): void;
+  readonly events: EventLog;
+  /** Whether any connection is making progress with a backlog. */
+  isTransferring(): boolean;
+  status(): ConnectionStatus[];
+  close(): void;
+}
+
+export interface ConnectionPoolOptions extends ConnectionOptions {
+  sweeper: Sweeper;
+  /** Time in milliseconds after which an idle connection is closed. Default 300,000. */
+  idleMs?: number;
+}
+
+export function createConnectionPool(options: ConnectionPoolOptions): ConnectionPool {
+  const { events, sweeper, idleMs = 5 * 60_000 } = options;
+  // The connections that new calls use.
+  const current = new Map<string, PooledConnection>();
+  // All open connections, including replaced ones that still have calls in flight.
+  const all = new Set<PooledConnection>();
+  const isTransferring = () => [...current.values()].some(({ transport }) => transport.isTransferring?.());
+  const others = { proven: new Set<string>(), replace, end, isTransferring };
+
+  // Caches connections by target object, which avoids building a key when consecutive calls use the same object.
+  let byTarget = new WeakMap<Target, PooledConnection>();
+
+  function connection(target: Target): PooledConnection {
+    const known = byTarget.get(target);
+    if (known?.current) {
+      return known;
+    }
+    const found = current.get(targetKey(target)) ?? open(target);
+    byTarget.set(target, found);
+    return found;
+  }
+
+  function open(target: Target): PooledConnection {
+    const opened = openConnection(target, options, others);
+    events.tally.transports++;
+    assign(opened, target);
+    all.add(opened);
+    sweeper.add(sweep);
+    return opened;
+  }
+
+  function assign(one: PooledConnection, target: Target): void {
+    one.target = target;
+    current.set(targetKey(target), one);
+    byTarget = new WeakMap();
+  }
+
+  function replace(one: PooledConnection): void {
+    one.current = false;
+    current.delete(targetKey(one.target));
+  }
+
+  function end(one: PooledConnection): void {
+    if (all.delete(one)) {
+      // A custom transport may throw on close, which must not fail a call.
+      callAside(() => one.transport.close(), "could not close a transport");
+    }
+  }
+
+  function sweep(): boolean {
+    const at = now();
+    for (const one of current.values()) {
+      if (one.callsInFlight === 0) {
+        one.idleSince ??= at;
+        if (at - one.idleSince >= idleMs) {
+          replace(one);
+          end(one);
+        }
+      }
+    }
+    return current.size === 0;
+  }
+
+  return {
+    lease(target) {
+      const leased = connection(target);
+      leased.callsInFlight++;
+      leased.idleSince = undefined;
+      return leased;
+    },
+    connection,
+    connections: current,
+    assign,
+    replace,
+    events,
+    isTransferring,
+    status: () =>
+      [...current.values()].map(({ target, answers, callsInFlight }) => ({
+        url: target.url,
+        brokerUrl: target.behindProxy,
+        answered: answers > 0,
+        callsInFlight,
+      })),
+    close() {
+      all.forEach(end);
+      current.clear();
+    },
+  };
+}

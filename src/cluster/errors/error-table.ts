@@ -1,0 +1,232 @@
+import { DanubeError, type DanubeErrorCode, type SendOutcome } from "../../errors.ts";
+import { detailsOf, withDetails } from "../../lib/error-details.ts";
+import { errorText } from "../../lib/user-callbacks.ts";
+import { CallFailure, type FailureKind } from "../../transport/call-failure.ts";
+import { inadequateSecurity } from "../../transport/http2/error-code.ts";
+import {
+  Aborted,
+  AlreadyExists,
+  Canceled,
+  DeadlineExceeded,
+  FailedPrecondition,
+  Internal,
+  InvalidArgument,
+  NotFound,
+  OutOfRange,
+  PermissionDenied,
+  ResourceExhausted,
+  Unauthenticated,
+  Unavailable,
+  Unimplemented,
+} from "../../wire/code.ts";
+import { isTokenFailure } from "../auth/token-failure.ts";
+import { nameHint } from "../topics/topic-name.ts";
+
+/** Matches the error messages that a broker's Protobuf decoder returns for a malformed request. */
+export const undecodable: RegExp = /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
+
+// The table below maps call failures to an error code and a recovery action. Brokers use UNAVAILABLE, PERMISSION_DENIED
+// and ALREADY_EXISTS for unrelated problems, so some rules also match the error message, ignoring case. The first
+// matching rule wins. No rule retries forever: "again" has a retry limit, "outlast" has a time limit, and "locate"
+// backs off until the call's timeout expires. Modules that make other calls add rules with `judgeWith`.
+
+/** The calls that every producer makes. */
+export type CallName =
+  | "TopicLookup"
+  | "TopicPartitions"
+  | "CreateProducer"
+  | "SendMessage"
+  | "HealthCheck"
+  | "Authenticate";
+
+export type Action =
+  /** Do not retry, and pass the error to the caller. */
+  | "fail"
+  /** Retry on the same broker a limited number of times. */
+  | "again"
+  /** Retry on the same broker for a few seconds, in case a proxy is restarting. */
+  | "outlast"
+  /** Retry without limiting the number of attempts, because the broker did not start to process the call. */
+  | "repeat"
+  /** Look up the topic's owner again, recreate the producer and retry, until the timeout expires. */
+  | "locate"
+  /** Send a HealthCheck for the producer to choose between "locate" and "fail". Used for unrecognized errors. */
+  | "ask";
+
+export interface Row<C extends string = CallName> {
+  /** The calls that the rule applies to. By default, the rule applies to all calls. */
+  calls?: readonly C[];
+  kind?: FailureKind;
+  status?: number;
+  /** A pattern that the broker's message must match. */
+  text?: RegExp;
+  /** The HTTP status of a non-gRPC response. */
+  httpStatus?: number;
+  /** The error code of an RST_STREAM frame. */
+  resetCode?: number;
+  code: DanubeErrorCode;
+  /** The recovery action. Default `"fail"`. */
+  action?: Action;
+  /** The outcome of a failed SendMessage call. Default: `"rejected"` for a gRPC status, otherwise `"unknown"`. */
+  outcome?: SendOutcome;
+  /** Advice to append to the broker's error message. Examples of broker messages are in test/errors/rows. */
+  hint?: string;
+  /** The options that `hint` mentions. */
+  options?: readonly string[];
+}
+
+const create: readonly CallName[] = ["CreateProducer"];
+const send: readonly CallName[] = ["SendMessage"];
+
+// biome-ignore format: one rule per line
+const rows: readonly Row[] = [
+  // Transport failures.
+  { kind: "unreachable", code: "UNAVAILABLE", action: "locate", outcome: "not-sent" },
+  { kind: "silent", code: "UNAVAILABLE", action: "locate" },
+  { kind: "refused", code: "UNAVAILABLE", action: "repeat", outcome: "not-sent" },
+  { kind: "lost", code: "UNAVAILABLE", action: "locate" },
+  // The other RST_STREAM codes are transient.
+  { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },
+  // Either a proxy is restarting, or the broker's handler crashed and would crash again on a retry. The calls listed
+  // here wait for a restart, while all other calls fail after a few attempts.
+  { calls: ["TopicLookup", "TopicPartitions", "CreateProducer", "SendMessage"], kind: "reset", code: "UNAVAILABLE", action: "outlast" },
+  { kind: "reset", code: "UNAVAILABLE", action: "again" },
+  { kind: "deadline", code: "TIMEOUT", action: "locate" },
+  { kind: "aborted", code: "CANCELED" },
+  { kind: "untrusted", code: "PROTOCOL", outcome: "not-sent" },
+  { kind: "forbidden", httpStatus: 407, code: "UNAUTHENTICATED", outcome: "not-sent" },
+  { kind: "forbidden", code: "PERMISSION_DENIED", outcome: "not-sent" },
+  { kind: "garbled", code: "PROTOCOL" },
+
+  // Any call: permissions and protocol mismatches.
+  { status: Unauthenticated, code: "UNAUTHENTICATED" },
+  { status: FailedPrecondition, text: /JWT support is not enabled/i, code: "UNAUTHENTICATED" },
+  { status: PermissionDenied, text: /no binding grants/i, code: "PERMISSION_DENIED" },
+  // HTTP 403 comes from a proxy in front of the broker.
+  { status: PermissionDenied, httpStatus: 403, code: "PERMISSION_DENIED" },
+  { status: OutOfRange, text: /message length too large/i, code: "MESSAGE_TOO_LARGE" },
+  { calls: ["Authenticate"], status: InvalidArgument, text: /api key/i, code: "UNAUTHENTICATED" },
+  { calls: ["Authenticate"], status: Unimplemented, code: "UNSUPPORTED", hint: 'Danube 0.11 or later requires a JWT as "token"', options: ["token"] },
+  { status: Internal, text: undecodable, code: "PROTOCOL" },
+  { calls: ["TopicLookup", "TopicPartitions", "CreateProducer"], status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
+
+  // NOT_FOUND from TopicLookup is treated as a result rather than a failure; see cluster/routing/lookup.ts.
+
+  // CreateProducer.
+  { calls: create, status: Unavailable, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
+  { calls: create, status: NotFound, text: /find the topic/i, code: "TOPIC_NOT_FOUND" },
+  // The topic was assigned to another broker or unloaded mid-call, or a leader election is blocking metadata writes.
+  { calls: create, text: /metadata was created|served by another broker|unable to (find the topic|post)|failed to load topic/i, code: "UNAVAILABLE", action: "locate" },
+  { calls: create, status: AlreadyExists, text: /base name/i, code: "TOPIC_CONFLICT", hint: "any topic whose name starts with this name causes the conflict" },
+  { calls: create, status: AlreadyExists, text: /cannot create/i, code: "TOPIC_CONFLICT" },
+  // Another client created the topic concurrently.
+  { calls: create, status: AlreadyExists, code: "UNAVAILABLE", action: "locate" },
+  { calls: create, status: FailedPrecondition, text: /dispatch strategy does not match/i, code: "DISPATCH_MISMATCH" },
+  { calls: create, status: FailedPrecondition, text: /uses schema subject/i, code: "SCHEMA_MISMATCH" },
+  // The client has already resolved the subject, but the subject may not have reached every broker yet.
+  { calls: create, status: FailedPrecondition, text: /failed to assign schema|schema \S+ not found in registry/i, code: "SCHEMA_NOT_FOUND", action: "again" },
+  // A producer limit is reported as RESOURCE_EXHAUSTED, or as PERMISSION_DENIED if the broker detects it late.
+  { calls: create, text: /producer limit/i, code: "PRODUCER_LIMIT" },
+  { calls: create, status: PermissionDenied, text: /exclusive/i, code: "EXCLUSIVE_PRODUCER" },
+  { calls: create, status: PermissionDenied, text: /not able to create the producer/i, code: "UNAVAILABLE", action: "again" },
+
+  // SendMessage. Brokers report all but three kinds of failure as PERMISSION_DENIED "Unable to publish the message: …".
+  { calls: send, status: NotFound, text: /producer with id/i, code: "UNAVAILABLE", action: "locate" },
+  // An oversized message is reported as INVALID_ARGUMENT, or as PERMISSION_DENIED by the broker's second check.
+  { calls: send, text: /exceeds maximum allowed/i, code: "MESSAGE_TOO_LARGE" },
+  { calls: send, status: PermissionDenied, text: /draining or closed|not (attached to|authorized for) topic|topic \S+ not found in (registry|worker)/i, code: "UNAVAILABLE", action: "locate" },
+  // The schema ID propagates through a cluster later than the subject.
+  { calls: send, status: PermissionDenied, text: /schema id \S+ not found/i, code: "SCHEMA_REJECTED", action: "again" },
+  { calls: send, status: PermissionDenied, text: /missing schema_id|schema subject mismatch|requires schema|payload validation failed|schema version not found|failed to create validator/i, code: "SCHEMA_REJECTED" },
+  { calls: send, status: PermissionDenied, text: /WAL is not configured/i, code: "UNAVAILABLE", action: "again" },
+  // The message may already have been written to the log.
+  { calls: send, status: PermissionDenied, text: /wal writer|write buffer/i, code: "UNAVAILABLE", action: "again", outcome: "unknown" },
+  { calls: send, status: PermissionDenied, code: "PERMISSION_DENIED", action: "ask" },
+  { calls: send, status: NotFound, code: "UNAVAILABLE", action: "ask" },
+];
+
+// biome-ignore format: one rule per line
+const remainder: readonly Row[] = [
+  // The remaining status codes, with their standard gRPC meaning.
+  { status: Unimplemented, code: "UNSUPPORTED", hint: "the broker does not support this call" },
+  { status: Unavailable, code: "UNAVAILABLE", action: "locate", outcome: "unknown" },
+  { status: Canceled, code: "UNAVAILABLE", action: "locate", outcome: "unknown" },
+  { status: Aborted, code: "UNAVAILABLE", action: "locate", outcome: "unknown" },
+  { status: DeadlineExceeded, code: "TIMEOUT", action: "locate", outcome: "unknown" },
+  { status: ResourceExhausted, code: "UNAVAILABLE", action: "again" },
+  { status: PermissionDenied, code: "PERMISSION_DENIED" },
+  { calls: send, kind: "status", code: "PROTOCOL", action: "ask", outcome: "unknown" },
+  { kind: "status", code: "PROTOCOL" },
+];
+
+/** A classified failure. */
+export interface Verdict {
+  error: DanubeError;
+  action: Action;
+}
+
+/**
+ * Classifies a failure using the error table. Only a {@link CallFailure} or a retryable `DanubeError` can lead to a
+ * retry. `topic` is the topic or schema subject that the call refers to.
+ */
+export type Judge<C extends string> = (call: C, reason: unknown, topic: string) => Verdict;
+
+/** Creates a classifier with additional rules. The rules in `first` take priority over all other rules. */
+export function judgeWith<C extends string = never>(
+  others: readonly Row<C>[],
+  ...first: Row<C>[]
+): Judge<CallName | C> {
+  return judgeBy<CallName | C>([...first, ...rows, ...others, ...remainder]);
+}
+
+function judgeBy<C extends string>(table: readonly Row<C>[]): Judge<C> {
+  return (call, reason, topic) => {
+    if (reason instanceof DanubeError) {
+      // The error is already classified.
+      const action = reason.retryable ? "again" : "fail";
+      return { error: reason, action: isTokenFailure(reason) ? "repeat" : action };
+    }
+    if (!(reason instanceof CallFailure)) {
+      return {
+        error: new DanubeError("PROTOCOL", `${call} for ${topic}: ${errorText(reason)}`, { cause: reason }),
+        action: "fail",
+      };
+    }
+    const words = withoutName(reason.message, topic);
+    const row = table.find((candidate) => fits(candidate, call, reason, words)) as Row<C>;
+    const { action = "fail" } = row;
+    const outcome =
+      call === "SendMessage" ? (row.outcome ?? (reason.kind === "status" ? "rejected" : "unknown")) : undefined;
+    const why = [reason.message, row.hint].filter(Boolean).join("; ");
+    const error = new DanubeError(row.code, `${call} for ${topic}: ${why}`, {
+      cause: reason,
+      outcome,
+      retryable: action !== "fail" && action !== "ask",
+    });
+    return { error: withDetails(error, row.options && { options: row.options }), action };
+  };
+}
+
+export const judge: Judge<CallName> = judgeBy([...rows, ...remainder]);
+
+function fits<C extends string>(row: Row<C>, call: C, failure: CallFailure, words: string): boolean {
+  const { httpStatus, resetCode } = detailsOf(failure);
+  return (
+    (row.calls === undefined || row.calls.includes(call)) &&
+    (row.kind === undefined ? failure.kind === "status" : row.kind === failure.kind) &&
+    (row.status === undefined || row.status === failure.status) &&
+    (row.httpStatus === undefined || row.httpStatus === httpStatus) &&
+    (row.resetCode === undefined || row.resetCode === resetCode) &&
+    (row.text === undefined || row.text.test(words))
+  );
+}
+
+/** Removes the topic or subject name from a message, so that a name such as "exclusive" cannot match a rule. */
+function withoutName(message: string, name: string): string {
+  if (name.startsWith("/")) {
+    return message.replaceAll(name, "…");
+  }
+  // A subject name may be a single letter, so only remove it where brokers print it: in quotes or at the end.
+  const plain = name === "" ? message : message.replaceAll(`'${name}'`, "'…'");
+  return plain.endsWith(`: ${name}`) ? `${plain.slice(0, -name.length)}…` : plain;
+}

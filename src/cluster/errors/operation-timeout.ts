@@ -1,0 +1,59 @@
+import { closedError, DanubeError, isDanubeError } from "../../errors.ts";
+import { type TopicOperation, withDetails } from "../../lib/error-details.ts";
+import { timeLimit } from "../../lib/timeout.ts";
+import { tokenTimeout } from "../auth/token-failure.ts";
+import type { Cluster } from "../cluster.ts";
+
+/** The timeout and abort signals of a public operation that waits for brokers. */
+export interface CallLimits {
+  /** The operation's name in error messages. */
+  name: string;
+  /** A structured form of `name`, which lets the CLI write a custom timeout message. */
+  operation?: TopicOperation;
+  timeoutMs: number;
+  /** Aborted when the client is closed. */
+  closing: AbortSignal;
+  /** The abort signal passed by the caller. */
+  signal?: AbortSignal | undefined;
+}
+
+/**
+ * Runs `work` until it completes, times out (`TIMEOUT`, or `UNAUTHENTICATED` while the token function fails), the client
+ * closes (`CLOSED`) or the caller aborts (`CANCELED`). Other errors are rethrown. The signal passed to `work` is always
+ * aborted afterwards, to cancel any remaining calls.
+ */
+export async function withinTime<T>(
+  { outages, tokenOutage }: Cluster,
+  { name, operation, timeoutMs, closing, signal }: CallLimits,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const limit = timeLimit(timeoutMs, closing, signal);
+  const over = outages.trying(timeoutMs);
+  try {
+    return await work(limit.signal);
+  } catch (reason) {
+    if (signal?.aborted) {
+      throw new DanubeError("CANCELED", `${name} was aborted`, { cause: signal.reason });
+    }
+    if (closing.aborted) {
+      throw closedError("the client");
+    }
+    if (limit.isOver()) {
+      const what = `${name} timed out after ${timeoutMs} ms`;
+      const tokenFailure = tokenOutage()?.error;
+      if (tokenFailure) {
+        throw tokenTimeout(what, tokenFailure);
+      }
+      const cause = isDanubeError(reason) ? reason : undefined;
+      const why = cause?.message ?? "no response received";
+      throw withDetails(
+        new DanubeError("TIMEOUT", `${what}: ${why}`, { cause }),
+        operation && { timeout: { operation, ms: timeoutMs } },
+      );
+    }
+    throw reason;
+  } finally {
+    limit.end();
+    over();
+  }
+}

@@ -1,0 +1,76 @@
+import type { DanubeError } from "../../errors.ts";
+import { setNewest } from "../../lib/bounded-collections.ts";
+import { now } from "../../lib/time.ts";
+import { CallFailure, type FailureKind } from "../../transport/call-failure.ts";
+
+/** An outage after which the broker no longer knew a producer, and therefore none of the topic's consumers either. */
+export interface Failover {
+  /** When the producer was recreated, on the monotonic clock. */
+  readonly recoveredAt: number;
+  readonly outageMs: number;
+  /** The duration of the call that recreated the producer. */
+  readonly roundTripMs: number;
+}
+
+/**
+ * The history of one broker-side producer. Brokers identify a producer by its topic and name, so short-lived producers
+ * share the record. It holds only plain data, so that the requests of a Cloudflare Worker can share it too.
+ */
+export interface FailoverRecord {
+  producerId: bigint | undefined;
+  /** The failures since the producer was last created. */
+  failures: { readonly since: number; latestAt: number; isBrokerDown: boolean } | undefined;
+  latest: Failover | undefined;
+}
+
+/** A client's records, by topic and producer name. */
+export type FailoverRecords = Map<string, FailoverRecord>;
+
+/** An open producer keeps its record, so an eviction affects only producers that are created later. */
+const maxRecords = 1_000;
+/** A topic that has no owner for longer than this is not merely moving, even if every broker responds. */
+const longestMoveMs = 3_000;
+/** Time after which a failure without a retry no longer indicates an outage. */
+const forgetAfterMs = 60_000;
+
+export function failoverRecordOf(records: FailoverRecords, topic: string, producerName: string): FailoverRecord {
+  const key = `${topic} ${producerName}`;
+  const record = records.get(key) ?? { producerId: undefined, failures: undefined, latest: undefined };
+  setNewest(records, key, record, maxRecords);
+  return record;
+}
+
+/** Records a failure to reach the producer or to create it. */
+export function recordFailure(record: FailoverRecord, error: DanubeError, attemptTimeoutMs: number): void {
+  // An unresponsive broker was already down while the call waited for it.
+  const since = now() - (error.code === "TIMEOUT" ? attemptTimeoutMs : 0);
+  const failures = recentFailures(record) ?? { since, latestAt: 0, isBrokerDown: false };
+  failures.latestAt = now();
+  failures.isBrokerDown ||= isBrokerDown(error);
+  record.failures = failures;
+}
+
+/** Records the result of CreateProducer. A broker returns the same ID for as long as it knows the producer. */
+export function recordCreation(record: FailoverRecord, producerId: bigint, roundTripMs: number): void {
+  const failures = recentFailures(record);
+  const isForgotten = record.producerId !== undefined && record.producerId !== producerId;
+  if (isForgotten && failures && (failures.isBrokerDown || failures.latestAt - failures.since > longestMoveMs)) {
+    record.latest = { recoveredAt: now(), outageMs: now() - failures.since, roundTripMs };
+  }
+  record.producerId = producerId;
+  record.failures = undefined;
+}
+
+function recentFailures({ failures }: FailoverRecord): FailoverRecord["failures"] {
+  return failures && now() - failures.latestAt < forgetAfterMs ? failures : undefined;
+}
+
+const connectionFailures: readonly FailureKind[] = ["unreachable", "silent", "lost", "deadline"];
+
+/**
+ * Distinguishes an outage from a planned move, during which brokers respond with a definite rejection. A proxy reports
+ * a dead broker with a status that leaves the outcome unknown.
+ */
+export function isBrokerDown({ cause, outcome }: DanubeError): boolean {
+  return outcome === "unknown" || (cause instanceof CallFailure && connectionFailures.includes(cause.kind));
+}

@@ -1,0 +1,33 @@
+import type { EventLog } from "../../events.ts";
+import type { Target } from "../connections/connection-pool.ts";
+
+/** One broker's response to a lookup. */
+export interface Answer {
+  asked: Target;
+  type: "connect" | "redirect" | "not-found";
+  /** The broker that serves the topic, or the queried broker if the topic was not found. */
+  target: Target;
+  /** The broker's advertised name. */
+  brokerUrl: string;
+}
+
+/** The context of one topic lookup. */
+export interface Inquiry {
+  readonly topic: string;
+  /** Whether this client has just created the topic. */
+  readonly isJustCreated: boolean;
+  readonly signal: AbortSignal;
+  readonly seeds: readonly string[];
+  /**
+   * Sends TopicLookup to one broker. `topic` defaults to the topic being looked up. Rejects with `CallFailure`.
+   */
+  ask(target: Target, topic?: string): Promise<Answer>;
+  /** Returns the topic names that start with `prefix`, or `undefined` if the broker does not list them. */
+  namesFrom(target: Target, prefix: string): Promise<string[] | undefined>;
+  /** The seeds, and every broker discovered through lookups. */
+  brokers(): Target[];
+  /** Whether the target of a redirect is neither a seed nor a broker that has ever responded to a lookup. */
+  mayBeUnroutable(redirect: Answer): boolean;
+  readonly hasMapBrokerUrl: boolean;
+  readonly warn: EventLog["warn"];
+}

@@ -1,0 +1,41 @@
+import type { DanubeError } from "../../errors.ts";
+import type { Cluster } from "../cluster.ts";
+import type { Verdict } from "../errors/error-table.ts";
+import { recover } from "../errors/recovery.ts";
+import type { Owner } from "./ownership.ts";
+
+/** A call that only a topic's owner can handle. */
+export interface OwnerCall<T> {
+  /** Name of the topic or partition. */
+  topic: string;
+  /** Stops the retries when aborted. */
+  signal: AbortSignal;
+  /** Sends the call to the currently known owner. */
+  call(owner: Owner): Promise<T>;
+  /** Classifies a failure. `owner` is `undefined` if the lookup failed. */
+  judge(reason: unknown, owner: Owner | undefined): Verdict;
+  /** Called before each backoff delay. */
+  onRetry?(error: DanubeError): void;
+}
+
+/** Calls the topic's owner and retries transient failures, following the topic if it moves. */
+export function atOwner<T>(
+  { ownership, backoff, events }: Cluster,
+  { topic, signal, call, judge, onRetry }: OwnerCall<T>,
+): Promise<T> {
+  let owner: Owner | undefined;
+  const attempt = async () => {
+    owner = undefined;
+    owner = await ownership.owner(topic, signal);
+    return call(owner);
+  };
+  return recover(attempt, {
+    backoff,
+    events,
+    topic,
+    signal,
+    judge: (reason) => judge(reason, owner),
+    forget: (error) => owner && ownership.forget(owner, error),
+    onRetry,
+  });
+}

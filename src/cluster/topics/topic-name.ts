@@ -1,0 +1,21 @@
+import { checkString } from "../../lib/check.ts";
+import { withDetails } from "../../lib/error-details.ts";
+
+/** The hint for a topic name that passes {@link checkTopic} but is rejected by a broker. */
+export const nameHint = "topic names with dots or more than two segments require Danube 0.17 or later";
+
+/**
+ * Validates a topic name. The check is stricter than that of brokers, which accept non-ASCII letters but later fail on
+ * some of them, and which treat every name that contains `-part-` as a partition. Dots and more than two segments pass
+ * this check, but require Danube 0.17 or later.
+ */
+export function checkTopic(topic: unknown): asserts topic is string {
+  checkString("topic", topic);
+  // Danube 0.17 or later writes the dead letters of a partition to a topic that ends in `-part-0-dlq`.
+  if (!/^(?!.*-part-(?!\d+-dlq$))(\/(?!\.\.?(\/|$))[\w.-]+){2,}$/.test(topic)) {
+    const invalidTopic = topic.slice(0, 200);
+    const form = '/namespace/topic (letters, digits, "_", "-" and "." only, without "-part-")';
+    const error = new TypeError(`"topic" must be ${form}, not ${JSON.stringify(invalidTopic)}`);
+    throw withDetails(error, { options: ["topic"], invalidTopic });
+  }
+}

@@ -1,0 +1,192 @@
+import { getsAll } from "../../protocol/subscription-type.ts";
+import { attribute } from "../../wire/attributes.ts";
+import type { Delivery, DeliverySource } from "../delivery.ts";
+import type { ResolvedSubscribeOptions } from "../options.ts";
+import { HandledIds } from "./handled-ids.ts";
+
+/**
+ * Unhandled messages by deduplication key. Each entry records the subscription that is handling the message and the
+ * subscriptions that hold a duplicate of it.
+ */
+type Claims = Map<string, { delivery: Delivery; by: Duplicates; waiting: Duplicates[] }>;
+
+const processClaims: Claims = new Map();
+
+/** The deduplication state that a Worker request or Durable Object keeps to itself, because it can end at any time. */
+export interface RequestDeduplication {
+  /**
+   * Replaces the claims of the process. A request that has ended would never release a claim, and releasing a claim
+   * runs the handler of the subscription that waits for it.
+   */
+  readonly claims: Claims;
+  /** See {@link HandledIds}. */
+  readonly unconfirmed: Map<string, true>;
+}
+
+/**
+ * Filters duplicates of messages sent with `deduplicate` or a `deduplicationId`, across all subscriptions of the same
+ * name in this process. A duplicate of a handled message is acknowledged. If the original is still being handled, the
+ * duplicate is held until the outcome is known. A duplicate of a parked message is delivered, and supersedes it.
+ */
+export class Duplicates {
+  /** Number of duplicates discarded. */
+  count = 0;
+  readonly waiting: Delivery[] = [];
+  /** Whether the application has stopped reading. A paused subscription claims no new messages. */
+  #isPaused = false;
+  #isClosed = false;
+  /** Parked messages by deduplication key. They hold no claim, because their duplicates would fill the window. */
+  #parked: Map<string, Delivery> | undefined;
+  readonly #options: Pick<ResolvedSubscribeOptions, "topic" | "subscription" | "type">;
+  readonly #handled: HandledIds;
+  readonly #claims: Claims;
+  readonly #deliver: (delivery: Delivery) => void;
+  /**
+   * Partitions whose messages are held back to preserve order, because the previous consumer is still handling the
+   * original of a duplicate.
+   */
+  #blocked: DeliverySource[] = [];
+
+  constructor(
+    options: Pick<ResolvedSubscribeOptions, "topic" | "subscription" | "type">,
+    cluster: string,
+    inRequest: RequestDeduplication | undefined,
+    deliver: (delivery: Delivery) => void,
+  ) {
+    this.#options = options;
+    this.#claims = inRequest?.claims ?? processClaims;
+    this.#handled = new HandledIds(options.topic, options.subscription, cluster, inRequest?.unconfirmed);
+    this.#deliver = deliver;
+  }
+
+  admit(delivery: Delivery): void {
+    const { source, message } = delivery;
+    // Remove the deduplication IDs, so that a message that forwards these attributes is not treated as a duplicate.
+    if (attribute.sentId in message.attributes) {
+      delete message.attributes[attribute.sentId];
+    }
+    if (attribute.givenId in message.attributes) {
+      delete message.attributes[attribute.givenId];
+    }
+    const isNew = delivery.attempts === 0;
+    const id = this.#isClosed || (this.#isPaused && isNew) ? undefined : this.#handled.keyOf(delivery);
+    const claim = id && this.#claims.get(id);
+    if (delivery.isLost) {
+      source.forget(delivery);
+    } else if (this.#blocked.includes(source)) {
+      this.waiting.push(delivery);
+    } else if (id && this.#handled.has(delivery, id)) {
+      // A message that was parked has been counted as received.
+      this.count += isNew ? 1 : 0;
+      source.handled(delivery);
+    } else if (claim) {
+      claim.waiting = [...new Set(claim.waiting).add(this)];
+      this.waiting.push(delivery);
+      if (claim.by !== this && getsAll(this.#options.type)) {
+        this.#blocked.push(source);
+      }
+    } else {
+      if (id) {
+        this.#claims.set(id, { delivery, by: this, waiting: [] });
+      }
+      this.#deliver(delivery);
+    }
+  }
+
+  /**
+   * Releases the claim on a message that was handled (possibly after a takeover) or that this subscription will not
+   * handle.
+   */
+  settle(delivery: Delivery): void {
+    const id = this.#handled.keyOf(delivery);
+    if (!id) {
+      return;
+    }
+    // An application resends an event in order to have it handled, even after a dead letter or an expiry. In contrast,
+    // a producer's retry is the same message, and shares the outcome of the original.
+    if (delivery.givenId === undefined ? delivery.isHandled : delivery.hasSucceeded) {
+      this.#handled.add(delivery, id);
+      this.#supersede(id, delivery);
+    }
+    this.#release(id, delivery);
+  }
+
+  /** Called in Workers when the broker has accepted the acknowledgement of a message. */
+  confirm(delivery: Delivery): void {
+    this.#handled.confirm(delivery);
+  }
+
+  /** Releases the claim on a message that `run` has parked. */
+  park(delivery: Delivery): void {
+    const id = this.#handled.keyOf(delivery);
+    if (!id) {
+      return;
+    }
+    // Another consumer may acknowledge a lost message, so it cannot stand in for the older one.
+    if (!delivery.isLost) {
+      this.#supersede(id, delivery);
+      this.#parked ??= new Map();
+      this.#parked.set(id, delivery);
+    }
+    this.#release(id, delivery);
+  }
+
+  /** Admits a parked message again, because a duplicate may have claimed its ID in the meantime. */
+  unpark(delivery: Delivery): void {
+    const id = this.#handled.keyOf(delivery);
+    if (id && this.#parked?.get(id) === delivery) {
+      this.#parked.delete(id);
+    }
+    this.admit(delivery);
+  }
+
+  /**
+   * Releases the claims on messages that the application has not received yet. If `isClosed` is set, releases all
+   * claims.
+   */
+  pause(isClosed: boolean): void {
+    this.#isPaused = true;
+    this.#isClosed ||= isClosed;
+    this.#admitWaiting();
+    for (const { by, delivery } of this.#claims.values()) {
+      if (by === this && (isClosed || delivery.attempts === 0)) {
+        this.settle(delivery);
+      }
+    }
+  }
+
+  /** Ends a pause, and claims the messages that were queued without a claim. */
+  resume(unclaimed: readonly Delivery[]): void {
+    this.#isPaused = false;
+    for (const delivery of unclaimed) {
+      this.admit(delivery);
+    }
+  }
+
+  /** Acknowledges the parked message with this ID, if any. `successor` must be handled or parked. */
+  #supersede(id: string, successor: Delivery): void {
+    const parked = this.#parked?.get(id);
+    this.#parked?.delete(id);
+    // A lost message belongs to another consumer. If the successor is a redelivery, the Ack would apply to both.
+    if (parked && !parked.isLost && parked.id !== successor.id) {
+      parked.source.handled(parked);
+    }
+  }
+
+  #release(id: string, delivery: Delivery): void {
+    const claim = this.#claims.get(id);
+    if (claim?.delivery === delivery) {
+      this.#claims.delete(id);
+      for (const other of claim.waiting) {
+        other.#admitWaiting();
+      }
+    }
+  }
+
+  #admitWaiting(): void {
+    this.#blocked = [];
+    for (const delivery of this.waiting.splice(0)) {
+      this.admit(delivery);
+    }
+  }
+}

@@ -1,0 +1,88 @@
+import { RecentSet, setNewest } from "../../lib/bounded-collections.ts";
+import { epochOf } from "../../protocol/subscription-epochs.ts";
+import type { Delivery } from "../delivery.ts";
+import { createSequenceSet } from "./sequence-set.ts";
+
+/**
+ * The IDs of handled messages that were sent with `deduplicate`. Holds 16 million IDs from one producer, or 1,000 IDs
+ * from each of 16,384 producers. Uses 2 MiB for the bitmaps and about 2 MiB for the keys.
+ */
+const sentIds = createSequenceSet(16_384);
+/**
+ * The `deduplicationId` values of handled messages. Keeps the most recent 50,000 to 100,000 values, which take up to
+ * about 10 MiB if they are UUIDs.
+ */
+const givenIds = new RecentSet<string>(50_000);
+/** Matches the largest delivery window. */
+const maxUnconfirmed = 10_000;
+
+/** The deduplication IDs of the messages that this process has handled for one topic and subscription name. */
+export class HandledIds {
+  readonly #topic: string;
+  readonly #subscription: string;
+  readonly #cluster: string;
+  readonly #unconfirmed: Map<string, true> | undefined;
+  #epoch: number | undefined;
+
+  /**
+   * @param cluster Identifies the cluster. Unlike the IDs that `deduplicate` generates, application-defined IDs are
+   * not unique across clusters.
+   * @param unconfirmed In a Worker, the keys that only the current request knows, until the broker confirms the Ack. A
+   * Durable Object that is reset loses the uncommitted writes of a finished handler, and must then handle the
+   * redelivery. The runtime sends no Ack before those writes are committed.
+   */
+  constructor(topic: string, subscription: string, cluster: string, unconfirmed?: Map<string, true>) {
+    this.#topic = topic;
+    this.#subscription = subscription;
+    this.#cluster = cluster;
+    this.#unconfirmed = unconfirmed;
+  }
+
+  /** Returns the key shared by a message and its duplicates, or `undefined` if it has no deduplication ID. */
+  keyOf({ givenId, sentId }: Delivery): string | undefined {
+    if (givenId !== undefined) {
+      return `${this.#scope()} ${this.#cluster} ${givenId}`;
+    }
+    return sentId && `${this.#scope()} ${sentId}`;
+  }
+
+  has(delivery: Delivery, key: string): boolean {
+    if (this.#unconfirmed?.has(key)) {
+      return true;
+    }
+    return delivery.givenId === undefined ? sentIds.has(...sessionAndSequence(key)) : givenIds.has(key);
+  }
+
+  add(delivery: Delivery, key: string): void {
+    if (this.#unconfirmed && delivery.source.isReliable()) {
+      setNewest(this.#unconfirmed, key, true, maxUnconfirmed);
+    } else {
+      this.#share(delivery, key);
+    }
+  }
+
+  confirm(delivery: Delivery): void {
+    const key = this.keyOf(delivery);
+    if (key && this.#unconfirmed?.delete(key)) {
+      this.#share(delivery, key);
+    }
+  }
+
+  #share(delivery: Delivery, key: string): void {
+    if (delivery.givenId === undefined) {
+      sentIds.add(...sessionAndSequence(key));
+    } else {
+      givenIds.add(key);
+    }
+  }
+
+  #scope(): number {
+    this.#epoch ??= epochOf(this.#topic, this.#subscription);
+    return this.#epoch;
+  }
+}
+
+function sessionAndSequence(key: string): [session: string, sequence: number] {
+  const [session = "", sequence] = key.split("-");
+  return [session, Number(sequence)];
+}

@@ -1,0 +1,46 @@
+import { setNewest } from "../../lib/bounded-collections.ts";
+
+/** A set of message sequence numbers, grouped by producer session. */
+export interface SequenceSet {
+  has(session: string, sequence: number): boolean;
+  add(session: string, sequence: number): void;
+}
+
+/** Number of sequence numbers per bitmap block. Bitmaps are compact because a session's sequence numbers are dense. */
+const blockLength = 1_024;
+const wordBits = 32;
+const wordShift = 5;
+
+/** Creates a set that keeps the `maxBlocks` most recently used blocks of 1,024 sequence numbers (128 bytes each). */
+export function createSequenceSet(maxBlocks: number): SequenceSet {
+  // Ordered from least to most recently used.
+  const blocks = new Map<string, Uint32Array>();
+
+  function use(session: string, sequence: number): Uint32Array | undefined {
+    const key = `${session} ${Math.floor(sequence / blockLength)}`;
+    const block = blocks.get(key);
+    if (block) {
+      blocks.delete(key);
+      blocks.set(key, block);
+    }
+    return block;
+  }
+
+  function create(session: string, sequence: number): Uint32Array {
+    const block = new Uint32Array(blockLength / wordBits);
+    setNewest(blocks, `${session} ${Math.floor(sequence / blockLength)}`, block, maxBlocks);
+    return block;
+  }
+
+  return {
+    has(session, sequence) {
+      const word = use(session, sequence)?.[(sequence % blockLength) >>> wordShift] ?? 0;
+      return (word & (1 << (sequence % wordBits))) !== 0;
+    },
+    add(session, sequence) {
+      const block = use(session, sequence) ?? create(session, sequence);
+      const index = (sequence % blockLength) >>> wordShift;
+      block[index] = (block[index] as number) | (1 << (sequence % wordBits));
+    },
+  };
+}

@@ -1,0 +1,66 @@
+import { DanubeError } from "../../errors.ts";
+import { expireAfter } from "../../lib/timeout.ts";
+import { publicId } from "../delivery.ts";
+import type { Handler, HandlerContext } from "../subscription.ts";
+import { callAs } from "./caller-context.ts";
+import type { Dispatcher } from "./dispatcher.ts";
+import type { InFlightMessage } from "./in-flight-message.ts";
+
+/** The maximum time to wait for a timed-out handler to settle. */
+const maxStoppingMs = 5_000;
+
+interface HandlerFailure {
+  readonly error: unknown;
+  /** Set if the handler has timed out. Resolves when the handler has settled, or is no longer waited for. */
+  readonly stopped: Promise<void> | undefined;
+}
+
+/**
+ * Calls the handler once and returns its failure, if any. The attempt fails after `timeoutMs`, even if the handler
+ * keeps running.
+ */
+export async function callHandler<T>(
+  dispatcher: Dispatcher<T>,
+  handler: Handler<T>,
+  one: InFlightMessage<T>,
+  timeoutMs: number | undefined,
+): Promise<HandlerFailure | undefined> {
+  let timeout: DanubeError | undefined;
+  let stopped: Promise<void> | undefined;
+  let stopTimer: (() => void) | undefined;
+  const context: HandlerContext = {
+    // A late checkpoint would overwrite those of the next attempt.
+    checkpoint: (value) =>
+      timeout ? Promise.reject(tooLate(timeout)) : one.tasks.checkpoint(one.delivery, one.controller.signal, value),
+    get signal() {
+      return one.controller.signal;
+    },
+  };
+  const call = () => callAs({ messages: [one] }, () => handler(one.message, context));
+
+  function callWithin(ms: number): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      stopTimer = expireAfter(() => {
+        const message = `the handler for message ${publicId(one.delivery)} exceeded "handlerTimeoutMs" (${ms} ms)`;
+        timeout = new DanubeError("TIMEOUT", message);
+        reject(timeout);
+        one.timeOut(timeout);
+        stopped = dispatcher.releaseAfter(one, settled, Math.min(ms, maxStoppingMs));
+      }, ms);
+      const settled = Promise.resolve(call()).then(resolve, reject);
+    });
+  }
+
+  try {
+    await (timeoutMs === undefined ? call() : callWithin(timeoutMs));
+    return undefined;
+  } catch (error) {
+    return { error, stopped };
+  } finally {
+    stopTimer?.();
+  }
+}
+
+function tooLate(cause: DanubeError): DanubeError {
+  return new DanubeError("CANCELED", `checkpoint not saved: ${cause.message}`, { cause });
+}

@@ -1,0 +1,92 @@
+// Tracks which handlers and loops a function is called from, so that `close()` does not wait for its own caller.
+// Works on Node 20.16 or later, Deno, Bun and Workers, but not in browsers.
+//
+// Applications call `await close()` inside handlers, which would otherwise wait for its whole timeout. On Node 20 and
+// 22, `AsyncLocalStorage` slows every `await` in the process. Delete this file when a major version requires such
+// handlers to call `stop()` instead.
+
+import { runtimeVersion } from "../../lib/runtime-version.ts";
+
+/**
+ * Whether `AsyncLocalStorage.enterWith` is safe to call. Bun 1.3.14 crashes if it is called in a top-level `for await`
+ * loop.
+ */
+export const canEnterContexts: boolean = !(runtimeVersion.Bun?.startsWith("1.3.14") ?? false);
+
+/** A handler invocation or a loop, and the messages that it is processing. */
+export interface Caller {
+  messages: readonly object[];
+}
+
+/** The subset of `node:async_hooks` used here. A typed import would make this file depend on Node's types. */
+interface AsyncHooks {
+  AsyncResource: new (type: string) => { runInAsyncScope<T>(inside: () => T): T };
+  AsyncLocalStorage: new () => {
+    run<T>(callers: readonly Caller[], inside: () => T): T;
+    enterWith(callers: readonly Caller[]): void;
+    getStore(): readonly Caller[] | undefined;
+  };
+}
+
+type Runtime = { getBuiltinModule?(name: string): AsyncHooks | undefined; nextTick?(work: () => void): void };
+
+const found = (globalThis as { process?: Runtime & { versions?: { node?: string } } }).process;
+// Edge runtimes have a `process` whose functions throw.
+const runtime = found?.versions?.node ? found : undefined;
+const hooks = runtime?.getBuiltinModule?.("node:async_hooks");
+const storage = hooks && new hooks.AsyncLocalStorage();
+const callers = () => storage?.getStore() ?? [];
+/**
+ * Returns the current callers plus `caller`, omitting finished loops. There are several callers if a handler itself
+ * consumes a subscription.
+ */
+const and = (caller: Caller) => [...callers().filter(({ messages }) => messages.length > 0), caller];
+
+/** Calls a handler in a separate async context, so that any context it enters does not leak into the next handler. */
+export function callAs<T>(caller: Caller, handler: () => T): T {
+  return hooks && storage
+    ? new hooks.AsyncResource("danube").runInAsyncScope(() => storage.run(and(caller), handler))
+    : handler();
+}
+
+/**
+ * An iterator result that enters the loop's async context when `value` is read. Entering the context in `next()` would
+ * not work, because a wrapper may call `next()` on behalf of the loop. This is a class because an object literal with a
+ * getter is ten times as expensive.
+ */
+export class LoopResult<V> implements IteratorYieldResult<V> {
+  readonly done = false;
+  readonly #loop: Caller;
+  readonly #value: V;
+
+  constructor(loop: Caller, value: V) {
+    this.#loop = loop;
+    this.#value = value;
+  }
+
+  get value(): V {
+    if (storage && canEnterContexts && !callers().includes(this.#loop)) {
+      try {
+        storage.enterWith(and(this.#loop));
+      } catch {
+        // Workers do not implement `enterWith`.
+      }
+    }
+    return this.#value;
+  }
+}
+
+/**
+ * Returns the messages whose handlers may be awaiting the calling function.
+ *
+ * Timer and event callbacks inherit the context of the handler that registered them, but the handler does not await
+ * them. Scheduling order distinguishes such a callback from a handler: `nextTick` callbacks run before microtasks after
+ * a timer or event callback, but after microtasks in a handler, which itself runs as a microtask.
+ */
+export function messagesOfCaller(): Promise<readonly object[]> {
+  const messages = callers().flatMap((caller) => caller.messages);
+  return new Promise((resolve) => {
+    void Promise.resolve(messages).then(resolve);
+    runtime?.nextTick?.(() => resolve([]));
+  });
+}

@@ -1,0 +1,503 @@
+import { closedError, DanubeError } from "../../errors.ts";
+import type { EventLog } from "../../events.ts";
+import { EndSignal, unlessAborted } from "../../lib/abort.ts";
+import { now } from "../../lib/time.ts";
+import { expireAfter, waitFor } from "../../lib/timeout.ts";
+import { sleep } from "../../lib/timers.ts";
+import { errorText } from "../../lib/user-callbacks.ts";
+import type { DeadLetters } from "../dead-letters/publisher.ts";
+import { Duplicates, type RequestDeduplication } from "../deduplication/duplicate-filter.ts";
+import { type Delivery, type DeliverySource, publicId } from "../delivery.ts";
+import { skipExpired } from "../jobs/deadlines.ts";
+import type { Tasks } from "../jobs/services.ts";
+import type { NackOptions } from "../message.ts";
+import type { ResolvedSubscribeOptions } from "../options.ts";
+import type { ReadOptions, SubscriptionStatus } from "../subscription.ts";
+import { callAs } from "./caller-context.ts";
+import { type DispatcherEvent, type DispatcherState, isStopped, nextState } from "./dispatcher-state.ts";
+import { type InFlightListener, InFlightMessage } from "./in-flight-message.ts";
+import { Reader, type ReaderInfo } from "./reader.ts";
+import { ReceiveQueue } from "./receive-queue.ts";
+
+export const defaultRetries = 3;
+/** Buffer limit for non-reliable topics, whose brokers apply no backpressure. */
+const maxBuffered = 10_000;
+
+export function retryDelayMs(attempt: number): number {
+  return Math.min(30_000, 100 * 2 ** (attempt - 1)) * (1 - Math.random() / 2);
+}
+
+/** The settings and services of a dispatcher and its readers. */
+export interface DispatcherConfig<T> {
+  readonly events: EventLog;
+  readonly tasks: Tasks;
+  readonly options: Pick<ResolvedSubscribeOptions, "topic" | "subscription" | "type" | "ack">;
+  readonly deadLetters?: DeadLetters<T> | undefined;
+  /** The scope of the duplicate filter. */
+  readonly clusterName: string;
+  readonly requestDeduplication?: RequestDeduplication | undefined;
+}
+
+/** A read-only view of a dispatcher, for diagnostics. */
+export interface DispatcherSnapshot<T> {
+  readonly config: DispatcherConfig<T>;
+  readonly state: DispatcherState;
+  readonly reader: ReaderInfo | undefined;
+  /** Number of messages that are waiting for the reader. */
+  readonly queued: number;
+  readonly inFlight: ReadonlySet<InFlightMessage<T>>;
+  /** The error that has ended the subscription. */
+  readonly failure: DanubeError | undefined;
+  /** The rejection of the latest `run`. Cleared when the next reader starts. */
+  readonly runFailure: { readonly error: unknown; readonly at: number } | undefined;
+  /** When each message last failed. */
+  readonly failedAt: Pick<WeakMap<Delivery, number>, "get" | "has"> | undefined;
+  /** The longest time that the application has taken to ack or nack a message after its handler or loop body ended. */
+  readonly longestAckDelayMs: number;
+}
+
+type MessageCounts = Pick<SubscriptionStatus, "handled" | "deadLettered" | "setAside" | "dropped" | "expired">;
+
+/**
+ * Passes a subscription's messages to its single reader (a loop or `run`) and tracks those in flight. A message passes
+ * through `receive`, `take`, `startAttempt` and `finish`. {@link DispatcherState} describes stopping.
+ */
+export class Dispatcher<T> implements InFlightListener<T> {
+  readonly config: DispatcherConfig<T>;
+  readonly #queue = new ReceiveQueue();
+  readonly #counts = { handled: 0, deadLettered: 0, setAside: 0, dropped: 0, expired: 0 };
+  #state: DispatcherState = "running";
+  #isClosed = false;
+  #reader: Reader | undefined;
+  #inFlight = new Set<InFlightMessage<T>>();
+  #duplicates: Duplicates | undefined;
+  #decode: InFlightListener<T>["decode"];
+  /** Interrupts the delays of nacked messages when the dispatcher stops. */
+  #retryDelays = new EndSignal();
+  /** Ends when the timeout of `stop()` or `close()` expires. */
+  #shutdownTimeout = new EndSignal();
+  /** The source of {@link resumeSignal}. */
+  #resumed: AbortController | undefined;
+  #failure: DanubeError | undefined;
+  #runFailure: DispatcherSnapshot<T>["runFailure"];
+  #failedAt: WeakMap<Delivery, number> | undefined;
+  #longestAckDelayMs = 0;
+  #nackCounts: WeakMap<Delivery, number> | undefined;
+  #exempt: readonly object[] | undefined;
+  /** Number of nacked messages that are waiting for their retry or being dead-lettered. */
+  #pendingNacks = 0;
+  #idleWaiters: (() => void)[] | undefined;
+
+  constructor(config: DispatcherConfig<T>) {
+    this.config = config;
+  }
+
+  get state(): DispatcherState {
+    return this.#state;
+  }
+
+  get decode(): InFlightListener<T>["decode"] {
+    return this.#decode;
+  }
+
+  setDecoder(decode: InFlightListener<T>["decode"]): void {
+    this.#decode = decode;
+  }
+
+  snapshot(): DispatcherSnapshot<T> {
+    return {
+      config: this.config,
+      state: this.#state,
+      reader: this.#reader?.info,
+      queued: this.#queue.size(),
+      inFlight: this.#inFlight,
+      failure: this.#failure,
+      runFailure: this.#runFailure,
+      failedAt: this.#failedAt,
+      longestAckDelayMs: this.#longestAckDelayMs,
+    };
+  }
+
+  /** `withheld` is the number of new messages that are waiting for the outcome of their original. */
+  counts(): MessageCounts & { duplicates: number; withheld: number } {
+    const { count: duplicates = 0, waiting = [] } = this.#duplicates ?? {};
+    return { ...this.#counts, duplicates, withheld: waiting.filter(({ attempts }) => attempts === 0).length };
+  }
+
+  /** Queues a message from a partition, unless it is a duplicate. */
+  receive(delivery: Delivery): void {
+    this.#duplicateFilter().admit(delivery);
+  }
+
+  /** Called when a partition no longer holds the message. */
+  onSettled(delivery: Delivery): void {
+    this.#duplicates?.settle(delivery);
+  }
+
+  onAckConfirmed(delivery: Delivery): void {
+    this.#duplicates?.confirm(delivery);
+  }
+
+  /** Created lazily, because applications may have thousands of idle subscriptions. */
+  #duplicateFilter(): Duplicates {
+    const { options, clusterName, requestDeduplication } = this.config;
+    this.#duplicates ??= new Duplicates(options, clusterName, requestDeduplication, (delivery) =>
+      delivery.attempts === 0 ? this.#enqueue(delivery) : this.requeue(delivery),
+    );
+    return this.#duplicates;
+  }
+
+  #enqueue(delivery: Delivery): void {
+    const { source } = delivery;
+    this.#queue.push(delivery);
+    while (!source.isReliable() && this.#queue.size() > (source.isBehind() ? 0 : maxBuffered)) {
+      const oldest = this.#queue.shift();
+      oldest?.source.forget(oldest);
+      this.#counts.dropped++;
+      const words = `dropping the oldest messages from non-reliable topic ${source.topic}: they arrive faster than they are handled`;
+      this.config.events.warn("MESSAGES_DROPPED", words);
+    }
+  }
+
+  /** Drops queued messages that were lost to another consumer. If the loss is certain, also aborts running handlers. */
+  lose(source: DeliverySource, isCertain: boolean): void {
+    const isLost = (delivery: Delivery) => delivery.isLost && delivery.source === source;
+    for (const delivery of this.#queue.remove(isLost)) {
+      source.forget(delivery);
+    }
+    this.abort((delivery) => isCertain && isLost(delivery));
+  }
+
+  /** Fails the subscription permanently. */
+  fail(error: DanubeError): void {
+    this.#failure ??= error;
+    this.#queue.wake();
+  }
+
+  /** Starts a reader. The caller must call `endReader`. `onEnd` is called when the reader must stop taking messages. */
+  startReader(options: ReadOptions, info: ReaderInfo = { concurrency: 1 }, onEnd?: () => void): Reader {
+    this.#checkCanRead();
+    if (this.#state === "stopped") {
+      this.#resume();
+    }
+    this.#runFailure = undefined;
+    this.#shutdownTimeout = new EndSignal();
+    this.#reader = new Reader(options, info, () => {
+      onEnd?.();
+      this.#queue.wake();
+    });
+    this.#transition("readerStart");
+    if (this.#state === "stopping") {
+      this.#reader.end();
+    }
+    return this.#reader;
+  }
+
+  #checkCanRead(): void {
+    const { type, subscription } = this.config.options;
+    if (this.#isClosed) {
+      throw closedError(`the subscription ${subscription}`);
+    }
+    if (type === "key-shared" && (this.#state === "settling" || this.#state === "stopped")) {
+      throw closedError(`the stopped key-shared subscription ${subscription}`);
+    }
+    if (this.#reader) {
+      const fix =
+        this.#reader.info.concurrency > 1
+          ? "call stop() and wait for run() to resolve first"
+          : 'to handle messages concurrently, set "concurrency" in run()';
+      throw new TypeError(`the subscription is already being consumed; ${fix}`);
+    }
+  }
+
+  #resume(): void {
+    this.abortResumeSignal();
+    this.#retryDelays = new EndSignal();
+    this.#duplicateFilter().resume(this.#queue.remove(({ attempts }) => attempts === 0));
+  }
+
+  /** Releases the current reader. `error` is the rejection of a `run`. */
+  endReader(error?: unknown): void {
+    const reason = this.#reader?.reason;
+    this.#reader?.dispose();
+    this.#reader = undefined;
+    if (error !== undefined) {
+      this.#runFailure = { error, at: now() };
+    } else if (reason !== "time" && reason !== "signal") {
+      this.#transition("readerEnd");
+    }
+    this.#notifyIfIdle();
+  }
+
+  /** Resolves with the next message, or `undefined` when the reader must end. Rejects if the subscription failed. */
+  async take(): Promise<Delivery | undefined> {
+    while (!this.#reader?.reason) {
+      if (this.#failure) {
+        throw this.#failure;
+      }
+      const delivery = this.shift();
+      if (delivery || (this.#state === "flushing" && this.#pendingNacks === 0)) {
+        return delivery;
+      }
+      await this.#queue.changed();
+    }
+    return undefined;
+  }
+
+  /** Returns the next queued message that has not expired. */
+  shift(): Delivery | undefined {
+    for (;;) {
+      const delivery = this.#queue.shift();
+      if (!delivery || !this.skipIfExpired(delivery)) {
+        return delivery;
+      }
+    }
+  }
+
+  /** Acknowledges an expired message that has not been started. Returns whether it did. */
+  skipIfExpired(delivery: Delivery): boolean {
+    return skipExpired(delivery, this.config.events, this.#counts);
+  }
+
+  hasQueued(): boolean {
+    return this.#queue.size() > 0;
+  }
+
+  /** Resolves when a message may be available, or the reader must end. */
+  queueChanged(): Promise<void> {
+    return this.#queue.changed();
+  }
+
+  /** Returns a message that the reader has taken to its position in the queue. */
+  requeue(delivery: Delivery): void {
+    this.#queue.putBack(delivery);
+  }
+
+  /** Records that `run` keeps a failed message unacknowledged. */
+  park(delivery: Delivery): void {
+    this.#duplicateFilter().park(delivery);
+    this.#counts.setAside++;
+  }
+
+  /** Requeues a parked message for the next reader. */
+  unpark(delivery: Delivery): void {
+    this.#duplicateFilter().unpark(delivery);
+  }
+
+  startAttempt(delivery: Delivery): InFlightMessage<T> {
+    delivery.attempts++;
+    const one = new InFlightMessage(delivery, this, this.config.tasks);
+    // V8 retains deleted entries of a long-lived set until the next full collection.
+    if (delivery.place % 1_024 === 0) {
+      this.#inFlight = new Set(this.#inFlight);
+    }
+    this.#inFlight.add(one);
+    return one;
+  }
+
+  /** Called when the application has finished with the message without an error. */
+  finish(one: InFlightMessage<T>): void {
+    one.finish(this.config.options.ack === "auto" ? "ack" : undefined);
+  }
+
+  /** Keeps a timed-out attempt in flight until its handler has settled, for at most `ms`. */
+  async releaseAfter(one: InFlightMessage<T>, settled: Promise<void>, ms: number): Promise<void> {
+    await this.#shutdownTimeout.during((signal) => waitFor(unlessAborted(settled, signal), ms));
+    one.release();
+  }
+
+  /** Stops waiting for handlers that have timed out, or that time out later. */
+  onShutdownTimeout(): void {
+    this.#shutdownTimeout.end();
+  }
+
+  tellFailed(delivery: Delivery, cause: unknown, type: "handler-failed" | "dead-lettered" = "handler-failed"): void {
+    this.#failedAt ??= new WeakMap();
+    this.#failedAt.set(delivery, now());
+    const id = publicId(delivery);
+    const error = new DanubeError("HANDLER_FAILED", `message ${id}: ${errorText(cause)}`, { cause });
+    const kind = type === "dead-lettered" ? { type } : { type, attempt: delivery.attempts };
+    this.config.events.emit({ ...kind, topic: delivery.source.topic, id, error });
+  }
+
+  /**
+   * Reports the error to the message's requester and dead-letters the message. Resolves with `"settled"` if the message
+   * was acknowledged, `"aborted"` if `stop()`, `close()` or a takeover interrupted the operation, and `"open"`
+   * otherwise.
+   */
+  async giveUp(one: InFlightMessage<T>, error: unknown): Promise<"settled" | "open" | "aborted"> {
+    const { deadLetters, events, tasks } = this.config;
+    const { delivery } = one;
+    // Create a new attempt with a fresh signal, because `handlerTimeoutMs` may have aborted the failed attempt's
+    // signal.
+    const last = new InFlightMessage(delivery, this, tasks);
+    last.outcome = "failed";
+    const { signal } = last.controller;
+    this.#inFlight.add(last);
+    try {
+      const request = await tasks.replies.fail(delivery, signal, error);
+      signal.throwIfAborted();
+      if (deadLetters) {
+        await callAs({ messages: [last] }, () => deadLetters.take(last.message, delivery, error, signal));
+        this.tellFailed(delivery, error, "dead-lettered");
+        this.onAck(one, "deadLettered");
+      } else if (request) {
+        // Acknowledge instead of parking, so that one requester's failures cannot fill the window and block others.
+        delivery.source.handled(delivery);
+        if (request === "unanswered") {
+          const problem = `request ${publicId(delivery)} failed (${errorText(error)}) and was dropped without notifying the requester`;
+          events.warn("REQUEST_DROPPED", `${problem}; set "deadLetter" to keep failed requests`);
+        }
+      }
+    } catch (reason) {
+      if (!signal.aborted) {
+        const words = `cannot pass failed message ${publicId(delivery)} to "deadLetter"`;
+        events.warn("DEAD_LETTER_FAILED", `${words}: ${errorText(reason)}`);
+      }
+    }
+    this.#inFlight.delete(last);
+    this.#notifyIfIdle();
+    return delivery.isHandled ? "settled" : signal.aborted ? "aborted" : "open";
+  }
+
+  onAck({ delivery, message }: InFlightMessage<T>, as: "handled" | "deadLettered" = "handled"): void {
+    if (!delivery.isHandled) {
+      this.#counts[as]++;
+      delivery.hasSucceeded = as === "handled";
+      // `Telemetry` recognizes the acknowledged message by the identity of its attributes object.
+      delivery.message.attributes = message.attributes;
+      delivery.source.handled(delivery);
+    }
+  }
+
+  onThrough(one: InFlightMessage<T>): void {
+    this.#inFlight.delete(one);
+    if (one.throughAt) {
+      this.#longestAckDelayMs = Math.max(this.#longestAckDelayMs, now() - one.throughAt);
+    }
+    if (one.outcome === "left") {
+      this.#queue.putBack(one.delivery);
+    } else if (typeof one.outcome === "object") {
+      this.#pendingNacks++;
+      void this.#refused(one, one.outcome).finally(() => --this.#pendingNacks === 0 && this.#queue.wake());
+    }
+    if (this.#idleWaiters) {
+      // Defer the check, because `run` may still dead-letter the message and `idle()` must wait for the dead-lettering.
+      queueMicrotask(() => this.#notifyIfIdle());
+    }
+  }
+
+  /** Ends the current reader, or else the next one. See {@link DispatcherEvent} for the difference of `"halt"`. */
+  stop(event: "stop" | "halt" = "stop"): void {
+    this.#stopReader(event);
+    this.#duplicateFilter().pause(false);
+  }
+
+  #stopReader(event: "stop" | "halt"): void {
+    this.#transition(event);
+    this.#retryDelays.end();
+    this.#reader?.end();
+    this.#notifyIfIdle();
+  }
+
+  /** Ends the reader once `lastMessage` has resolved and no message is queued or waiting for a retry. */
+  drain(lastMessage: Promise<unknown>): void {
+    this.#transition("drain");
+    void lastMessage.then(() => {
+      this.#transition("lastMessage");
+      this.#queue.wake();
+    });
+  }
+
+  #transition(event: DispatcherEvent): void {
+    this.#state = nextState(this.#state, event);
+  }
+
+  /** Returns a signal that aborts when reading resumes after a stop. */
+  resumeSignal(): AbortSignal {
+    this.#resumed ??= new AbortController();
+    return this.#resumed.signal;
+  }
+
+  abortResumeSignal(): void {
+    this.#resumed?.abort();
+    this.#resumed = undefined;
+  }
+
+  /** Rejects further readers. The current one is not affected. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** Lets other subscriptions of this process handle the duplicates of the remaining messages. */
+  releaseClaims(): void {
+    this.#duplicateFilter().pause(true);
+  }
+
+  abort(which: (delivery: Delivery) => boolean = () => true): void {
+    for (const one of [...this.#inFlight]) {
+      if (which(one.delivery)) {
+        one.controller.abort();
+      }
+    }
+  }
+
+  /** Aborts running handlers after `ms`, unless the reader has ended by then. */
+  abortAfter(ms: number): void {
+    const abort = () => {
+      this.#stopReader("stop");
+      this.abort();
+      this.onShutdownTimeout();
+    };
+    this.#reader?.onDispose(expireAfter(abort, ms));
+  }
+
+  /** Resolves when no messages are in flight and any draining reader has ended. */
+  idle(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#idleWaiters = [...(this.#idleWaiters ?? []), resolve];
+      this.#notifyIfIdle();
+    });
+  }
+
+  /**
+   * Stops `idle()` from waiting for the given messages. Their handlers are waiting for the subscription to close, so
+   * waiting for them would deadlock.
+   */
+  exempt(messages: readonly object[]): void {
+    this.#exempt = [...(this.#exempt ?? []), ...messages];
+    this.#notifyIfIdle();
+  }
+
+  /** Returns the attempts that `idle()` waits for. */
+  awaited(): InFlightMessage<T>[] {
+    return [...this.#inFlight].filter((one) => !this.#exempt?.includes(one));
+  }
+
+  #notifyIfIdle(): void {
+    const isDraining = this.#reader && !isStopped(this.#state) && this.#inFlight.size === 0;
+    if (!isDraining && this.awaited().length === 0) {
+      for (const resolve of this.#idleWaiters?.splice(0) ?? []) {
+        resolve();
+      }
+    }
+  }
+
+  /** Handles a `nack()` that was called in a loop, or after the handler returned. */
+  async #refused(one: InFlightMessage<T>, { delayMs, reason = "nack() was called" }: NackOptions): Promise<void> {
+    const { delivery } = one;
+    this.tellFailed(delivery, new Error(reason));
+    this.#nackCounts ??= new WeakMap();
+    const count = (this.#nackCounts.get(delivery) ?? 0) + 1;
+    this.#nackCounts.set(delivery, count);
+    // Avoid unnecessary awaits: the next message must not overtake one that was nacked with no delay.
+    const isLastTry = this.config.deadLetters && count > defaultRetries && !delivery.isLost;
+    if (isLastTry && (await this.giveUp(one, new Error(reason))) === "settled") {
+      return;
+    }
+    if (delayMs !== 0) {
+      await this.#retryDelays.during((signal) => sleep(delayMs ?? retryDelayMs(delivery.attempts), signal));
+    }
+    this.#queue.putBack(delivery);
+  }
+}

@@ -1,0 +1,95 @@
+import { now } from "../../lib/time.ts";
+import type { Delivery } from "../delivery.ts";
+import type { Message, NackOptions } from "../message.ts";
+import { type Attempt, ReceivedMessage } from "./received-message.ts";
+
+/** An in-flight message's view of the dispatcher. */
+export interface InFlightListener<T> extends Pick<Attempt<T>, "decode"> {
+  onAck(one: InFlightMessage<T>): void;
+  /** Called when the application has finished with the message and its outcome is known. */
+  onThrough(one: InFlightMessage<T>): void;
+}
+
+/**
+ * One attempt to process a message. Only the first `ack` or `nack` takes effect, whether the application or the reader
+ * calls it.
+ */
+export class InFlightMessage<T> implements Attempt<T> {
+  readonly delivery: Delivery;
+  readonly decode: Attempt<T>["decode"];
+  readonly tasks: Attempt<T>["tasks"];
+  readonly message: Message<T>;
+  readonly handedAt: number = now();
+  /**
+   * The result of the attempt, once known. `"left"` means that a loop exited with `break` or an error, and the message
+   * can still be acknowledged. `"failed"` means that `run` decides whether to retry it.
+   */
+  outcome: "ack" | "left" | "failed" | NackOptions | undefined;
+  /**
+   * The time at which the application finished with the message, or 0 if the outcome was already known at that time.
+   * With `ack: "manual"`, the application may ack or nack the message much later.
+   */
+  throughAt: number | undefined;
+  /** Whether the handler has exceeded `handlerTimeoutMs`, and the attempt stays in flight until the handler stops. */
+  isStopping = false;
+  readonly #listener: InFlightListener<T>;
+  #controller: AbortController | undefined;
+
+  constructor(delivery: Delivery, listener: InFlightListener<T>, tasks: Attempt<T>["tasks"]) {
+    this.tasks = tasks;
+    this.delivery = delivery;
+    this.decode = listener.decode;
+    this.#listener = listener;
+    this.message = new ReceivedMessage(this);
+  }
+
+  /** Controls the handler's `signal`. Created lazily, because few handlers use it. */
+  get controller(): AbortController {
+    this.#controller ??= new AbortController();
+    return this.#controller;
+  }
+
+  onAck(): void {
+    if (this.outcome === undefined || this.outcome === "left") {
+      this.outcome = "ack";
+      this.#listener.onAck(this);
+      this.#end();
+    }
+  }
+
+  onNack(options: NackOptions): void {
+    if (this.outcome === undefined) {
+      this.outcome = options;
+      this.#end();
+    }
+  }
+
+  /** Marks the attempt as finished. `outcome` applies unless the application has already acked or nacked. */
+  finish(outcome?: "ack" | "left" | "failed"): void {
+    if (outcome === "ack") {
+      this.onAck();
+    }
+    this.outcome = outcome === "failed" ? outcome : (this.outcome ?? outcome);
+    this.throughAt = this.outcome ? 0 : now();
+    this.#end();
+  }
+
+  /** Fails the attempt before aborting its signal, so that the handler cannot ack or nack in response to the signal. */
+  timeOut(error: Error): void {
+    this.outcome ??= "failed";
+    this.isStopping = true;
+    this.controller.abort(error);
+  }
+
+  /** Called when a timed-out handler has settled, or is no longer waited for. */
+  release(): void {
+    this.isStopping = false;
+    this.#end();
+  }
+
+  #end(): void {
+    if (this.throughAt !== undefined && this.outcome !== undefined && !this.isStopping) {
+      this.#listener.onThrough(this);
+    }
+  }
+}

@@ -1,0 +1,131 @@
+import type { LockstepSource } from "../../lib/lockstep-stream.ts";
+import { inspectedCalls, isCalledByStream } from "../../lib/stream-callers.ts";
+import { now } from "../../lib/time.ts";
+import { waitFor } from "../../lib/timeout.ts";
+import type { Delivery } from "../delivery.ts";
+import type { Message } from "../message.ts";
+import type { BatchOptions, ReadOptions } from "../subscription.ts";
+import { LoopResult } from "./caller-context.ts";
+import type { Dispatcher } from "./dispatcher.ts";
+import { isStopped } from "./dispatcher-state.ts";
+import type { InFlightMessage } from "./in-flight-message.ts";
+import { checkReadOptions, type Reader } from "./reader.ts";
+
+/**
+ * Idle time after which a partial batch is yielded. A short time is enough, because brokers send available messages
+ * immediately.
+ */
+const quietMs = 25;
+
+/** See `Subscription.messages`. */
+export function messagesOf<T>(dispatcher: Dispatcher<T>, options: ReadOptions = {}): AsyncIterableIterator<Message<T>> {
+  checkReadOptions("messages", options);
+  return new Loop(dispatcher, options);
+}
+
+/** See `Subscription.batches`. `isFull` returns whether every partition's delivery window is full. */
+export function batchesOf<T>(
+  dispatcher: Dispatcher<T>,
+  isFull: () => boolean,
+  options: BatchOptions = {},
+): AsyncIterableIterator<Message<T>[]> {
+  checkReadOptions("batches", options);
+  const { limit = 100, forMs = 1_000, signal } = options;
+  return new Loop(dispatcher, { signal }, async (batch, reader) => {
+    const endsAt = now() + forMs;
+    while (batch.length < limit && !reader.reason) {
+      if (!dispatcher.hasQueued() && !isFull() && now() < endsAt) {
+        await waitFor(dispatcher.queueChanged(), Math.min(quietMs, endsAt - now()));
+      }
+      const delivery = dispatcher.shift();
+      if (!delivery) {
+        return;
+      }
+      batch.push(delivery);
+    }
+  });
+}
+
+/** Fills a batch that already contains its first message. */
+type Gather = (batch: Delivery[], reader: Reader) => Promise<void>;
+
+/**
+ * An async iterator over messages or batches. Yielded messages count as handled when the next value is requested, and
+ * are requeued if the loop exits early.
+ */
+class Loop<T, V> implements AsyncIterableIterator<V>, LockstepSource<V> {
+  readonly #dispatcher: Dispatcher<T>;
+  readonly #iterator: AsyncGenerator<V, void>;
+  readonly #given: { messages: InFlightMessage<T>[] } = { messages: [] };
+  #reader: Reader | undefined;
+  #calls = 0;
+
+  constructor(dispatcher: Dispatcher<T>, options: ReadOptions, gather?: Gather) {
+    this.#dispatcher = dispatcher;
+    this.#iterator = this.#read(options, gather);
+  }
+
+  async next(): Promise<IteratorResult<V, void>> {
+    if (this.#calls++ < inspectedCalls && isCalledByStream(new Error())) {
+      this.onReadAhead();
+    }
+    const result = await this.#iterator.next();
+    return result.done ? result : new LoopResult(this.#given, result.value);
+  }
+
+  return(): Promise<IteratorResult<V, void>> {
+    // Makes a pending next() resolve as done.
+    this.#reader?.end();
+    return this.#iterator.return();
+  }
+
+  throw(error: unknown): Promise<IteratorResult<V, void>> {
+    return this.#iterator.throw(error);
+  }
+
+  onReadAhead(): void {
+    const { options, events } = this.#dispatcher.config;
+    if (options.ack === "auto") {
+      const problem = `a stream may acknowledge messages of ${options.topic} before they are written, and lose them if it fails`;
+      const fix = `write them in a for await loop, pipe readable() directly to the destination, or set ack: "manual" and call ack() after each write`;
+      events.warn("STREAM_READS_AHEAD", `${problem}; ${fix}`);
+    }
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async *#read(options: ReadOptions, gather: Gather | undefined): AsyncGenerator<V, void> {
+    const dispatcher = this.#dispatcher;
+    const given = this.#given;
+    this.#reader = dispatcher.startReader(options);
+    try {
+      for (let count = 0; count !== options.limit; count++) {
+        const first = await dispatcher.take();
+        const batch = first ? [first] : [];
+        if (first && gather) {
+          await gather(batch, this.#reader);
+        }
+        if (!first || isStopped(dispatcher.state)) {
+          // close() does not wait for messages that the application has not received yet.
+          for (const delivery of batch) {
+            dispatcher.requeue(delivery);
+          }
+          return;
+        }
+        given.messages = batch.map((delivery) => dispatcher.startAttempt(delivery));
+        yield (gather ? given.messages.map(({ message }) => message) : given.messages[0]?.message) as V;
+        for (const one of given.messages) {
+          dispatcher.finish(one);
+        }
+        given.messages = [];
+      }
+    } finally {
+      for (const one of given.messages.splice(0)) {
+        one.finish("left");
+      }
+      dispatcher.endReader();
+    }
+  }
+}

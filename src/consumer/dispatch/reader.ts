@@ -1,0 +1,61 @@
+import { onAbort } from "../../lib/abort.ts";
+import { checkInteger, checkOptions, checkSignal } from "../../lib/check.ts";
+import { expireAfter } from "../../lib/timeout.ts";
+import type { Delivery } from "../delivery.ts";
+import type { ReadOptions, RunResult } from "../subscription.ts";
+
+/** What diagnostics need to know about a reader. Only `run` has the optional members. */
+export interface ReaderInfo {
+  readonly concurrency: number;
+  readonly hasHandlerTimeout?: boolean;
+  /** While a handler slot is idle, returns the messages that are waiting for an earlier message with the same key. */
+  waitingForKey?(): Delivery[];
+  /** Returns the parked messages that are still unacknowledged. */
+  parked?(): Delivery[];
+}
+
+/** The lifetime of one loop or `run`. */
+export class Reader {
+  readonly info: ReaderInfo;
+  readonly #cleanups: ((() => void) | undefined)[];
+  readonly #onEnd: () => void;
+  #reason: RunResult["reason"] | undefined;
+
+  constructor({ forMs, signal }: ReadOptions, info: ReaderInfo, onEnd: () => void) {
+    this.info = info;
+    this.#onEnd = onEnd;
+    const stopTimer = forMs === undefined ? undefined : expireAfter(() => this.end("time"), forMs);
+    this.#cleanups = [stopTimer, onAbort(signal, () => this.end("signal"))];
+  }
+
+  /** Why the reader must stop taking messages, or `undefined` while it is active. */
+  get reason(): RunResult["reason"] | undefined {
+    return this.#reason;
+  }
+
+  end(reason: RunResult["reason"] = "stopped"): void {
+    this.#reason ??= reason;
+    this.#onEnd();
+  }
+
+  onDispose(cleanup: () => void): void {
+    this.#cleanups.push(cleanup);
+  }
+
+  /** Removes the reader's timers and listeners. */
+  dispose(): void {
+    for (const cleanup of this.#cleanups) {
+      cleanup?.();
+    }
+  }
+}
+
+export function checkReadOptions(name: string, options: ReadOptions, others: string[] = []): void {
+  checkOptions(`the options of ${name}()`, options, [...others, "limit", "forMs", "signal"]);
+  const { limit = 1, forMs = 0, signal } = options;
+  checkInteger("limit", limit, 1);
+  checkInteger("forMs", forMs, 0);
+  if (signal !== undefined) {
+    checkSignal("signal", signal);
+  }
+}

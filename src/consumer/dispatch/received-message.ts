@@ -1,0 +1,136 @@
+import { toBase64 } from "../../lib/bytes.ts";
+import { checkInteger, checkOptions, checkString } from "../../lib/check.ts";
+import { parseJson } from "../../lib/json.ts";
+import { attribute } from "../../wire/attributes.ts";
+import { attributesOn } from "../../wire/control-attributes.ts";
+import { type DeadLetter, readDeadLetter } from "../dead-letters/attributes.ts";
+import type { DecodePayload } from "../decoding/payload-decoder.ts";
+import { type Delivery, offsetOf, publicId } from "../delivery.ts";
+import { checkpointOf } from "../jobs/checkpoint.ts";
+import type { Contents } from "../jobs/payload.ts";
+import type { Tasks } from "../jobs/services.ts";
+import type { Message, NackOptions } from "../message.ts";
+
+/** The in-flight attempt that receives the application's `ack` and `nack` calls. */
+export interface Attempt<T> {
+  readonly delivery: Delivery;
+  /** Decodes the payload. If `undefined`, the payload is the raw bytes. */
+  readonly decode: DecodePayload<T> | undefined;
+  readonly tasks: Tasks;
+  readonly controller: AbortController;
+  onAck(): void;
+  onNack(options: NackOptions): void;
+}
+
+const lenient = /* @__PURE__ */ new TextDecoder();
+const strict = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true });
+
+/**
+ * The public message object. Each attempt gets separate bytes and attributes, which the handler may modify. Fields are
+ * own properties, so that copies include them. Methods are closures created on access, so they can be destructured.
+ */
+export class ReceivedMessage<T> implements Message<T> {
+  static {
+    // Make `console.log` show the payload as text instead of bytes on Node, Bun and Deno.
+    for (const name of ["nodejs.util.inspect.custom", "Deno.customInspect"]) {
+      Object.defineProperty(ReceivedMessage.prototype, Symbol.for(name), { value: ReceivedMessage.prototype.toJSON });
+    }
+  }
+
+  readonly #inFlight: Attempt<T>;
+  readonly id: string;
+  readonly topic: string;
+  readonly partition: number | undefined;
+  readonly offset: number | undefined;
+  readonly key: string | undefined;
+  readonly attributes: Readonly<Record<string, string>>;
+  readonly producer: string;
+  readonly publishedAt: Date;
+  readonly attempt: number;
+  readonly deadLetter: DeadLetter | undefined;
+  declare readonly checkpoint?: Contents;
+  readonly bytes: Uint8Array;
+  declare readonly payload: T;
+
+  constructor(inFlight: Attempt<T>) {
+    const { delivery, decode } = inFlight;
+    const { message, source } = delivery;
+    this.#inFlight = inFlight;
+    this.id = publicId(delivery);
+    this.topic = source.topic;
+    this.partition = source.partition;
+    this.offset = source.isReliable() ? offsetOf(message) : undefined;
+    this.key = message.routingKey;
+    this.attributes = { ...message.attributes };
+    this.producer = message.producerName;
+    this.publishedAt = new Date(message.publishTime);
+    this.attempt = delivery.attempts;
+    this.deadLetter = readDeadLetter(message);
+    this.bytes = message.payload.slice();
+    const checkpoint = checkpointOf(delivery);
+    if (checkpoint) {
+      this.checkpoint = checkpoint;
+    }
+    if (attribute.checkpoint in message.attributes) {
+      // Remove the checkpoint attribute, so that forwarding the attributes does not attach it to another message.
+      this.attributes = attributesOn("forward", this.attributes);
+    }
+    try {
+      this.payload = decode ? decode(this.id, message, this.bytes) : (this.bytes as T);
+    } catch (error) {
+      // Not enumerable, so that the message can still be copied and logged.
+      Object.defineProperty(this, "payload", {
+        get() {
+          throw error;
+        },
+      });
+    }
+  }
+
+  /** The schema ID and version, which the CLI preserves when it copies a message. */
+  get schemaMark(): Pick<Delivery["message"], "schemaId" | "schemaVersion"> {
+    return this.#inFlight.delivery.message;
+  }
+
+  get text(): () => string {
+    return () => lenient.decode(this.bytes);
+  }
+
+  get json(): <J = unknown>() => J {
+    return <J>() => parseJson(this.text()) as J;
+  }
+
+  get reply(): Message["reply"] {
+    const attempt = this.#inFlight;
+    return (payload, options) =>
+      attempt.tasks.replies.send(attempt.delivery, attempt.controller.signal, payload, options);
+  }
+
+  get ack(): () => void {
+    return () => this.#inFlight.onAck();
+  }
+
+  get nack(): (options?: NackOptions) => void {
+    return (options = {}) => {
+      checkOptions("the options of nack()", options, ["delayMs", "reason"] satisfies (keyof NackOptions)[]);
+      const { delayMs = 0, reason = "" } = options;
+      checkInteger("delayMs", delayMs, 0);
+      checkString("reason", reason);
+      this.#inFlight.onNack(options);
+    };
+  }
+
+  /** Serializes the payload as text if it is valid UTF-8, otherwise as base64. */
+  toJSON(): object {
+    const { id, topic, partition, offset, key, attributes, producer, publishedAt, attempt, bytes } = this;
+    return { id, topic, partition, offset, key, attributes, producer, publishedAt, attempt, ...inJson(bytes) };
+  }
+}
+
+function inJson(bytes: Uint8Array): { text: string } | { base64: string } {
+  try {
+    return { text: strict.decode(bytes) };
+  } catch {
+    return { base64: toBase64(bytes) };
+  }
+}

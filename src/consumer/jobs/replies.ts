@@ -1,0 +1,158 @@
+import { DanubeError, isDanubeError } from "../../errors.ts";
+import { checkOptions } from "../../lib/check.ts";
+import { now } from "../../lib/time.ts";
+import { timeLimit } from "../../lib/timeout.ts";
+import { errorMessage } from "../../lib/user-callbacks.ts";
+import { checkSendOptions } from "../../producer/options.ts";
+import type { CreateProducer } from "../../producer/types.ts";
+import { encode, prepare } from "../../schema/encode.ts";
+import { checkSchema } from "../../schema/schema.ts";
+import { attribute } from "../../wire/attributes.ts";
+import { isKeptOn } from "../../wire/control-attributes.ts";
+import { type Delivery, publicId } from "../delivery.ts";
+import type { ReplyOptions } from "../message.ts";
+import { limitsOfCall } from "./call-limits.ts";
+import { remainingMs } from "./deadlines.ts";
+import { bytesOf } from "./payload.ts";
+import { replyProducers } from "./reply-producers.ts";
+
+const maxErrorLength = 1_000;
+
+/** Sends replies for all subscriptions of a client. `signal` is the handler's signal. */
+export interface Replies {
+  /** See `Message.reply`. */
+  send<R>(request: Delivery, signal: AbortSignal, payload: R, options?: ReplyOptions<R>): Promise<void>;
+  /**
+   * Reports a permanent handler failure to the requester, if the requester accepts error replies. Resolves with
+   * `undefined` if no requester is waiting.
+   */
+  fail(request: Delivery, signal: AbortSignal, error: unknown): Promise<"notified" | "unanswered" | undefined>;
+  /** Whether a reply to the request has failed permanently because of its reply topic. */
+  isUnreachable(request: Delivery): boolean;
+}
+
+/** A no-op implementation for subscriptions with `replies: false`. */
+export const noReplies: Replies = { send: async () => {}, fail: async () => undefined, isUnreachable: () => false };
+
+export function createReplies(createProducer: CreateProducer, sendTimeoutMs: number): Replies {
+  const withProducer = replyProducers(createProducer);
+  const answered = new WeakSet<Delivery>();
+  const unreachable = new WeakSet<Delivery>();
+
+  /** Sends a reply. The schema is not registered, because that would bind a shared reply topic to one subject. */
+  async function send<R>(
+    request: Delivery,
+    signal: AbortSignal,
+    payload: R,
+    options: ReplyOptions<R> = {},
+  ): Promise<void> {
+    checkOptions("the options of reply()", options, ["schema", "attributes"]);
+    const { schema, attributes } = options;
+    checkSendOptions({ attributes });
+    if (schema !== undefined) {
+      checkSchema(schema);
+      await prepare(schema);
+    }
+    const bytes = schema ? encode(schema, payload) : bytesOf("reply", payload);
+    const topic = request.message.attributes[attribute.replyTo];
+    if (!topic) {
+      throw new DanubeError("TOPIC_NOT_FOUND", `cannot reply to message ${publicId(request)}: it has no reply topic`);
+    }
+    try {
+      await publish(request, signal, topic, bytes, replyAttributes(request, attributes));
+    } catch (error) {
+      if (isFaultOfRequester(error)) {
+        unreachable.add(request);
+      }
+      throw error;
+    }
+    answered.add(request);
+  }
+
+  async function publish(
+    request: Delivery,
+    handler: AbortSignal,
+    topic: string,
+    bytes: Uint8Array,
+    attributes: Record<string, string>,
+  ): Promise<void> {
+    if (topic === request.source.topic) {
+      const message = `cannot reply to request ${publicId(request)}: its reply topic is the same as its request topic`;
+      throw new DanubeError("TOPIC_CONFLICT", message);
+    }
+    const leftMs = remainingMs(request);
+    if (leftMs <= 0) {
+      return;
+    }
+    const { signal: cancellation, timeoutMs } = limitsOfCall(handler, leftMs);
+    const limit = timeLimit(timeoutMs, cancellation);
+    const deadline = now() + timeoutMs;
+    // The producer must know the deadline, or it would hold the reply for too long after a failover.
+    const sendLimitMs = () => Math.max(1, Math.min(sendTimeoutMs, Math.ceil(deadline - now())));
+    try {
+      await withProducer(topic, limit.signal, ({ send }) =>
+        send(bytes, { attributes, controlAttributes: "keep", signal: limit.signal, timeoutMs: sendLimitMs() }),
+      );
+    } catch (error) {
+      const isOver = limit.isOver() || now() >= deadline;
+      if (isOver && timeoutMs === leftMs) {
+        // The request has timed out, so the requester is no longer waiting.
+        return;
+      }
+      const message = `the reply to request ${publicId(request)} was cancelled because its handler was aborted`;
+      throw isOver || limit.signal.aborted ? new DanubeError("CANCELED", message, { cause: handler.reason }) : error;
+    } finally {
+      limit.end();
+    }
+  }
+
+  async function fail(request: Delivery, signal: AbortSignal, error: unknown): ReturnType<Replies["fail"]> {
+    const { attributes } = request.message;
+    if (unreachable.has(request)) {
+      return "unanswered";
+    }
+    // If the handler failed after replying, its remaining work is unfinished, so the message must not be dropped.
+    if (!attributes[attribute.replyTo] || answered.has(request)) {
+      return undefined;
+    }
+    if (!(attribute.acceptsError in attributes)) {
+      // A job with a reply topic but no correlation ID or deadline can wait for the next run.
+      return attribute.correlation in attributes || attribute.deadline in attributes ? "unanswered" : undefined;
+    }
+    const text = errorMessage(error).slice(0, maxErrorLength).toWellFormed();
+    // The handler's span has ended, so continue the request's trace.
+    const { traceparent } = attributes;
+    return send(request, signal, "", {
+      attributes: { ...(traceparent && { traceparent }), [attribute.error]: text },
+    }).then(
+      () => "notified",
+      () => "unanswered",
+    );
+  }
+
+  return { send, fail, isUnreachable: (request) => unreachable.has(request) };
+}
+
+/**
+ * Builds a reply's attributes. If the caller forwards the request's attributes, the request's reply address and task
+ * attributes are omitted.
+ */
+function replyAttributes({ message }: Delivery, given: Readonly<Record<string, string>> = {}): Record<string, string> {
+  const { [attribute.correlation]: id, [attribute.deadline]: deadline } = message.attributes;
+  const own = Object.entries(given).filter(
+    ([name, value]) => isKeptOn("reply", name) || message.attributes[name] !== value,
+  );
+  return {
+    ...Object.fromEntries(own),
+    ...(id && { [attribute.correlation]: id }),
+    ...(deadline && { [attribute.deadline]: deadline }),
+  };
+}
+
+/** Whether a reply failed because the reply topic is invalid, missing or forbidden, or rejected the message. */
+function isFaultOfRequester(error: unknown): boolean {
+  return (
+    !isDanubeError(error) ||
+    !(error.retryable || ["CANCELED", "CLOSED", "MESSAGE_TOO_LARGE", "UNAUTHENTICATED"].includes(error.code))
+  );
+}

@@ -1,0 +1,32 @@
+import { getsAll, type SubscriptionType } from "../../../protocol/subscription-type.ts";
+import { ackTimeoutIsFixed } from "./ack-timeout-is-fixed.ts";
+import { CursorIsStoredLate } from "./cursor-is-stored-late.ts";
+import { KeySharedLosesMessages } from "./key-shared-loses-messages.ts";
+import { KeySharedNameExpires } from "./key-shared-name-expires.ts";
+import { LagIsLost } from "./lag-is-lost.ts";
+import { LagStopsSubscription } from "./lag-stops-subscription.ts";
+import { NewSubscriptionWaitsForPublish } from "./new-subscription-waits-for-publish.ts";
+import { RedeliveryWaitsForPublish } from "./redelivery-waits-for-publish.ts";
+import { ReplayGoesToFirstStream } from "./replay-goes-to-first-stream.ts";
+import { SubscribeCountsAsConnected } from "./subscribe-counts-as-connected.ts";
+import { UnreadStreamBlocksTopic } from "./unread-stream-blocks-topic.ts";
+import type { Rule } from "./workaround.ts";
+
+/** Returns the workarounds for a subscription type. To remove one, delete its file and its entry here. */
+export function rulesFor(type: SubscriptionType, isDisposable = false): Rule[] {
+  const common: Rule[] = [
+    new UnreadStreamBlocksTopic(),
+    new SubscribeCountsAsConnected(),
+    new CursorIsStoredLate(isDisposable),
+  ];
+  return type === "key-shared"
+    ? common.concat(new KeySharedNameExpires(), new KeySharedLosesMessages(), new LagStopsSubscription())
+    : common.concat(
+        getsAll(type) ? new ReplayGoesToFirstStream() : [],
+        new RedeliveryWaitsForPublish(),
+        new NewSubscriptionWaitsForPublish(),
+        ackTimeoutIsFixed,
+        new LagIsLost(),
+        new LagStopsSubscription(),
+      );
+}

@@ -1,0 +1,49 @@
+import { now } from "../../../lib/time.ts";
+import type { ConsumerRef } from "../consumer-stream.ts";
+import type { SessionView } from "../ports.ts";
+import type { Rule } from "./workaround.ts";
+
+const keptMs = 2_000;
+
+/**
+ * Danube 0.17 and earlier deliver no more messages to a key-shared consumer that was disconnected for 3 s. The consumer
+ * therefore rejoins under a new name, which is unique to the process. After a shorter disconnection, the consumer must
+ * keep its name, or its in-flight messages are lost.
+ */
+export class KeySharedNameExpires implements Rule {
+  #suffix = "";
+  #consumer: ConsumerRef | undefined;
+  #expiresAt = Number.NEGATIVE_INFINITY;
+
+  name(given: string): string {
+    if (now() > this.#expiresAt) {
+      this.#suffix = crypto.randomUUID().slice(0, 8);
+      // Keep the name until a stream has opened with it.
+      this.#expiresAt = Number.POSITIVE_INFINITY;
+    }
+    return `${given}-${this.#suffix}`;
+  }
+
+  onOpen(session: SessionView): void {
+    this.onAlive(now());
+    const previous = this.#consumer;
+    this.#consumer = session.stream;
+    if (previous && previous.consumerId !== session.stream?.consumerId) {
+      session.closing.during((signal) => disconnect(session, previous, signal)).catch(() => {});
+    }
+  }
+
+  onAlive(at: number): void {
+    this.#expiresAt = at + keptMs;
+  }
+}
+
+/**
+ * If the network has dropped a connection, the broker keeps assigning keys to the consumer of the old name. Opening and
+ * ending a stream disconnects that consumer.
+ */
+async function disconnect({ driver }: SessionView, consumer: ConsumerRef, signal: AbortSignal): Promise<void> {
+  if (await driver.isAlive(consumer, signal)) {
+    (await driver.receive(consumer, {}, signal)).end({ why: "ended" });
+  }
+}

@@ -1,0 +1,75 @@
+import { targetKey } from "../../../cluster/connections/connection-pool.ts";
+import type { Owner } from "../../../cluster/routing/ownership.ts";
+import { DanubeError } from "../../../errors.ts";
+import { withDetails } from "../../../lib/error-details.ts";
+import { sleep } from "../../../lib/timers.ts";
+import { isTimeout } from "../../../protocol/blocked-dispatcher.ts";
+import type { SessionView, Suspicion } from "../ports.ts";
+import type { Rule } from "./workaround.ts";
+
+/** The shortest interval between checks. It is randomized, because concurrent checks of replicas are inconclusive. */
+const pollMs = 750;
+
+/**
+ * On Danube 0.17 and earlier, a subscription that waits for a message executes no commands. Once 32 commands are
+ * queued, Subscribe hangs, and leaves a consumer that prevents the subscription's deletion. On an idle topic, the next
+ * publish ends the wait. If the cursor is past the end of the log, nothing does.
+ *
+ * After a timeout, the session therefore checks the subscription. While it is blocked, the session reports a stall and
+ * sends no Subscribe.
+ */
+export class NewSubscriptionWaitsForPublish implements Rule {
+  suspicion: Suspicion | undefined;
+  readonly isBlocking = true;
+  #hasTimedOut = false;
+  /** The broker that has been sent a Subscribe since the last stream opened. */
+  #subscribedTo: string | undefined;
+
+  onRetry(_: SessionView, { cause }: DanubeError): void {
+    this.#hasTimedOut ||= isTimeout(cause);
+    this.suspicion = undefined;
+  }
+
+  onOpen(): void {
+    this.#subscribedTo = undefined;
+    this.#hasTimedOut = false;
+  }
+
+  async beforeSubscribe(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
+    const prepare = async () => session.options.beforeSubscribe?.(owner, signal);
+    const mayBeBlocked = this.suspicion !== undefined || (await prepare()) === "no-response" || this.#hasTimedOut;
+    // This session's own Subscribe may have caused the block, which only its next stream ends.
+    const mayUnblock = session.stream !== undefined && this.#subscribedTo === targetKey(owner.target);
+    while (mayBeBlocked && !mayUnblock && !(await this.#isResponsive(session, owner, signal))) {
+      await sleep(pollMs * (1 + Math.random()), signal);
+    }
+    if (this.suspicion) {
+      this.suspicion = undefined;
+      // The subscription may have been deleted in the meantime.
+      await prepare();
+    }
+    this.#subscribedTo = targetKey(owner.target);
+  }
+
+  async #isResponsive(session: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
+    const state = await session.driver.commandQueue(owner, signal);
+    if (state === "blocked") {
+      this.suspicion = blocked(session.options);
+      session.options.listener.onEvent?.({ type: "blocked" });
+      if (session.isOpening) {
+        const error = new DanubeError("UNAVAILABLE", this.suspicion.message, { retryable: false });
+        throw withDetails(error, { isBlocked: true });
+      }
+    }
+    return state === "responsive";
+  }
+}
+
+function blocked({ topicName, subscription }: SessionView["options"]): Suspicion {
+  const problem = `subscription ${subscription} on ${topicName} is blocked on the broker, so this consumer cannot connect`;
+  const idle = "on an idle topic, the next publish unblocks it";
+  const command = `danube subscriptions unsubscribe ${topicName} ${subscription}`;
+  const fix = `if publishing is stalled too, close its other consumers and run "${command}", which deletes its backlog`;
+  const fallback = `if the broker refuses, run "danube topics unload ${topicName}"`;
+  return { code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${idle}; ${fix}; ${fallback}` };
+}

@@ -1,0 +1,96 @@
+import { offsetOfPartitions, type Position, seek } from "../../admin/seek.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { Target } from "../../cluster/connections/connection-pool.ts";
+import { askOwner, isUnavailableFeature, type NewFeature } from "../../cluster/routing/admin-query.ts";
+import { DanubeError } from "../../errors.ts";
+import { withDetails } from "../../lib/error-details.ts";
+import { isNonReliable } from "../../protocol/is-non-reliable.ts";
+import { forgetSubscription } from "../../protocol/subscription-epochs.ts";
+import { hasStoredCursor, recordOf } from "../../protocol/topic-admin.ts";
+import type { Ask } from "../../wire/rpc.ts";
+
+const apiHint = " or createProducer({ subscriptions })";
+const details = { options: ["from"], apiHint };
+const feature: NewFeature = {
+  name: '"from"',
+  instead: `alternatively, create the subscription before publishing, with \`danube subscriptions create\`${apiHint}`,
+  details,
+};
+
+/**
+ * Moves the cursor of a new subscription to the `from` position in one partition. This happens before the first
+ * Subscribe, so that a crash between the two calls cannot leave the cursor at the wrong position. Two replicas that
+ * start together may both seek, in which case the first replica resubscribes.
+ */
+export async function setStartPosition(
+  cluster: Cluster,
+  { topic, subscription, from = "next" }: { topic: string; subscription: string; from?: Position | undefined },
+  name: string,
+  signal: AbortSignal,
+): Promise<void> {
+  if (from === "next") {
+    return;
+  }
+  if (typeof from === "number" && name !== topic) {
+    throw offsetOfPartitions(topic);
+  }
+  const { brokers, events, attemptTimeoutMs: timeoutMs } = cluster;
+  await askOwner(cluster, feature, name, signal, async (ask, target) => {
+    const isNew = await isCertainlyNew(ask, name, subscription);
+    if (await isNonReliable(brokers, target, name, { timeoutMs, signal })) {
+      throw withDetails(
+        new DanubeError("DISPATCH_MISMATCH", `cannot use "from": ${topic} is non-reliable and does not store messages`),
+        details,
+      );
+    }
+    if (!isNew) {
+      const words = `"from" was ignored: subscription ${subscription} on ${topic} already exists and keeps its cursor`;
+      return events.warn("FROM_IGNORED", `${words}; use admin.subscriptions.seek() to move the cursor`, details);
+    }
+    forgetSubscription(topic, subscription);
+    const offset = await seek(ask, name, subscription, from);
+    if (typeof from === "number" && offset > from) {
+      const problem = `subscription ${subscription} on ${name} missed ${offset - from} message(s)`;
+      events.warn("MESSAGES_MISSED", `${problem}: offsets ${from} to ${offset - 1} are no longer retained`);
+    }
+  });
+}
+
+/**
+ * Starts a running subscription at the beginning of a newly added partition. Does nothing if the broker version or the
+ * client's permissions do not allow seeking. In that case, the producer that adds the partition emits a warning.
+ */
+export async function startAtBeginning(
+  cluster: Cluster,
+  subscription: string,
+  name: string,
+  signal: AbortSignal,
+  onRetry: (error: DanubeError) => void,
+): Promise<void> {
+  const { brokers, attemptTimeoutMs: timeoutMs } = cluster;
+  async function seekIfNew(ask: Ask, target: Target): Promise<void> {
+    const isNew = await isCertainlyNew(ask, name, subscription);
+    if (isNew && !(await isNonReliable(brokers, target, name, { timeoutMs, signal }))) {
+      await seek(ask, name, subscription, "beginning");
+    }
+  }
+  await askOwner(cluster, feature, name, signal, seekIfNew, onRetry).catch((error) => {
+    if (!isUnavailableFeature(error)) {
+      throw error;
+    }
+  });
+}
+
+/**
+ * Checks whether the subscription is known not to exist. Just after loading a topic, a broker reports a subscription
+ * that has a backlog in the same way as one that has only a failure policy.
+ */
+async function isCertainlyNew(ask: Ask, topic: string, subscription: string): Promise<boolean> {
+  const { hasPolicy, isListed } = await recordOf(ask, topic, subscription);
+  if (hasPolicy || !isListed) {
+    return !hasPolicy;
+  }
+  // The subscription has had no consumer. Either a seek gave it a cursor, or the listed entry belongs to a deleted
+  // subscription or to a subscription whose longer name the broker truncated.
+  return !(await hasStoredCursor(ask, topic, subscription));
+}

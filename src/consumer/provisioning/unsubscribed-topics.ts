@@ -1,0 +1,60 @@
+import type { Cluster } from "../../cluster/cluster.ts";
+import { nameAtBroker } from "../../cluster/topics/partition-layout.ts";
+import { setNewest } from "../../lib/bounded-collections.ts";
+import { subscriptionsOf } from "../../protocol/subscription-queries.ts";
+
+/**
+ * Tracks reliable topics that this client created and that have no subscription yet. Brokers accept messages for such a
+ * topic but do not deliver them to subscriptions created later, so the first send emits a warning.
+ */
+export interface UnsubscribedTopics {
+  add(topic: string, partitions: number): void;
+  /**
+   * Stops tracking a topic. Call this once the topic has a subscription. A subscription persists even after its
+   * consumer is closed.
+   */
+  delete(topic: string): void;
+  onSend(topic: string): void;
+}
+
+/** Maximum number of tracked topics. Bounds memory if an application creates topics without sending to them. */
+const maxTopics = 1_000;
+const listTimeoutMs = 1_000;
+
+export function watchUnsubscribedTopics(
+  { ownership, brokers, events }: Cluster,
+  hasConsumer: (topic: string) => boolean,
+): UnsubscribedTopics {
+  /** Maps each topic to its first partition, or to itself if it is not partitioned. */
+  const topics = new Map<string, string>();
+
+  async function warnUnlessSubscribed(topic: string, first: string): Promise<void> {
+    // Another client may have subscribed. Danube 0.17 or later can list the topic's subscriptions.
+    const listed = await ownership
+      .owner(first)
+      .then(({ target }) => subscriptionsOf(brokers, target, first, { timeoutMs: listTimeoutMs }))
+      .catch(() => undefined);
+    if (!listed?.length) {
+      const apiHint = " or createProducer({ subscriptions: [{ name }] })";
+      const fix = `create a subscription before publishing, with \`danube subscriptions create ${topic} NAME\`${apiHint}`;
+      const message = `new topic ${topic} has no known subscriptions, and subscriptions created later will not receive messages published now; ${fix}`;
+      events.warn("SUBSCRIPTION_MISSING", message, { apiHint });
+    }
+  }
+
+  return {
+    add(topic, partitions) {
+      setNewest(topics, topic, nameAtBroker(topic, partitions > 0 ? 0 : undefined), maxTopics);
+    },
+    delete(topic) {
+      topics.delete(topic);
+    },
+    onSend(topic) {
+      const first = topics.get(topic);
+      topics.delete(topic);
+      if (first !== undefined && !hasConsumer(topic)) {
+        void warnUnlessSubscribed(topic, first);
+      }
+    },
+  };
+}

@@ -1,0 +1,189 @@
+import { type Condition, type ConditionSource, sampleMs, stalledAfterMs } from "../cluster/health/stall-monitor.ts";
+import type { ClientContext } from "../context.ts";
+import { closedError } from "../errors.ts";
+import { createKeyedLock } from "../lib/keyed-lock.ts";
+import { countdown, waitFor } from "../lib/timeout.ts";
+import type { Producers } from "../producer/create-producer.ts";
+import type { SubscriptionHooks } from "../producer/hooks.ts";
+import type { CloseOptions } from "../producer/options.ts";
+import type { CreateProducer } from "../producer/types.ts";
+import type { RequestDeduplication } from "./deduplication/duplicate-filter.ts";
+import type { AcknowledgeHook } from "./hooks.ts";
+import type { Tasks } from "./jobs/services.ts";
+import { loadConsumer } from "./load-consumer.ts";
+import type { SubscriptionContext, TrackedSubscription } from "./open-subscription.ts";
+import { type ResolvedSubscribeOptions, resolveSubscribeOptions, type SubscribeOptions } from "./options.ts";
+import { findOnSeed } from "./provisioning/subscription-presence.ts";
+import { checkSubscriptionSupport, createMissingSubscriptions } from "./provisioning/subscription-setup.ts";
+import { watchUnsubscribedTopics } from "./provisioning/unsubscribed-topics.ts";
+import type { Subscribe, Subscription } from "./subscription.ts";
+
+/** The subscriptions of one client. */
+export interface Consumers {
+  readonly subscribe: Subscribe;
+  /** The hooks through which producers set up subscriptions. Absent in the publish-only entry points. */
+  readonly subscriptionHooks?: SubscriptionHooks;
+  readonly open: Iterable<TrackedSubscription>;
+  /** Pending `subscribe` calls. */
+  readonly opening: Iterable<ResolvedSubscribeOptions>;
+  /**
+   * Makes further `subscribe` calls fail and closes all subscriptions. Returns a promise only if there is work to wait
+   * for.
+   */
+  close(options: CloseOptions): Promise<void> | undefined;
+}
+
+export interface ConsumersOptions {
+  /** Returns the deduplication state of the current request. Set only in Workers. */
+  readonly findDeduplication?: () => RequestDeduplication;
+  /** Whether the client opens these subscriptions for itself, and can replace them. */
+  readonly isInternal?: boolean;
+  /** Loads the code for the `admin` option. Set only on runtimes that support the admin API. */
+  readonly loadRepairs?: () => Promise<Pick<SubscriptionContext, "createRepairedConsumer">>;
+  /** Creates dead-letter producers, and topics for the `create` option of `subscribe`. */
+  readonly producers: Producers;
+  /** Creates reply producers, so that telemetry records replies like the application's other messages. */
+  readonly createTracedProducer: CreateProducer;
+  /**
+   * Subscribes on behalf of the client itself. Unlike the application's subscriptions, these can be opened while the
+   * application's are closing. Default: `subscribe`.
+   */
+  readonly subscribeInternally?: Subscribe;
+  readonly onAcknowledge?: AcknowledgeHook | undefined;
+  /** Whether the first message to a new topic without subscriptions raises `SUBSCRIPTION_MISSING`. */
+  readonly warnsOfUnsubscribedTopics?: boolean;
+}
+
+/** How long `close` waits for background work by default. */
+const defaultCleanupMs = 5_000;
+/** The minimum time that `close` waits for background work, even if its timeout is shorter. */
+const minCleanupMs = 1_000;
+
+export function createConsumers(client: ClientContext, options: ConsumersOptions): Consumers {
+  const { producers, createTracedProducer, onAcknowledge, isInternal = false, loadRepairs } = options;
+  const open = new Set<TrackedSubscription>();
+  const opening = new Set<ResolvedSubscribeOptions>();
+  const background = new Set<Promise<unknown>>();
+  // Aborted before the client's close signal, because running handlers may still publish during shutdown.
+  const closing = new AbortController();
+  let tasks: Tasks | undefined;
+  let requestDeduplication: RequestDeduplication | undefined;
+  const subscribe: Subscribe = (given) => subscribeAs(isInternal, given);
+  const shared = {
+    cluster: client.cluster,
+    clusterName: client.options.seeds.toSorted().join(),
+    clientClosing: closing.signal,
+    lock: createKeyedLock(),
+    producers,
+    subscribe: options.subscribeInternally ?? subscribe,
+    open,
+    keepOpenUntil,
+    onAcknowledge,
+    isDisposable: isInternal,
+  };
+  const unsubscribed = options.warnsOfUnsubscribedTopics
+    ? watchUnsubscribedTopics(client.cluster, hasConsumer)
+    : undefined;
+
+  async function subscribeAs<T>(isInternal: boolean, given: SubscribeOptions<T>): Promise<Subscription<T>> {
+    const resolved = resolveSubscribeOptions(given, client.options);
+    if (closing.signal.aborted) {
+      throw closedError("the client");
+    }
+    const subscribing = openSubscription<T>(resolved, isInternal);
+    const pending = pendingSubscribe(resolved, isInternal);
+    client.cluster.stalls.watch(pending);
+    keepOpenUntil(subscribing);
+    opening.add(resolved);
+    try {
+      const subscription = await subscribing;
+      unsubscribed?.delete(resolved.topic);
+      return subscription;
+    } finally {
+      opening.delete(resolved);
+      client.cluster.stalls.unwatch(pending);
+    }
+  }
+
+  async function openSubscription<T>(
+    resolved: ResolvedSubscribeOptions,
+    isInternal: boolean,
+  ): Promise<Subscription<T>> {
+    requestDeduplication ??= options.findDeduplication?.();
+    const [{ OpenSubscription, createTasks }, repairs] = await Promise.all([
+      loadConsumer(),
+      resolved.admin && loadRepairs?.(),
+    ]);
+    tasks ??= createTasks(client, createTracedProducer);
+    const createRepairedConsumer = repairs?.createRepairedConsumer;
+    const context = { ...shared, isInternal, tasks, requestDeduplication, createRepairedConsumer };
+    return new OpenSubscription<T>(context, resolved).open();
+  }
+
+  function hasConsumer(topic: string): boolean {
+    return [...opening, ...[...open].map(({ options }) => options)].some((consumer) => consumer.topic === topic);
+  }
+
+  function keepOpenUntil(work: Promise<unknown>): void {
+    const settled: Promise<unknown> = work.catch(() => {}).then(() => background.delete(settled));
+    background.add(settled);
+  }
+
+  async function backgroundDone(): Promise<void> {
+    while (background.size > 0) {
+      await Promise.all(background);
+    }
+  }
+
+  async function closeAll(closeOptions: CloseOptions): Promise<void> {
+    const remainingMs = countdown(closeOptions.timeoutMs);
+    await Promise.all([...open].map((subscription) => subscription.close(closeOptions)));
+    await waitFor(backgroundDone(), Math.max(minCleanupMs, remainingMs() ?? defaultCleanupMs));
+  }
+
+  const subscribeForProducer: Subscribe = (given) => subscribeAs(true, given);
+  const setup = { ...client, closing: closing.signal, subscribe: subscribeForProducer };
+  return {
+    subscribe,
+    subscriptionHooks: {
+      checkSupport: (producerOptions, signal) => checkSubscriptionSupport(setup, producerOptions, signal),
+      findOnSeed: (producerOptions, signal) => findOnSeed(client.cluster, producerOptions, signal),
+      createMissing: (producerOptions, topic, timeoutMs) =>
+        createMissingSubscriptions(setup, producerOptions, topic, timeoutMs),
+      onTopicCreated: (topic, partitions) => unsubscribed?.add(topic, partitions),
+      onFirstSend: (topic) => unsubscribed?.onSend(topic),
+    },
+    open,
+    opening,
+    close(closeOptions) {
+      closing.abort();
+      return open.size + background.size > 0 ? closeAll(closeOptions) : undefined;
+    },
+  };
+}
+
+/**
+ * Reports a `subscribe` call that has not resolved. An application is not ready until its subscriptions are open, except
+ * for the temporary ones that it opens per request. The client's own subscriptions count once they take too long.
+ */
+function pendingSubscribe(
+  { topic, subscription, temporary }: ResolvedSubscribeOptions,
+  isInternal: boolean,
+): ConditionSource {
+  let waitedMs = 0;
+  return {
+    sample() {
+      waitedMs += sampleMs;
+      return true;
+    },
+    conditions(): Condition[] {
+      if (!isInternal) {
+        return temporary ? [] : [{ level: "unready", topic, message: `subscribe() to ${topic} has not resolved` }];
+      }
+      const message = `subscription ${subscription} on ${topic} could not be opened for ${waitedMs / 1_000} s; check that the topic exists and that its broker is running`;
+      return waitedMs >= stalledAfterMs
+        ? [{ code: "RECEIVE_STALLED", level: "unready", topic, subscription, message }]
+        : [];
+    },
+  };
+}

@@ -1,0 +1,117 @@
+import type { Danube } from "../client/danube.ts";
+import { nameAtBroker } from "../cluster/topics/partition-layout.ts";
+import type { Message } from "../consumer/message.ts";
+import type { Subscription } from "../consumer/subscription.ts";
+import { now } from "../lib/time.ts";
+import { placeAttributes } from "./conventions.ts";
+import type { Measurement, Source } from "./sources.ts";
+
+/** Counts the pending sends for a topic. */
+export interface Outbox {
+  queued: number;
+  inFlight: number;
+  /** The broker to which the latest message was sent. */
+  url?: string;
+  /** Prevents the `ClientReadings` from being garbage-collected while the outbox is in use. */
+  readonly of: ClientReadings;
+}
+
+export class ClientReadings implements Source {
+  readonly #status: Danube["status"];
+  readonly #outboxes = new Map<string, Outbox>();
+  /** Stalls that have ended. They are reported as 0, because OpenTelemetry treats an unreported value as unchanged. */
+  readonly #pastStalls = new Map<string, Measurement>();
+
+  constructor({ status }: Danube) {
+    this.#status = status;
+  }
+
+  outbox(topic: string): Outbox {
+    const outbox = this.#outboxes.get(topic) ?? { queued: 0, inFlight: 0, of: this };
+    this.#outboxes.set(topic, outbox);
+    return outbox;
+  }
+
+  read(): Measurement[] {
+    const { counters, stalls = [] } = this.#status();
+    const { retries, recoveries } = counters;
+    const current = stalls.map(({ code, topic, subscription }): Measurement => {
+      const attributes = { ...placeAttributes({ topic, subscription }), "messaging.danube.stall.code": code };
+      this.#pastStalls.set(JSON.stringify(attributes), { name: "stalls", value: 0, attributes });
+      return { name: "stalls", value: 1, attributes };
+    });
+    const attributes = placeAttributes({});
+    return [
+      { name: "retries", value: retries, attributes },
+      { name: "recoveries", value: recoveries, attributes },
+      ...current,
+      ...this.#pastStalls.values(),
+      ...[...this.#outboxes].flatMap(([topic, { queued, inFlight }]): Measurement[] => {
+        const ofTopic = placeAttributes({ topic });
+        return [
+          { name: "queued", value: queued, attributes: ofTopic },
+          { name: "inFlight", value: inFlight, attributes: ofTopic },
+        ];
+      }),
+    ];
+  }
+}
+
+/** How long broker URLs are cached. Topics rarely move, and reading the status for each message is too expensive. */
+const trustMs = 1_000;
+
+const states = ["attached", "standby", "recovering"] as const;
+
+export class SubscriptionReadings implements Source {
+  readonly #status: Subscription["status"];
+  /** Number of redeliveries to the application. */
+  redelivered = 0;
+  #maxMissed = 0;
+  /** Broker URLs, keyed by topic or partition name. */
+  readonly #urls = new Map<string, string>();
+  #urlsReadAt = Number.NEGATIVE_INFINITY;
+
+  constructor({ status }: Pick<Subscription, "status">) {
+    this.#status = status;
+  }
+
+  /** Returns the URL of the broker that delivered the messages, or `undefined` if they came from different brokers. */
+  urlOf(messages: readonly Pick<Message, "topic" | "partition">[]): string | undefined {
+    if (now() - this.#urlsReadAt >= trustMs) {
+      this.#urlsReadAt = now();
+      for (const { topic, url } of this.#status().partitions) {
+        if (url !== undefined) {
+          this.#urls.set(topic, url);
+        }
+      }
+    }
+    const urls = messages.map(({ topic, partition }) => this.#urls.get(nameAtBroker(topic, partition)));
+    return urls.every((url) => url === urls[0]) ? urls[0] : undefined;
+  }
+
+  read(): Measurement[] {
+    const { topic, subscription, partitions, ...status } = this.#status();
+    const attributes = placeAttributes({ topic, subscription });
+    // The status decreases when messages are recovered, but a counter must not.
+    this.#maxMissed = Math.max(this.#maxMissed, status.missed);
+    return [
+      { name: "redelivered", value: this.redelivered, attributes },
+      { name: "missed", value: this.#maxMissed, attributes },
+      ...(["setAside", "deadLettered", "dropped", "duplicates"] as const).map(
+        (name): Measurement => ({ name, value: status[name], attributes }),
+      ),
+      {
+        name: "unacknowledged",
+        value: partitions.reduce((sum, { unacknowledged }) => sum + unacknowledged, 0),
+        attributes,
+      },
+      ...states.map(
+        (state): Measurement => ({
+          name: "partitions",
+          value: partitions.filter((partition) => partition.state === state).length,
+          attributes: { ...attributes, "messaging.danube.partition.state": state },
+        }),
+      ),
+    ];
+  }
+}

@@ -1,0 +1,52 @@
+import { setNewest } from "../../lib/bounded-collections.ts";
+import { now } from "../../lib/time.ts";
+import type { Schema } from "../../schema/schema.ts";
+import type { ResolvedProducerOptions } from "../options.ts";
+import type { BrokerProducer } from "../setup/registration.ts";
+import { partitionsTrustMs, type TopicProducersState } from "./snapshot.ts";
+
+/** Caches the producers created by earlier requests of a Worker, so that `createProducer` can skip its broker calls. */
+export interface KnownProducers {
+  find(options: ResolvedProducerOptions): TopicProducersState | undefined;
+  add(options: ResolvedProducerOptions, state: TopicProducersState): void;
+}
+
+interface Entry {
+  readonly state: TopicProducersState;
+  readonly addedAt: number;
+  /** The broker-side producers at the time this entry was added. Used to detect that a producer has been recreated. */
+  readonly original: readonly (BrokerProducer | undefined)[];
+}
+
+/** Maximum number of cached producers per schema. Evicted entries are recreated on use. */
+const maxEntries = 1_000;
+
+export function createKnownProducers(): KnownProducers {
+  // Keyed by schema identity, because schemas that look equal may encode differently.
+  const bySchema = new WeakMap<Schema<never, unknown>, Map<string, Entry>>();
+  return {
+    find(options) {
+      const entry = bySchema.get(options.schema)?.get(keyOf(options));
+      return entry && isValid(entry, options) ? entry.state : undefined;
+    },
+    add(options, state) {
+      const entries = bySchema.get(options.schema) ?? new Map<string, Entry>();
+      bySchema.set(options.schema, entries);
+      const original = state.producers.map(({ current }) => current);
+      setNewest(entries, keyOf(options), { state, addedAt: now(), original }, maxEntries);
+    },
+  };
+}
+
+function keyOf({ topic, name, partitions, dispatch, access, subscriptions }: ResolvedProducerOptions): string {
+  return JSON.stringify([topic, name, partitions, dispatch, access, subscriptions]);
+}
+
+function isValid({ state, addedAt, original }: Entry, options: ResolvedProducerOptions): boolean {
+  const mayHaveGrown = options.partitions === undefined && state.partitions > 0 && now() - addedAt >= partitionsTrustMs;
+  // Recreating a producer may also have recreated its topic, in which case the topic's subscriptions are gone.
+  const mustBeOriginal = Boolean(options.subscriptions?.length);
+  return (
+    !mayHaveGrown && state.producers.every(({ current }, i) => current && (!mustBeOriginal || current === original[i]))
+  );
+}

@@ -1,0 +1,131 @@
+import type { ClientContext } from "../context.ts";
+import { closedError } from "../errors.ts";
+import { createDeadlines } from "../lib/deadlines.ts";
+import { checkRegistered } from "../schema/schema.ts";
+import type { KnownProducers } from "./cache/memory-cache.ts";
+import type { ProducerStateStore } from "./cache/snapshot.ts";
+import type { WatchGrowth } from "./diagnostics/growth-watcher.ts";
+import { SendStalls, type Silences } from "./diagnostics/send-stalls.ts";
+import { createNumbering, createProducerHandle, type ProducerHandle, type ProducerParts } from "./handle.ts";
+import type { SendAttemptHook, SubscriptionHooks } from "./hooks.ts";
+import {
+  type CloseOptions,
+  type ProducerOptions,
+  type ResolvedProducerOptions,
+  resolveProducerOptions,
+} from "./options.ts";
+import type { QueueEntry } from "./pipeline/queue-entry.ts";
+import type { RouteFor } from "./routing.ts";
+import { createAccessControl } from "./setup/access.ts";
+import { createTopic, setUpProducer } from "./setup/initialize.ts";
+import { releaseTopicProducers, resumeTopicProducers, stateOf, type TopicProducers } from "./setup/partition-set.ts";
+import { purposeOf } from "./setup/purpose.ts";
+import { createOpenProducers } from "./tracker.ts";
+import type { ProducerStatus } from "./types.ts";
+
+/** Creates, tracks and closes the producers of one client. */
+export interface Producers {
+  /** Implements `createProducer`. The `hooks` argument is required if the `subscriptions` option is used. */
+  create<T>(options: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>>;
+  /** Resumes a producer that another request of a Worker created. Does no I/O. */
+  resume<T>(parts: ProducerParts): ProducerHandle<T>;
+  /** Creates a topic if it is missing. */
+  createTopic(options: ProducerOptions): Promise<void>;
+  status(): ProducerStatus[];
+  close(options: CloseOptions): Promise<void>;
+}
+
+export interface ProducersOptions {
+  /** The `cache` option of `connect`. */
+  readonly cache: ProducerStateStore | undefined;
+  /** Producers set up by earlier requests. Set only in Workers, where each request has a separate client. */
+  readonly known: KnownProducers | undefined;
+  readonly routeFor: RouteFor;
+  readonly silences: Silences;
+  readonly watchGrowth: WatchGrowth;
+  readonly onSendAttempt: SendAttemptHook | undefined;
+}
+
+export function createProducers(
+  client: ClientContext,
+  { cache, known, routeFor, silences, watchGrowth, onSendAttempt }: ProducersOptions,
+): Producers {
+  const deadlines = createDeadlines<QueueEntry>((entry) => entry.listener.expired(entry));
+  const sendStalls = new SendStalls(client.cluster, silences);
+  const context = { ...client, cache, deadlines, sendStalls, onSendAttempt };
+  const acquireAccess = createAccessControl();
+  // Workers do not use weak references: finalizers run outside any request, and producers end with their request.
+  const open = createOpenProducers(known === undefined);
+
+  async function create<T>(given: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>> {
+    const options = resolveProducerOptions(given, context.options);
+    // The caller may reuse the object while the producer is being set up.
+    const chosen = {
+      topic: options.topic,
+      partitions: options.partitions,
+      route: given.route,
+      purpose: purposeOf(given),
+    };
+    throwIfClosed();
+    checkRegistered(options.schema);
+
+    const releaseAccess = acquireAccess(options.topic, options.access);
+    const topicProducers = await findOrSetUp(options, hooks).catch((error) => {
+      releaseAccess();
+      throw error;
+    });
+    if (context.closing.aborted) {
+      releaseTopicProducers(topicProducers);
+      throw closedError("the client");
+    }
+    if (options.access === "exclusive") {
+      context.cluster.events.warn("ACCESS_NOT_ENFORCED", `${options.topic}: brokers do not enforce exclusive access`);
+    }
+
+    if (topicProducers.partitions > 0 && !chosen.route) {
+      options.route = routeFor(options.topic);
+    }
+    const growth = watchGrowth(chosen, topicProducers);
+    const parts = { options, topicProducers, numbering: createNumbering(), growth };
+    const handle = createProducerHandle<T>(context, parts, hooks?.onFirstSend);
+    open.add(handle, releaseAccess);
+    return handle;
+  }
+
+  async function findOrSetUp(options: ResolvedProducerOptions, hooks?: SubscriptionHooks): Promise<TopicProducers> {
+    const state = options.signal?.aborted ? undefined : known?.find(options);
+    if (state) {
+      return resumeTopicProducers(context, options, state);
+    }
+    const topicProducers = await sendStalls.whileCreating(options, () => setUpProducer(context, options, hooks));
+    known?.add(options, stateOf(topicProducers));
+    return topicProducers;
+  }
+
+  function resume<T>(parts: ProducerParts): ProducerHandle<T> {
+    const { options, topicProducers: original } = parts;
+    throwIfClosed();
+    const releaseAccess = acquireAccess(options.topic, options.access);
+    const topicProducers = resumeTopicProducers(context, options, stateOf(original));
+    const handle = createProducerHandle<T>(context, { ...parts, topicProducers });
+    open.add(handle, releaseAccess);
+    return handle;
+  }
+
+  function throwIfClosed(): void {
+    if (context.closing.aborted) {
+      throw closedError("the client");
+    }
+  }
+
+  return {
+    create,
+    resume,
+    createTopic: async (options) => createTopic(context, resolveProducerOptions(options, context.options)),
+    status: () => open.all().map(({ status }) => status()),
+    async close(options) {
+      await Promise.all(open.all().map(({ close }) => close(options)));
+      deadlines.close();
+    },
+  };
+}

@@ -1,0 +1,214 @@
+import type { Cluster } from "../../cluster/cluster.ts";
+import {
+  type ConditionSource,
+  type StallReport,
+  sampleMs,
+  stalledAfterMs,
+} from "../../cluster/health/stall-monitor.ts";
+import { isBrokerDown } from "../../cluster/routing/failovers.ts";
+import { type DanubeError, isDanubeError } from "../../errors.ts";
+import { setNewest } from "../../lib/bounded-collections.ts";
+import { now } from "../../lib/time.ts";
+import type { ResolvedProducerOptions } from "../options.ts";
+import { watchRetries } from "./retried-failure.ts";
+
+/** Where messages go: a partition, a non-partitioned topic, or a producer that is still being created. */
+export interface Destination {
+  /** The key of the destination. Equal to the partition or topic name, unless a producer is being created. */
+  readonly name: string;
+  /** Topic name, without the partition suffix. */
+  readonly topic: string;
+}
+
+/** A period in which calls to a destination have failed or waited, and none got a response. */
+interface Silence {
+  readonly topic: string;
+  since: number;
+  /** The time until which the silence is reported as a stall. */
+  stalledUntil: number;
+  cause: DanubeError | undefined;
+  /** Set if only a creation has waited so far. The silence ends then, unless a send continues it. */
+  expiresAt?: number | undefined;
+}
+
+/**
+ * The silences of a client, by destination name. The name of a partitioned topic stands for all of its partitions,
+ * because rare sends may each go to another one. Plain data, so that the requests of a Worker can share it.
+ */
+export type Silences = Map<string, Silence>;
+
+/** An evicted silence starts again with the next failure, which delays its report. */
+const maxSilences = 10_000;
+/**
+ * How long a stall outlasts its last pending call. An unready process gets no requests, so it cannot show recovery by
+ * sending.
+ */
+const lingerMs = 10_000 - sampleMs;
+/** After an earlier failure, a call that has waited this long shows that the silence continues. */
+const continuedAfterMs = 5_000;
+/** A call that the application abandons sooner than this says nothing about the broker. */
+const minAbandonedMs = 1_000;
+
+/** Reports `SEND_STALLED` per topic, because producers may be too short-lived, and sends too rare, to notice a stall. */
+export class SendStalls implements ConditionSource {
+  readonly #cluster: Cluster;
+  readonly #silences: Silences;
+  #isWatched = false;
+
+  constructor(cluster: Cluster, silences: Silences) {
+    this.#cluster = cluster;
+    this.#silences = silences;
+  }
+
+  /** Called for every message that a broker acknowledges. */
+  onResponse({ name, topic }: Destination): void {
+    if (this.#silences.size > 0) {
+      this.#silences.delete(name);
+      this.#silences.delete(topic);
+    }
+  }
+
+  /** Called for a call that has failed after `waitedMs`. `cause` is the failure that it was retrying. */
+  onFailure(destination: Destination, waitedMs: number, error: unknown, cause: DanubeError | undefined): void {
+    const { code, retryable, outcome } = isDanubeError(error) ? error : ({} as Partial<DanubeError>);
+    if (code === "CANCELED" || code === "CLOSED") {
+      if (waitedMs >= minAbandonedMs) {
+        this.#record(destination, waitedMs, cause);
+      }
+    } else if (retryable || outcome === "unknown") {
+      this.#record(destination, waitedMs, cause);
+    } else {
+      // A definite rejection tells the caller what is wrong.
+      this.onResponse(destination);
+    }
+  }
+
+  /** Called at each sample while calls are pending, with the time for which they have had no response. */
+  onWaiting(destination: Destination, waitedMs: number, cause: DanubeError | undefined): void {
+    const silence = this.#current(destination.name) ?? this.#current(destination.topic);
+    if (waitedMs >= stalledAfterMs || (silence && (isStalled(silence) || waitedMs >= continuedAfterMs))) {
+      this.#record(destination, waitedMs, cause);
+    }
+  }
+
+  /** Tracks the creation of a producer, which a short-lived producer needs before every send. */
+  async whileCreating<T>({ topic, schema }: ResolvedProducerOptions, create: () => Promise<T>): Promise<T> {
+    const { stalls, events, brokers } = this.#cluster;
+    const destination = { name: creationOf(topic), topic };
+    const latestFailure = watchRetries(events, topic, schema.subject);
+    const startedAt = now();
+    let waitedMs = 0;
+    const source: ConditionSource = {
+      sample: () => {
+        waitedMs += sampleMs;
+        const cause = latestFailure();
+        // A creation takes several round trips, and each may queue behind the client's messages on a slow link.
+        if (!brokers.isTransferring() || (cause && isBrokerDown(cause))) {
+          this.onWaiting(destination, waitedMs, cause);
+        }
+        return true;
+      },
+      conditions: () => [],
+    };
+    stalls.watch(source);
+    try {
+      const created = await create();
+      this.#onCreated(destination, startedAt, latestFailure());
+      return created;
+    } catch (error) {
+      this.onFailure(destination, now() - startedAt, error, latestFailure());
+      throw error;
+    } finally {
+      stalls.unwatch(source);
+    }
+  }
+
+  sample(): boolean {
+    this.#isWatched = [...this.#silences.values()].some(isStalled);
+    return this.#isWatched;
+  }
+
+  conditions(): StallReport[] {
+    const byTopic = new Map<string, Map<string, Silence>>();
+    for (const [name, silence] of this.#silences) {
+      if (isStalled(silence)) {
+        byTopic.set(silence.topic, (byTopic.get(silence.topic) ?? new Map<string, Silence>()).set(name, silence));
+      }
+    }
+    return [...byTopic].map(([topic, silences]) => {
+      return { code: "SEND_STALLED", level: "unready", topic, message: this.#describe(topic, silences) };
+    });
+  }
+
+  #current(name: string): Silence | undefined {
+    const silence = this.#silences.get(name);
+    return silence?.expiresAt === undefined || now() < silence.expiresAt ? silence : undefined;
+  }
+
+  /** A send that follows a creation has already waited for as long as the creation lacked a broker. */
+  #onCreated({ name, topic }: Destination, startedAt: number, cause: DanubeError | undefined): void {
+    const since = this.#silences.get(name)?.since ?? (cause && isBrokerDown(cause) ? startedAt : undefined);
+    this.#silences.delete(name);
+    const current = this.#current(topic);
+    if (since !== undefined && (!current || since < current.since)) {
+      const silence = current ?? { topic, stalledUntil: 0, cause: undefined, expiresAt: now() + stalledAfterMs };
+      setNewest(this.#silences, topic, { ...silence, since }, maxSilences);
+    }
+  }
+
+  #record({ name, topic }: Destination, waitedMs: number, cause: DanubeError | undefined): void {
+    this.#extend(name, topic, waitedMs, cause);
+    if (name !== creationOf(topic) || this.#current(topic)) {
+      this.#extend(topic, topic, waitedMs, cause);
+    }
+  }
+
+  #extend(name: string, topic: string, waitedMs: number, cause: DanubeError | undefined): void {
+    const silence: Silence = this.#current(name) ?? { topic, since: now(), stalledUntil: 0, cause };
+    silence.since = Math.min(silence.since, now() - waitedMs);
+    silence.expiresAt = undefined;
+    silence.cause = cause ?? silence.cause;
+    setNewest(this.#silences, name, silence, maxSilences);
+    if (now() - silence.since < stalledAfterMs) {
+      return;
+    }
+    const isNew = !isStalled(silence);
+    silence.stalledUntil = now() + lingerMs;
+    // In a Worker, only the request that detects the stall warns about it, and may end before the next sample. Further
+    // stalls wait for that sample, because an outage can stall thousands of topics at once.
+    if (isNew && !this.#isWatched) {
+      this.#isWatched = true;
+      this.#cluster.stalls.watch(this);
+      this.#cluster.stalls.check(this);
+    }
+  }
+
+  #describe(topic: string, byName: ReadonlyMap<string, Silence>): string {
+    const silences = [...byName.values()];
+    const partitions = [...byName.keys()].filter((name) => name !== creationOf(topic) && name !== topic).sort();
+    const names = partitions.length === 0 && byName.has(topic) ? [topic] : partitions;
+    const seconds = Math.round((now() - Math.min(...silences.map(({ since }) => since))) / 1_000);
+    const problem =
+      names.length > 0
+        ? `no message to ${names.join(", ")} was acknowledged for ${seconds} s`
+        : `no producer for ${topic} could be created for ${seconds} s`;
+    const tokenFailure = this.#cluster.tokenOutage()?.error;
+    if (tokenFailure) {
+      return `${problem} (${tokenFailure.message}); check the token service`;
+    }
+    const cause = silences.find(({ cause }) => cause)?.cause;
+    const blocked =
+      "; if it is running, a subscription may be blocking the topic (a known issue after a failover on Danube 0.15 and earlier) until it is repaired or deleted";
+    const mayBeBlocked = names.length > 0 && (!cause || cause.code === "TIMEOUT");
+    const fix = `check the broker${mayBeBlocked ? blocked : ""}`;
+    return `${problem} (${cause?.message ?? "no response from the broker"}); ${fix}`;
+  }
+}
+
+function creationOf(topic: string): string {
+  return `create ${topic}`;
+}
+
+function isStalled({ stalledUntil }: Silence): boolean {
+  return now() < stalledUntil;
+}

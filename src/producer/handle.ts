@@ -1,0 +1,259 @@
+import { closedError, withOutcome } from "../errors.ts";
+import { jsonable } from "../lib/bigint-json.ts";
+import { now } from "../lib/time.ts";
+import { syncResult } from "../lib/user-callbacks.ts";
+import { type Codec, encode } from "../schema/encode.ts";
+import { givenIdAttribute, sentIdAttribute } from "./deduplication-id.ts";
+import { givenAttributes } from "./diagnostics/forwarded-attributes.ts";
+import { checkGrowth, type GrowthWatch } from "./diagnostics/growth-watcher.ts";
+import { encodedPayloadOf } from "./lazy/encoded-payload.ts";
+import { encodeMessage, type MessageId, NewMessageId } from "./message.ts";
+import { encodedSize, type MessageFields, noAttributes, releaseAddress } from "./message-encoder.ts";
+import {
+  type CloseOptions,
+  checkCloseOptions,
+  checkSendOptions,
+  type ResolvedProducerOptions,
+  type SendOptions,
+} from "./options.ts";
+import { tooLarge } from "./pipeline/partition-sender.ts";
+import { sendAborted } from "./pipeline/queue-entry.ts";
+import { queueFull } from "./pipeline/queue-limit.ts";
+import { createSendPipeline, type SendContext, type SendPipeline } from "./pipeline/send-pipeline.ts";
+import { type Closing, closeSendQueue, type SendPartition } from "./pipeline/send-queue.ts";
+import type { RoutedMessage } from "./routing.ts";
+import type { TopicProducers } from "./setup/partition-set.ts";
+import type { TopicProducer } from "./setup/registration.ts";
+import { withTaskAttributes } from "./task-attributes.ts";
+import type { Producer, ProducerStatus } from "./types.ts";
+import { createWritable } from "./writable.ts";
+
+/** The session ID and sequence counter for message IDs. In a Worker, these are shared across requests. */
+export interface Numbering {
+  readonly session: string;
+  /** The sequence number of the latest message. */
+  sequence: number;
+}
+
+/** The data that a producer is built from. In a Worker, other requests use it to build an equivalent producer. */
+export interface ProducerParts {
+  readonly options: ResolvedProducerOptions;
+  readonly topicProducers: TopicProducers;
+  readonly numbering: Numbering;
+  readonly growth: GrowthWatch | undefined;
+}
+
+/** A producer together with its client-internal members. */
+export interface ProducerHandle<T = never> {
+  readonly producer: Producer<T>;
+  readonly parts: ProducerParts;
+  status(): ProducerStatus;
+  /** Sets the listener to call when the producer has closed, replacing any previous one. */
+  onClosed(listener: () => void): void;
+}
+
+/** Creates the public `Producer` object after its broker-side producers have been created. Performs no I/O. */
+export function createProducerHandle<T>(
+  context: SendContext,
+  parts: ProducerParts,
+  onFirstSend?: (topic: string) => void,
+): ProducerHandle<T> {
+  const { cluster } = context;
+  const { maxMessageBytes } = context.options;
+  const { options, numbering, growth } = parts;
+  const { topic, name, route, sendTimeoutMs, deduplicate } = options;
+  const { partitions, all: topicProducers } = parts.topicProducers;
+  const { session } = numbering;
+  let pipeline: SendPipeline | undefined;
+  let listener: (() => void) | undefined;
+  let closed: Closing | undefined;
+  // Message counts carried over from pipelines that were freed while idle.
+  const past = { acknowledged: 0, failed: 0 };
+  let sequenceAtSweep = 0;
+
+  function ensurePipeline(): SendPipeline {
+    if (!pipeline) {
+      pipeline = createSendPipeline(context, options, topicProducers);
+      cluster.sweeper.add(releaseIfIdle);
+    }
+    return pipeline;
+  }
+
+  /** Frees the pipeline if nothing was sent since the last sweep. Returns whether sweeping can stop. */
+  function releaseIfIdle(): boolean {
+    const idle = sequenceAtSweep === numbering.sequence && pipeline?.limit.messages() === 0;
+    sequenceAtSweep = numbering.sequence;
+    if (idle && pipeline && !closed) {
+      past.acknowledged += pipeline.queue.acknowledged();
+      past.failed += pipeline.queue.failed();
+      pipeline = undefined;
+      for (const topicProducer of topicProducers) {
+        releaseAddress(topicProducer.latest().address);
+      }
+    }
+    return !pipeline || closed !== undefined;
+  }
+
+  // Not async, so that a caller awaiting the last send resumes before a caller awaiting `flush()`.
+  function send(payload: T, sendOptions: SendOptions = noOptions): Promise<MessageId> {
+    try {
+      return enqueue(payload, sendOptions);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  function enqueue(payload: T, sendOptions: SendOptions): Promise<MessageId> {
+    if (sendOptions !== noOptions) {
+      checkSendOptions(sendOptions);
+    }
+    const { key, signal, deduplicationId, timeoutMs = sendTimeoutMs } = sendOptions;
+    const attributes = withTaskAttributes(givenAttributes(sendOptions, cluster.events), sendOptions);
+    throwIfClosedOrAborted(signal);
+    const partition = partitions === 0 ? undefined : partitionOf({ key, attributes: attributes ?? noAttributes });
+    const topicProducer = topicProducers[partition ?? 0] as TopicProducer;
+    const { address, codec } = topicProducer.latest();
+    const bytes = encodedPayloadOf(sendOptions) ?? encode(codec as Codec<T>, payload);
+    const queuedAt = now();
+    // Check before sending, so that the response arrives before a Worker's request ends with its send.
+    if (growth && (queuedAt >= growth.dueAt || !growth.hasSent)) {
+      checkGrowth(growth, cluster, topicProducer);
+    }
+    // `route`, the schema's encoder or a token function may have closed the producer or aborted the signal.
+    throwIfClosedOrAborted(signal);
+    const sequence = numbering.sequence + 1;
+    const publishTime = Date.now();
+    const fields: MessageFields = {
+      payloadLength: bytes.length,
+      attributes:
+        attributes || deduplicate || deduplicationId !== undefined
+          ? {
+              ...attributes,
+              ...(deduplicate && sentIdAttribute(session, sequence, publishTime)),
+              ...(deduplicationId !== undefined && givenIdAttribute(deduplicationId, topic, publishTime)),
+            }
+          : noAttributes,
+      key,
+      sequence,
+      publishTime,
+    };
+    const size = encodedSize(fields, address);
+    if (size > maxMessageBytes) {
+      throw tooLarge(size, maxMessageBytes);
+    }
+    const { limit, queue, partitions: destinations, progress } = ensurePipeline();
+    if (!limit.enter(size)) {
+      throw queueFull(topic, limit);
+    }
+    numbering.sequence = sequence;
+    const message = encodeMessage(fields, bytes, codec, address, size);
+    const destination = destinations[partition ?? 0] as SendPartition;
+    const id = new NewMessageId(topic, partition, name, session, sequence);
+    const settled = queue.add(message, queuedAt, timeoutMs, signal, destination, id);
+    progress.onSend();
+    if (sequence === 1) {
+      onFirstSend?.(topic);
+    }
+    return settled;
+  }
+
+  /** Calls `route` and validates the result. An invalid index is a programming error, so it throws a `TypeError`. */
+  function partitionOf(message: RoutedMessage): number {
+    const index = syncResult(route(message, partitions));
+    if (!Number.isInteger(index) || index < 0 || index >= partitions) {
+      throw new TypeError(`"route" must return an integer from 0 to ${partitions - 1}; received ${String(index)}`);
+    }
+    return index;
+  }
+
+  function throwIfClosedOrAborted(signal: AbortSignal | undefined): void {
+    if (closed) {
+      throw withOutcome(closedError(`the producer of ${topic}`), "not-sent");
+    }
+    if (signal?.aborted) {
+      throw sendAborted(signal);
+    }
+  }
+
+  async function close(closeOptions: CloseOptions = {}): Promise<void> {
+    checkCloseOptions(closeOptions);
+    closed ??= beginClose();
+    if (closeOptions.timeoutMs !== undefined) {
+      closed.giveUpAfter(closeOptions.timeoutMs);
+      for (const { sender } of pipeline?.partitions ?? []) {
+        sender.closeWithin(closeOptions.timeoutMs);
+      }
+    }
+    await closed.done;
+  }
+
+  function beginClose(): Closing {
+    // Avoid ensurePipeline(), which would make the sweeper retain a closed producer that never sent anything.
+    const { limit, queue, progress } = pipeline ?? createSendPipeline(context, options, topicProducers);
+    const begun = closeSendQueue(topic, queue);
+    // Release `ready()` waiters; their next `send` rejects with CLOSED.
+    limit.releaseAll();
+    void begun.done.then(() => {
+      for (const topicProducer of topicProducers) {
+        topicProducer.leave();
+      }
+      progress.close();
+      listener?.();
+    });
+    return begun;
+  }
+
+  function ready(): Promise<void> {
+    if (closed) {
+      return Promise.resolve();
+    }
+    const { limit, progress } = ensurePipeline();
+    progress.onPaced();
+    return limit.ready();
+  }
+
+  async function flush(): Promise<void> {
+    await pipeline?.queue.flush();
+  }
+
+  const producer: Producer<T> = {
+    send,
+    ready,
+    writable: (writableOptions = {}) => createWritable({ send, ready, flush }, writableOptions),
+    flush,
+    close,
+    topic,
+    name,
+    partitions,
+    dispatch: (topicProducers[0] as TopicProducer).dispatch(),
+    [Symbol.asyncDispose]: () => close(),
+  };
+  return {
+    producer,
+    parts,
+    status: () =>
+      jsonable({
+        topic,
+        name,
+        queuedMessages: pipeline?.limit.messages() ?? 0,
+        queuedBytes: pipeline?.limit.bytes() ?? 0,
+        acknowledged: BigInt(past.acknowledged + (pipeline?.queue.acknowledged() ?? 0)),
+        failed: BigInt(past.failed + (pipeline?.queue.failed() ?? 0)),
+        recovering: topicProducers.flatMap((topicProducer) => {
+          const error = topicProducer.trouble();
+          return error ? [{ topic: topicProducer.topic, since: topicProducer.troubledSince(), error }] : [];
+        }),
+      }),
+    onClosed(callback) {
+      listener = callback;
+    },
+  };
+}
+
+const noOptions: SendOptions = {};
+
+/** Starts a session, identified by 16 hexadecimal digits. */
+export function createNumbering(): Numbering {
+  const bytes = crypto.getRandomValues(new Uint8Array(8));
+  return { session: Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(""), sequence: 0 };
+}

@@ -1,0 +1,94 @@
+import type { Failover } from "../../cluster/routing/failovers.ts";
+import { onAbort } from "../../lib/abort.ts";
+import { now } from "../../lib/time.ts";
+import { delay, sleep } from "../../lib/timers.ts";
+import type { QueueEntry } from "./queue-entry.ts";
+
+/** What a hold needs to know about the sender of its partition. */
+export interface HeldSender {
+  readonly failoverHoldMs: number;
+  /** The number of messages that are certain to be sent concurrently. */
+  readonly concurrency: number;
+  /** The usual duration of a send, if known. */
+  roundTripMs(): number | undefined;
+  /** The time at which `close` fails the remaining messages, or infinity. */
+  closeAt(): number;
+}
+
+/**
+ * Delays the messages of a partition after a failover. Consumers are still in their backoff when the producer finds the
+ * new owner, and brokers lose the messages that they accept before the consumers are back.
+ *
+ * A message gives up at most half of the time that it can spare, so that it does not miss its deadline. If it is queued
+ * behind other messages, it releases those too.
+ */
+export class FailoverHold {
+  readonly #failover: Failover;
+  readonly #sender: HeldSender;
+  readonly #endsAt: number;
+  /** The messages that are being held. Aborting a controller releases its message. */
+  readonly #held = new Map<QueueEntry, AbortController>();
+  /** The sequence number up to which messages have been released early. */
+  #releasedUpTo = 0;
+
+  constructor(failover: Failover, sender: HeldSender) {
+    this.#failover = failover;
+    this.#sender = sender;
+    this.#endsAt = failover.recoveredAt + Math.min(failover.outageMs, sender.failoverHoldMs);
+  }
+
+  isOver(): boolean {
+    return now() >= this.#endsAt;
+  }
+
+  /** Resolves when a message that is ready to be sent has been released, or has failed. */
+  async wait(entry: QueueEntry): Promise<void> {
+    const ms = this.#releaseAt(entry, 0) - now();
+    if (ms > 0 && entry.message.fields.sequence > this.#releasedUpTo) {
+      const released = new AbortController();
+      const stopListening = onAbort(entry.signal, () => released.abort());
+      this.#held.set(entry, released);
+      await sleep(ms, released.signal);
+      this.#held.delete(entry);
+      stopListening?.();
+    }
+  }
+
+  /** Schedules an early release if a message, which has `ahead` messages before it, cannot wait for the whole hold. */
+  protect(entry: QueueEntry, ahead: number): void {
+    const releaseAt = this.#releaseAt(entry, ahead);
+    if (releaseAt < this.#endsAt) {
+      delay(() => entry.open && this.#release(entry.message.fields.sequence), Math.max(0, releaseAt - now()));
+    }
+  }
+
+  /** Like `protect`, for all pending messages. `queued` are those that wait for their turn, in any order. */
+  protectAll(queued: readonly QueueEntry[]): void {
+    const bySequence = (a: QueueEntry, b: QueueEntry) => a.message.fields.sequence - b.message.fields.sequence;
+    for (const entry of this.#held.keys()) {
+      this.protect(entry, 0);
+    }
+    for (const [i, entry] of queued.toSorted(bySequence).entries()) {
+      this.protect(entry, this.#sender.concurrency + i);
+    }
+  }
+
+  #releaseAt({ deadline, limitMs }: QueueEntry, ahead: number): number {
+    const { concurrency, roundTripMs, closeAt } = this.#sender;
+    const heldSince = Math.max(this.#failover.recoveredAt, deadline - limitMs);
+    const sendMs = (Math.floor(ahead / concurrency) + 1) * (roundTripMs() ?? this.#failover.roundTripMs);
+    const spareMs = Math.min(deadline, closeAt()) - heldSince - sendMs;
+    return Math.min(this.#endsAt, heldSince + spareMs / 2);
+  }
+
+  #release(sequence: number): void {
+    if (sequence > this.#releasedUpTo) {
+      this.#releasedUpTo = sequence;
+      for (const [entry, released] of this.#held) {
+        if (entry.message.fields.sequence <= sequence) {
+          released.abort();
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,194 @@
+import { sendMessage } from "../../../gen/danube/danube_api_wire.ts";
+import type { BrokerCall, BrokerCallRequest } from "../../cluster/connections/broker-call.ts";
+import type { Lease } from "../../cluster/connections/connection.ts";
+import type { Target } from "../../cluster/connections/connection-pool.ts";
+import { DanubeError, type SendOutcome } from "../../errors.ts";
+import { onAbort } from "../../lib/abort.ts";
+import type { Due } from "../../lib/deadlines.ts";
+import type { InFlightItem } from "../../lib/in-flight.ts";
+import type { BrokerTransport, Cancelable, Metadata, UnaryCallHandle } from "../../transport/broker-transport.ts";
+import type { Destination } from "../diagnostics/send-stalls.ts";
+import { type EncodedMessage, sizeOf } from "../message.ts";
+import type { BrokerProducer } from "../setup/registration.ts";
+import type { PartitionTimeline, TimedMessage } from "./partition-timeline.ts";
+
+/** Receives the result of a send attempt, exactly once. */
+export interface AttemptListener {
+  acknowledged(entry: QueueEntry): void;
+  failed(entry: QueueEntry, reason: unknown): void;
+}
+
+/** The part of a partition sender that queue entries use. */
+export interface MessageSender extends AttemptListener {
+  readonly destination: Destination;
+  /** Timeout of one attempt. Unlike the message's deadline, its expiry indicates an unresponsive broker. */
+  readonly timeoutMs: number;
+  /** Fails a pending message. */
+  drop(entry: QueueEntry, error: DanubeError): void;
+  /** Returns the latest error that occurred while contacting the topic's owner, or `undefined` while connected. */
+  trouble(): DanubeError | undefined;
+  /** Returns the token function's failure, while it prevents all calls. */
+  tokenFailure(): DanubeError | undefined;
+}
+
+/** Receives a notification when a queue entry is settled or expires. */
+export interface SettlementListener {
+  /** Called when the broker has acknowledged the entry, before the sender starts the next one. */
+  answered(entry: QueueEntry): void;
+  /** Called exactly once per entry, when it is acknowledged or fails. */
+  settled(entry: QueueEntry, error: DanubeError | undefined): void;
+  /** Called when the entry's deadline has passed. */
+  expired(entry: QueueEntry): void;
+}
+
+/**
+ * A queued message, from the `send` call until it is acknowledged or fails. It also serves as the request object of
+ * each attempt. Implemented as a class to avoid allocating closures per message.
+ */
+export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequest<unknown>, TimedMessage {
+  readonly sender: MessageSender;
+  readonly timeline: PartitionTimeline;
+  readonly listener: SettlementListener;
+  /** Total timeout, including queueing and retries. */
+  readonly limitMs: number;
+  readonly deadline: number;
+  readonly earlierOutageMs: number;
+  /** How long the message waited behind earlier messages, excluding outages. Set when it is first sent. */
+  backlogMs: number | undefined;
+  /** Encoded size in bytes, as counted against the queue limit. */
+  readonly size: number;
+  /** The most recent encoding of the message. */
+  message: EncodedMessage;
+  /** `true` until the entry is settled. */
+  open = true;
+  /** The producer used by the latest attempt. */
+  producer: BrokerProducer | undefined;
+  /** The outcome before the latest attempt. */
+  before: SendOutcome = "not-sent";
+  /** The listener of the latest attempt. Defaults to the sender. */
+  told: AttemptListener | undefined;
+  /** The error from the most recent failed attempt. */
+  failure: DanubeError | undefined;
+  /** The in-flight call. Set only for a first attempt that bypasses the retry loop. */
+  call: Cancelable | undefined;
+  /** Resolves the promise returned by `send` with `result`. */
+  resolve: ((result: never) => void) | undefined;
+  reject: ((error: DanubeError) => void) | undefined;
+  result: unknown;
+  waitsIn: InFlightItem["waitsIn"];
+  older: QueueEntry | undefined;
+  newer: QueueEntry | undefined;
+  /** Removes the listener from the caller's signal. */
+  readonly #stopListening: (() => void) | undefined;
+  #ended: AbortController | undefined;
+  #outcome: SendOutcome = "not-sent";
+  /** The transport's call for the current attempt. */
+  #attempt: UnaryCallHandle | undefined;
+
+  constructor(
+    message: EncodedMessage,
+    queuedAt: number,
+    limitMs: number,
+    signal: AbortSignal | undefined,
+    { sender, timeline }: Pick<QueueEntry, "sender" | "timeline">,
+    listener: SettlementListener,
+  ) {
+    this.message = message;
+    this.size = sizeOf(message);
+    this.limitMs = limitMs;
+    this.deadline = queuedAt + limitMs;
+    this.earlierOutageMs = timeline.outageMs;
+    this.sender = sender;
+    this.timeline = timeline;
+    this.listener = listener;
+    this.#stopListening = signal && onAbort(signal, () => this.drop(sendAborted(signal, this.outcome)));
+  }
+
+  /** The outcome to report if the message failed now. An attempt counts once its request has been sent completely. */
+  get outcome(): SendOutcome {
+    return this.#attempt?.isUnsent?.() ? this.before : this.#outcome;
+  }
+
+  set outcome(outcome: SendOutcome) {
+    this.#attempt = undefined;
+    this.#outcome = outcome;
+  }
+
+  /** Whether the first attempt is waiting for a slow link rather than for the broker. */
+  isDelayed(): boolean {
+    return !this.failure && this.#attempt?.isDelayed?.() === true;
+  }
+
+  get key(): string | undefined {
+    return this.message.fields.key;
+  }
+
+  /** A signal that aborts when the message fails. Created lazily, because only the retry path needs it. */
+  get signal(): AbortSignal {
+    if (!this.#ended) {
+      this.#ended = new AbortController();
+      if (!this.open) {
+        this.#ended.abort();
+      }
+    }
+    return this.#ended.signal;
+  }
+
+  get target(): Target {
+    return (this.producer as BrokerProducer).owner.target;
+  }
+
+  get timeoutMs(): number {
+    return this.sender.timeoutMs;
+  }
+
+  send(transport: BrokerTransport, header: Metadata, call: BrokerCall<unknown>): UnaryCallHandle {
+    const { message, timeoutMs, limitMs, listener: producer, sender: partition } = this;
+    const { request } = message;
+    this.#attempt = transport.unary(
+      { rpc: sendMessage, request, header, timeoutMs, limitMs, producer, partition },
+      call,
+    );
+    return this.#attempt;
+  }
+
+  onSending(): void {
+    this.outcome = "unknown";
+    this.backlogMs ??= this.timeline.backlogMsOf(this);
+  }
+
+  onAnswer(_answer: unknown, lease: Lease): void {
+    this.listener.answered(this);
+    (this.told ?? this.sender).acknowledged(this);
+    // Release the connection last, because releasing it may call into a custom transport.
+    lease.done();
+  }
+
+  onFailure(reason: unknown): void {
+    (this.told ?? this.sender).failed(this, reason);
+  }
+
+  drop(error: DanubeError): void {
+    this.sender.drop(this, error);
+  }
+
+  /** Resolves or rejects the promise returned by `send`. Called by the sender with the final result. */
+  settle(error: DanubeError | undefined): void {
+    this.open = false;
+    // Settle the promise first, so that a caller awaiting the last send resumes before a caller awaiting `flush()`.
+    if (error) {
+      this.reject?.(error);
+    } else {
+      this.resolve?.(this.result as never);
+    }
+    this.#stopListening?.();
+    this.listener.settled(this, error);
+    if (error) {
+      this.#ended?.abort();
+    }
+  }
+}
+
+export function sendAborted(signal: AbortSignal, outcome: SendOutcome = "not-sent"): DanubeError {
+  return new DanubeError("CANCELED", "send() was aborted", { cause: signal.reason, outcome });
+}

@@ -1,0 +1,57 @@
+import type { ClientContext } from "../../context.ts";
+import type { Deadlines } from "../../lib/deadlines.ts";
+import { SendProgress } from "../diagnostics/send-progress.ts";
+import type { SendStalls } from "../diagnostics/send-stalls.ts";
+import type { SendAttemptHook } from "../hooks.ts";
+import type { ResolvedProducerOptions } from "../options.ts";
+import type { TopicProducer } from "../setup/registration.ts";
+import { createPartitionSender } from "./partition-sender.ts";
+import { PartitionTimeline } from "./partition-timeline.ts";
+import type { QueueEntry, SettlementListener } from "./queue-entry.ts";
+import { createQueueLimit, type QueueLimit } from "./queue-limit.ts";
+import { createSendQueue, type SendPartition, type SendQueue } from "./send-queue.ts";
+import { createSendRate } from "./send-rate.ts";
+
+/** The send dependencies shared by all producers of a client. */
+export interface SendContext extends ClientContext {
+  /** Tracks the message deadlines of all producers with a single timer. */
+  readonly deadlines: Deadlines<QueueEntry>;
+  readonly sendStalls: SendStalls;
+  readonly onSendAttempt: SendAttemptHook | undefined;
+}
+
+/** A producer's queue and senders. Created on first use, because many producers never send. */
+export interface SendPipeline {
+  readonly limit: QueueLimit;
+  readonly queue: SendQueue;
+  /** Indexed by partition. */
+  readonly partitions: readonly SendPartition[];
+  readonly progress: SendProgress;
+}
+
+/** The fraction of `sendTimeoutMs` that a message may wait before `ready()` applies backpressure. */
+const lateShare = 0.25;
+
+export function createSendPipeline(
+  { cluster, options: { maxMessageBytes }, deadlines, sendStalls, onSendAttempt }: SendContext,
+  options: ResolvedProducerOptions,
+  topicProducers: readonly TopicProducer[],
+): SendPipeline {
+  const { order, resend, maxInFlight, maxQueuedMessages: maxMessages, maxQueuedBytes: maxBytes } = options;
+  // Limit the expected wait as well as the queue size. With a slow broker, messages in a full queue would time out.
+  const horizonMs = options.sendTimeoutMs * lateShare;
+  const rate = createSendRate({ horizonMs, concurrency: order === "none" ? maxInFlight : 1 });
+  const late = (messages: number, bytes: number) => !rate.allows(messages, bytes) || queue.oldestAgeMs() > horizonMs;
+  const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, late, rate });
+  const onSettled: SettlementListener["settled"] = (entry, error) => progress.onSettled(entry, error);
+  const queue = createSendQueue(options, limit, deadlines, cluster.events.tally, onSettled);
+  const { topic, failoverHoldMs } = options;
+  const partitions = topicProducers.map((topicProducer) => {
+    const destination = { name: topicProducer.topic, topic };
+    const senderOptions = { destination, order, resend, maxInFlight, failoverHoldMs, maxMessageBytes, onSendAttempt };
+    return { sender: createPartitionSender(cluster, topicProducer, senderOptions), timeline: new PartitionTimeline() };
+  });
+  const senders = partitions.map(({ sender }) => sender);
+  const progress: SendProgress = new SendProgress(cluster.stalls, sendStalls, options, queue, senders);
+  return { limit, queue, partitions, progress };
+}

@@ -1,0 +1,150 @@
+import { DanubeError } from "../../errors.ts";
+import type { Tally } from "../../events.ts";
+import type { Deadlines } from "../../lib/deadlines.ts";
+import { now } from "../../lib/time.ts";
+import { expireAfter } from "../../lib/timeout.ts";
+import type { EncodedMessage } from "../message.ts";
+import type { ResolvedProducerOptions } from "../options.ts";
+import type { PartitionSender } from "./partition-sender.ts";
+import type { PartitionTimeline } from "./partition-timeline.ts";
+import { QueueEntry, type SettlementListener } from "./queue-entry.ts";
+import type { QueueLimit } from "./queue-limit.ts";
+import { backlogAdvice, timeOut } from "./send-timeout.ts";
+
+/** The destination of a message: a partition, or a non-partitioned topic. */
+export interface SendPartition {
+  readonly sender: PartitionSender;
+  readonly timeline: PartitionTimeline;
+}
+
+/** The pending messages of a producer. Each message is settled exactly once, no later than its deadline. */
+export interface SendQueue {
+  /** Resolves with `result` when the message is acknowledged, and rejects if it fails. */
+  add<T>(
+    message: EncodedMessage,
+    queuedAt: number,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    partition: SendPartition,
+    result: T,
+  ): Promise<T>;
+  /** Resolves when all previously added messages are settled. */
+  flush(): Promise<void>;
+  /** Fails all pending messages. The `error` callback creates the error for each message. */
+  giveUp(error: (entry: QueueEntry) => DanubeError): void;
+  /** Age of the oldest message in milliseconds, or 0 if the queue is empty. */
+  oldestAgeMs(): number;
+  /** Whether the oldest message of `sender` is waiting for a slow link rather than for the broker. */
+  isDelayed(sender: PartitionSender): boolean;
+  /** Returns the ways to keep the queue short that the application does not use yet. */
+  advice(): string;
+  acknowledged(): number;
+  failed(): number;
+}
+
+/** Creates a producer's send queue, which also updates the client-wide counters in `tally`. */
+export function createSendQueue(
+  { topic, order }: Pick<ResolvedProducerOptions, "topic" | "order">,
+  limit: QueueLimit,
+  deadlines: Deadlines<QueueEntry>,
+  tally: Pick<Tally, "acknowledged" | "failed">,
+  onSettled: SettlementListener["settled"],
+): SendQueue {
+  const outstanding = deadlines.group();
+  let flushes: { upTo: number; remaining: number; resolve(): void }[] = [];
+  let newest = 0;
+  let acknowledged = 0;
+  let failed = 0;
+  const advice = () => backlogAdvice(order, limit.isPaced());
+
+  function noteFlushed(sequence: number): void {
+    for (const waiting of flushes) {
+      if (sequence <= waiting.upTo && --waiting.remaining === 0) {
+        flushes = flushes.filter((other) => other !== waiting);
+        waiting.resolve();
+      }
+    }
+  }
+
+  const listener: SettlementListener = {
+    answered(entry) {
+      if (outstanding.size() > 1) {
+        entry.timeline.onAcknowledged(entry);
+      }
+    },
+    settled(entry, error) {
+      outstanding.delete(entry);
+      limit.leave(entry.size, error === undefined);
+      if (error) {
+        failed++;
+        tally.failed++;
+      } else {
+        acknowledged++;
+        tally.acknowledged++;
+      }
+      noteFlushed(entry.message.fields.sequence);
+      onSettled(entry, error);
+    },
+    expired: (entry) => entry.drop(timeOut(entry, topic, advice())),
+  };
+
+  return {
+    add(message, queuedAt, timeoutMs, signal, partition, result) {
+      const entry = new QueueEntry(message, queuedAt, timeoutMs, signal, partition, listener);
+      entry.result = result;
+      newest = message.fields.sequence;
+      outstanding.add(entry);
+      return new Promise((resolve, reject) => {
+        entry.resolve = resolve;
+        entry.reject = reject;
+        partition.sender.add(entry);
+      });
+    },
+    flush: () =>
+      outstanding.size() === 0
+        ? Promise.resolve()
+        : new Promise((resolve) => flushes.push({ upTo: newest, remaining: outstanding.size(), resolve })),
+    giveUp(error) {
+      for (const entry of [...outstanding]) {
+        entry.drop(error(entry));
+      }
+    },
+    oldestAgeMs() {
+      const oldest = outstanding.oldest();
+      return oldest ? now() - oldest.deadline + oldest.limitMs : 0;
+    },
+    isDelayed(sender) {
+      for (const entry of outstanding) {
+        if (entry.sender === sender) {
+          return entry.isDelayed();
+        }
+      }
+      return false;
+    },
+    advice,
+    acknowledged: () => acknowledged,
+    failed: () => failed,
+  };
+}
+
+/** An in-progress `close()` call, which completes when the queue is empty. */
+export interface Closing {
+  done: Promise<void>;
+  /** Fails the remaining messages after `timeoutMs`. If called several times, the earliest deadline applies. */
+  giveUpAfter(timeoutMs: number): void;
+}
+
+export function closeSendQueue(topic: string, queue: SendQueue): Closing {
+  const done = queue.flush();
+  const giveUp = () =>
+    queue.giveUp((entry) => {
+      const message = `the producer of ${topic} was closed before the message was acknowledged`;
+      return new DanubeError("CLOSED", message, { cause: entry.failure, outcome: entry.outcome });
+    });
+  return {
+    done,
+    giveUpAfter(timeoutMs) {
+      void done.then(expireAfter(giveUp, timeoutMs));
+    },
+  };
+}

@@ -1,0 +1,179 @@
+import { type CallLimits, withinTime } from "../../cluster/errors/operation-timeout.ts";
+import { findShape } from "../../cluster/topics/find-layout.ts";
+import { namesAtBrokers, partitionCount } from "../../cluster/topics/partition-layout.ts";
+import type { ClientContext } from "../../context.ts";
+import { DanubeError, inFullEntries, isDanubeError } from "../../errors.ts";
+import { unlessAborted } from "../../lib/abort.ts";
+import { now } from "../../lib/time.ts";
+import { prepare } from "../../schema/encode.ts";
+import { newest } from "../../wire/generation.ts";
+import type { ProducerStateStore } from "../cache/snapshot.ts";
+import type { SubscriptionHooks } from "../hooks.ts";
+import type { ResolvedProducerOptions } from "../options.ts";
+import { extendSubscriptions } from "./added-partitions.ts";
+import { applyIntent } from "./intents.ts";
+import {
+  createTopicProducers,
+  releaseTopicProducers,
+  resumeTopicProducers,
+  stateOf,
+  type TopicProducers,
+} from "./partition-set.ts";
+import { prefetchOwners } from "./prefetch.ts";
+import type { TopicProducer } from "./registration.ts";
+
+export interface SetupContext extends ClientContext {
+  /** The `cache` option of `connect`. */
+  readonly cache: ProducerStateStore | undefined;
+}
+
+/** Performs the broker calls for `createProducer`, which create the topic, its producers and any subscriptions. */
+export function setUpProducer(
+  context: SetupContext,
+  options: ResolvedProducerOptions,
+  hooks: SubscriptionHooks | undefined,
+): Promise<TopicProducers> {
+  const { cluster, protocol, registry } = context;
+  const { topic, schema, subscriptions, createTimeoutMs } = options;
+  const subscriber = subscriptions?.length ? requireConsumers(hooks) : undefined;
+  const deadline = now() + createTimeoutMs;
+
+  return cluster.creations.track(async (created) => {
+    const { topicProducers, seed } = await withinTime(cluster, limitsOf(context, options), async (signal) => {
+      await unlessAborted(prepare(schema), signal);
+      if (schema.subject !== undefined && protocol.generation() === newest) {
+        registry.resolver.prefetch(schema.subject, signal);
+      }
+      const finding = subscriber?.findOnSeed(options, signal);
+      if (subscriber) {
+        void prefetchOwners(cluster, namesAtBrokers(topic, options.partitions), signal);
+        await subscriber.checkSupport(options, signal);
+      }
+      const topicProducers = await setUpTopic(context, options, created, signal).catch((error) => {
+        throw subscriber ? explainMismatch(error, topic) : error;
+      });
+      return { topicProducers, seed: await finding };
+    });
+
+    const { partitions, all } = topicProducers;
+    if (subscriber && seed) {
+      const remainingMs = Math.max(1, Math.ceil(deadline - now()));
+      const checks = await subscriber
+        .createMissing(options, { partitions, created, seed }, remainingMs)
+        .catch(releasing(topicProducers));
+      return { ...topicProducers, all: all.map((one) => withFirstSendCheck(one, checks.get(one.topic))) };
+    }
+    if (!subscriptions && all[0]?.dispatch() === "reliable" && created.has(all[0].topic)) {
+      hooks?.onTopicCreated(topic, partitions);
+    }
+    return topicProducers;
+  });
+}
+
+/** Creates the producers, and the topic or partitions that are missing. */
+async function setUpTopic(
+  context: SetupContext,
+  options: ResolvedProducerOptions,
+  created: ReadonlySet<string>,
+  signal: AbortSignal,
+): Promise<TopicProducers> {
+  const { cluster } = context;
+  const { topic, grow, create } = options;
+  const existing = grow ? partitionCount(await findShape(cluster, topic, signal)) : 0;
+  if (create) {
+    await applyIntent(context, options, create.intent, signal);
+  }
+  const producers = await loadOrCreate(context, options, signal);
+  if (existing > 0) {
+    await extendSubscriptions(cluster, options, producers, { existing, created }, signal).catch(releasing(producers));
+  }
+  return producers;
+}
+
+/** Returns a rejection handler that releases the producers and rethrows. */
+function releasing(topicProducers: TopicProducers): (error: unknown) => never {
+  return (error) => {
+    releaseTopicProducers(topicProducers);
+    throw error;
+  };
+}
+
+/** Creates a missing topic by creating a temporary producer, which is how brokers create topics without an intent. */
+export async function createTopic(context: ClientContext, options: ResolvedProducerOptions): Promise<void> {
+  // Bypasses the caches, which may remember a topic that was deleted.
+  const topicProducers = await withinTime(context.cluster, limitsOf(context, options), (signal) =>
+    createTopicProducers(context, options, signal),
+  );
+  releaseTopicProducers(topicProducers);
+}
+
+async function loadOrCreate(
+  context: SetupContext,
+  options: ResolvedProducerOptions,
+  signal: AbortSignal,
+): Promise<TopicProducers> {
+  const cached = await context.cache?.load(options, signal);
+  if (cached) {
+    return resumeTopicProducers(context, options, cached);
+  }
+  const topicProducers = await createTopicProducers(context, options, signal);
+  context.cache?.save(options, stateOf(topicProducers));
+  return topicProducers;
+}
+
+function limitsOf({ closing }: ClientContext, { topic, createTimeoutMs, signal }: ResolvedProducerOptions): CallLimits {
+  return {
+    name: `createProducer for ${topic}`,
+    operation: { name: "createProducer", topic },
+    timeoutMs: createTimeoutMs,
+    closing,
+    signal,
+  };
+}
+
+function requireConsumers(hooks: SubscriptionHooks | undefined): SubscriptionHooks {
+  if (!hooks) {
+    throw inFullEntries('"subscriptions"');
+  }
+  return hooks;
+}
+
+/**
+ * Rewords a `DISPATCH_MISMATCH` error that the `subscriptions` option caused. The default message suggests omitting the
+ * `dispatch` option, which would not help in this case.
+ */
+function explainMismatch(error: unknown, topic: string): unknown {
+  if (isDanubeError(error) && error.code === "DISPATCH_MISMATCH") {
+    const message = `"subscriptions" requires a reliable topic, but ${topic} is non-reliable`;
+    return new DanubeError(error.code, message, { cause: error });
+  }
+  return error;
+}
+
+/** Runs `check` once, when the first message is sent, and holds messages back until it has finished. */
+function withFirstSendCheck(topicProducer: TopicProducer, check: (() => Promise<void>) | undefined): TopicProducer {
+  if (!check) {
+    return topicProducer;
+  }
+  let checking: Promise<unknown> | undefined;
+  let isChecked = false;
+  return {
+    topic: topicProducer.topic,
+    state: topicProducer.state,
+    lost: (producer, because) => topicProducer.lost(producer, because),
+    alive: (producer, signal) => topicProducer.alive(producer, signal),
+    latest: () => topicProducer.latest(),
+    trouble: () => topicProducer.trouble(),
+    troubledSince: () => topicProducer.troubledSince(),
+    failover: () => topicProducer.failover(),
+    dispatch: () => topicProducer.dispatch(),
+    leave: topicProducer.leave,
+    current: () => (isChecked ? topicProducer.current() : undefined),
+    async get(signal) {
+      // The check outlives a message that times out, so that short timeouts cannot restart it forever.
+      checking ??= check().then(() => (isChecked = true));
+      await unlessAborted(checking, signal);
+      return topicProducer.get(signal);
+    },
+  };
+}

@@ -1,0 +1,76 @@
+import { createTopic } from "../../../gen/danube_admin/danube_admin_wire.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { directTarget } from "../../cluster/connections/connection-pool.ts";
+import { recover } from "../../cluster/errors/recovery.ts";
+import { judgeFor } from "../../cluster/routing/admin-query.ts";
+import { findShape } from "../../cluster/topics/find-layout.ts";
+import { namesAtBrokers } from "../../cluster/topics/partition-layout.ts";
+import type { ClientContext } from "../../context.ts";
+import { unlessAborted } from "../../lib/abort.ts";
+import { dispatchOfIntent, type Intent } from "../../protocol/dispatch.ts";
+import { isAnswer } from "../../transport/call-failure.ts";
+import type { ResolvedProducerOptions } from "../options.ts";
+import { checkPartition, checkShape } from "./partition-set.ts";
+
+/**
+ * Creates a missing topic, or its missing partitions, with an intent. This requires the admin API. The admin API is
+ * called only if something is missing, so clients need no admin permission to use an existing topic.
+ * `validate` runs before the first creation, and can reject to prevent it.
+ */
+export async function createWithIntent(
+  cluster: Cluster,
+  { topic, intent, partitions }: { topic: string; intent: Intent; partitions?: number | undefined },
+  signal: AbortSignal,
+  validate?: () => Promise<void>,
+): Promise<void> {
+  const { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
+  const instead = `the closest alternative is dispatch: "${dispatchOfIntent(intent)}"`;
+  const judge = judgeFor({ name: `the intent "${intent}"`, instead });
+  const limits = { timeoutMs, signal, mayCreateTopic: true };
+  let validated: Promise<void> | undefined;
+  // Create the highest-numbered partition first, because other clients derive the partition count from its index.
+  for (const name of namesAtBrokers(topic, partitions).reverse()) {
+    const create = (url: string) =>
+      brokers.unary(directTarget(url), createTopic, { name, intent }, limits).catch((reason) => {
+        // Ignore the error if another client created the topic first.
+        if (!(isAnswer(reason) && reason.message.includes(`'${name}' already exists`))) {
+          throw reason;
+        }
+      });
+    if ((await findShape(cluster, name, signal)).kind === "none") {
+      validated ??= validate?.();
+      await validated;
+      await recover(() => unlessAborted(seeds.ask(create), signal), {
+        backoff,
+        events,
+        topic,
+        signal,
+        judge: (reason) => judge("CreateTopic", reason, name),
+      });
+    }
+  }
+}
+
+/** The `create: { intent }` step of `createProducer`: creates the topic, or its missing partitions. */
+export async function applyIntent(
+  context: ClientContext,
+  options: ResolvedProducerOptions,
+  intent: Intent,
+  signal: AbortSignal,
+): Promise<void> {
+  const { cluster } = context;
+  const { topic, partitions } = options;
+  const shape = await findShape(cluster, topic, signal);
+  if (partitions !== undefined) {
+    checkShape(shape, options, partitions);
+  }
+  if (shape.kind === "none") {
+    await createWithIntent(cluster, { topic, intent, partitions }, signal);
+  } else if (shape.kind === "partitioned") {
+    // Fill in missing partitions here, because a producer would create them without the intent. Brokers do not report
+    // the intent of a topic, so only the dispatch strategy that it implies can be validated.
+    await createWithIntent(cluster, { topic, intent, partitions: partitions ?? shape.partitions }, signal, () =>
+      checkPartition(context, options, shape.partitions - 1, signal),
+    );
+  }
+}

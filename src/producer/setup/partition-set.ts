@@ -1,0 +1,190 @@
+import type { Owner } from "../../cluster/routing/ownership.ts";
+import { findShape } from "../../cluster/topics/find-layout.ts";
+import {
+  namesAtBrokers,
+  partitionCount,
+  partitionName,
+  type TopicShape,
+} from "../../cluster/topics/partition-layout.ts";
+import type { ClientContext } from "../../context.ts";
+import { DanubeError, isDanubeError } from "../../errors.ts";
+import { withDetails } from "../../lib/error-details.ts";
+import type { TopicProducersState } from "../cache/snapshot.ts";
+import type { ResolvedProducerOptions } from "../options.ts";
+import { currentShape, prefetchOwners, prefetchShape } from "./prefetch.ts";
+import { createTopicProducer, type TopicProducer, type TopicProducerOptions } from "./registration.ts";
+import { createProducerCall } from "./registration-call.ts";
+
+/** The producers of a topic: one per partition, or a single one if the topic is not partitioned. */
+export interface TopicProducers {
+  /** Number of partitions, or 0 if the topic is not partitioned. */
+  partitions: number;
+  all: TopicProducer[];
+  /** Whether the producers were restored from saved state, so that no broker has confirmed `partitions`. */
+  isCached?: boolean;
+}
+
+/** Creates the producers on the brokers that own the topic or its partitions. Also creates the topic if needed. */
+export async function createTopicProducers(
+  context: ClientContext,
+  options: ResolvedProducerOptions,
+  signal: AbortSignal,
+): Promise<TopicProducers> {
+  const candidates: TopicProducer[] = [];
+  let result: TopicProducers | undefined;
+  try {
+    result = await attach(context, options, candidates, signal);
+    return result;
+  } finally {
+    const kept = new Set(result?.all);
+    releaseTopicProducers({ all: candidates.filter((candidate) => !kept.has(candidate)) });
+  }
+}
+
+/** Rejects if an existing partition does not accept the producer's dispatch strategy or schema. */
+export async function checkPartition(
+  context: ClientContext,
+  options: ResolvedProducerOptions,
+  partition: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const topicProducer = topicProducerFactory(context, options, [])({}, partition);
+  await topicProducer.get(signal).finally(topicProducer.leave);
+}
+
+/** Releases producers that will not be used. */
+export function releaseTopicProducers({ all }: Pick<TopicProducers, "all">): void {
+  for (const topicProducer of all) {
+    topicProducer.leave();
+  }
+}
+
+/** Returns the shareable state of the producers. */
+export function stateOf({ partitions, all }: TopicProducers): TopicProducersState {
+  return { partitions, producers: all.map((topicProducer) => topicProducer.state) };
+}
+
+/** Restores producers from saved state without any I/O. A lost or moved producer is detected on the first send. */
+export function resumeTopicProducers(
+  context: ClientContext,
+  options: ResolvedProducerOptions,
+  { partitions, producers }: TopicProducersState,
+): TopicProducers {
+  const one = topicProducerFactory(context, options, []);
+  const all = producers.map((state, i) => one({ state }, partitions > 0 ? i : undefined));
+  return { partitions, all, isCached: true };
+}
+
+/** Returns a function that creates the topic producer for a non-partitioned topic or for one partition. */
+function topicProducerFactory(
+  { cluster, protocol, registry }: ClientContext,
+  options: ResolvedProducerOptions,
+  candidates: TopicProducer[],
+) {
+  const { topic, name, dispatch, access, retention, schema } = options;
+  const withWarnings = schema.warning?.(schema, cluster.events.warn) ?? schema;
+  const createOnBroker = createProducerCall(
+    protocol,
+    withWarnings,
+    schema.subject === undefined ? undefined : registry,
+  );
+  return (known: Pick<TopicProducerOptions, "state" | "likely" | "shape">, partition: number | undefined) => {
+    const plain = partition === undefined;
+    const names = plain ? { topic, name } : { topic: partitionName(topic, partition), name: `${name}-${partition}` };
+    const topicProducer = createTopicProducer(cluster, createOnBroker, {
+      ...names,
+      dispatch,
+      access,
+      retention,
+      plain,
+      ...(options.create === false && { mustExist: true }),
+      ...known,
+    });
+    candidates.push(topicProducer);
+    return topicProducer;
+  };
+}
+
+async function attach(
+  context: ClientContext,
+  options: ResolvedProducerOptions,
+  candidates: TopicProducer[],
+  signal: AbortSignal,
+): Promise<TopicProducers> {
+  const { cluster } = context;
+  const { topic, partitions, dispatch } = options;
+  const one = topicProducerFactory(context, options, candidates);
+  if (partitions === undefined) {
+    const shape = prefetchShape(cluster, topic, signal);
+    const plain = one({ shape }, undefined);
+    const get = () => plain.get(signal).then(() => 0);
+    const adopted = await get().catch((reason) =>
+      adoptPartitions(reason, () => currentShape(cluster, topic, shape, signal)),
+    );
+    if (adopted > 0) {
+      return attachPartitions(adopted, adopted, lookUp(adopted));
+    }
+    await get();
+    return { partitions: 0, all: [plain] };
+  }
+  const owners = lookUp(partitions);
+  const shape = await findShape(cluster, topic, signal);
+  checkShape(shape, options, partitions);
+  return attachPartitions(partitions, partitionCount(shape), owners);
+
+  function lookUp(count: number): Promise<(Owner | undefined)[]> {
+    return prefetchOwners(cluster, namesAtBrokers(topic, count), signal);
+  }
+
+  async function attachPartitions(count: number, existing: number, owners: Promise<(Owner | undefined)[]>) {
+    // A partition cannot be removed, so a missing one is created only after an existing one has accepted the dispatch
+    // strategy and the schema. That producer also reveals the strategy if none was requested.
+    const mayAdd = existing > 0 && !(await owners).every((owner) => owner?.certain);
+    const known = mayAdd ? one({}, existing - 1) : undefined;
+    const like = await known?.get(signal);
+    if (like && !like.dispatchIsSure && dispatch === undefined && count > existing) {
+      const message = `cannot add partitions to ${topic}: Danube 0.4 does not report the dispatch strategy; set "dispatch"`;
+      throw withDetails(new DanubeError("UNSUPPORTED", message), { options: ["dispatch"] });
+    }
+    const all = Array.from({ length: count }, (_, i) =>
+      known && i === existing - 1 ? known : one({ likely: known?.dispatch() ?? (i > 0 ? dispatch : undefined) }, i),
+    );
+    await Promise.all(all.map((topicProducer) => topicProducer.get(signal)));
+    return { partitions: count, all };
+  }
+}
+
+/**
+ * Returns the topic's partition count after the broker has rejected a non-partitioned producer with `TOPIC_CONFLICT`.
+ * Rethrows `reason` if it is a different error or if the topic does not exist.
+ *
+ * Returns 0 if the topic is not partitioned. This happens when two clients create the same topic concurrently, because
+ * brokers then mistake the other client's topic for a partition.
+ */
+async function adoptPartitions(reason: unknown, queryShape: () => Promise<TopicShape>): Promise<number> {
+  if (!isDanubeError(reason) || reason.code !== "TOPIC_CONFLICT") {
+    throw reason;
+  }
+  const shape = await queryShape();
+  if (shape.kind === "none") {
+    throw reason;
+  }
+  return partitionCount(shape);
+}
+
+/** Throws if the requested partition count conflicts with the existing topic. */
+export function checkShape(shape: TopicShape, { topic, grow }: ResolvedProducerOptions, partitions: number): void {
+  if (shape.kind === "plain") {
+    throw new DanubeError(
+      "TOPIC_CONFLICT",
+      `partition count mismatch for ${topic}: requested ${partitions}, found a non-partitioned topic`,
+    );
+  }
+  if (shape.kind === "none" || shape.partitions === partitions || (grow && shape.partitions < partitions)) {
+    return;
+  }
+  const remedy =
+    shape.partitions < partitions ? '; set "grow: true" to add partitions (this changes how keys are routed)' : "";
+  const message = `partition count mismatch for ${topic}: requested ${partitions}, found ${shape.partitions}${remedy}`;
+  throw new DanubeError("TOPIC_CONFLICT", message);
+}

@@ -1,0 +1,39 @@
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { Owner } from "../../cluster/routing/ownership.ts";
+import { findShape } from "../../cluster/topics/find-layout.ts";
+import type { TopicShape } from "../../cluster/topics/partition-layout.ts";
+
+// Read-only lookups that are started early, so that a later step does not have to wait for a round trip. These lookups
+// never reject. If a lookup fails, the step that needs the result repeats the lookup and handles the failure.
+
+/** Looks up the owners of topics or partitions, which also fills the owner cache. */
+export function prefetchOwners(
+  { ownership }: Cluster,
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<(Owner | undefined)[]> {
+  return Promise.all(names.map((name) => ownership.owner(name, signal).catch(() => undefined)));
+}
+
+export type PrefetchedShape = Promise<TopicShape | undefined>;
+
+/**
+ * Resolves with the topic's layout if the topic is partitioned, and with `undefined` otherwise. A missing or
+ * non-partitioned result may be stale, because another client may be creating the topic.
+ */
+export function prefetchShape({ shape }: Cluster, topic: string, signal: AbortSignal): PrefetchedShape {
+  return shape(topic, signal).then(
+    (found) => (found.kind === "partitioned" ? found : undefined),
+    () => undefined,
+  );
+}
+
+/** Returns the prefetched partition layout if there is one, and otherwise queries the broker. */
+export async function currentShape(
+  cluster: Cluster,
+  topic: string,
+  prefetched: PrefetchedShape | undefined,
+  signal: AbortSignal,
+): Promise<TopicShape> {
+  return (await prefetched) ?? findShape(cluster, topic, signal);
+}

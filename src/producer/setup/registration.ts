@@ -1,0 +1,305 @@
+import {
+  HealthCheckResponse_ClientStatus as ClientStatus,
+  HealthCheckRequest_ClientType as ClientType,
+  healthCheck,
+} from "../../../gen/danube/danube_api_wire.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { judge, type Verdict } from "../../cluster/errors/error-table.ts";
+import {
+  type Failover,
+  type FailoverRecord,
+  failoverRecordOf,
+  recordCreation,
+  recordFailure,
+} from "../../cluster/routing/failovers.ts";
+import { atOwner } from "../../cluster/routing/owner-retry.ts";
+import type { Owner } from "../../cluster/routing/ownership.ts";
+import { DanubeError, topicNotFound } from "../../errors.ts";
+import { withDetails } from "../../lib/error-details.ts";
+import { type SingleFlight, singleFlight } from "../../lib/single-flight.ts";
+import { now } from "../../lib/time.ts";
+import type { Dispatch, ReliableDispatch } from "../../protocol/dispatch.ts";
+import type { Codec } from "../../schema/encode.ts";
+import { CallFailure } from "../../transport/call-failure.ts";
+import type { MessageAddress } from "../message-encoder.ts";
+import type { Access } from "./access.ts";
+import { currentShape, type PrefetchedShape } from "./prefetch.ts";
+import type { CreateProducerCall } from "./registration-call.ts";
+
+/** A producer that is registered on the broker that owns the topic. */
+export interface BrokerProducer {
+  readonly owner: Owner;
+  readonly producerId: bigint;
+  /** The destination fields of each message. */
+  readonly address: MessageAddress;
+  /** Encodes payloads in the format that the topic's consumers expect. */
+  readonly codec: Codec;
+  /** Whether the broker confirmed the topic's dispatch strategy. */
+  readonly dispatchIsSure: boolean;
+}
+
+/** The state of a broker-side producer. Contains only plain data, because all requests of a Worker share it. */
+export interface TopicProducerState {
+  /** The producer that is believed to exist on the owner. */
+  current: BrokerProducer | undefined;
+  /** The current or most recent producer. */
+  last: BrokerProducer | undefined;
+  dispatch: Dispatch;
+  /** Called when the producer has been recreated. */
+  changed?: (() => void) | undefined;
+}
+
+export interface TopicProducerOptions {
+  topic: string;
+  name: string;
+  /** The requested dispatch strategy, or `undefined` to use the strategy of the existing topic. */
+  dispatch: Dispatch | undefined;
+  /** The strategy for a new topic if `dispatch` is unset. Default `"non-reliable"`. */
+  likely?: Dispatch | undefined;
+  access: Access;
+  /** Retention settings, used by Danube 0.4 and earlier. */
+  retention: ReliableDispatch | undefined;
+  /** Whether this is a non-partitioned topic rather than a partition. A partitioned topic may have the same name. */
+  plain: boolean;
+  /** The prefetched partition layout. Set only if `plain` is `true`. */
+  shape?: PrefetchedShape | undefined;
+  mustExist?: boolean;
+  /** Existing state to resume from. */
+  state?: TopicProducerState | undefined;
+}
+
+/**
+ * Manages the producer of one topic or partition on its owner. The producer is created on first use and recreated when
+ * it is lost. Concurrent callers share one attempt.
+ */
+export interface TopicProducer {
+  /** Returns the producer on the owner, if one is believed to exist. */
+  current(): BrokerProducer | undefined;
+  /** Returns the producer, creating it if needed. Retries until it succeeds, fails permanently, or `signal` aborts. */
+  get(signal: AbortSignal): Promise<BrokerProducer>;
+  /** Invalidates `producer`, because it no longer exists or the topic has moved. */
+  lost(producer: BrokerProducer, because: DanubeError): void;
+  /** Whether the broker still knows the producer. Used to classify unrecognized errors. */
+  alive(producer: BrokerProducer, signal: AbortSignal): Promise<boolean>;
+  /** Topic or partition name. */
+  readonly topic: string;
+  /** Returns the current or most recent producer. Must not be called before the first producer has been created. */
+  latest(): BrokerProducer;
+  /** Returns the latest error while the producer is unavailable, and `undefined` otherwise. */
+  trouble(): DanubeError | undefined;
+  /** When the producer was lost, as Unix time in milliseconds. Valid only while `trouble` returns an error. */
+  troubledSince(): number;
+  /** Returns the latest failover of the producer, however long ago it was. */
+  failover(): Failover | undefined;
+  dispatch(): Dispatch;
+  readonly state: TopicProducerState;
+  /** Releases the reference to the topic's owner when the producer closes. */
+  leave(): void;
+}
+
+export function createTopicProducer(
+  cluster: Cluster,
+  createOnBroker: CreateProducerCall,
+  options: TopicProducerOptions,
+): TopicProducer {
+  return new OwnerProducer(cluster, createOnBroker, options);
+}
+
+/** A class rather than closures, because applications may have thousands of producers. */
+class OwnerProducer implements TopicProducer {
+  readonly topic: string;
+  readonly state: TopicProducerState;
+  readonly leave: () => void;
+  readonly #cluster: Cluster;
+  readonly #createOnBroker: CreateProducerCall;
+  readonly #options: TopicProducerOptions;
+  readonly #record: FailoverRecord;
+  /** Allocated only while attaching. */
+  #flight: SingleFlight<"attach", BrokerProducer> | undefined;
+  #trouble: DanubeError | undefined;
+  #troubledAt = 0;
+
+  constructor(cluster: Cluster, createOnBroker: CreateProducerCall, options: TopicProducerOptions) {
+    const { topic, name, likely } = options;
+    const dispatch = options.dispatch ?? likely ?? "non-reliable";
+    this.topic = topic;
+    this.state = options.state ?? { current: undefined, last: undefined, dispatch };
+    this.#cluster = cluster;
+    this.#createOnBroker = createOnBroker;
+    this.#options = options;
+    this.#record = failoverRecordOf(cluster.failovers, topic, name);
+    this.#record.producerId ??= this.state.last?.producerId;
+    if (this.state.last) {
+      cluster.ownership.suppose(this.state.last.owner);
+    }
+    this.leave = cluster.ownership.need(topic);
+  }
+
+  current(): BrokerProducer | undefined {
+    return this.state.current;
+  }
+
+  async get(signal: AbortSignal): Promise<BrokerProducer> {
+    try {
+      if (this.state.current) {
+        return this.state.current;
+      }
+      this.#flight ??= singleFlight();
+      return await this.#flight("attach", (abandoned) => this.#attach(abandoned), signal);
+    } catch (reason) {
+      throw signal.aborted && this.#trouble ? this.#trouble : reason;
+    }
+  }
+
+  lost(producer: BrokerProducer, because: DanubeError): void {
+    if (this.state.current === producer) {
+      this.state.current = undefined;
+      this.#noteTrouble(because);
+      this.#cluster.ownership.forget(producer.owner, because);
+    }
+  }
+
+  async alive({ owner, producerId }: BrokerProducer, signal: AbortSignal): Promise<boolean> {
+    const { brokers, attemptTimeoutMs: timeoutMs } = this.#cluster;
+    const request = { client: ClientType.Producer, id: producerId };
+    const response = await brokers.unary(owner.target, healthCheck, request, { timeoutMs, signal });
+    return response.status === ClientStatus.OK;
+  }
+
+  latest(): BrokerProducer {
+    return this.state.last as BrokerProducer;
+  }
+
+  trouble(): DanubeError | undefined {
+    return this.#trouble;
+  }
+
+  troubledSince(): number {
+    return Date.now() - this.#troubledForMs();
+  }
+
+  failover(): Failover | undefined {
+    return this.#record.latest;
+  }
+
+  dispatch(): Dispatch {
+    return this.state.dispatch;
+  }
+
+  async #attach(signal: AbortSignal): Promise<BrokerProducer> {
+    const { topic, state } = this;
+    const result = await atOwner(this.#cluster, {
+      topic,
+      signal,
+      call: (owner) => this.#createOnOwner(owner, signal),
+      judge: (reason, owner) =>
+        explain(judge(owner ? "CreateProducer" : "TopicLookup", reason, topic), owner, state.dispatch),
+      onRetry: (error) => this.#noteTrouble(error),
+    });
+    if (this.#trouble && state.last) {
+      const { url } = result.owner.target;
+      this.#cluster.events.emit({ type: "recovered", topic, url, tookMs: this.#troubledForMs() });
+    }
+    this.#trouble = undefined;
+    this.#flight = undefined;
+    state.current = result;
+    state.last = result;
+    state.changed?.();
+    return result;
+  }
+
+  async #createOnOwner(owner: Owner, signal: AbortSignal): Promise<BrokerProducer> {
+    const { topic, state } = this;
+    try {
+      await this.#checkTopic(owner, signal);
+      return owner.assigned
+        ? await this.#create(owner, signal)
+        : await this.#cluster.creations.attempt(topic, () => this.#create(owner, signal), signal);
+    } catch (reason) {
+      const isAdopting = this.#options.dispatch === undefined;
+      if (isAdopting && judge("CreateProducer", reason, topic).error.code === "DISPATCH_MISMATCH") {
+        // The caller did not request a dispatch strategy, so switch to the strategy of the existing topic.
+        state.dispatch = state.dispatch === "reliable" ? "non-reliable" : "reliable";
+        return this.#create(owner, signal);
+      }
+      throw reason;
+    }
+  }
+
+  /** Rejects if CreateProducer could create or load a topic that it must not. */
+  async #checkTopic({ assigned, certain }: Owner, signal: AbortSignal): Promise<void> {
+    const { topic, plain, mustExist, shape: prefetched } = this.#options;
+    const mayBePartitioned = plain && !this.state.last && !certain;
+    if (assigned && !mayBePartitioned && !mustExist) {
+      return;
+    }
+    const shape = await currentShape(this.#cluster, topic, mayBePartitioned ? prefetched : undefined, signal);
+    if (shape.kind === "none" && mustExist) {
+      throw topicNotFound(topic);
+    }
+    if (shape.kind === "partitioned" && mayBePartitioned) {
+      // Danube 0.6.1 and earlier would create a second topic with the same name.
+      throw new DanubeError("TOPIC_CONFLICT", `${topic} already exists with ${shape.partitions} partitions`);
+    }
+    if (shape.kind === "plain" && !assigned) {
+      // The topic may be on its way to this very seed, which would then load it twice; see cluster/routing/redirects.ts.
+      throw new CallFailure("refused", `${topic} exists, but no broker serves it`);
+    }
+  }
+
+  async #create(owner: Owner, signal: AbortSignal): Promise<BrokerProducer> {
+    const { topic, state } = this;
+    const { ownership, creations, attemptTimeoutMs } = this.#cluster;
+    const options = this.#options;
+    const wanted = {
+      ...options,
+      dispatch: state.dispatch,
+      dispatchIsKnown: state.last?.dispatchIsSure ?? options.likely !== undefined,
+      isNew: !owner.assigned,
+    };
+    const limits = { timeoutMs: attemptTimeoutMs, signal, mayCreateTopic: wanted.isNew };
+    const startedAt = now();
+    const { producerId, mark, codec, dispatch } = await this.#createOnBroker(owner.target, wanted, limits);
+    if (dispatch && dispatch !== state.dispatch) {
+      if (options.dispatch !== undefined) {
+        throw new DanubeError("DISPATCH_MISMATCH", dispatch);
+      }
+      state.dispatch = dispatch;
+    }
+    recordCreation(this.#record, producerId, now() - startedAt);
+    const confirmed = ownership.confirm(owner);
+    creations.served(topic);
+    const address = { topic, producerName: options.name, producerId, brokerUrl: confirmed.brokerUrl, schema: mark };
+    return { owner: confirmed, producerId, address, codec, dispatchIsSure: dispatch !== undefined };
+  }
+
+  #noteTrouble(error: DanubeError): void {
+    if (!this.#trouble) {
+      this.#troubledAt = now();
+    }
+    this.#trouble = error;
+    recordFailure(this.#record, error, this.#cluster.attemptTimeoutMs);
+  }
+
+  #troubledForMs(): number {
+    return Math.round(now() - this.#troubledAt);
+  }
+}
+
+/** Replaces unclear broker errors with actionable messages. */
+function explain({ error, action }: Verdict, owner: Owner | undefined, asked: Dispatch): Verdict {
+  let message: string | undefined;
+  if (owner && error.code === "DISPATCH_MISMATCH") {
+    const is = asked === "reliable" ? "non-reliable" : "reliable";
+    message = `dispatch mismatch for ${owner.topic}: requested ${asked}, found ${is}; omit "dispatch" to use the topic's strategy`;
+  } else if (owner?.assigned === false && /served by another broker/i.test(error.message)) {
+    // The broker's error is the same as for a topic that is being moved; only the duration differs.
+    message = `${owner.topic} exists, but no broker serves it`;
+  }
+  return {
+    action,
+    error: message
+      ? withDetails(new DanubeError(error.code, message, { cause: error }), { options: ["dispatch"] })
+      : error,
+  };
+}

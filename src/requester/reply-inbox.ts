@@ -1,0 +1,267 @@
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Message } from "../consumer/message.ts";
+import { deleteSubscription } from "../consumer/provisioning/delete-subscription.ts";
+import type { Subscribe, Subscription } from "../consumer/subscription.ts";
+import { DanubeError } from "../errors.ts";
+import { detailsOf } from "../lib/error-details.ts";
+import { now } from "../lib/time.ts";
+import { attribute } from "../wire/attributes.ts";
+import { RequestSlots } from "./request-slots.ts";
+
+/** The largest safe backlog. Danube 0.17 and earlier lose messages if a subscription falls further behind. */
+const maxBacklog = 256;
+
+interface PendingRequest {
+  readonly topic: string;
+  /** The task IDs that `cancel` matches against. */
+  readonly tasks: readonly string[];
+  answer(reply: Message): void;
+  fail(error: unknown): void;
+}
+
+interface InboxOptions {
+  readonly topic: string;
+  readonly subscription: string;
+  /**
+   * Whether the application chose the subscription name. If it did, the inbox does not create extra subscriptions to
+   * skip a backlog.
+   */
+  readonly isNamed: boolean;
+  /** Whether the application has set `replyTopic`. */
+  readonly hasCustomTopic: boolean;
+  /** Settles when a previous inbox with the same name has closed and deleted its subscription. */
+  readonly before: Promise<unknown>;
+}
+
+/** A subscription to the reply topic. */
+interface ReplyReader {
+  readonly opened: Promise<Subscription>;
+  readonly lag: ReplyLag;
+  /** Set once `opened` has resolved. */
+  subscription?: Subscription;
+}
+
+/** A client's subscription to a reply topic, and its pending requests by correlation ID. */
+export class ReplyInbox {
+  /** Number of requesters that use this inbox. */
+  users = 0;
+  /** Number of replies received that matched no pending request of this client. */
+  foreignReplies = 0;
+  readonly opened: Promise<Subscription>;
+  readonly #cluster: Cluster;
+  readonly #subscribe: Subscribe;
+  readonly #options: InboxOptions;
+  readonly #pending = new Map<string, PendingRequest>();
+  readonly #slots = new RequestSlots();
+  readonly #closing = new AbortController();
+  #current: ReplyReader;
+  /** The subscription that was replaced to skip its backlog, and the requests whose replies may still be in it. */
+  #previous: { reader: ReplyReader; requests: Set<string>; removed?: Promise<unknown> } | undefined;
+  /** Set while the inbox is opening a new subscription to skip the backlog. */
+  #skipping: Promise<unknown> | undefined;
+  #maySkip: boolean;
+  #failure: unknown;
+  /** Why the subscription was last replaced after a failover. */
+  #stranded: DanubeError | undefined;
+  /** When that replacement opened. */
+  #replacedAt = 0;
+
+  constructor(cluster: Cluster, subscribe: Subscribe, options: InboxOptions) {
+    this.#cluster = cluster;
+    this.#subscribe = subscribe;
+    this.#options = options;
+    this.#maySkip = !options.isNamed;
+    this.#current = this.#read(options.before.then(() => this.#open(options.subscription)));
+    this.opened = this.#current.opened;
+  }
+
+  /**
+   * Subscribes to the reply topic. Uses a shared subscription, since an exclusive one would warn of skipped replies.
+   */
+  #open(name: string = `${this.#options.subscription}-${crypto.randomUUID().slice(0, 8)}`): Promise<Subscription> {
+    const { topic } = this.#options;
+    return this.#subscribe({
+      topic,
+      subscription: name,
+      name,
+      create: { dispatch: "reliable" },
+      signal: this.#closing.signal,
+    });
+  }
+
+  /** Passes replies to their requests. */
+  #read(opened: Promise<Subscription>): ReplyReader {
+    const reader: ReplyReader = { opened, lag: new ReplyLag() };
+    const take = (reply: Message) => {
+      const request = this.#pending.get(reply.attributes[attribute.correlation] ?? "");
+      reader.lag.onReply(reply.publishedAt, request !== undefined);
+      this.foreignReplies += request ? 0 : 1;
+      request?.answer(reply);
+    };
+    opened
+      .then((subscription) => {
+        reader.subscription = subscription;
+        return subscription.run(take);
+      })
+      .catch((error) => this.#onFailure(reader, error));
+    return reader;
+  }
+
+  /** Replaces a subscription that a failover may have stranded. */
+  #onFailure(reader: ReplyReader, error: unknown): void {
+    if (reader !== this.#current) {
+      return;
+    }
+    if (detailsOf(error).isStranded && !this.#closing.signal.aborted) {
+      // The subscription's pending acknowledgements target a broker that has failed, so do not wait for them.
+      reader.opened.then(({ close }) => close({ timeoutMs: 0 })).catch(() => {});
+      this.#stranded = error as DanubeError;
+      this.#current = this.#read(this.#open().finally(() => (this.#replacedAt = now())));
+      return;
+    }
+    this.#failure = error;
+    for (const request of this.#pending.values()) {
+      request.fail(error);
+    }
+  }
+
+  /** Registers a request. Returns a promise if the request must wait before it is sent. */
+  add(id: string, request: PendingRequest): Promise<unknown> | undefined {
+    if (this.#failure) {
+      throw this.#failure;
+    }
+    if (this.#current.lag.isBehind()) {
+      this.#onBehind();
+    }
+    this.#pending.set(id, request);
+    const turn = this.#slots.acquire(request.topic, id);
+    return this.#skipping ? Promise.all([turn, this.#skipping]) : turn;
+  }
+
+  delete(id: string): void {
+    const request = this.#pending.get(id);
+    if (request) {
+      this.#pending.delete(id);
+      this.#slots.release(request.topic, id);
+      this.#previous?.requests.delete(id);
+      this.#removePreviousIfUnused();
+    }
+  }
+
+  cancel(task: string): void {
+    for (const request of this.#pending.values()) {
+      if (request.tasks.includes(task)) {
+        const message = `the request to ${request.topic} was cancelled because its task was cancelled`;
+        request.fail(new DanubeError("CANCELED", message));
+      }
+    }
+  }
+
+  /** Returns the reason why replies cannot arrive now, if there is one. */
+  outage(): DanubeError | undefined {
+    const { subscription } = this.#current;
+    return subscription ? subscription.status().partitions.find(({ error }) => error)?.error : this.#stranded;
+  }
+
+  /** Returns the reason why the subscription was replaced after `time`, which skips the earlier replies. */
+  replacedAfter(time: number): DanubeError | undefined {
+    return this.#replacedAt > time ? this.#stranded : undefined;
+  }
+
+  /**
+   * Whether replies for other clients may have delayed or displaced this client's replies.
+   *
+   * @param before The value of `foreignReplies` when the request started.
+   */
+  isCrowded(before: number): boolean {
+    return this.#current.lag.isBehind() || this.#previous !== undefined || this.foreignReplies - before >= maxBacklog;
+  }
+
+  /** Returns the fix for a crowded reply topic. */
+  crowdingAdvice(): string {
+    return this.#options.hasCustomTopic
+      ? "do not share this reply topic between clients"
+      : 'set a dedicated "replyTopic"';
+  }
+
+  #onBehind(): void {
+    const problem = `this client is lagging on reply topic ${this.#options.topic} because it also receives replies for other clients`;
+    this.#cluster.events.warn("REPLIES_BEHIND", `${problem}; ${this.crowdingAdvice()}`);
+    if (this.#maySkip && !this.#previous && !this.#skipping) {
+      this.#skipping = this.#skipBacklog().finally(() => (this.#skipping = undefined));
+    }
+  }
+
+  /** Skips the backlog by switching to a new subscription, which starts at the end of the topic. */
+  async #skipBacklog(): Promise<void> {
+    const earlier = [...this.#pending.keys()];
+    const opening = this.#open();
+    try {
+      await opening;
+    } catch {
+      this.#maySkip = false;
+      return;
+    }
+    this.#previous = { reader: this.#current, requests: new Set(earlier.filter((id) => this.#pending.has(id))) };
+    this.#current = this.#read(opening);
+    this.#removePreviousIfUnused();
+  }
+
+  #removePreviousIfUnused(): void {
+    const previous = this.#previous;
+    if (previous?.requests.size === 0) {
+      previous.removed ??= this.#remove(previous.reader).then((failure) => {
+        // If the deletion failed, stop skipping backlogs, because each skip would leave another subscription behind.
+        this.#maySkip &&= !failure;
+        this.#previous = undefined;
+      });
+    }
+  }
+
+  /**
+   * Closes and deletes a reply subscription, and resolves with the deletion error, if any. Deletion requires Danube
+   * 0.17 or later and the ManageTopic permission.
+   */
+  async #remove({ opened }: ReplyReader): Promise<Error | undefined> {
+    const subscription = await opened.catch(() => undefined);
+    await subscription?.close();
+    return subscription && deleteSubscription(this.#cluster, subscription, [subscription]);
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#skipping;
+    this.#previous?.requests.clear();
+    this.#removePreviousIfUnused();
+    await Promise.all([this.#previous?.removed, this.#remove(this.#current)]);
+  }
+}
+
+/**
+ * A subscription is behind if it has received this many consecutive replies for other clients, and their age exceeds
+ * the baseline by at least `minLagMs`.
+ */
+const minStreak = 20;
+const minLagMs = 1_000;
+
+/** Detects that a reply subscription is behind because of replies for other clients. */
+class ReplyLag {
+  #streak = 0;
+  /** The lowest reply age seen so far, which reflects latency plus clock skew. */
+  #baselineMs = Number.POSITIVE_INFINITY;
+  #lagMs = 0;
+  #readAt = 0;
+
+  onReply(publishedAt: Date, isOwn: boolean): void {
+    const ageMs = Date.now() - publishedAt.getTime();
+    this.#baselineMs = Math.min(this.#baselineMs, ageMs);
+    this.#lagMs = ageMs - this.#baselineMs;
+    this.#streak = isOwn ? 0 : this.#streak + 1;
+    this.#readAt = now();
+  }
+
+  /** Whether the subscription has a backlog. A subscription that has received nothing recently counts as caught up. */
+  isBehind(): boolean {
+    return this.#streak >= minStreak && this.#lagMs >= minLagMs && now() - this.#readAt < minLagMs;
+  }
+}

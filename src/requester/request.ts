@@ -1,0 +1,153 @@
+import { tokenTimeout } from "../cluster/auth/token-failure.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Message } from "../consumer/message.ts";
+import { closedError, DanubeError } from "../errors.ts";
+import type { EventLog } from "../events.ts";
+import { onAbort } from "../lib/abort.ts";
+import { checkOptions } from "../lib/check.ts";
+import { now } from "../lib/time.ts";
+import { expireAfter } from "../lib/timeout.ts";
+import { errorText } from "../lib/user-callbacks.ts";
+import { givenAttributes } from "../producer/diagnostics/forwarded-attributes.ts";
+import { checkSendOptions, type SendOptions } from "../producer/options.ts";
+import { withTaskAttributes } from "../producer/task-attributes.ts";
+import type { Producer } from "../producer/types.ts";
+import { tasksOf } from "../protocol/canceled-tasks.ts";
+import type { PayloadDecoder } from "../schema/schema.ts";
+import { attribute } from "../wire/attributes.ts";
+import type { ReplyInbox } from "./reply-inbox.ts";
+import type { Reply, RequestOptions } from "./types.ts";
+
+/** The components that a requester uses to send a request and receive its reply. */
+export interface RequestRoute<T, R> {
+  readonly producer: Producer<T>;
+  readonly inbox: ReplyInbox;
+  readonly replyTopic: string;
+  readonly events: EventLog;
+  readonly tokenOutage: Cluster["tokenOutage"];
+  readonly decode: PayloadDecoder<R>["decode"] | undefined;
+  readonly closed: AbortSignal;
+}
+
+const optionNames: readonly (keyof RequestOptions)[] = [
+  "timeoutMs",
+  "signal",
+  "key",
+  "attributes",
+  "controlAttributes",
+  "task",
+  "parent",
+];
+
+/** See `Requester.request`. */
+export async function request<T, R>(
+  route: RequestRoute<T, R>,
+  payload: T,
+  options: RequestOptions = {},
+): Promise<Reply<R>> {
+  checkOptions("the options of request()", options, optionNames);
+  const { timeoutMs = 30_000, signal, key, controlAttributes } = options;
+  checkSendOptions({ timeoutMs, signal, attributes: options.attributes, controlAttributes });
+  const { producer, inbox, replyTopic, closed, events } = route;
+  const { topic } = producer;
+  const id = crypto.randomUUID();
+  const startedAt = now();
+  const deadline = Date.now() + timeoutMs;
+  const attributes = {
+    ...(options.attributes && inherited(options, events)),
+    ...withTaskAttributes(undefined, options),
+    [attribute.correlation]: id,
+    [attribute.replyTo]: replyTopic,
+    [attribute.deadline]: String(deadline),
+    [attribute.acceptsError]: "1",
+  };
+  const foreignReplies = inbox.foreignReplies;
+  const stops: ((() => void) | undefined)[] = [];
+  let isOver = false;
+  let stage: "waiting" | "sending" | "published" = "waiting";
+
+  async function send(turn: Promise<unknown> | undefined): Promise<void> {
+    if (turn) {
+      await turn;
+    }
+    if (isOver) {
+      return;
+    }
+    stage = "sending";
+    const leftMs = Math.max(1, deadline - Date.now());
+    await producer.send(payload, { attributes, controlAttributes: "keep", key, signal, timeoutMs: leftMs });
+    stage = "published";
+  }
+
+  function timedOut(): DanubeError {
+    const what = `no reply from ${topic} within ${timeoutMs} ms`;
+    const tokenFailure = route.tokenOutage()?.error;
+    if (tokenFailure && stage !== "published") {
+      return tokenTimeout(what, tokenFailure);
+    }
+    const reasons = {
+      waiting: "the request was still queued behind other requests",
+      sending: "no broker acknowledged the request",
+      published: inbox.isCrowded(foreignReplies)
+        ? `the request was published, but its reply may be queued behind replies for other clients in ${replyTopic}; ${inbox.crowdingAdvice()}`
+        : "the request was published; check that a consumer is running and calls message.reply()",
+    };
+    const cause = inbox.outage();
+    if (cause) {
+      const progress = stage === "published" ? "the request was published, but" : `${reasons[stage]}, and`;
+      const problem = `this client is not receiving from the reply topic ${replyTopic}: ${cause.message}`;
+      return new DanubeError("TIMEOUT", `${what}: ${progress} ${problem}`, { cause });
+    }
+    const replacement = stage === "published" && inbox.replacedAfter(startedAt);
+    if (replacement) {
+      const problem = `its reply may have been lost in a failover of the reply topic ${replyTopic}`;
+      return new DanubeError("TIMEOUT", `${what}: the request was published, but ${problem}`, { cause: replacement });
+    }
+    return new DanubeError("TIMEOUT", `${what}: ${reasons[stage]}`);
+  }
+
+  try {
+    const reply = await new Promise<Message>((answer, fail) => {
+      stops.push(
+        onAbort(closed, () => fail(closedError(`the requester of ${topic}`))),
+        onAbort(signal, () => fail(new DanubeError("CANCELED", "the request was aborted", { cause: signal?.reason }))),
+        expireAfter(() => fail(timedOut()), timeoutMs),
+      );
+      send(inbox.add(id, { topic, tasks: tasksOf(attributes), answer, fail })).catch(fail);
+    });
+    return replyOf(route, reply);
+  } finally {
+    isOver = true;
+    for (const stop of stops) {
+      stop?.();
+    }
+    inbox.delete(id);
+  }
+}
+
+/**
+ * Filters the caller's attributes. A request sets its own deadline and reply address, so only a forwarded task
+ * attribute triggers a warning.
+ */
+function inherited(options: RequestOptions, events: EventLog): SendOptions["attributes"] {
+  const { [attribute.deadline]: _, [attribute.replyTo]: __, ...attributes } = options.attributes ?? {};
+  return givenAttributes({ ...options, attributes }, events);
+}
+
+function replyOf<T, R>(
+  { producer: { topic }, decode }: RequestRoute<T, R>,
+  { attributes, bytes, text, json }: Message,
+): Reply<R> {
+  if (attribute.error in attributes) {
+    throw new DanubeError("HANDLER_FAILED", `the handler for ${topic} failed: ${attributes[attribute.error]}`);
+  }
+  try {
+    return { payload: decode ? decode(bytes) : (bytes as R), attributes, bytes, text, json };
+  } catch (cause) {
+    throw new DanubeError(
+      "SCHEMA_REJECTED",
+      `the reply from ${topic} does not match "replySchema": ${errorText(cause)}`,
+      { cause },
+    );
+  }
+}

@@ -1,0 +1,273 @@
+// A workaround for Deno before 2.8. Delete this file when those versions are no longer supported.
+//
+// In those versions, node:net and node:tls throw if the `onread` option is set, do not send client certificates, and
+// cannot abort a handshake. To resolve a host name, they also need network permission for the name server. Deno's
+// native sockets have none of these problems.
+
+import { onAbort, unlessAborted } from "../../lib/abort.ts";
+import { nextMicrotask } from "../../lib/event-loop.ts";
+import { isRuntimeBefore } from "../../lib/runtime-version.ts";
+import { timeLimit } from "../../lib/timeout.ts";
+import { delay } from "../../lib/timers.ts";
+import { CallFailure } from "../call-failure.ts";
+import type { DialOptions } from "../transport-options.ts";
+import type { Dial } from "./byte-stream.ts";
+import { currentTls, defaultPatienceMs, tlsFailure } from "./current-tls.ts";
+import { endpointOf } from "./endpoint.ts";
+import { dialFailure, lostConnection } from "./failure.ts";
+import { createTunnelHandshake, type HttpProxy, readProxy } from "./http-proxy.ts";
+import { http1Failure } from "./http1-response.ts";
+import { type Pems, readPems } from "./pem.ts";
+
+export const isOldDeno: boolean = isRuntimeBefore("Deno", "2.8");
+
+/** The parts of `Deno.TcpConn` and `Deno.TlsConn` that are used here. */
+interface Conn {
+  read(buffer: Uint8Array): Promise<number | null>;
+  write(bytes: Uint8Array): Promise<number>;
+  closeWrite(): Promise<void>;
+  close(): void;
+  ref(): void;
+  unref(): void;
+  setNoDelay?(noDelay: boolean): void;
+  handshake?(): Promise<unknown>;
+}
+
+interface DenoSockets {
+  connect(options: object): Promise<Conn>;
+  connectTls(options: object): Promise<Conn>;
+  startTls(conn: Conn, options: object): Promise<Conn>;
+}
+
+const { Deno } = globalThis as unknown as { Deno: DenoSockets };
+
+const readBytes = 65_536;
+/** Number of queued bytes above which `write` signals backpressure. */
+const maxQueuedBytes = 256 * 1024;
+/**
+ * Milliseconds after which a handshake is aborted if no call is waiting for it. A pending handshake cannot be
+ * unreferenced, so it would keep the process alive.
+ */
+const abandonMs = 1_000;
+
+/** Opens a connection with Deno's native socket API. */
+export const dialOldDeno: Dial = (url, options = {}, listener) => {
+  const closing = new AbortController();
+  const { signal } = closing;
+  const queue: Uint8Array[] = [];
+  let queuedBytes = 0;
+  let conn: Conn | undefined;
+  let isWriting = false;
+  let isEnding = false;
+  let hasReceived = false;
+  let isReferenced = true;
+  let cancelAbandon: (() => void) | undefined;
+
+  async function run(): Promise<void> {
+    const { opened, received } = await open(url, options, signal);
+    signal.throwIfAborted();
+    conn = opened;
+    applyRef();
+    listener.onOpen();
+    void flush();
+    receive(received);
+    const buffer = new Uint8Array(readBytes);
+    for (let length = await conn.read(buffer); length !== null; length = await conn.read(buffer)) {
+      receive(buffer.slice(0, length));
+    }
+  }
+
+  function receive(bytes: Uint8Array): void {
+    if (bytes.length === 0 || signal.aborted) {
+      return;
+    }
+    const failure = hasReceived ? undefined : http1Failure(url, bytes);
+    if (failure) {
+      throw failure;
+    }
+    hasReceived = true;
+    listener.onBytes(bytes);
+  }
+
+  async function flush(): Promise<void> {
+    if (!conn || isWriting) {
+      return;
+    }
+    isWriting = true;
+    try {
+      for (let bytes = queue.shift(); bytes; bytes = queue.shift()) {
+        await writeAll(conn, bytes);
+        const wasFull = queuedBytes > maxQueuedBytes;
+        queuedBytes -= bytes.length;
+        if (wasFull && queuedBytes <= maxQueuedBytes) {
+          listener.onDrain();
+        }
+      }
+      isWriting = false;
+      if (isEnding) {
+        await conn.closeWrite();
+      }
+    } catch {
+      // The pending read also fails, and reports the actual cause, such as a TLS alert.
+    }
+  }
+
+  function applyRef(): void {
+    cancelAbandon?.();
+    if (signal.aborted) {
+      return;
+    }
+    if (isReferenced) {
+      conn?.ref();
+    } else if (conn) {
+      conn.unref();
+    } else {
+      cancelAbandon = delay(close, abandonMs);
+    }
+  }
+
+  function classify(reason: unknown): CallFailure {
+    if (reason instanceof CallFailure) {
+      return reason;
+    }
+    return conn ? lostConnection(url, reason, hasReceived) : dialFailure(url, reason);
+  }
+
+  function close(failure?: CallFailure): void {
+    if (!signal.aborted) {
+      closing.abort();
+      cancelAbandon?.();
+      listener.onClose(failure);
+    }
+  }
+
+  run().then(
+    () => close(),
+    (reason) => close(classify(reason)),
+  );
+
+  return {
+    write(bytes) {
+      if (signal.aborted || isEnding) {
+        return true;
+      }
+      queue.push(bytes);
+      queuedBytes += bytes.length;
+      void flush();
+      return queuedBytes <= maxQueuedBytes;
+    },
+    isTaken: () => queuedBytes === 0,
+    end() {
+      isEnding = true;
+      void flush();
+    },
+    destroy: () => nextMicrotask(close),
+    ref(on) {
+      isReferenced = on;
+      applyRef();
+    },
+  };
+};
+
+/** Opens a connection that closes when `signal` aborts. `received` holds any bytes that followed a proxy's response. */
+async function open(
+  url: string,
+  options: DialOptions,
+  signal: AbortSignal,
+): Promise<{ opened: Conn; received: Uint8Array }> {
+  const { host, port, authority, secure } = endpointOf(url);
+  const { proxy, patienceMs = defaultPatienceMs } = options;
+  const { ca, cert, key, serverName = host } = secure ? await tlsSettings(url, options, signal) : {};
+  const tls = { caCerts: ca, alpnProtocols: ["h2"] };
+  let received: Uint8Array = new Uint8Array(0);
+  let opened: Conn;
+
+  if (cert !== undefined) {
+    // Only connectTls accepts a client certificate, and it always opens a new TCP connection.
+    if (proxy !== undefined || serverName !== host) {
+      throw tlsFailure(url, new Error('"tls.cert" with "proxy" or "tls.serverName" requires Deno 2.8 or later'));
+    }
+    opened = closeOnAbort(await Deno.connectTls({ hostname: host, port, cert, key, ...tls }), signal);
+  } else {
+    if (proxy === undefined) {
+      opened = await connectTcp(host, port, signal);
+    } else {
+      ({ opened, received } = await openTunnel(readProxy(proxy), authority, patienceMs, signal));
+    }
+    if (secure) {
+      opened = closeOnAbort(await Deno.startTls(opened, { hostname: serverName, ...tls }), signal);
+    }
+  }
+  await opened.handshake?.();
+  return { opened, received };
+}
+
+async function tlsSettings(
+  url: string,
+  options: DialOptions,
+  signal: AbortSignal,
+): Promise<Pems & { serverName?: string | undefined }> {
+  const tls = (await currentTls(url, options, signal)) ?? {};
+  try {
+    return { ...readPems(tls), serverName: tls.serverName };
+  } catch (reason) {
+    throw tlsFailure(url, reason);
+  }
+}
+
+async function connectTcp(hostname: string, port: number, signal: AbortSignal): Promise<Conn> {
+  const conn = closeOnAbort(await Deno.connect({ hostname, port, signal }), signal);
+  conn.setNoDelay?.(true);
+  return conn;
+}
+
+async function openTunnel(
+  proxy: HttpProxy,
+  target: string,
+  patienceMs: number,
+  signal: AbortSignal,
+): Promise<{ opened: Conn; received: Uint8Array }> {
+  const handshake = createTunnelHandshake(proxy, target);
+
+  async function negotiate(): Promise<{ opened: Conn; received: Uint8Array }> {
+    const opened = await connectTcp(proxy.host, proxy.port, signal);
+    await writeAll(opened, handshake.request);
+    const buffer = new Uint8Array(readBytes);
+    for (let length = await opened.read(buffer); length !== null; length = await opened.read(buffer)) {
+      const received = handshake.receive(buffer.subarray(0, length));
+      if (received) {
+        return { opened, received };
+      }
+    }
+    throw handshake.closed();
+  }
+
+  const limit = timeLimit(patienceMs, signal);
+  try {
+    return await unlessAborted(negotiate(), limit.signal);
+  } catch (reason) {
+    if (reason instanceof CallFailure) {
+      throw reason;
+    }
+    throw limit.isOver() ? handshake.timedOut(patienceMs) : handshake.failed(reason);
+  } finally {
+    limit.end();
+  }
+}
+
+async function writeAll(conn: Conn, bytes: Uint8Array): Promise<void> {
+  for (let written = 0; written < bytes.length; ) {
+    written += await conn.write(bytes.subarray(written));
+  }
+}
+
+function closeOnAbort(conn: Conn, signal: AbortSignal): Conn {
+  onAbort(signal, () => {
+    try {
+      conn.close();
+    } catch {
+      // The connection is already closed, or startTls has consumed it.
+    }
+  });
+  return conn;
+}

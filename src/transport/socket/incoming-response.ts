@@ -1,0 +1,85 @@
+import type { UniversalClientResponse } from "@connectrpc/connect/protocol";
+import { validateTrailer } from "@connectrpc/connect/protocol-grpc";
+import { CallFailure } from "../call-failure.ts";
+import { toConnectError } from "../connect/connect-errors.ts";
+import { createMessageSplitter } from "../grpc/messages.ts";
+import { unknownCoding } from "../grpc/status.ts";
+import { contentType } from "./unary-response.ts";
+
+/** Buffers an HTTP/2 response, which Connect reads at its own pace. */
+export interface IncomingAnswer {
+  readonly trailer: Headers;
+  /** Creates the response for Connect once the headers arrive. `onTaken` reports how many bytes Connect has read. */
+  begin(status: number, header: Headers, onTaken: (bytes: number) => void): UniversalClientResponse;
+  push(bytes: Uint8Array): void;
+  end(): void;
+  fail(reason: unknown): void;
+}
+
+/** Creates a response buffer. `cancel` is called if Connect stops reading early. */
+export function createIncomingAnswer(url: string, cancel: () => void): IncomingAnswer {
+  const chunks: Uint8Array[] = [];
+  const messages = createMessageSplitter({});
+  const trailer = new Headers();
+  let ended = false;
+  let failure: { reason: unknown } | undefined;
+  let wake = () => {};
+
+  async function* body(header: Headers, onTaken: (bytes: number) => void): AsyncGenerator<Uint8Array> {
+    try {
+      for (;;) {
+        const chunk = chunks.shift();
+        if (chunk) {
+          yield chunk;
+          onTaken(chunk.length);
+        } else if (failure) {
+          throw failure.reason;
+        } else if (ended) {
+          if (!messages.isWhole()) {
+            // An error status from the broker takes precedence over the truncation error. Connect would report a
+            // truncated message as INVALID_ARGUMENT, which wrongly blames the caller.
+            validateTrailer(trailer, header);
+            throw toConnectError(new CallFailure("garbled", `the response from ${url} has a truncated message`));
+          }
+          return;
+        } else {
+          await new Promise<void>((resolve) => {
+            wake = resolve;
+          });
+        }
+      }
+    } finally {
+      if (!ended && !failure) {
+        cancel();
+      }
+    }
+  }
+
+  return {
+    trailer,
+    begin(status, header, onTaken) {
+      // Remove a known `grpc-encoding`, because Connect is stricter about this header than gRPC requires. Connect still
+      // rejects compressed messages.
+      if (!unknownCoding(url, header.get("grpc-encoding"))) {
+        header.delete("grpc-encoding");
+      }
+      if (contentType.test(header.get("content-type") ?? "")) {
+        header.set("content-type", "application/grpc");
+      }
+      return { status, header, body: body(header, onTaken), trailer };
+    },
+    push(bytes) {
+      messages.push(bytes);
+      chunks.push(bytes);
+      wake();
+    },
+    end() {
+      ended = true;
+      wake();
+    },
+    fail(reason) {
+      failure ??= ended ? undefined : { reason };
+      wake();
+    },
+  };
+}

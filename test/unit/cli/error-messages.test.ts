@@ -1,0 +1,129 @@
+import { afterAll, describe, expect, onTestFinished, test } from "vitest";
+import { inFlags } from "../../../src/cli/error-messages.ts";
+import { checkTopic } from "../../../src/cluster/topics/topic-name.ts";
+import { type ConnectOptions, connect, DanubeError, type WarningEvent } from "../../../src/entries/main.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
+import { optionError, withDetails } from "../../../src/lib/error-details.ts";
+import { rejection, thrown } from "../support/outcomes.ts";
+
+const complaint = (options: Parameters<typeof connect>[0]) => inFlags(thrown(() => connect(options)) as Error);
+
+test("refers to an invalid option by its flag name", () => {
+  const remote = "http://danube.invalid:6650";
+  expect(complaint({ brokers: remote, token: "t" })).toBe(
+    `the token would be sent to ${remote} without TLS; use https:// or set --allow-insecure`,
+  );
+  expect(complaint({ brokers: remote, apiKey: "t" })).toMatch(/^--api-key would be sent .* set --allow-insecure$/);
+  expect(complaint({ brokers: remote, tls: {} })).toBe(
+    `TLS conflicts with the plaintext URL ${remote} in --broker; use https://`,
+  );
+  expect(complaint({ brokers: "https://x", tls: { cert: "x" } })).toBe("--tls-cert and --tls-key must be set together");
+  expect(complaint({ brokers: "https://x", tls: { serverName: "" } })).toMatch(/^--tls-server-name must/);
+  expect(complaint({ brokers: "https://x", tls: { passphrase: "x" } })).toMatch(
+    /^\$DANUBE_TLS_PASSPHRASE .* --tls-key/,
+  );
+  expect(complaint({ brokers: "https://x", sendTimeoutMs: 0 })).toMatch(/^--timeout-ms must be/);
+});
+
+test("names the environment variable that has an invalid value", () => {
+  expect(inFlags(optionError("brokers[0]", "must not be empty"), { brokers: "DANUBE_URL" })).toBe(
+    "DANUBE_URL must not be empty",
+  );
+});
+
+test("suggests a topic name with a namespace and a leading slash", () => {
+  const wrong = (topic: string) => inFlags(thrown(() => checkTopic(topic)) as Error);
+  expect(wrong("orders")).toBe("TOPIC must be /namespace/topic; did you mean /default/orders?");
+  expect(wrong("/orders")).toContain("did you mean /default/orders?");
+  expect(wrong("shop/orders")).toContain("did you mean /shop/orders?");
+  expect(wrong("iot/sensors/temp.c")).toContain("did you mean /iot/sensors/temp.c?");
+  for (const topic of ["/a//c", "a/b/", "../a", "a b", "/default/a-part-1"]) {
+    expect(wrong(topic)).toMatch(/^TOPIC must be \/namespace\/topic \(letters/);
+  }
+});
+
+test("finds option names in the error details, not in the error message", () => {
+  const cause = withDetails(new Error('reworded: try "mapBrokerUrl" or call()'), {
+    options: ["mapBrokerUrl"],
+    apiHint: " or call()",
+  });
+  const outer = new DanubeError("UNAVAILABLE", `outer: ${cause.message}`, { cause: new AggregateError([cause]) });
+  expect(inFlags(outer)).toBe("outer: reworded: try --map-broker");
+});
+
+test("does not rewrite the message of an error that has no details", () => {
+  for (const text of ['"name" must be a string, at /name', 'no field "partitions" in "R"', '"from" is missing']) {
+    expect(inFlags(new TypeError(text))).toBe(text);
+  }
+});
+
+describe("errors and warnings of a running client", async () => {
+  const broker = await startBroker();
+  afterAll(broker.close);
+
+  function start(options: Partial<ConnectOptions> = {}) {
+    const warnings: string[] = [];
+    const onEvent = (event: { type: string }) =>
+      event.type === "warning" && warnings.push(inFlags(event as WarningEvent));
+    const danube = connect({ brokers: broker.urls, onEvent, ...options });
+    onTestFinished(() => danube.close());
+    return { danube, warnings };
+  }
+
+  const failure = async (call: Promise<unknown>) => inFlags((await rejection(call)) as Error);
+
+  test("suggests the command or flag that creates a missing topic", async () => {
+    const { danube, warnings } = start({ createTimeoutMs: 2_000 });
+    expect(await failure(danube.createProducer({ topic: "/default/a", create: false }))).toBe(
+      "/default/a does not exist; create it with danube topics create",
+    );
+    expect(await failure(danube.subscribe({ topic: "/default/a", subscription: "s" }))).toBe(
+      "/default/a does not exist; use --create to create it",
+    );
+    expect(warnings).toEqual(["/default/a does not exist; waiting up to 2 s for it (use --create to create it)"]);
+  });
+
+  test("uses CLI flag names when reporting a dispatch strategy mismatch", async () => {
+    const { danube, warnings } = start();
+    const topic = "/default/b";
+    await broker.createTopic(topic, { dispatch: "non-reliable" });
+    expect(await failure(danube.createProducer({ topic, dispatch: "reliable" }))).toContain(
+      "omit --reliable or --non-reliable",
+    );
+    await danube.subscribe({ topic, subscription: "s", create: { dispatch: "reliable" } });
+    await expect.poll(() => warnings).toEqual([expect.stringContaining("--create requests a reliable topic")]);
+  });
+
+  test('suggests the "subscriptions create" command for a new topic without subscriptions', async () => {
+    const { danube, warnings } = start();
+    await (await danube.createProducer({ topic: "/default/c", dispatch: "reliable" })).send("x");
+    await expect
+      .poll(() => warnings)
+      .toEqual([expect.stringMatching(/`danube subscriptions create \/default\/c NAME`$/)]);
+  });
+
+  test("names the flag that the broker version does not support", async () => {
+    await broker.createTopic("/default/d", { dispatch: "reliable" });
+    expect(
+      await failure(start().danube.subscribe({ topic: "/default/d", subscription: "s", from: "beginning" })),
+    ).toMatch(/^--from requires Danube 0.17 .*`danube subscriptions create`$/);
+  });
+
+  test("names the --protocol flag when reporting a protocol version mismatch", async () => {
+    expect(await failure(start({ protocol: "0.4" }).danube.createProducer({ topic: "/default/e" }))).toContain(
+      "--protocol 0.4; omit it",
+    );
+  });
+
+  test("describes timeouts without library method names", async () => {
+    const stopped = await startBroker();
+    await stopped.close();
+    const { danube } = start({ brokers: stopped.urls, createTimeoutMs: 200 });
+    expect(await failure(danube.createProducer({ topic: "/default/t" }))).toMatch(
+      /^timed out after 200 ms creating a producer for \/default\/t: /,
+    );
+    expect(await failure(danube.subscribe({ topic: "/default/t", subscription: "s" }))).toMatch(
+      /^timed out after 200 ms subscribing to \/default\/t: /,
+    );
+  });
+});

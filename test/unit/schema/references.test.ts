@@ -1,0 +1,70 @@
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { json } from "../../../src/entries/main.ts";
+import { avro } from "../../../src/schema/avro/avro.ts";
+import { run } from "../support/command.ts";
+import { world } from "../support/fixture.ts";
+import { folderWith } from "../support/folder.ts";
+
+const record = (name: string, fields: object) => ({
+  type: "record",
+  name,
+  fields: Object.entries(fields).map(([name, type]) => ({ name, type })),
+});
+const avros = {
+  "order.avsc": record("shop.Order", { total: "pay.Money", unit: ["null", "pay.Unit"] }),
+  "money.avsc": record("pay.Money", { unit: "Unit" }),
+  "lib/unit.avsc": { type: "enum", name: "Unit", namespace: "pay", symbols: ["EUR"] },
+};
+const jsons = {
+  "order.json": { properties: { total: { $ref: "lib/money.json" } } },
+  "lib/money.json": { properties: { unit: { $ref: "#/$defs/unit" } }, $defs: { unit: { $ref: "../units.json#euro" } } },
+  "units.json": { $defs: { one: { $anchor: "euro", const: "EUR" }, other: { $ref: "lib/money.json" } } },
+};
+const protos = {
+  "order.proto": 'syntax = "proto3"; package shop; import "money.proto"; message Order { Money total = 1; }',
+  "money.proto":
+    'syntax = "proto3"; package shop; import "pay/unit.proto"; message Money { pay.Unit unit = 1; } message Other {}',
+  "lib/pay/unit.proto": 'syntax = "proto3"; package pay; enum Unit { NONE = 0; EUR = 1; }',
+};
+const [right, wrong] = [{ total: { unit: "EUR" } }, { total: { unit: "USD" } }];
+
+test.each(Object.entries({ avro: avros, json: jsons, protobuf: protos }))(
+  "the CLI registers a multi-file %s schema",
+  { timeout: 60_000 },
+  async (type, files) => {
+    const { broker } = await world();
+    const folder = folderWith(files);
+    const danube = (...args: string[]) => run(args, "", { DANUBE_URL: broker.adminUrl });
+    const main = join(folder, Object.keys(files)[0] as string);
+    expect(await danube("schema", "register", "s", main, "--type", type, "-I", join(folder, "lib"))).toMatchObject({
+      code: 0,
+      stderr: "",
+    });
+    const { stderr } = await danube(
+      "produce",
+      "/default/t",
+      "--schema",
+      `${type}:s`,
+      "-m",
+      JSON.stringify(right),
+      "-m",
+      JSON.stringify(wrong),
+    );
+    expect([stderr, broker.messages("/default/t").length]).toEqual([
+      expect.stringContaining("message 2: SCHEMA_REJECTED"),
+      1,
+    ]);
+  },
+);
+
+test("json() and avro() accept references to other schemas", async () => {
+  for (const schema of [
+    json("s", { schema: jsons["order.json"], references: jsons }),
+    avro("s", { schema: avros["order.avsc"], references: Object.values(avros), encoding: "datum" }),
+  ]) {
+    await schema.prepare?.();
+    expect(schema.decode?.(schema.encode(right))).toMatchObject(right);
+    expect(() => schema.encode(wrong)).toThrow("does not match");
+  }
+});

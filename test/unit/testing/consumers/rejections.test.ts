@@ -1,0 +1,112 @@
+import { once } from "node:events";
+import { connect, constants, type IncomingHttpHeaders } from "node:http2";
+import { create, toBinary } from "@bufbuild/protobuf";
+import { expect, test } from "vitest";
+import {
+  ReceiveRequestSchema,
+  ConsumerRequest_SubscriptionType as Type,
+} from "../../../../gen/danube/danube_api_pb.ts";
+import {
+  brokerUrl,
+  connection,
+  eventually,
+  failure,
+  newTopicName,
+  publisher,
+  subscriber,
+  useBroker,
+} from "./fixture.ts";
+
+useBroker();
+
+test.concurrent("rejects Subscribe for an unknown or invalid topic", async () => {
+  const topic = newTopicName();
+  expect(await failure(subscriber({ topic }))).toBe(`NotFound: Unable to find the topic: ${topic}`);
+  expect(await failure(subscriber({ topic: "no name" }))).toBe(
+    "InvalidArgument: The topic: no name has an invalid format, should be: /namespace_name/topic_name",
+  );
+});
+
+test.concurrent("rejects a second consumer on an exclusive subscription", async () => {
+  const { topic } = await publisher();
+  const first = await subscriber({ topic, name: "first" });
+  const refused = `PermissionDenied: Not able to subscribe to the topic ${topic} due to Not allowed to add the Consumer: second, the Exclusive subscription can't be shared with other consumers`;
+  // The first consumer determines the subscription type.
+  for (const type of [Type.Exclusive, Type.Shared, Type.KeyShared]) {
+    expect(await failure(subscriber({ topic, name: "second", type }))).toBe(refused);
+  }
+  const stream = first.receive();
+  await stream.accepted;
+  stream.leave();
+  await eventually(first.health, "CLOSE");
+  expect(await failure(subscriber({ topic, name: "second" }))).toBe(refused);
+});
+
+test.concurrent("rejects ReceiveMessages for an unknown consumer", async () => {
+  const { consumers, health } = connection();
+  const receiving = async () => {
+    for await (const message of consumers.receiveMessages({ consumerId: 7n })) {
+      throw new Error(`unexpected message ${message.requestId}`);
+    }
+  };
+  expect(await failure(receiving())).toBe("NotFound: The consumer with the id 7 does not exist");
+  expect(await health.healthCheck({ client: 1, id: 7n })).toMatchObject({ status: 1 });
+});
+
+// Clients consider a stream open once its headers arrive.
+test.concurrent("rejects a stream with a trailers-only response", async () => {
+  const session = connect(brokerUrl());
+  const headers = { ":method": "POST", ":path": "/danube.ConsumerService/ReceiveMessages" };
+  const call = session.request({ ...headers, "content-type": "application/grpc", te: "trailers" });
+  const request = toBinary(ReceiveRequestSchema, create(ReceiveRequestSchema, { consumerId: 7n }));
+  call.end(Uint8Array.of(0, 0, 0, 0, request.length, ...request));
+  const [response, flags] = (await once(call, "response")) as [IncomingHttpHeaders, number];
+  session.destroy();
+  expect(response["grpc-status"]).toBe("5");
+  expect(flags & constants.NGHTTP2_FLAG_END_STREAM).toBe(constants.NGHTTP2_FLAG_END_STREAM);
+});
+
+test.concurrent("rejects acks for unknown topics and subscriptions", async () => {
+  const { topic, send } = await publisher();
+  const { consumers } = connection();
+  const nowhere = newTopicName();
+  const ofTopic = (topicName: string) => ({ msgId: { topicName, topicOffset: 99n } });
+  const unknownTopic = { subscriptionName: "s", ...ofTopic(nowhere) };
+  const unknownSubscription = { subscriptionName: "s", ...ofTopic(topic) };
+  expect(await failure(consumers.ack(unknownTopic))).toBe(
+    `Internal: Error acknowledging message: Topic ${nowhere} not found in registry`,
+  );
+  expect(await failure(consumers.nack(unknownTopic))).toBe(
+    `Internal: Error negatively acknowledging message: Topic ${nowhere} not found in registry`,
+  );
+  expect(await failure(consumers.ack(unknownSubscription))).toBe(
+    "Internal: Error acknowledging message: Subscription not found",
+  );
+  expect(await failure(consumers.nack(unknownSubscription))).toBe(
+    "Internal: Error negatively acknowledging message: Subscription not found",
+  );
+
+  const consumer = await subscriber({ topic });
+  const stream = consumer.receive();
+  await send("0");
+  const messages = await stream.count(1);
+  // An unknown offset is accepted and ignored.
+  await consumers.ack({ subscriptionName: "s", ...ofTopic(topic) });
+  await consumers.nack({ subscriptionName: "s", ...ofTopic(topic) });
+  await consumer.ack(...messages, ...messages);
+  await send("1");
+  await stream.count(2);
+});
+
+test.concurrent("resets only the affected stream when an ack has no message ID", async () => {
+  const { topic } = await publisher();
+  await subscriber({ topic });
+  const { consumers, health } = connection();
+  expect(await failure(consumers.ack({ subscriptionName: "s" }))).toMatch(
+    /^(Canceled|Internal|Unknown|Aborted): .*stream/i,
+  );
+  expect(await failure(consumers.nack({ subscriptionName: "s" }))).toMatch(
+    /^(Canceled|Internal|Unknown|Aborted): .*stream/i,
+  );
+  expect(await health.healthCheck({ client: 1, id: 7n })).toMatchObject({ status: 1 });
+});
