@@ -5,6 +5,11 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      danube-tag:
+        description: The tag of the Danube image to test against.
+        type: string
+        required: true
 
 permissions:
   contents: read
@@ -42,6 +47,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     env:
+      DANUBE_TAG: ${{ inputs.danube-tag || 'latest' }}
       DANUBE_TEST_URL: http://127.0.0.1:6650
       DANUBE_TEST_ADMIN_URL: http://127.0.0.1:6650
     steps:
@@ -50,7 +56,7 @@ jobs:
       - run: npm ci
       - name: Start Danube
         run: |
-          docker run --detach --name danube --network host ghcr.io/danube-messaging/danube:latest \
+          docker run --detach --name danube --network host "ghcr.io/danube-messaging/danube:$DANUBE_TAG" \
             up standalone --data-dir /danube-data --listen 127.0.0.1:6650
           for _ in $(seq 60); do
             node dist/src/cli/main.js namespaces list --broker "$DANUBE_TEST_URL" && exit 0
