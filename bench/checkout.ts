@@ -14,15 +14,15 @@ export function entryOf(root: string, runtime: Runtime): string {
 }
 
 /** Loads another checkout from its sources, as the benchmark loads this one. */
-export async function connectOf(root: string): Promise<Connect> {
+export async function loadConnect(root: string): Promise<Connect> {
   return (await import(entryOf(root, "deno"))).connect;
 }
 
 /** The name of the row that runs the same load with the other checkout. */
-export function otherName(name: string): string {
+export function otherCheckoutName(name: string): string {
   return `other ${name}`;
 }
 
-export function asOther(row: Row): Row {
-  return { ...row, name: otherName(row.name), beside: [] };
+export function toOtherCheckoutRow(row: Row): Row {
+  return { ...row, name: otherCheckoutName(row.name), baselines: [] };
 }

@@ -1,6 +1,6 @@
 import { type ConnectOptions, connect, type Producer, type TransportName } from "../src/entries/main.ts";
 import type { Connect } from "./checkout.ts";
-import { producerFor, ways } from "./loads.ts";
+import { producerFor, sendPatterns } from "./loads.ts";
 import { measure, type Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";
 
@@ -14,15 +14,15 @@ export function clientRows(
   options: ConnectOptions & { transport: TransportName },
   connectClient: Connect = connect,
 ): Row[] {
-  return ways.map((way) => {
+  return sendPatterns.map((pattern) => {
     let producer: Promise<Producer> | undefined;
     return {
       server,
-      name: `${options.transport}: ${way.name}`,
-      inFlight: way.inFlight,
+      name: `${options.transport}: ${pattern.name}`,
+      inFlight: pattern.inFlight,
       async run(seconds) {
-        producer ??= producerFor(connectClient(options), way);
-        return measure(way.begin(await producer), seconds);
+        producer ??= producerFor(connectClient(options), pattern);
+        return measure(pattern.start(await producer), seconds);
       },
     };
   });

@@ -6,7 +6,7 @@ import { environment } from "../scripts/run.ts";
 import { commandOf, type Runtime, runtimes } from "../scripts/runtimes.ts";
 import type { TransportName } from "../src/entries/main.ts";
 import { entryOf } from "./checkout.ts";
-import { freshTopic } from "./loads.ts";
+import { uniqueTopic } from "./loads.ts";
 import { natsSubject, withNats } from "./nats.ts";
 import { build, withBroker } from "./servers.ts";
 import { bundleSingleFile } from "./single-file.ts";
@@ -45,22 +45,22 @@ interface Result {
 }
 
 /** Prints the time from the start of a process to its first acknowledged message, and the CPU time of the import. */
-export async function cold(options: ColdOptions): Promise<void> {
-  const { rounds, rows: wanted, json } = options;
+export async function benchColdStart(options: ColdOptions): Promise<void> {
+  const { rounds, rows: rowFilter, json } = options;
   await build();
   const folder = mkdtempSync(join(tmpdir(), "danube-bench-"));
   try {
-    await withBroker(({ what, brokers: [url = ""] }) =>
+    await withBroker(({ description, brokers: [url = ""] }) =>
       withNats(async (_, natsServers) => {
         const rows = runtimes.flatMap((runtime) => firstMessageRows(runtime, url, natsServers, options));
-        const selected = rows.filter(({ name }) => wanted.test(name));
+        const selected = rows.filter(({ name }) => rowFilter.test(name));
         const firstMessage = await measure(selected, rounds);
         const imports = await measure(await importRows(folder), rounds);
         if (json) {
-          console.log(JSON.stringify({ server: what, rounds, firstMessage, imports }));
+          console.log(JSON.stringify({ server: description, rounds, firstMessage, imports }));
           return;
         }
-        console.log(`server: ${what}, rounds: ${rounds}`);
+        console.log(`server: ${description}, rounds: ${rounds}`);
         print("first message acknowledged, ms", firstMessage, ["seen", "own"]);
         print("CPU time of a process, ms", imports, ["own"]);
         if (!natsServers) {
@@ -79,7 +79,7 @@ function firstMessageRows(
   natsServers: string | undefined,
   { transports, against }: ColdOptions,
 ): ColdRow[] {
-  const row = (label: string, args: () => string[], baseline?: string): ColdRow => ({
+  const createRow = (label: string, args: () => string[], baseline?: string): ColdRow => ({
     name: `${runtime}, ${label}`,
     runtime,
     args,
@@ -87,19 +87,19 @@ function firstMessageRows(
   });
   const publish =
     (root: string, transport: TransportName, packagedFor = runtime) =>
-    () => ["bench/cold-start.mjs", entryOf(root, packagedFor), url, transport, freshTopic()];
-  const rows = [row("empty script", () => ["bench/cold-empty.mjs"])];
+    () => ["bench/cold-start.mjs", entryOf(root, packagedFor), url, transport, uniqueTopic()];
+  const rows = [createRow("empty script", () => ["bench/cold-empty.mjs"])];
   if (natsServers) {
-    rows.push(row("nats.js", () => ["bench/cold-start-nats.mjs", natsServers, natsSubject]));
+    rows.push(createRow("nats.js", () => ["bench/cold-start-nats.mjs", natsServers, natsSubject]));
   }
   for (const transport of transports) {
     const baseline = against ? `${transport}, other checkout` : "nats.js";
     if (against) {
-      rows.push(row(`${transport}, other checkout`, publish(against, transport)));
+      rows.push(createRow(`${transport}, other checkout`, publish(against, transport)));
     }
-    rows.push(row(transport, publish(".", transport), baseline));
+    rows.push(createRow(transport, publish(".", transport), baseline));
     if (runtime === "deno") {
-      rows.push(row(`${transport}, from npm`, publish(".", transport, "node"), baseline));
+      rows.push(createRow(`${transport}, from npm`, publish(".", transport, "node"), baseline));
     }
   }
   return rows;
@@ -149,14 +149,16 @@ function runOnce({ runtime, args }: ColdRow): Promise<Sample> {
 
 /** Prints a table. The ratio is the median of the per-round ratios of the first column. */
 function print(title: string, results: readonly Result[], columns: readonly [keyof Sample, ...(keyof Sample)[]]): void {
-  const line = (name: string, cells: readonly string[], ratio: string) =>
+  const printLine = (name: string, cells: readonly string[], ratio: string) =>
     console.log(`${name.padEnd(36)}${cells.map((cell) => cell.padStart(8)).join("")}   ${ratio}`.trimEnd());
   const [first] = columns;
-  line(title, columns, "ratio");
+  printLine(title, columns, "ratio");
   for (const { name, baseline, samples } of results) {
-    const others = results.find((other) => other.name === baseline)?.samples;
-    const ratio = others && median(samples.map((sample, round) => sample[first] / (others[round] as Sample)[first]));
+    const baselineSamples = results.find((other) => other.name === baseline)?.samples;
+    const ratio =
+      baselineSamples &&
+      median(samples.map((sample, round) => sample[first] / (baselineSamples[round] as Sample)[first]));
     const cells = columns.map((column) => median(samples.map((sample) => sample[column])).toFixed(0));
-    line(name, cells, ratio ? `${ratio.toFixed(2)} of ${baseline}` : "");
+    printLine(name, cells, ratio ? `${ratio.toFixed(2)} of ${baseline}` : "");
   }
 }

@@ -1,16 +1,16 @@
-import { cargo } from "./cargo.ts";
-import { asOther, type Connect, connectOf } from "./checkout.ts";
+import { cargoBuild } from "./cargo.ts";
+import { type Connect, loadConnect, toOtherCheckoutRow } from "./checkout.ts";
 import { consumerRow } from "./consumer-rows.ts";
 import { type Feeder, withFeeder } from "./feed.ts";
-import { latencies, printLatencies } from "./latency.ts";
+import { measureLatencies, printLatencies } from "./latency.ts";
 import { withNats } from "./nats.ts";
-import { inTurn, type Setting, setting, settingLine } from "./rounds.ts";
+import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import type { Row } from "./row.ts";
 import { rustConsumerRow } from "./rust-consumer.ts";
 import { type Server, type ServerName, withServers } from "./servers.ts";
-import { lines, print } from "./table.ts";
+import { print, summarizeRows } from "./table.ts";
 
-export interface ConsumeOptions extends Setting {
+export interface ConsumeOptions extends RunSettings {
   servers: readonly ServerName[];
   serverThreads: number | undefined;
   /** Selects rows by `SERVER: ROW`. */
@@ -21,78 +21,93 @@ export interface ConsumeOptions extends Setting {
 }
 
 /** Measures consumer throughput and end-to-end latency; see main.ts. */
-export async function consume(options: ConsumeOptions): Promise<void> {
+export async function benchConsume(options: ConsumeOptions): Promise<void> {
   const rust = options.servers.includes("broker")
-    ? await cargo("rust-consumer", ["rust-client"])
+    ? await cargoBuild("rust-consumer", ["rust-client"])
     : { missing: "it requires --server broker" };
-  const other = options.against === undefined ? undefined : await connectOf(options.against);
-  await withServers(options.servers, options, async (servers, notRun) => {
-    const [broker, plain] = (["broker", "plain"] as const).map((name) => servers.find((one) => one.name === name));
+  const otherConnect = options.against === undefined ? undefined : await loadConnect(options.against);
+  await withServers(options.servers, options, async (servers, skipped) => {
+    const [broker, plain] = (["broker", "plain"] as const).map((name) =>
+      servers.find((server) => server.name === name),
+    );
     if ("missing" in rust) {
-      notRun.push(`Rust client: not run: ${rust.missing}`);
+      skipped.push(`Rust client: not run: ${rust.missing}`);
     }
     const path = "path" in rust ? rust.path : undefined;
-    const withFed = (work: (fed: Row[]) => Promise<void>) =>
-      broker ? withFeeder(broker.brokers, (feeder) => work(brokerRows(broker, feeder, path, other))) : work([]);
-    await withFed((fed) => {
+    const withBrokerRows = (callback: (rows: Row[]) => Promise<void>) =>
+      broker
+        ? withFeeder(broker.brokers, (feeder) => callback(brokerRows(broker, feeder, path, otherConnect)))
+        : callback([]);
+    await withBrokerRows((rows) => {
       if (!plain) {
-        return compare(fed, servers, options, notRun, path);
+        return compare(rows, servers, options, skipped, path);
       }
       return withNats((nats) => {
         if (!nats) {
-          notRun.push("nats.js: not run: nats-server is not installed");
+          skipped.push("nats.js: not run: nats-server is not installed");
         }
-        const ours = { ...consumerRow(plain, "socket", undefined), beside: nats ? [nats.name] : [] };
-        const others = other ? [asOther(consumerRow(plain, "socket", undefined, 1, other))] : [];
-        return compare([...fed, ours, ...others, ...(nats ? [nats] : [])], servers, options, notRun, path);
+        const clientRow = { ...consumerRow(plain, "socket", undefined), baselines: nats ? [nats.name] : [] };
+        const otherRows = otherConnect
+          ? [toOtherCheckoutRow(consumerRow(plain, "socket", undefined, 1, otherConnect))]
+          : [];
+        return compare([...rows, clientRow, ...otherRows, ...(nats ? [nats] : [])], servers, options, skipped, path);
       });
     });
   });
 }
 
-function brokerRows(server: Server, feeder: Feeder, path: string | undefined, other: Connect | undefined): Row[] {
+function brokerRows(
+  server: Server,
+  feeder: Feeder,
+  path: string | undefined,
+  otherConnect: Connect | undefined,
+): Row[] {
   return [1, 8].flatMap((partitions) => {
-    const what = partitions === 1 ? "1 partition" : `${partitions} partitions`;
-    const theirs = `rust client, ${what}`;
-    const ours: Row = { ...consumerRow(server, what, feeder, partitions), beside: [theirs] };
+    const label = partitions === 1 ? "1 partition" : `${partitions} partitions`;
+    const rustRowName = `rust client, ${label}`;
+    const clientRow: Row = { ...consumerRow(server, label, feeder, partitions), baselines: [rustRowName] };
     return [
-      ours,
-      ...(other ? [asOther(consumerRow(server, what, feeder, partitions, other))] : []),
-      ...(path ? [rustConsumerRow(path, server, theirs, feeder, partitions)] : []),
+      clientRow,
+      ...(otherConnect ? [toOtherCheckoutRow(consumerRow(server, label, feeder, partitions, otherConnect))] : []),
+      ...(path ? [rustConsumerRow(path, server, rustRowName, feeder, partitions)] : []),
     ];
   });
 }
 
 async function compare(
-  all: readonly Row[],
+  allRows: readonly Row[],
   servers: readonly Server[],
   options: ConsumeOptions,
-  notRun: readonly string[],
+  skipped: readonly string[],
   rust: string | undefined,
 ): Promise<void> {
   const { rounds, seconds, json } = options;
-  const rows = all.filter(({ server, name }) => options.rows.test(`${server}: ${name}`));
-  const told = { ...setting(options), servers: servers.map(({ what }) => what).join(" and ") || "none" };
+  const rows = allRows.filter(({ server, name }) => options.rows.test(`${server}: ${name}`));
+  const runInfo = {
+    ...getRunInfo(options),
+    servers: servers.map(({ description }) => description).join(" and ") || "none",
+  };
   if (!json) {
-    console.log(settingLine(told));
+    console.log(formatRunInfo(runInfo));
   }
-  const result = lines(rows, await inTurn(rows, rounds, seconds));
+  const result = summarizeRows(rows, await runRounds(rows, rounds, seconds));
   const broker = servers.find(({ name }) => name === "broker");
-  const latency = broker && options.rows.test("broker: latency") ? await latencies(broker, rust, rounds, seconds) : [];
+  const latency =
+    broker && options.rows.test("broker: latency") ? await measureLatencies(broker, rust, rounds, seconds) : [];
   if (json) {
-    console.log(JSON.stringify({ ...told, rows: result, latency, notRun }));
+    console.log(JSON.stringify({ ...runInfo, rows: result, latency, notRun: skipped }));
     return;
   }
-  for (const { name, what } of servers) {
+  for (const { name, description } of servers) {
     print(
-      what,
+      description,
       result.filter(({ server }) => server === name),
     );
   }
   if (latency.length > 0) {
     printLatencies(latency);
   }
-  for (const line of notRun) {
+  for (const line of skipped) {
     console.log(line);
   }
 }

@@ -1,12 +1,12 @@
 import { connect, type Danube, type Subscription } from "../src/entries/main.ts";
 import type { Connect } from "./checkout.ts";
 import type { Feed, Feeder } from "./feed.ts";
-import { freshTopic, type Load, payload } from "./loads.ts";
+import { type Load, payload, uniqueTopic } from "./loads.ts";
 import { measure, type Row } from "./row.ts";
 import type { Server } from "./servers.ts";
 
 /** For a server that generates its own messages. */
-const noFeed: Feed = { begin() {}, acknowledged() {}, end() {} };
+const noFeed: Feed = { start() {}, recordAck() {}, end() {} };
 
 /** A row that consumes a topic in a loop. The feeder publishes the messages; without one, the server generates them. */
 export function consumerRow(
@@ -24,20 +24,20 @@ export function consumerRow(
     inFlight: 0,
     async run(seconds) {
       danube ??= connectClient({ brokers });
-      const topic = freshTopic();
+      const topic = uniqueTopic();
       const feed = (await feeder?.feed(topic, partitions)) ?? noFeed;
       const subscription = await danube.subscribe({
         topic,
         subscription: "bench",
         create: { dispatch: "reliable" },
       });
-      feed.begin();
-      return measure(reading(subscription, feed), seconds);
+      feed.start();
+      return measure(startConsuming(subscription, feed), seconds);
     },
   };
 }
 
-function reading(subscription: Subscription, feed: Feed): Load {
+function startConsuming(subscription: Subscription, feed: Feed): Load {
   let acknowledged = 0;
   let bytes = 0;
   const loop = async () => {
@@ -45,7 +45,7 @@ function reading(subscription: Subscription, feed: Feed): Load {
       // Read the payload, as a real handler would.
       bytes += message.payload.length;
       acknowledged++;
-      feed.acknowledged();
+      feed.recordAck();
     }
   };
   const ended = loop();

@@ -3,18 +3,18 @@ import { connect, type Socket } from "node:net";
 import { environment } from "../scripts/run.ts";
 
 /** Messages are requested in batches of this size, which keeps the consumer's overhead negligible. */
-export const step = 32;
+export const batchSize = 32;
 /**
  * Number of batches that the feeder may be ahead. Brokers buffer 256 messages for a slow consumer and drop older ones.
  */
-export const ahead = 6;
+export const maxBatchesAhead = 6;
 
 /** Controls the publishing to one topic. */
 export interface Feed {
   /** Starts publishing, once the consumer has subscribed. */
-  begin(): void;
+  start(): void;
   /** Records an acknowledged message. */
-  acknowledged(): void;
+  recordAck(): void;
   end(): void;
 }
 
@@ -26,7 +26,7 @@ export interface Feeder {
   feed(topic: string, partitions: number): Promise<Feed>;
 }
 
-export async function withFeeder<T>(brokers: readonly string[], work: (feeder: Feeder) => Promise<T>): Promise<T> {
+export async function withFeeder<T>(brokers: readonly string[], callback: (feeder: Feeder) => Promise<T>): Promise<T> {
   const stdio = ["ignore", "pipe", "inherit"] as ["ignore", "pipe", "inherit"];
   const child = spawn("node", ["bench/feeder.ts", ...brokers], { env: environment(), stdio });
   try {
@@ -35,7 +35,7 @@ export async function withFeeder<T>(brokers: readonly string[], work: (feeder: F
       child.once("error", reject);
       child.once("exit", (code) => reject(new Error(`the feeder exited with code ${code}`)));
     });
-    return await work({
+    return await callback({
       address: `127.0.0.1:${port}`,
       async feed(topic, partitions) {
         const socket = connect(port, "127.0.0.1").setNoDelay(true);
@@ -45,7 +45,7 @@ export async function withFeeder<T>(brokers: readonly string[], work: (feeder: F
           socket.once("end", () => reject(new Error(`cannot create topic ${topic}`)));
           socket.write(`${topic} ${partitions}\n`);
         });
-        return feedBy(socket);
+        return createFeed(socket);
       },
     });
   } finally {
@@ -53,14 +53,14 @@ export async function withFeeder<T>(brokers: readonly string[], work: (feeder: F
   }
 }
 
-function feedBy(socket: Socket): Feed {
+function createFeed(socket: Socket): Feed {
   let count = 0;
-  const one = new Uint8Array(1);
+  const batchRequest = new Uint8Array(1);
   return {
-    begin: () => void socket.write(new Uint8Array(ahead)),
-    acknowledged() {
-      if (++count % step === 0) {
-        socket.write(one);
+    start: () => void socket.write(new Uint8Array(maxBatchesAhead)),
+    recordAck() {
+      if (++count % batchSize === 0) {
+        socket.write(batchRequest);
       }
     },
     end: () => void socket.destroy(),

@@ -1,27 +1,27 @@
 // Publishes messages for consumer benchmarks, in a separate process: node bench/feeder.ts BROKER…. Prints its port.
 //
 // A consumer connects and writes "TOPIC PARTITIONS\n". The feeder responds with one byte once the topic exists. After
-// that, each byte from the consumer requests one batch of `step` messages (see `feed.ts`).
+// that, each byte from the consumer requests one batch of `batchSize` messages (see `feed.ts`).
 import { createServer, type Socket } from "node:net";
 import process from "node:process";
 import { connect } from "../src/entries/main.ts";
-import { step } from "./feed.ts";
+import { batchSize } from "./feed.ts";
 import { payload } from "./loads.ts";
 
 const danube = connect({ brokers: process.argv.slice(2) });
 
 async function feed(socket: Socket, line: string): Promise<void> {
   const [topic = "", partitions] = line.split(" ");
-  const parts = Number(partitions) > 1 ? { partitions: Number(partitions) } : {};
+  const partitionOptions = Number(partitions) > 1 ? { partitions: Number(partitions) } : {};
   const producer = await danube.createProducer({
     topic,
     dispatch: "reliable",
     order: "none",
     maxInFlight: 64,
-    ...parts,
+    ...partitionOptions,
   });
-  socket.on("data", (steps: Buffer) => {
-    for (let count = steps.length * step; count > 0; count--) {
+  socket.on("data", (requests: Buffer) => {
+    for (let count = requests.length * batchSize; count > 0; count--) {
       // Sends in flight may fail after the consumer disconnects.
       producer.send(payload).catch((error) => socket.destroyed || console.error(error));
     }

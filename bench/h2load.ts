@@ -10,10 +10,10 @@ import {
 } from "../gen/danube/danube_api_pb.ts";
 import { run } from "../scripts/run.ts";
 import { type ConnectOptions, connect } from "../src/entries/main.ts";
-import { prefixed } from "../src/transport/grpc/messages.ts";
-import { nodeConnect } from "../src/transport/node/transport.ts";
-import { payload as defaultPayload, freshTopic } from "./loads.ts";
-import type { Figures, Row } from "./row.ts";
+import { frameMessage } from "../src/transport/grpc/messages.ts";
+import { createNodeConnectTransport } from "../src/transport/node/transport.ts";
+import { payload as defaultPayload, uniqueTopic } from "./loads.ts";
+import type { Measurement, Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";
 
 /**
@@ -39,48 +39,48 @@ export interface H2loadOptions {
   mapUrl?(owner: string): string;
 }
 
-export async function runH2load(options: ConnectOptions, given: H2loadOptions): Promise<Figures> {
-  const { inFlight, until } = given;
-  const { url, body, answerBytes } = await prepare(options, given);
+export async function runH2load(options: ConnectOptions, loadOptions: H2loadOptions): Promise<Measurement> {
+  const { inFlight, until } = loadOptions;
+  const { url, body, responseBytes } = await prepare(options, loadOptions);
   const folder = mkdtempSync(join(tmpdir(), "danube-bench-"));
   try {
     const file = join(folder, "request");
     writeFileSync(file, body);
     const headers = ["-H", "content-type: application/grpc", "-H", "te: trailers"];
-    const end = "count" in until ? `-n${until.count}` : `-D${Math.ceil(until.seconds)}`;
-    const load = ["-c1", `-m${inFlight}`, end, "-d", file, ...headers];
+    const limitArg = "count" in until ? `-n${until.count}` : `-D${Math.ceil(until.seconds)}`;
+    const args = ["-c1", `-m${inFlight}`, limitArg, "-d", file, ...headers];
     // The shell's `times` prints the CPU time of its children.
-    const { output } = await run("sh", ["-c", 'h2load "$@" && times', "sh", ...load, url]);
-    return read(output, answerBytes, inFlight);
+    const { output } = await run("sh", ["-c", 'h2load "$@" && times', "sh", ...args, url]);
+    return parseOutput(output, responseBytes, inFlight);
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
-interface Prepared {
+interface PreparedRequest {
   /** The URL of the topic owner, including the method path. */
   url: string;
   /** The encoded request. */
   body: Uint8Array;
   /** The size of a successful response. */
-  answerBytes: number;
+  responseBytes: number;
 }
 
 /** Creates a topic and a producer, and builds a request that the server is known to accept. */
 async function prepare(
   options: ConnectOptions,
   { payload = defaultPayload, mapUrl = (url) => url }: H2loadOptions,
-): Promise<Prepared> {
-  const topic = freshTopic();
+): Promise<PreparedRequest> {
+  const topic = uniqueTopic();
   const name = "bench";
   const danube = connect(options);
   await danube.createProducer({ topic, name, dispatch: "reliable" });
-  const owner = danube.status().owners.find((one) => one.topic === topic);
+  const owner = danube.status().owners.find((entry) => entry.topic === topic);
   if (!owner) {
     throw new Error(`no owner found for ${topic}`);
   }
   const { createProducer, sendMessage } = ProducerService.method;
-  const transport = nodeConnect(owner.url, {});
+  const transport = createNodeConnectTransport(owner.url, {});
   try {
     // Brokers return the same ID for the same producer name.
     const request = { producerName: name, topicName: topic, dispatchStrategy: DispatchStrategy.Reliable };
@@ -93,11 +93,11 @@ async function prepare(
       publishTime: BigInt(Date.now()),
       producerName: name,
     });
-    const { message: answer } = await transport.unary(sendMessage, undefined, 10_000, undefined, message);
+    const { message: response } = await transport.unary(sendMessage, undefined, 10_000, undefined, message);
     return {
       url: `${mapUrl(owner.url)}/${ProducerService.typeName}/${sendMessage.name}`,
-      body: prefixed(toBinary(StreamMessageSchema, message)),
-      answerBytes: prefixed(toBinary(MessageResponseSchema, answer)).length,
+      body: frameMessage(toBinary(StreamMessageSchema, message)),
+      responseBytes: frameMessage(toBinary(MessageResponseSchema, response)).length,
     };
   } finally {
     transport.close();
@@ -106,21 +106,21 @@ async function prepare(
 }
 
 /** Parses the output of h2load and the shell. Throws if any request failed. */
-function read(output: string, answerBytes: number, inFlight: number): Figures {
-  const number = (pattern: RegExp) => Number(pattern.exec(output)?.[1] ?? Number.NaN);
-  const done = number(/, (\d+) done/);
+function parseOutput(output: string, responseBytes: number, inFlight: number): Measurement {
+  const matchNumber = (pattern: RegExp) => Number(pattern.exec(output)?.[1] ?? Number.NaN);
+  const done = matchNumber(/, (\d+) done/);
   // h2load prints two decimals, so the duration is more precise than a low rate.
-  const printed = number(/finished in .*, ([\d.]+) req\/s/);
-  const perSecond = printed < 100 ? done / number(/finished in ([\d.]+)s/) || printed : printed;
-  const failed = number(/, (\d+) failed/);
+  const reportedRate = matchNumber(/finished in .*, ([\d.]+) req\/s/);
+  const perSecond = reportedRate < 100 ? done / matchNumber(/finished in ([\d.]+)s/) || reportedRate : reportedRate;
+  const failed = matchNumber(/, (\d+) failed/);
   // h2load sees only the HTTP status, which is 200 even for gRPC errors. Error responses have no body, so count bytes.
-  const answers = number(/\((\d+)\) data/) / answerBytes;
+  const responses = matchNumber(/\((\d+)\) data/) / responseBytes;
   const cpu = [...output.matchAll(/(\d+)m([\d.]+)s/g)].slice(-2);
-  const cpuSeconds = cpu.reduce((sum, [, minutes, rest]) => sum + Number(minutes) * 60 + Number(rest), 0);
+  const cpuSeconds = cpu.reduce((sum, [, minutes, seconds]) => sum + Number(minutes) * 60 + Number(seconds), 0);
   // Some calls in flight at the end receive a response but are not counted as done.
-  const right = failed === 0 && done > 0 && answers >= done && answers <= done + inFlight;
-  if (!right || Number.isNaN(perSecond) || cpu.length !== 2) {
-    throw new Error(`h2load failed: ${done} done, ${failed} failed, ${answers} successful responses\n${output}`);
+  const isValid = failed === 0 && done > 0 && responses >= done && responses <= done + inFlight;
+  if (!isValid || Number.isNaN(perSecond) || cpu.length !== 2) {
+    throw new Error(`h2load failed: ${done} done, ${failed} failed, ${responses} successful responses\n${output}`);
   }
   return { perSecond, cpuMicros: (cpuSeconds * 1e6) / done };
 }

@@ -1,8 +1,8 @@
 import { connect, type Danube } from "../src/entries/main.ts";
 import { now } from "../src/lib/time.ts";
-import { freshTopic, payload } from "./loads.ts";
-import { inTurn } from "./rounds.ts";
-import { type Latency, rustLatency } from "./rust-consumer.ts";
+import { payload, uniqueTopic } from "./loads.ts";
+import { runRounds } from "./rounds.ts";
+import { type Latency, measureRustLatency } from "./rust-consumer.ts";
 import type { Server } from "./servers.ts";
 import { median } from "./table.ts";
 
@@ -15,47 +15,52 @@ export interface LatencyLine extends Latency {
  * Measures the latency from `send` to the handler, with one message in flight. `rust` is the path of rust-consumer, if
  * available.
  */
-export async function latencies(
+export async function measureLatencies(
   server: Server,
   rust: string | undefined,
   rounds: number,
   seconds: number,
 ): Promise<LatencyLine[]> {
   const danube = connect({ brokers: server.brokers });
-  const rows = [{ name: "run()", run: (time: number) => ourLatency(danube, time) }];
+  const rows = [{ name: "run()", run: (time: number) => measureClientLatency(danube, time) }];
   if (rust !== undefined) {
-    rows.push({ name: "rust client", run: (time) => rustLatency(rust, server, time) });
+    rows.push({ name: "rust client", run: (time) => measureRustLatency(rust, server, time) });
   }
-  const all = await inTurn<Latency>(rows, rounds, seconds);
+  const results = await runRounds<Latency>(rows, rounds, seconds);
   await danube.close();
   return rows.map(({ name }, index) => {
-    const mine = all.map((round) => round[index] as Latency);
-    const of = (read: (one: Latency) => number) => median(mine.map(read));
-    return { name, medianMs: of((one) => one.medianMs), p99Ms: of((one) => one.p99Ms), rounds: mine };
+    const samples = results.map((round) => round[index] as Latency);
+    const medianOf = (read: (sample: Latency) => number) => median(samples.map(read));
+    return {
+      name,
+      medianMs: medianOf((sample) => sample.medianMs),
+      p99Ms: medianOf((sample) => sample.p99Ms),
+      rounds: samples,
+    };
   });
 }
 
-export async function ourLatency(danube: Danube, seconds: number): Promise<Latency> {
-  const topic = freshTopic();
+export async function measureClientLatency(danube: Danube, seconds: number): Promise<Latency> {
+  const topic = uniqueTopic();
   const { send, close } = await danube.createProducer({ topic, dispatch: "reliable" });
   const subscription = await danube.subscribe({ topic, subscription: "bench" });
-  let handled: (at: number) => void = () => {};
-  const reading = subscription.run(() => handled(now()));
-  const took: number[] = [];
-  for (const until = now() + seconds * 1_000; now() < until; ) {
+  let onHandled: (time: number) => void = () => {};
+  const running = subscription.run(() => onHandled(now()));
+  const durations: number[] = [];
+  for (const deadline = now() + seconds * 1_000; now() < deadline; ) {
     const received = new Promise<number>((resolve) => {
-      handled = resolve;
+      onHandled = resolve;
     });
     const sentAt = now();
     await send(payload);
-    took.push((await received) - sentAt);
+    durations.push((await received) - sentAt);
   }
   await subscription.close();
-  await reading;
+  await running;
   await close();
-  took.sort((a, b) => a - b);
-  const at = (share: number) => took[Math.floor(took.length * share)] as number;
-  return { medianMs: at(0.5), p99Ms: at(0.99) };
+  durations.sort((a, b) => a - b);
+  const quantile = (fraction: number) => durations[Math.floor(durations.length * fraction)] as number;
+  return { medianMs: quantile(0.5), p99Ms: quantile(0.99) };
 }
 
 export function printLatencies(lines: readonly LatencyLine[]): void {

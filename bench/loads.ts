@@ -10,37 +10,42 @@ export interface Load {
 }
 
 /** A sending pattern. */
-export interface Way {
+export interface SendPattern {
   readonly name: string;
   /** Number of messages in flight, which selects the baseline row. */
   readonly inFlight: number;
   readonly options?: Partial<ProducerOptions>;
-  readonly begin: (producer: Producer) => Load;
+  readonly start: (producer: Producer) => Load;
 }
 
-export const ways: readonly Way[] = [
-  { name: "default order, kept going", inFlight: 1, begin: keptGoing },
-  { name: "3 partitions, kept going", inFlight: 3, begin: keptGoing, options: { partitions: 3 } },
-  { name: "each awaited", inFlight: 1, begin: oneByOne },
-  { name: "order none, 64 in flight", inFlight: 64, begin: keptGoing, options: { order: "none", maxInFlight: 64 } },
-  { name: "order none, 256 in flight", inFlight: 256, begin: keptGoing, options: { order: "none", maxInFlight: 256 } },
+export const sendPatterns: readonly SendPattern[] = [
+  { name: "default order, kept going", inFlight: 1, start: sendPipelined },
+  { name: "3 partitions, kept going", inFlight: 3, start: sendPipelined, options: { partitions: 3 } },
+  { name: "each awaited", inFlight: 1, start: sendSequentially },
+  { name: "order none, 64 in flight", inFlight: 64, start: sendPipelined, options: { order: "none", maxInFlight: 64 } },
+  {
+    name: "order none, 256 in flight",
+    inFlight: 256,
+    start: sendPipelined,
+    options: { order: "none", maxInFlight: 256 },
+  },
 ];
 
 /** Starts sending to a new topic. */
-export async function startLoad(danube: Danube, way: Way): Promise<Load> {
-  return way.begin(await producerFor(danube, way));
+export async function startLoad(danube: Danube, pattern: SendPattern): Promise<Load> {
+  return pattern.start(await producerFor(danube, pattern));
 }
 
 /** Creates the producer for a sending pattern, on a new topic. */
-export function producerFor(danube: Danube, { options }: Way): Promise<Producer> {
+export function producerFor(danube: Danube, { options }: SendPattern): Promise<Producer> {
   // Use reliable dispatch: brokers drop unconsumed messages on non-reliable topics, which would skew the result.
-  const topic = { topic: freshTopic(), dispatch: "reliable" } as const;
+  const topic = { topic: uniqueTopic(), dispatch: "reliable" } as const;
   // Keep the queue short, because it is always full and must drain before the next row starts.
   return danube.createProducer({ ...topic, maxQueuedMessages: 500, ...options });
 }
 
 /** Returns a unique topic name, because topics persist and would grow across runs. */
-export function freshTopic(): string {
+export function uniqueTopic(): string {
   return `/default/bench-${crypto.randomUUID()}`;
 }
 
@@ -48,11 +53,11 @@ export function freshTopic(): string {
 export const payload: Uint8Array = Uint8Array.from({ length: 1024 }, (_, i) => (i * 2_654_435_761) >>> 24);
 
 /** Sends as in the README: sends are not awaited, and ready() applies backpressure. */
-function keptGoing({ ready, send, flush }: Producer): Load {
+function sendPipelined({ ready, send, flush }: Producer): Load {
   let acknowledged = 0;
   let stopped = false;
   let failure: { reason: unknown } | undefined;
-  const count = () => {
+  const onAck = () => {
     acknowledged++;
   };
   const fail = (reason: unknown) => {
@@ -61,7 +66,7 @@ function keptGoing({ ready, send, flush }: Producer): Load {
   const loop = async () => {
     while (!stopped && !failure) {
       await ready();
-      send(payload).then(count, fail);
+      send(payload).then(onAck, fail);
     }
     await flush();
   };
@@ -78,7 +83,7 @@ function keptGoing({ ready, send, flush }: Producer): Load {
   };
 }
 
-function oneByOne({ send }: Producer): Load {
+function sendSequentially({ send }: Producer): Load {
   let acknowledged = 0;
   let stopped = false;
   const loop = async () => {

@@ -72,21 +72,21 @@
 
 import process from "node:process";
 import { parseArgs } from "node:util";
-import { cold } from "./cold.ts";
-import { consume } from "./consume.ts";
-import { idle } from "./idle.ts";
-import { memory } from "./memory.ts";
-import { rates } from "./rates.ts";
-import { requests } from "./request.ts";
+import { benchColdStart } from "./cold.ts";
+import { benchConsume } from "./consume.ts";
+import { benchIdle } from "./idle.ts";
+import { benchMemory } from "./memory.ts";
+import { benchRates } from "./rates.ts";
+import { benchRequests } from "./request.ts";
 import { printRoundTrips } from "./round-trips.ts";
-import { besideRust } from "./rust-client.ts";
-import { scale } from "./scale.ts";
-import { telemetry } from "./telemetry.ts";
-import { wan } from "./wan.ts";
+import { compareWithRust } from "./rust-client.ts";
+import { benchScale } from "./scale.ts";
+import { benchTelemetry } from "./telemetry.ts";
+import { benchWan } from "./wan.ts";
 
 const transportNames = ["node", "socket", "fetch", "workerd"] as const;
 // Transports that run in this process and need no proxy.
-const direct = (name: string): name is "node" | "socket" => name === "node" || name === "socket";
+const isDirect = (name: string): name is "node" | "socket" => name === "node" || name === "socket";
 const serverNames = ["plain", "broker"] as const;
 
 const { values, positionals } = parseArgs({
@@ -104,48 +104,50 @@ const { values, positionals } = parseArgs({
     rows: { type: "string", default: "" },
   },
 });
-const [what = "rates", ...more] = positionals;
+const [benchmark = "rates", ...extraArgs] = positionals;
 const { json, against } = values;
 const [rttMs, messages] = [Number(values.rtt), Number(values.messages)];
-const seconds = Number(values.seconds ?? (what === "wan" ? 10 : 2));
-const rounds = Number(values.rounds ?? (what === "rates" ? 5 : what === "wan" ? 3 : 10));
+const seconds = Number(values.seconds ?? (benchmark === "wan" ? 10 : 2));
+const rounds = Number(values.rounds ?? (benchmark === "rates" ? 5 : benchmark === "wan" ? 3 : 10));
 const serverThreads = values["server-threads"] === undefined ? undefined : Number(values["server-threads"]);
 const transports = transportNames.filter((name) => values.transport.includes(name));
 const servers = serverNames.filter((name) => values.server.includes(name));
-const positive = [rounds, seconds, rttMs, messages, serverThreads ?? 1].every((value) => value > 0);
-const known = transports.length === values.transport.length && servers.length === values.server.length;
-const rows = pattern(values.rows);
+const areNumbersValid = [rounds, seconds, rttMs, messages, serverThreads ?? 1].every((value) => value > 0);
+const areNamesValid = transports.length === values.transport.length && servers.length === values.server.length;
+const rows = parsePattern(values.rows);
 
-if (more.length > 0 || !positive || !known || !rows) {
-  usage();
-} else if (what === "rates") {
-  await rates({ against, rounds, seconds, json, transports, servers, serverThreads, rows });
-} else if (what === "rust") {
-  process.exitCode = (await besideRust({ rounds, seconds, json, transports: transports.filter(direct), rows })) ? 0 : 1;
-} else if (what === "consume") {
-  await consume({ against, rounds, seconds, json, servers, serverThreads, rows });
-} else if (what === "request") {
-  await requests({ rounds, seconds, json });
-} else if (what === "wan") {
+if (extraArgs.length > 0 || !areNumbersValid || !areNamesValid || !rows) {
+  printUsage();
+} else if (benchmark === "rates") {
+  await benchRates({ against, rounds, seconds, json, transports, servers, serverThreads, rows });
+} else if (benchmark === "rust") {
+  process.exitCode = (await compareWithRust({ rounds, seconds, json, transports: transports.filter(isDirect), rows }))
+    ? 0
+    : 1;
+} else if (benchmark === "consume") {
+  await benchConsume({ against, rounds, seconds, json, servers, serverThreads, rows });
+} else if (benchmark === "request") {
+  await benchRequests({ rounds, seconds, json });
+} else if (benchmark === "wan") {
   const transport = transports.includes("socket") ? "socket" : "node";
-  process.exitCode = (await wan({ rounds, seconds, json, rttMs, transport, rows })) ? 0 : 1;
-} else if (what === "cold") {
-  await cold({ against, rounds, json, transports: transports.filter(direct), rows });
-} else if (what === "round-trips") {
+  process.exitCode = (await benchWan({ rounds, seconds, json, rttMs, transport, rows })) ? 0 : 1;
+} else if (benchmark === "cold") {
+  await benchColdStart({ against, rounds, json, transports: transports.filter(isDirect), rows });
+} else if (benchmark === "round-trips") {
   await printRoundTrips(json);
-} else if (what === "memory") {
-  process.exitCode = (await memory(messages, json)) ? 0 : 1;
-} else if (what === "idle") {
-  await idle(seconds, json);
-} else if (what === "scale") {
-  process.exitCode = (await scale(rounds, json)) ? 0 : 1;
-} else if (what === "telemetry") {
-  await telemetry({ rounds, seconds, json });
+} else if (benchmark === "memory") {
+  process.exitCode = (await benchMemory(messages, json)) ? 0 : 1;
+} else if (benchmark === "idle") {
+  await benchIdle(seconds, json);
+} else if (benchmark === "scale") {
+  process.exitCode = (await benchScale(rounds, json)) ? 0 : 1;
+} else if (benchmark === "telemetry") {
+  await benchTelemetry({ rounds, seconds, json });
 } else {
-  usage();
+  printUsage();
 }
 
-function pattern(text: string): RegExp | undefined {
+function parsePattern(text: string): RegExp | undefined {
   try {
     return new RegExp(text);
   } catch {
@@ -153,7 +155,7 @@ function pattern(text: string): RegExp | undefined {
   }
 }
 
-function usage(): void {
+function printUsage(): void {
   const options = [
     "rounds N",
     "seconds N",

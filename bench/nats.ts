@@ -18,9 +18,9 @@ const messagesInStream = 50_000;
  * Starts nats-server and provides a row that acknowledges each JetStream message. The row is `undefined` if nats-server
  * is not installed.
  */
-export async function withNats<T>(work: (row: Row | undefined, servers?: string) => Promise<T>): Promise<T> {
+export async function withNats<T>(callback: (row: Row | undefined, servers?: string) => Promise<T>): Promise<T> {
   if ((await run("nats-server", ["--version"])).code !== 0) {
-    return work(undefined);
+    return callback(undefined);
   }
   const folder = mkdtempSync(join(tmpdir(), "danube-bench-"));
   const options = ["--addr", "127.0.0.1", "--port", "-1", "--jetstream", "--store_dir", folder];
@@ -39,13 +39,13 @@ export async function withNats<T>(work: (row: Row | undefined, servers?: string)
       child.once("exit", (code) => reject(new Error(`nats-server exited with code ${code}:\n${log}`)));
     });
     const connection = await connect({ servers });
-    await fill(connection);
-    const result = await work(
+    await fillStream(connection);
+    const result = await callback(
       {
         server: "plain",
         name: "nats.js, from nats-server",
         inFlight: 0,
-        run: async (seconds) => measure(reading(connection), seconds),
+        run: async (seconds) => measure(startConsuming(connection), seconds),
       },
       servers,
     );
@@ -57,7 +57,7 @@ export async function withNats<T>(work: (row: Row | undefined, servers?: string)
   }
 }
 
-async function fill(connection: NatsConnection): Promise<void> {
+async function fillStream(connection: NatsConnection): Promise<void> {
   const manager = await jetstreamManager(connection);
   await manager.streams.add({ name, subjects: [name], storage: StorageType.Memory });
   const stream = jetstream(connection);
@@ -66,7 +66,7 @@ async function fill(connection: NatsConnection): Promise<void> {
   }
 }
 
-function reading(connection: NatsConnection): Load {
+function startConsuming(connection: NatsConnection): Load {
   let acknowledged = 0;
   let bytes = 0;
   let stopped = false;
@@ -78,12 +78,12 @@ function reading(connection: NatsConnection): Load {
       ack_policy: AckPolicy.Explicit,
     });
     const messages = await (await jetstream(connection).consumers.get(name, consumer)).consume();
-    let left = messagesInStream;
+    let remaining = messagesInStream;
     for await (const message of messages) {
       bytes += message.data.length;
       message.ack();
       acknowledged++;
-      if (stopped || --left === 0) {
+      if (stopped || --remaining === 0) {
         break;
       }
     }

@@ -1,18 +1,18 @@
-import { pathOf } from "../scripts/programs.ts";
+import { findProgram } from "../scripts/programs.ts";
 import { freePort, startGrpcWebEnvoy } from "../test/interop/programs.ts";
-import { asOther, type Connect, connectOf } from "./checkout.ts";
+import { type Connect, loadConnect, toOtherCheckoutRow } from "./checkout.ts";
 import { clientRows } from "./client-rows.ts";
 import { h2loadRows } from "./h2load.ts";
-import { inTurn, type Setting, setting, settingLine } from "./rounds.ts";
+import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import type { Row } from "./row.ts";
 import { type Server, type ServerName, withServers } from "./servers.ts";
-import { lines, print } from "./table.ts";
+import { print, summarizeRows } from "./table.ts";
 import { workerRows } from "./worker-rows.ts";
 
 /** A transport in this process, or `"workerd"` for a Worker with its own sockets. */
 type Transport = "node" | "socket" | "fetch" | "workerd";
 
-export interface RatesOptions extends Setting {
+export interface RatesOptions extends RunSettings {
   servers: readonly ServerName[];
   serverThreads: number | undefined;
   /** The transports to measure. Their rows alternate. */
@@ -25,65 +25,70 @@ export interface RatesOptions extends Setting {
 }
 
 /** Measures send throughput with 1 KiB messages at several concurrency levels; see main.ts. */
-export async function rates(options: RatesOptions): Promise<void> {
-  const { servers: wanted, transports, json, rounds, seconds } = options;
-  const other = options.against === undefined ? undefined : await connectOf(options.against);
-  await withServers(wanted, options, async (servers, notRun) => {
-    await using proxies = await startProxies(transports.includes("fetch") ? servers : [], notRun);
-    const all = (
-      await Promise.all(servers.map((server) => rowsOn(server, transports, proxies.of(server), other)))
+export async function benchRates(options: RatesOptions): Promise<void> {
+  const { servers: serverNames, transports, json, rounds, seconds } = options;
+  const otherConnect = options.against === undefined ? undefined : await loadConnect(options.against);
+  await withServers(serverNames, options, async (servers, skipped) => {
+    await using proxies = await startProxies(transports.includes("fetch") ? servers : [], skipped);
+    const allRows = (
+      await Promise.all(servers.map((server) => rowsForServer(server, transports, proxies.urlOf(server), otherConnect)))
     ).flat();
-    if (!all.some(({ name }) => name.startsWith("h2load"))) {
-      notRun.push("h2load: not run: h2load is not installed");
+    if (!allRows.some(({ name }) => name.startsWith("h2load"))) {
+      skipped.push("h2load: not run: h2load is not installed");
     }
-    const rows = all.filter(({ server, name }) => options.rows.test(`${server}: ${name}`));
-    const told = { ...setting(options), servers: servers.map(({ what }) => what).join(" and ") || "none" };
+    const rows = allRows.filter(({ server, name }) => options.rows.test(`${server}: ${name}`));
+    const runInfo = {
+      ...getRunInfo(options),
+      servers: servers.map(({ description }) => description).join(" and ") || "none",
+    };
     if (!json) {
-      console.log(settingLine(told));
+      console.log(formatRunInfo(runInfo));
     }
-    const result = lines(rows, await inTurn(rows, rounds, seconds));
+    const result = summarizeRows(rows, await runRounds(rows, rounds, seconds));
     if (json) {
-      console.log(JSON.stringify({ ...told, rows: result, notRun }));
+      console.log(JSON.stringify({ ...runInfo, rows: result, notRun: skipped }));
       return;
     }
-    for (const { name, what } of servers) {
+    for (const { name, description } of servers) {
       print(
-        what,
+        description,
         result.filter(({ server }) => server === name),
       );
     }
-    for (const line of notRun) {
+    for (const line of skipped) {
       console.log(line);
     }
   });
 }
 
 /** `proxy` is the URL of the gRPC-Web proxy. Without it, there are no `fetch` rows. */
-async function rowsOn(
+async function rowsForServer(
   { name, brokers }: Server,
   transports: readonly Transport[],
   proxy: string | undefined,
-  other: Connect | undefined,
+  otherConnect: Connect | undefined,
 ): Promise<Row[]> {
-  const over = async (transport: Transport) => {
+  const rowsForTransport = async (transport: Transport) => {
     if (transport === "workerd") {
       return workerRows(name, brokers);
     }
     if (transport === "fetch") {
       return proxy === undefined ? [] : clientRows(name, { brokers: proxy, transport, gateway: true });
     }
-    const theirs = other ? clientRows(name, { brokers, transport }, other).map(asOther) : [];
-    return [...clientRows(name, { brokers, transport }), ...theirs];
+    const otherRows = otherConnect
+      ? clientRows(name, { brokers, transport }, otherConnect).map(toOtherCheckoutRow)
+      : [];
+    return [...clientRows(name, { brokers, transport }), ...otherRows];
   };
-  const ours = await Promise.all(transports.map(over));
-  return [...ours.flat(), ...(await h2loadRows(name, { brokers }))];
+  const transportRows = await Promise.all(transports.map(rowsForTransport));
+  return [...transportRows.flat(), ...(await h2loadRows(name, { brokers }))];
 }
 
 /** Starts Envoy in front of each server, configured as in examples/edge/envoy.yaml. */
-async function startProxies(servers: readonly Server[], notRun: string[]) {
+async function startProxies(servers: readonly Server[], skipped: string[]) {
   const started: { server: Server; url: string; end(): Promise<void> }[] = [];
-  if (servers.length > 0 && !pathOf("Envoy")) {
-    notRun.push("fetch transport: not run: Envoy is not installed");
+  if (servers.length > 0 && !findProgram("Envoy")) {
+    skipped.push("fetch transport: not run: Envoy is not installed");
   } else {
     for (const server of servers) {
       const port = await freePort();
@@ -92,7 +97,7 @@ async function startProxies(servers: readonly Server[], notRun: string[]) {
     }
   }
   return {
-    of: (server: Server) => started.find((one) => one.server === server)?.url,
+    urlOf: (server: Server) => started.find((proxy) => proxy.server === server)?.url,
     async [Symbol.asyncDispose]() {
       await Promise.all(started.map(({ end }) => end()));
     },

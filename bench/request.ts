@@ -1,56 +1,61 @@
 import { connect as connectNats } from "@nats-io/transport-node";
 import { connect } from "../src/entries/main.ts";
 import { now } from "../src/lib/time.ts";
-import { ourLatency } from "./latency.ts";
-import { freshTopic, payload } from "./loads.ts";
+import { measureClientLatency } from "./latency.ts";
+import { payload, uniqueTopic } from "./loads.ts";
 import { withNats } from "./nats.ts";
-import { inTurn, type Setting, setting, settingLine } from "./rounds.ts";
+import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import { withBroker } from "./servers.ts";
 import { median } from "./table.ts";
 
-type Times = { medianMs: number; p99Ms: number; perSecond?: number };
-const atOnce = 64;
+type Timings = { medianMs: number; p99Ms: number; perSecond?: number };
+const concurrency = 64;
 
 /**
  * Measures request/reply. The requester and the responder run in this process, on separate connections. nats.js uses
  * core NATS, which neither stores nor acknowledges messages.
  */
-export function requests(options: Setting & { json: boolean }): Promise<void> {
-  return withBroker(({ brokers, what }) =>
+export function benchRequests(options: RunSettings & { json: boolean }): Promise<void> {
+  return withBroker(({ brokers, description }) =>
     withNats(async (_, servers) => {
-      await using asking = connect({ brokers });
-      await using answering = connect({ brokers });
-      const topic = freshTopic();
-      const service = await answering.subscribe({ topic, subscription: "bench", create: { dispatch: "reliable" } });
-      void service.run(({ reply, bytes }) => reply(bytes), { concurrency: atOnce, order: "none" });
-      const { request } = await asking.createRequester({ topic, replyTopic: freshTopic() });
+      await using requester = connect({ brokers });
+      await using responder = connect({ brokers });
+      const topic = uniqueTopic();
+      const service = await responder.subscribe({ topic, subscription: "bench", create: { dispatch: "reliable" } });
+      void service.run(({ reply, bytes }) => reply(bytes), { concurrency, order: "none" });
+      const { request } = await requester.createRequester({ topic, replyTopic: uniqueTopic() });
       const rows = [
-        { name: "one send and its delivery", run: (seconds: number) => ourLatency(asking, seconds) },
-        { name: "request()", run: timed(() => request(payload)) },
+        { name: "one send and its delivery", run: (seconds: number) => measureClientLatency(requester, seconds) },
+        { name: "request()", run: createMeasurement(() => request(payload)) },
       ];
-      const [here, there] = servers ? [await connectNats({ servers }), await connectNats({ servers })] : [];
-      if (here && there) {
-        there.subscribe("echo", { callback: (_, message) => void message.respond(message.data) });
-        await there.flush();
-        rows.push({ name: "nats.js", run: timed(() => here.request("echo", payload, { timeout: 30_000 })) });
+      const [natsRequester, natsResponder] = servers
+        ? [await connectNats({ servers }), await connectNats({ servers })]
+        : [];
+      if (natsRequester && natsResponder) {
+        natsResponder.subscribe("echo", { callback: (_, message) => void message.respond(message.data) });
+        await natsResponder.flush();
+        rows.push({
+          name: "nats.js",
+          run: createMeasurement(() => natsRequester.request("echo", payload, { timeout: 30_000 })),
+        });
       } else {
         console.error("nats.js: not run: nats-server is not installed");
       }
-      const rounds = await inTurn<Times>(rows, options.rounds, options.seconds);
-      await Promise.all([here?.close(), there?.close()]);
+      const rounds = await runRounds<Timings>(rows, options.rounds, options.seconds);
+      await Promise.all([natsRequester?.close(), natsResponder?.close()]);
       const lines = rows.map(({ name }, i) => {
-        const of = (read: (own: Times, first: Times) => number) =>
-          Number(median(rounds.map((round) => read(round[i] as Times, round[0] as Times))).toPrecision(3));
+        const medianOf = (read: (timings: Timings, baseline: Timings) => number) =>
+          Number(median(rounds.map((round) => read(round[i] as Timings, round[0] as Timings))).toPrecision(3));
         return {
           name,
-          "median, ms": of((own) => own.medianMs),
-          "to one send": of((own, first) => own.medianMs / first.medianMs),
-          "99 %, ms": of((own) => own.p99Ms),
-          ...(i > 0 && { [`a second, ${atOnce} at once`]: of((own) => own.perSecond ?? 0) }),
+          "median, ms": medianOf((timings) => timings.medianMs),
+          "to one send": medianOf((timings, baseline) => timings.medianMs / baseline.medianMs),
+          "99 %, ms": medianOf((timings) => timings.p99Ms),
+          ...(i > 0 && { [`a second, ${concurrency} at once`]: medianOf((timings) => timings.perSecond ?? 0) }),
         };
       });
-      const told = { ...setting(options), servers: what };
-      console.log(options.json ? JSON.stringify({ ...told, rows: lines }) : settingLine(told));
+      const runInfo = { ...getRunInfo(options), servers: description };
+      console.log(options.json ? JSON.stringify({ ...runInfo, rows: lines }) : formatRunInfo(runInfo));
       if (!options.json) {
         console.table(Object.fromEntries(lines.map(({ name, ...figures }) => [name, figures])));
       }
@@ -59,21 +64,21 @@ export function requests(options: Setting & { json: boolean }): Promise<void> {
 }
 
 /** Measures latency with sequential requests, then throughput with concurrent requests. */
-function timed(ask: () => Promise<unknown>): (seconds: number) => Promise<Times> {
+function createMeasurement(request: () => Promise<unknown>): (seconds: number) => Promise<Timings> {
   async function loop(seconds: number): Promise<number[]> {
-    const took: number[] = [];
-    for (const until = now() + seconds * 1_000; now() < until; ) {
-      const askedAt = now();
-      await ask();
-      took.push(now() - askedAt);
+    const durations: number[] = [];
+    for (const deadline = now() + seconds * 1_000; now() < deadline; ) {
+      const sentAt = now();
+      await request();
+      durations.push(now() - sentAt);
     }
-    return took;
+    return durations;
   }
   return async (seconds) => {
-    const took = (await loop(seconds)).sort((a, b) => a - b);
-    const since = now();
-    const all = await Promise.all(Array.from({ length: atOnce }, () => loop(seconds)));
-    const perSecond = (1_000 * all.flat().length) / (now() - since);
-    return { medianMs: median(took), p99Ms: took[Math.floor(0.99 * took.length)] as number, perSecond };
+    const durations = (await loop(seconds)).sort((a, b) => a - b);
+    const startedAt = now();
+    const results = await Promise.all(Array.from({ length: concurrency }, () => loop(seconds)));
+    const perSecond = (1_000 * results.flat().length) / (now() - startedAt);
+    return { medianMs: median(durations), p99Ms: durations[Math.floor(0.99 * durations.length)] as number, perSecond };
   };
 }

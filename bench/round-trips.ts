@@ -31,12 +31,12 @@ export async function countRoundTrips({ options, createdWith }: Scenario, dispat
   await creator.createProducer({ topic, dispatch, ...options, ...createdWith });
 
   let completed = 0;
-  const counting: Interceptor = (next) => async (request) => {
+  const countingInterceptor: Interceptor = (next) => async (request) => {
     const round = completed + 1;
     await sleep(latencyMs);
     return next(request).finally(() => (completed = Math.max(completed, round)));
   };
-  await using danube = connect({ brokers: broker.urls, interceptors: [counting] });
+  await using danube = connect({ brokers: broker.urls, interceptors: [countingInterceptor] });
   const { send } = await danube.createProducer({ topic, dispatch, ...options });
   await send("click");
   return completed;

@@ -4,7 +4,7 @@ import type { Load } from "./loads.ts";
 import type { ServerName } from "./servers.ts";
 
 /** The result of one row in one round. */
-export interface Figures {
+export interface Measurement {
   perSecond: number;
   /** CPU time of the client process per message, in microseconds. */
   cpuMicros: number;
@@ -17,24 +17,24 @@ export interface Row {
   /** Number of messages in flight, which selects the baseline row. */
   readonly inFlight: number;
   /** Names of the rows to compare with, instead of the baseline that `inFlight` selects. */
-  readonly beside?: readonly string[];
-  run(seconds: number): Promise<Figures>;
+  readonly baselines?: readonly string[];
+  run(seconds: number): Promise<Measurement>;
 }
 
 /** Warm-up time before each measurement. */
-export const settleMs = 300;
+export const warmUpMs = 300;
 
 /** Measures a load for `seconds`, after the warm-up. */
-export async function measure(load: Load, seconds: number): Promise<Figures> {
-  await sleep(settleMs);
+export async function measure(load: Load, seconds: number): Promise<Measurement> {
+  await sleep(warmUpMs);
   const before = { at: performance.now(), count: load.acknowledged(), cpu: process.cpuUsage() };
   await sleep(seconds * 1_000);
   const messages = load.acknowledged() - before.count;
   const { user, system } = process.cpuUsage(before.cpu);
-  const tookMs = performance.now() - before.at;
+  const elapsedMs = performance.now() - before.at;
   await load.stop();
   if (messages === 0) {
     throw new Error(`no messages were acknowledged in ${seconds} s`);
   }
-  return { perSecond: (messages * 1_000) / tookMs, cpuMicros: (user + system) / messages };
+  return { perSecond: (messages * 1_000) / elapsedMs, cpuMicros: (user + system) / messages };
 }

@@ -1,14 +1,14 @@
 import { run } from "../scripts/run.ts";
 import type { TransportName } from "../src/entries/main.ts";
-import { cargo } from "./cargo.ts";
+import { cargoBuild } from "./cargo.ts";
 import { clientRows } from "./client-rows.ts";
 import { payload } from "./loads.ts";
-import { inTurn, type Setting, setting, settingLine } from "./rounds.ts";
-import type { Figures, Row } from "./row.ts";
+import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
+import type { Measurement, Row } from "./row.ts";
 import { type Server, withBroker } from "./servers.ts";
-import { ratios, whole } from "./table.ts";
+import { formatInteger, medianRatios } from "./table.ts";
 
-export interface BesideRustOptions extends Setting {
+export interface RustComparisonOptions extends RunSettings {
   transports: readonly TransportName[];
   /** Selects comparisons by the name of our row. */
   rows: RegExp;
@@ -22,74 +22,82 @@ interface Pair {
 }
 
 /** Compares this client with the Rust client, round by round. Returns whether the Rust client was available. */
-export async function besideRust(options: BesideRustOptions): Promise<boolean> {
-  const program = await cargo("rust-client", ["rust-client"]);
+export async function compareWithRust(options: RustComparisonOptions): Promise<boolean> {
+  const program = await cargoBuild("rust-client", ["rust-client"]);
   if ("missing" in program) {
     console.error(`Rust client: not run: ${program.missing}`);
     return false;
   }
-  await withBroker((server) => compare(pairsOn(server, program.path, options), server, options));
+  await withBroker((server) => compare(createPairs(server, program.path, options), server, options));
   return true;
 }
 
-async function compare(pairs: readonly Pair[], server: Server, options: BesideRustOptions): Promise<void> {
+async function compare(pairs: readonly Pair[], server: Server, options: RustComparisonOptions): Promise<void> {
   const { rounds, seconds, json } = options;
   const rows = [...new Set(pairs.flatMap(({ ours, theirs }) => [ours, theirs]))];
-  const of = (row: Row, figures: readonly Figures[]) => figures[rows.indexOf(row)] as Figures;
-  const told = { ...setting(options), server: server.what };
-  const say = (line: string) => json || console.log(line);
-  say(settingLine(told));
+  const measurementOf = (row: Row, measurements: readonly Measurement[]) =>
+    measurements[rows.indexOf(row)] as Measurement;
+  const runInfo = { ...getRunInfo(options), server: server.description };
+  const log = (line: string) => json || console.log(line);
+  log(formatRunInfo(runInfo));
   let round = 0;
-  const all = await inTurn(rows, rounds, seconds, (figures) => {
+  const results = await runRounds(rows, rounds, seconds, (measurements) => {
     round++;
     for (const { ours, theirs } of pairs) {
-      const [mine, other] = [of(ours, figures), of(theirs, figures)];
-      say(`round ${round}: ${text(ours, mine)}; ${text(theirs, other)}; ${ratio(ratios([mine], [other]))}`);
+      const [ourResult, theirResult] = [measurementOf(ours, measurements), measurementOf(theirs, measurements)];
+      log(
+        `round ${round}: ${formatResult(ours, ourResult)}; ${formatResult(theirs, theirResult)}; ${formatRatio(medianRatios([ourResult], [theirResult]))}`,
+      );
     }
   });
   const result = pairs.map(({ ours, theirs }) => {
-    const both = { ours: all.map((figures) => of(ours, figures)), theirs: all.map((figures) => of(theirs, figures)) };
-    return { ours: ours.name, theirs: theirs.name, ...ratios(both.ours, both.theirs), rounds: both };
+    const samples = {
+      ours: results.map((measurements) => measurementOf(ours, measurements)),
+      theirs: results.map((measurements) => measurementOf(theirs, measurements)),
+    };
+    return { ours: ours.name, theirs: theirs.name, ...medianRatios(samples.ours, samples.theirs), rounds: samples };
   });
   for (const { ours, theirs, ...medians } of result) {
-    say(`median of ${rounds} rounds: "${ours}" vs. "${theirs}": ${ratio(medians)}`);
+    log(`median of ${rounds} rounds: "${ours}" vs. "${theirs}": ${formatRatio(medians)}`);
   }
   if (json) {
-    console.log(JSON.stringify({ ...told, pairs: result }));
+    console.log(JSON.stringify({ ...runInfo, pairs: result }));
   }
 }
 
-function pairsOn(server: Server, path: string, { transports, rows }: BesideRustOptions): Pair[] {
+function createPairs(server: Server, path: string, { transports, rows }: RustComparisonOptions): Pair[] {
   const [url = ""] = server.brokers;
-  const theirs = (name: string, producers: number): Row => ({
+  const createRustRow = (name: string, producers: number): Row => ({
     server: server.name,
     name: `rust client, ${name}`,
     inFlight: producers,
     run: (seconds) => runRustClient(path, url, producers, seconds),
   });
-  const [many, single] = [theirs("64 producers", 64), theirs("each awaited", 1)];
+  const [concurrent, sequential] = [createRustRow("64 producers", 64), createRustRow("each awaited", 1)];
   return transports.flatMap((transport) =>
     clientRows(server.name, { brokers: server.brokers, transport })
       .filter(({ name }) => rows.test(name))
       .flatMap((ours) => {
-        const other = { "order none, 64 in flight": many, "each awaited": single }[ours.name.split(": ")[1] ?? ""];
-        return other ? [{ ours, theirs: other }] : [];
+        const rustRow = { "order none, 64 in flight": concurrent, "each awaited": sequential }[
+          ours.name.split(": ")[1] ?? ""
+        ];
+        return rustRow ? [{ ours, theirs: rustRow }] : [];
       }),
   );
 }
 
-async function runRustClient(path: string, url: string, producers: number, seconds: number): Promise<Figures> {
+async function runRustClient(path: string, url: string, producers: number, seconds: number): Promise<Measurement> {
   const { code, output } = await run(path, [url, String(producers), String(seconds), String(payload.length)]);
   if (code !== 0) {
     throw new Error(`the Rust client exited with code ${code}:\n${output}`);
   }
-  return JSON.parse(output) as Figures;
+  return JSON.parse(output) as Measurement;
 }
 
-function text({ name }: Row, { perSecond, cpuMicros }: Figures): string {
-  return `${name} ${whole(perSecond)} msg/s (${whole(cpuMicros)} µs)`;
+function formatResult({ name }: Row, { perSecond, cpuMicros }: Measurement): string {
+  return `${name} ${formatInteger(perSecond)} msg/s (${formatInteger(cpuMicros)} µs)`;
 }
 
-function ratio({ perSecond, cpuMicros }: Figures): string {
+function formatRatio({ perSecond, cpuMicros }: Measurement): string {
   return `ratio ${perSecond.toFixed(2)} (CPU ${cpuMicros.toFixed(2)})`;
 }

@@ -1,7 +1,7 @@
 import { run } from "../scripts/run.ts";
-import { ahead, type Feeder, step } from "./feed.ts";
-import { freshTopic, payload } from "./loads.ts";
-import type { Figures, Row } from "./row.ts";
+import { batchSize, type Feeder, maxBatchesAhead } from "./feed.ts";
+import { payload, uniqueTopic } from "./loads.ts";
+import type { Measurement, Row } from "./row.ts";
 import type { Server } from "./servers.ts";
 
 /** Latency from `send` to the handler, in milliseconds. */
@@ -13,20 +13,20 @@ export interface Latency {
 /** A row that consumes a topic with the Rust client. `path` is the rust-consumer executable. */
 export function rustConsumerRow(path: string, server: Server, name: string, feeder: Feeder, partitions: number): Row {
   const [url = ""] = server.brokers;
-  const how = [String(partitions), feeder.address, String(step), String(ahead)];
+  const feedArgs = [String(partitions), feeder.address, String(batchSize), String(maxBatchesAhead)];
   return {
     server: server.name,
     name,
     inFlight: 0,
-    run: (seconds) => figuresOf<Figures>(path, ["rate", url, freshTopic(), ...how, String(seconds)]),
+    run: (seconds) => runAndParse<Measurement>(path, ["rate", url, uniqueTopic(), ...feedArgs, String(seconds)]),
   };
 }
 
-export function rustLatency(path: string, { brokers: [url = ""] }: Server, seconds: number): Promise<Latency> {
-  return figuresOf(path, ["latency", url, freshTopic(), String(seconds), String(payload.length)]);
+export function measureRustLatency(path: string, { brokers: [url = ""] }: Server, seconds: number): Promise<Latency> {
+  return runAndParse(path, ["latency", url, uniqueTopic(), String(seconds), String(payload.length)]);
 }
 
-async function figuresOf<F>(path: string, args: string[]): Promise<F> {
+async function runAndParse<F>(path: string, args: string[]): Promise<F> {
   const { code, output } = await run(path, args);
   if (code !== 0) {
     throw new Error(`the Rust client exited with code ${code}:\n${output}`);

@@ -2,8 +2,8 @@ import { spawn } from "node:child_process";
 import process from "node:process";
 import { startBrokerProcess } from "../scripts/embedded.ts";
 import { environment, run } from "../scripts/run.ts";
-import { listedIn } from "../src/cluster/routing/brokers-option.ts";
-import { cargo } from "./cargo.ts";
+import { splitAddresses } from "../src/cluster/routing/brokers-option.ts";
+import { cargoBuild } from "./cargo.ts";
 
 export type ServerName = "plain" | "broker";
 
@@ -11,7 +11,7 @@ export type ServerName = "plain" | "broker";
 export interface Server {
   readonly name: ServerName;
   /** Human-readable description. */
-  readonly what: string;
+  readonly description: string;
   readonly brokers: string[];
 }
 
@@ -20,56 +20,56 @@ export interface ServerOptions {
   serverThreads: number | undefined;
 }
 
-/** Runs `work` with the requested servers that are available. `notRun` explains why any others were skipped. */
+/** Runs `callback` with the requested servers that are available. `skipped` explains why any others were skipped. */
 export async function withServers<T>(
-  wanted: readonly ServerName[],
+  names: readonly ServerName[],
   options: ServerOptions,
-  work: (servers: Server[], notRun: string[]) => Promise<T>,
+  callback: (servers: Server[], skipped: string[]) => Promise<T>,
 ): Promise<T> {
-  const [first, ...rest] = wanted;
+  const [first, ...rest] = names;
   if (!first) {
-    return work([], []);
+    return callback([], []);
   }
   const withFirst = (server: Server) =>
-    withServers(rest, options, (servers, notRun) => work([server, ...servers], notRun));
+    withServers(rest, options, (servers, skipped) => callback([server, ...servers], skipped));
   if (first === "broker") {
     return withBroker(withFirst);
   }
-  const program = await cargo("plain-server");
+  const program = await cargoBuild("plain-server");
   if ("missing" in program) {
     const line = `plain gRPC server: not run: ${program.missing}`;
-    return withServers(rest, options, (servers, notRun) => work(servers, [line, ...notRun]));
+    return withServers(rest, options, (servers, skipped) => callback(servers, [line, ...skipped]));
   }
-  return withPlain(program.path, options, withFirst);
+  return withPlainServer(program.path, options, withFirst);
 }
 
-/** Runs `work` with the brokers in DANUBE_TEST_URL, or with an embedded broker in a separate process. */
-export async function withBroker<T>(work: (server: Server) => Promise<T>): Promise<T> {
-  const given = process.env["DANUBE_TEST_URL"];
-  if (given) {
-    return work({ name: "broker", what: `brokers at ${given}`, brokers: listedIn(given) });
+/** Runs `callback` with the brokers in DANUBE_TEST_URL, or with an embedded broker in a separate process. */
+export async function withBroker<T>(callback: (server: Server) => Promise<T>): Promise<T> {
+  const urls = process.env["DANUBE_TEST_URL"];
+  if (urls) {
+    return callback({ name: "broker", description: `brokers at ${urls}`, brokers: splitAddresses(urls) });
   }
   await build();
   await using embedded = await startBrokerProcess();
-  return await work({ name: "broker", what: "embedded broker", brokers: embedded.urls });
+  return await callback({ name: "broker", description: "embedded broker", brokers: embedded.urls });
 }
 
-let built: Promise<void> | undefined;
+let buildPromise: Promise<void> | undefined;
 
 /** Builds dist/ once. The CLI runs from it, and it is the code that users install. */
 export function build(): Promise<void> {
-  built ??= run("node", ["scripts/build.js"]).then(({ code, output }) => {
+  buildPromise ??= run("node", ["scripts/build.js"]).then(({ code, output }) => {
     if (code !== 0) {
       throw new Error(output);
     }
   });
-  return built;
+  return buildPromise;
 }
 
-async function withPlain<T>(
+async function withPlainServer<T>(
   path: string,
   { serverThreads = 0 }: ServerOptions,
-  work: (server: Server) => Promise<T>,
+  callback: (server: Server) => Promise<T>,
 ): Promise<T> {
   const args = ["0", String(serverThreads)];
   const child = spawn(path, args, { env: environment(), stdio: ["ignore", "pipe", "inherit"] });
@@ -80,7 +80,7 @@ async function withPlain<T>(
       child.once("exit", (code) => reject(new Error(`the plain server exited with code ${code}`)));
     });
     const threads = serverThreads > 0 ? `, threads: ${serverThreads}` : "";
-    return await work({ name: "plain", what: `plain gRPC server (tonic${threads})`, brokers: [url] });
+    return await callback({ name: "plain", description: `plain gRPC server (tonic${threads})`, brokers: [url] });
   } finally {
     child.kill("SIGTERM");
   }

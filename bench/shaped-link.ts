@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { createQueue } from "../src/lib/queue.ts";
 
-export interface LinkShape {
+export interface LinkProfile {
   /** Bandwidth of each direction, in Mbit/s. */
   mbit: number;
   rttMs: number;
@@ -19,8 +19,8 @@ const segmentBytes = 1_460;
 /** The relay stops reading while its queue is longer than this many milliseconds, like a router with a full buffer. */
 const bufferMs = 250;
 
-export async function startShapedLink(brokers: readonly string[], shape: LinkShape): Promise<ShapedLink> {
-  const [up, down] = [createDirection(shape), createDirection(shape)];
+export async function startShapedLink(brokers: readonly string[], profile: LinkProfile): Promise<ShapedLink> {
+  const [up, down] = [createDirection(profile), createDirection(profile)];
   const sockets = new Set<Socket>();
   const servers = new Map<string, Server>();
   for (const { port, hostname } of brokers.map((url) => new URL(url))) {
@@ -57,16 +57,16 @@ export async function startShapedLink(brokers: readonly string[], shape: LinkSha
 }
 
 /** Creates one direction of a link. Returns a function that forwards a socket's data over it. */
-function createDirection({ mbit, rttMs }: LinkShape): (from: Socket, to: Socket) => void {
+function createDirection({ mbit, rttMs }: LinkProfile): (from: Socket, to: Socket) => void {
   const bytesPerMs = mbit * 125;
   const pieceBytes = Math.max(segmentBytes, Math.floor(bytesPerMs));
-  const inTransit = createQueue<{ at: number; arrive(): void }>();
+  const inTransit = createQueue<{ arrivesAt: number; arrive(): void }>();
   let freeAt = 0;
   let isDelivering = false;
 
   function transmit(bytes: number, arrive: () => void): void {
     freeAt = Math.max(freeAt, performance.now()) + bytes / bytesPerMs;
-    inTransit.push({ at: freeAt + rttMs / 2, arrive });
+    inTransit.push({ arrivesAt: freeAt + rttMs / 2, arrive });
     if (!isDelivering) {
       void deliver();
     }
@@ -75,7 +75,7 @@ function createDirection({ mbit, rttMs }: LinkShape): (from: Socket, to: Socket)
   async function deliver(): Promise<void> {
     isDelivering = true;
     for (let piece = inTransit.shift(); piece; piece = inTransit.shift()) {
-      const waitMs = piece.at - performance.now();
+      const waitMs = piece.arrivesAt - performance.now();
       if (waitMs > 0) {
         await new Promise((resolve) => setTimeout(resolve, waitMs));
       }
@@ -86,8 +86,8 @@ function createDirection({ mbit, rttMs }: LinkShape): (from: Socket, to: Socket)
 
   return (from, to) => {
     from.on("data", (chunk: Buffer) => {
-      for (let at = 0; at < chunk.length; at += pieceBytes) {
-        const piece = chunk.subarray(at, at + pieceBytes);
+      for (let offset = 0; offset < chunk.length; offset += pieceBytes) {
+        const piece = chunk.subarray(offset, offset + pieceBytes);
         transmit(piece.length, () => to.write(piece));
       }
       const excessMs = freeAt - performance.now() - bufferMs;

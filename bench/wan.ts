@@ -1,13 +1,13 @@
 import { run } from "../scripts/run.ts";
 import { connect } from "../src/entries/main.ts";
 import { runH2load } from "./h2load.ts";
-import { freshTopic } from "./loads.ts";
-import { type Setting, setting, settingLine } from "./rounds.ts";
+import { uniqueTopic } from "./loads.ts";
+import { formatRunInfo, getRunInfo, type RunSettings } from "./rounds.ts";
 import { withBroker } from "./servers.ts";
-import { type LinkShape, type ShapedLink, startShapedLink } from "./shaped-link.ts";
+import { type LinkProfile, type ShapedLink, startShapedLink } from "./shaped-link.ts";
 import { median } from "./table.ts";
 
-export interface WanOptions extends Setting {
+export interface WanOptions extends RunSettings {
   rttMs: number;
   transport: "node" | "socket";
   /** Selects cells by name, such as `8 Mbit/s, 32 KiB`. */
@@ -15,7 +15,7 @@ export interface WanOptions extends Setting {
   json: boolean;
 }
 
-interface Cell extends LinkShape {
+interface Cell extends LinkProfile {
   name: string;
   bytes: number;
 }
@@ -28,10 +28,10 @@ interface Upload {
 
 const inFlight = 256;
 /** The lowest acceptable ratio to h2load. */
-const goal = 0.9;
+const minRatio = 0.9;
 
 /** Measures publishing on shaped links; see main.ts. Returns whether every cell meets the goal. */
-export async function wan(options: WanOptions): Promise<boolean> {
+export async function benchWan(options: WanOptions): Promise<boolean> {
   const { rttMs, rows, json } = options;
   if ((await run("h2load", ["--version"])).code !== 0) {
     console.error("h2load is not installed (Debian: nghttp2-client)");
@@ -42,9 +42,9 @@ export async function wan(options: WanOptions): Promise<boolean> {
       [1, 32, 512].map((size) => ({ name: `${mbit} Mbit/s, ${size} KiB`, mbit, rttMs, bytes: size * 1_024 })),
     )
     .filter(({ name }) => rows.test(name));
-  const told = { ...setting(options), rttMs, transport: options.transport };
+  const runInfo = { ...getRunInfo(options), rttMs, transport: options.transport };
   if (!json) {
-    console.log(settingLine(told));
+    console.log(formatRunInfo(runInfo));
   }
   const results = [];
   for (const cell of cells) {
@@ -57,17 +57,17 @@ export async function wan(options: WanOptions): Promise<boolean> {
     }
   }
   if (json) {
-    console.log(JSON.stringify({ ...told, rows: results }));
+    console.log(JSON.stringify({ ...runInfo, rows: results }));
   }
-  return results.length > 0 && results.every(({ ratio, troubles }) => ratio >= goal && troubles === 0);
+  return results.length > 0 && results.every(({ ratio, troubles }) => ratio >= minRatio && troubles === 0);
 }
 
 /** Starts a new embedded broker for each cell, because it keeps all messages in memory. */
 function measureCell(cell: Cell, { rounds, seconds, transport }: WanOptions) {
   const payload = new Uint8Array(cell.bytes);
   // A fixed number of messages, because h2load interleaves large requests and completes them all at the end.
-  const possible = Math.min((cell.mbit * 125_000) / cell.bytes, (inFlight * 1_000) / cell.rttMs);
-  const count = Math.max(4, Math.round(possible * seconds));
+  const maxRate = Math.min((cell.mbit * 125_000) / cell.bytes, (inFlight * 1_000) / cell.rttMs);
+  const count = Math.max(4, Math.round(maxRate * seconds));
   return withBroker(async ({ brokers }) => {
     using link = await startShapedLink(brokers, cell);
     const uploads: Upload[] = [];
@@ -79,7 +79,7 @@ function measureCell(cell: Cell, { rounds, seconds, transport }: WanOptions) {
     }
     const client = median(uploads.map(({ perSecond }) => perSecond));
     const h2load = median(baselines);
-    const troubles = uploads.reduce((sum, one) => sum + one.troubles, 0);
+    const troubles = uploads.reduce((sum, result) => sum + result.troubles, 0);
     return { name: cell.name, messages: count, client, h2load, ratio: client / h2load, troubles };
   });
 }
@@ -91,7 +91,7 @@ async function upload(
   payload: Uint8Array,
   count: number,
 ): Promise<Upload> {
-  const topic = { topic: freshTopic(), dispatch: "reliable" } as const;
+  const topic = { topic: uniqueTopic(), dispatch: "reliable" } as const;
   // A separate client creates the topic, so that the measured one does not warn that it has no subscriptions.
   await using creator = connect({ brokers });
   await creator.createProducer(topic);

@@ -1,28 +1,28 @@
 import { readFileSync } from "node:fs";
 import { bundle } from "../test/bundle.ts";
 import { serveWorkerd } from "../test/contract-edge/workerd-process.ts";
-import { ways } from "./loads.ts";
-import { type Row, settleMs } from "./row.ts";
+import { sendPatterns } from "./loads.ts";
+import { type Row, warmUpMs } from "./row.ts";
 import type { ServerName } from "./servers.ts";
-import type { WorkerAnswer, WorkerOrder } from "./worker.ts";
+import type { WorkerRequest, WorkerResponse } from "./worker.ts";
 
 /**
  * Rows that run the client in workerd, over its sockets. Each run is one request with its own client and connection.
  */
 export async function workerRows(server: ServerName, brokers: string[]): Promise<Row[]> {
   const { code } = await bundle(new URL("worker.ts", import.meta.url), "workerd");
-  return ways.map(({ name, inFlight }) => ({
+  return sendPatterns.map(({ name, inFlight }) => ({
     server,
     name: `workerd: ${name}`,
     inFlight,
     async run(seconds) {
       const worker = await serveWorkerd(code);
       try {
-        const before = cpuMsOf(worker.pid);
-        const order: WorkerOrder = { brokers, way: name, settleMs, seconds };
-        const { messages, tookMs } = await worker.ask<WorkerAnswer>(order);
+        const cpuBefore = cpuMsOf(worker.pid);
+        const request: WorkerRequest = { brokers, way: name, settleMs: warmUpMs, seconds };
+        const { messages, tookMs } = await worker.request<WorkerResponse>(request);
         // The CPU time covers the whole request, so scale it down to exclude the warm-up.
-        const cpuMs = (cpuMsOf(worker.pid) - before) * (tookMs / (tookMs + settleMs));
+        const cpuMs = (cpuMsOf(worker.pid) - cpuBefore) * (tookMs / (tookMs + warmUpMs));
         if (messages === 0) {
           throw new Error(`no messages were acknowledged in ${seconds} s`);
         }

@@ -1,9 +1,9 @@
 // A Worker that sends messages for the requested duration and responds with the result.
 import { connect } from "../src/entries/edge.ts";
-import { startLoad, type Way, ways } from "./loads.ts";
+import { type SendPattern, sendPatterns, startLoad } from "./loads.ts";
 
 /** The request body. */
-export interface WorkerOrder {
+export interface WorkerRequest {
   brokers: string[];
   /** The name of the sending pattern. */
   way: string;
@@ -11,7 +11,7 @@ export interface WorkerOrder {
   seconds: number;
 }
 
-export interface WorkerAnswer {
+export interface WorkerResponse {
   /** Number of messages acknowledged during the measurement. */
   messages: number;
   tookMs: number;
@@ -19,17 +19,17 @@ export interface WorkerAnswer {
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-async function work({ brokers, way, settleMs, seconds }: WorkerOrder): Promise<WorkerAnswer> {
+async function runLoad({ brokers, way, settleMs, seconds }: WorkerRequest): Promise<WorkerResponse> {
   const danube = connect({ brokers });
   try {
-    const load = await startLoad(danube, ways.find(({ name }) => name === way) as Way);
+    const load = await startLoad(danube, sendPatterns.find(({ name }) => name === way) as SendPattern);
     await pause(settleMs);
     // The clock of a Worker advances only on I/O or a timer, so it is current after a pause.
     const before = { at: Date.now(), count: load.acknowledged() };
     await pause(seconds * 1_000);
-    const answer = { messages: load.acknowledged() - before.count, tookMs: Date.now() - before.at };
+    const response = { messages: load.acknowledged() - before.count, tookMs: Date.now() - before.at };
     await load.stop();
-    return answer;
+    return response;
   } finally {
     await danube.close({ timeoutMs: 0 });
   }
@@ -37,6 +37,6 @@ async function work({ brokers, way, settleMs, seconds }: WorkerOrder): Promise<W
 
 export default {
   async fetch(request: Request): Promise<Response> {
-    return Response.json(await work((await request.json()) as WorkerOrder));
+    return Response.json(await runLoad((await request.json()) as WorkerRequest));
   },
 };

@@ -1,16 +1,16 @@
 // Writes the feature table in docs/compatibility.md from src/protocol/features.ts. With `check`, fails if the table is out of
-// date. With `hidden`, prints the differences between broker versions that the client hides.
-import { type Feature, features, type Range } from "../src/protocol/features.ts";
-import { markdown, writtenTable } from "./written-table.ts";
+// date. With `hiddenRows`, prints the differences between broker versions that the client hides.
+import { type Feature, features, type VersionRange } from "../src/protocol/features.ts";
+import { openGeneratedTable, renderMarkdownTable } from "./written-table.ts";
 
 interface Row {
   feature: Feature;
   /** The row describes brokers that lack the feature. */
-  without?: true;
+  isAbsent?: true;
   cells: [what: string, then: string];
 }
 
-const noticed: readonly Row[] = [
+const visibleRows: readonly Row[] = [
   {
     feature: "registry",
     cells: [
@@ -59,7 +59,7 @@ const noticed: readonly Row[] = [
   { feature: "apiKeys", cells: ["`apiKey`", "`UNSUPPORTED`. Use `token`."] },
   {
     feature: "bareAddress",
-    without: true,
+    isAbsent: true,
     cells: [
       "Proxy mode (`--connect-url`)",
       "Use a proxy that routes by the header `x-danube-broker-url`, and `gateway: true`.",
@@ -106,7 +106,7 @@ const noticed: readonly Row[] = [
   },
 ];
 
-const hidden: readonly Row[] = [
+const hiddenRows: readonly Row[] = [
   {
     feature: "inlineSchema",
     cells: [
@@ -116,7 +116,7 @@ const hidden: readonly Row[] = [
   },
   {
     feature: "ownRetention",
-    without: true,
+    isAbsent: true,
     cells: [
       "CreateProducer has a message for the dispatch; a reliable topic without retention becomes non-reliable",
       "always sends a retention. Default: 20 MB, until acknowledged, 86,400 s.",
@@ -124,7 +124,7 @@ const hidden: readonly Row[] = [
   },
   {
     feature: "safeGetSchema",
-    without: true,
+    isAbsent: true,
     cells: [
       "Two to four concurrent GetSchema calls deadlock the broker",
       "serializes these calls, and makes them only for `danube.schemas.ofTopic`. A schema mismatch is therefore not detected.",
@@ -132,12 +132,12 @@ const hidden: readonly Row[] = [
   },
   {
     feature: "schemaByNumber",
-    without: true,
+    isAbsent: true,
     cells: ["GetSchema does not find a version by schema ID", "compares fingerprints only."],
   },
   {
     feature: "schemaNumbersApart",
-    without: true,
+    isAbsent: true,
     cells: [
       "Subjects that are registered at the same time get the same ID; a new one is missing from GetLatestSchema for a moment",
       "reads a new registration back.",
@@ -145,7 +145,7 @@ const hidden: readonly Row[] = [
   },
   {
     feature: "shapeCompared",
-    without: true,
+    isAbsent: true,
     cells: [
       "A plain topic can be created beside partitions of its name",
       "calls TopicPartitions before it creates a topic.",
@@ -182,7 +182,7 @@ const hidden: readonly Row[] = [
   },
   {
     feature: "missingIdRefused",
-    without: true,
+    isAbsent: true,
     cells: ["Ack and Nack without a message's id crash their handler", "always sends the id."],
   },
   {
@@ -236,27 +236,31 @@ const hidden: readonly Row[] = [
   },
 ];
 
-function versions({ from, to }: Range, without = false): string {
-  if (without) {
+function formatVersions({ from, to }: VersionRange, isAbsent = false): string {
+  if (isAbsent) {
     return from === undefined ? `after ${to}` : `before ${from}`;
   }
   return from === undefined ? `${to} and earlier` : `${from} or later`;
 }
 
 const missing = Object.keys(features).filter(
-  (name) => ![...noticed, ...hidden].some(({ feature }) => feature === name),
+  (name) => ![...visibleRows, ...hiddenRows].some(({ feature }) => feature === name),
 );
 if (missing.length > 0) {
   throw new Error(`no table has a row for ${missing.join(", ")}`);
 }
-const cellsOf = (rows: typeof noticed) =>
-  rows.map(({ feature, without, cells: [what, then] }) => [what, versions(features[feature], without), then]);
-const table = writtenTable("docs/compatibility.md", "scripts/broker-table.ts");
-const wanted = markdown(["Feature", "Danube", "On other versions"], cellsOf(noticed));
+const cellsOf = (rows: typeof visibleRows) =>
+  rows.map(({ feature, isAbsent, cells: [description, consequence] }) => [
+    description,
+    formatVersions(features[feature], isAbsent),
+    consequence,
+  ]);
+const table = openGeneratedTable("docs/compatibility.md", "scripts/broker-table.ts");
+const expected = renderMarkdownTable(["Feature", "Danube", "On other versions"], cellsOf(visibleRows));
 if (process.argv[2] === "hidden") {
-  console.log(markdown(["Broker behaviour", "Danube", "The client"], cellsOf(hidden)));
+  console.log(renderMarkdownTable(["Broker behaviour", "Danube", "The client"], cellsOf(hiddenRows)));
 } else if (process.argv[2] !== "check") {
-  table.write(wanted);
-} else if (table.read() !== wanted) {
+  table.write(expected);
+} else if (table.read() !== expected) {
   throw new Error("the broker version table does not match src/protocol/features.ts; run node scripts/broker-table.ts");
 }

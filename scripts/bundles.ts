@@ -11,7 +11,7 @@ export interface Bundle {
   limit: number;
 }
 
-const subscribing = (entry: string) => `import { connect } from "@danube-messaging/client/${entry}";
+const subscriberSource = (entry: string) => `import { connect } from "@danube-messaging/client/${entry}";
   const danube = connect({ brokers: ["https://broker.example:6650"] });
   await using orders = await danube.subscribe({ topic: "/default/orders", subscription: "bundle" });
   for await (const order of orders) {
@@ -50,8 +50,8 @@ export const bundles: readonly Bundle[] = [
       export default { fetch: async (request) => Response.json(await send(await request.text())) };`,
     limit: 70,
   },
-  { name: "a browser client that subscribes", condition: "browser", program: subscribing("web/full"), limit: 150 },
-  { name: "a Worker that subscribes", condition: "workerd", program: subscribing("edge/full"), limit: 165 },
+  { name: "a browser client that subscribes", condition: "browser", program: subscriberSource("web/full"), limit: 150 },
+  { name: "a Worker that subscribes", condition: "workerd", program: subscriberSource("edge/full"), limit: 165 },
 ];
 
 export function titleOf({ name, limit }: Bundle): string {
@@ -66,9 +66,9 @@ export async function checkSize({ name, condition, program, limit }: Bundle): Pr
     minify: true,
   });
   const code = outputFiles[0]?.contents ?? new Uint8Array();
-  const kib = (bytes: number) => (bytes / 1024).toFixed(1);
+  const formatKib = (bytes: number) => (bytes / 1024).toFixed(1);
   const size = gzipSync(code, { level: 9 }).length;
-  console.log(`     ${name}: ${kib(size)} KiB (${kib(code.length)} KiB before gzip)`);
+  console.log(`     ${name}: ${formatKib(size)} KiB (${formatKib(code.length)} KiB before gzip)`);
   if (
     new TextDecoder().decode(code).includes("its producer was not created yet") !== program.includes("lazyProducer")
   ) {
@@ -79,9 +79,9 @@ export async function checkSize({ name, condition, program, limit }: Bundle): Pr
     const largest = Object.entries(output?.inputs ?? {})
       .sort(([, a], [, b]) => b.bytesInOutput - a.bytesInOutput)
       .slice(0, 20)
-      .map(([file, { bytesInOutput }]) => `${kib(bytesInOutput)} ${file}`);
+      .map(([file, { bytesInOutput }]) => `${formatKib(bytesInOutput)} ${file}`);
     throw new Error(
-      `bundle size ${kib(size)} KiB exceeds the limit of ${limit} KiB; largest files:\n${largest.join("\n")}`,
+      `bundle size ${formatKib(size)} KiB exceeds the limit of ${limit} KiB; largest files:\n${largest.join("\n")}`,
     );
   }
 }

@@ -17,19 +17,19 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { runEmbedded } from "../test/errors/embedded.ts";
 import { runRow } from "../test/errors/fixture.ts";
-import { realWorld } from "../test/errors/real.ts";
+import { createRealFixture } from "../test/errors/real.ts";
 import { type ErrorRow, type Setup, setups } from "../test/errors/row.ts";
 import { errorRows } from "../test/errors/rows.ts";
-import { markdownTables, type Results, type RowResult } from "./error-table.ts";
+import { type Results, type RowResult, renderTables } from "./error-table.ts";
 import { run as runCommand } from "./run.ts";
 
 const folder = "test/errors/results";
 
-const [command, setup, ...only] = process.argv.slice(2);
+const [command, setup, ...idPrefixes] = process.argv.slice(2);
 if (command === "run" && setup !== undefined && (setup === "embedded" || setup in setups)) {
-  process.exit(await run(setup as Setup | "embedded", only));
+  process.exit(await run(setup as Setup | "embedded", idPrefixes));
 } else if (command === "table" && setup === undefined) {
-  process.exitCode = table();
+  process.exitCode = printTables();
 } else {
   console.error(
     `usage: error-rows.ts run ${["embedded", ...Object.keys(setups)].join("|")} [ROW...]\n       error-rows.ts table`,
@@ -37,68 +37,69 @@ if (command === "run" && setup !== undefined && (setup === "embedded" || setup i
   process.exit(2);
 }
 
-async function run(what: Setup | "embedded", only: readonly string[]): Promise<number> {
+async function run(setupName: Setup | "embedded", idPrefixes: readonly string[]): Promise<number> {
   const results: Results = {};
-  const kept = only.length > 0 ? read(what) : {};
-  const world = what === "embedded" ? undefined : await realWorld(what, process.env);
-  const wanted = ({ id }: ErrorRow) => only.length === 0 || only.some((beginning) => id.startsWith(beginning));
-  for (const row of errorRows.filter(wanted)) {
-    const result = world
-      ? await real(row, (rpc, provoke) => runRow(row, rpc, world, provoke), what as Setup)
-      : await embedded(row);
+  const previous = idPrefixes.length > 0 ? readResults(setupName) : {};
+  const fixture = setupName === "embedded" ? undefined : await createRealFixture(setupName, process.env);
+  const isSelected = ({ id }: ErrorRow) =>
+    idPrefixes.length === 0 || idPrefixes.some((prefix) => id.startsWith(prefix));
+  for (const row of errorRows.filter(isSelected)) {
+    const result = fixture
+      ? await runOnRealBroker(row, (rpc, provoke) => runRow(row, rpc, fixture, provoke), setupName as Setup)
+      : await runOnEmbeddedBroker(row);
     if (result) {
       results[row.id] = result;
       console.log(`${result.differs === undefined ? "as expected" : "DIFFERS"}  ${row.id}  ${result.differs ?? ""}`);
     }
   }
   mkdirSync(folder, { recursive: true });
-  const file = `${folder}/${what}.json`;
-  const stored = { ...kept, ...results };
+  const file = `${folder}/${setupName}.json`;
+  const stored = { ...previous, ...results };
   const ordered = errorRows.flatMap(({ id }) => (stored[id] ? [[id, stored[id]] as const] : []));
   writeFileSync(file, JSON.stringify(Object.fromEntries(ordered)));
   await runCommand("biome", ["format", "--write", file]);
-  const all = Object.values(results);
-  const different = all.filter(({ differs }) => differs !== undefined).length;
-  console.log(`ran ${all.length} rows, ${different} with unexpected results`);
-  return different > 0 || all.length === 0 ? 1 : 0;
+  const rowResults = Object.values(results);
+  const mismatchCount = rowResults.filter(({ differs }) => differs !== undefined).length;
+  console.log(`ran ${rowResults.length} rows, ${mismatchCount} with unexpected results`);
+  return mismatchCount > 0 || rowResults.length === 0 ? 1 : 0;
 }
 
-type RunOne = (rpc: ErrorRow["rpcs"][number], provoke: NonNullable<ErrorRow["provoke"]>) => ReturnType<typeof runRow>;
+type RunRpc = (rpc: ErrorRow["rpcs"][number], provoke: NonNullable<ErrorRow["provoke"]>) => ReturnType<typeof runRow>;
 
-async function real(row: ErrorRow, one: RunOne, what: Setup): Promise<RowResult | undefined> {
-  const { provoke, rpcs, setups: wanted = ["standalone", "cluster"] } = row;
-  if (!provoke || !wanted.includes(what)) {
+async function runOnRealBroker(row: ErrorRow, runRpc: RunRpc, setupName: Setup): Promise<RowResult | undefined> {
+  const { provoke, rpcs, setups: rowSetups = ["standalone", "cluster"] } = row;
+  if (!provoke || !rowSetups.includes(setupName)) {
     return undefined;
   }
   const outcomes = [];
   for (const rpc of rpcs) {
-    outcomes.push({ ...(await one(rpc, provoke)), rpc });
+    outcomes.push({ ...(await runRpc(rpc, provoke)), rpc });
   }
-  return merged(outcomes);
+  return mergeOutcomes(outcomes);
 }
 
-async function embedded(row: ErrorRow): Promise<RowResult> {
+async function runOnEmbeddedBroker(row: ErrorRow): Promise<RowResult> {
   const outcomes = await runEmbedded(row);
-  return { how: outcomes[0]?.how ?? "by itself", ...merged(outcomes) };
+  return { how: outcomes[0]?.how ?? "by itself", ...mergeOutcomes(outcomes) };
 }
 
-function merged(outcomes: { words: string; result: string; differs?: string; rpc?: string }[]): RowResult {
-  const different = outcomes.flatMap(({ differs, rpc }) =>
+function mergeOutcomes(outcomes: { words: string; result: string; differs?: string; rpc?: string }[]): RowResult {
+  const mismatches = outcomes.flatMap(({ differs, rpc }) =>
     differs === undefined ? [] : [`${rpc ?? ""} ${differs}`.trim()],
   );
   return {
     words: [...new Set(outcomes.map(({ words }) => words))],
     results: [...new Set(outcomes.map(({ result }) => result))],
-    ...(different.length > 0 && { differs: [...new Set(different)].join("; ") }),
+    ...(mismatches.length > 0 && { differs: [...new Set(mismatches)].join("; ") }),
   };
 }
 
-function read(name: string): Results {
+function readResults(name: string): Results {
   return JSON.parse(readFileSync(`${folder}/${name}.json`, "utf8")) as Results;
 }
 
-function table(): number {
-  const found = Object.fromEntries(Object.keys(setups).map((name) => [name, read(name)]));
-  console.log(markdownTables(errorRows, found as Record<Setup, Results>, read("embedded")));
+function printTables(): number {
+  const resultsBySetup = Object.fromEntries(Object.keys(setups).map((name) => [name, readResults(name)]));
+  console.log(renderTables(errorRows, resultsBySetup as Record<Setup, Results>, readResults("embedded")));
   return 0;
 }

@@ -1,6 +1,6 @@
 import { allRpcs, type ErrorRow, type Setup } from "../test/errors/row.ts";
 import { statusName } from "../test/errors/wire.ts";
-import { markdown } from "./written-table.ts";
+import { renderMarkdownTable } from "./written-table.ts";
 
 /** The result of running a row against one broker setup or the embedded broker. */
 export interface RowResult {
@@ -17,7 +17,7 @@ export type Results = Record<string, RowResult>;
 
 /** Row filters by table title. A row belongs to the first table that matches. */
 const tables: Readonly<Record<string, (row: ErrorRow) => boolean>> = {
-  "Any call": ({ rpcs }) => missingFrom(rpcs).length <= 2,
+  "Any call": ({ rpcs }) => missingRpcs(rpcs).length <= 2,
   "Lookup and health": ({ rpcs }) => rpcs.some((rpc) => /^Topic(Lookup|Partitions)$|^HealthCheck$/.test(rpc)),
   CreateProducer: ({ rpcs }) => rpcs.includes("CreateProducer"),
   SendMessage: ({ rpcs }) => rpcs.includes("SendMessage"),
@@ -35,71 +35,74 @@ const legend = `| Column | |
 | Embedded broker | Whether the embedded broker returns the response natively or requires fault injection (\`broker.fault\`), and why. |`;
 
 /** Renders the rows as Markdown tables. Throws if a row has no result or an unexpected result. */
-export function markdownTables(rows: readonly ErrorRow[], real: Record<Setup, Results>, embedded: Results): string {
-  const groups = Object.groupBy(rows, (row) => Object.entries(tables).find(([, fits]) => fits(row))?.[0] as string);
+export function renderTables(rows: readonly ErrorRow[], real: Record<Setup, Results>, embedded: Results): string {
+  const groups = Object.groupBy(
+    rows,
+    (row) => Object.entries(tables).find(([, matches]) => matches(row))?.[0] as string,
+  );
   return Object.keys(tables)
-    .map((title) => `### ${title}\n\n${tableOf(groups[title] ?? [], real, embedded)}`)
+    .map((title) => `### ${title}\n\n${renderTable(groups[title] ?? [], real, embedded)}`)
     .concat(legend)
     .join("\n\n");
 }
 
-function tableOf(rows: readonly ErrorRow[], real: Record<Setup, Results>, embedded: Results): string {
+function renderTable(rows: readonly ErrorRow[], real: Record<Setup, Results>, embedded: Results): string {
   // If all rows concern the same RPC, the title identifies it and the column is omitted.
-  const calls = new Set(rows.map(callsOf));
+  const calls = new Set(rows.map(formatCalls));
   const lines = rows.map((row) => {
-    const seen = realSetups(row).map((setup) => ({ setup, ...found(row, real[setup], setup) }));
-    const own = found(row, embedded, "embedded");
-    const [first = own] = seen;
+    const realResults = realSetups(row).map((setup) => ({ setup, ...requireResult(row, real[setup], setup) }));
+    const embeddedResult = requireResult(row, embedded, "embedded");
+    const [first = embeddedResult] = realResults;
     return [
-      ...(calls.size > 1 ? [callsOf(row)] : []),
+      ...(calls.size > 1 ? [formatCalls(row)] : []),
       row.when,
-      `${statusName(row.status)} ${quoted(seen.length > 0 ? first.words : [row.words])}`.trim(),
-      ...errorOf(row),
-      seen.length > 0 ? seen.map(({ setup }) => setup).join(", ") : `no: ${row.unreal}`,
-      own.how === "on demand" ? `injected: ${row.onDemand}` : "yes",
+      `${statusName(row.status)} ${formatMessage(realResults.length > 0 ? first.words : [row.message])}`.trim(),
+      ...describeError(row),
+      realResults.length > 0 ? realResults.map(({ setup }) => setup).join(", ") : `no: ${row.embeddedOnlyReason}`,
+      embeddedResult.how === "on demand" ? `injected: ${row.onDemand}` : "yes",
     ].map((cell) => cell.replaceAll("|", "\\|"));
   });
   const header = ["When", "Response", "DanubeError", "Retried", "Seen on a real broker", "Embedded broker"];
-  return markdown(calls.size > 1 ? ["Call", ...header] : header, lines);
+  return renderMarkdownTable(calls.size > 1 ? ["Call", ...header] : header, lines);
 }
 
 function realSetups({ provoke, setups = ["standalone", "cluster"] }: ErrorRow): readonly Setup[] {
   return provoke ? setups : [];
 }
 
-function found({ id }: ErrorRow, results: Results | undefined, where: string): RowResult {
+function requireResult({ id }: ErrorRow, results: Results | undefined, setup: string): RowResult {
   const result = results?.[id];
   if (!result) {
-    throw new Error(`no result found for row ${id}; run npm run error-rows -- run ${where}`);
+    throw new Error(`no result found for row ${id}; run npm run error-rows -- run ${setup}`);
   }
   if (result.differs !== undefined) {
-    throw new Error(`unexpected result for row ${id} in setup ${where}: ${result.differs}`);
+    throw new Error(`unexpected result for row ${id} in setup ${setup}: ${result.differs}`);
   }
   return result;
 }
 
-function missingFrom(rpcs: ErrorRow["rpcs"]): readonly string[] {
+function missingRpcs(rpcs: ErrorRow["rpcs"]): readonly string[] {
   return allRpcs.filter((rpc) => !rpcs.includes(rpc));
 }
 
-function callsOf({ rpcs }: ErrorRow): string {
-  const missing = missingFrom(rpcs);
+function formatCalls({ rpcs }: ErrorRow): string {
+  const missing = missingRpcs(rpcs);
   return missing.length > 2 ? rpcs.join(", ") : ["any", ...missing.map((rpc) => `except ${rpc}`)].join(" ");
 }
 
-const maxWords = 160;
+const maxMessageLength = 160;
 
 /** Formats the status message of the first RPC. The other messages differ only in names. */
-function quoted([words = ""]: string[]): string {
-  if (words === "" || words === "…") {
+function formatMessage([message = ""]: string[]): string {
+  if (message === "" || message === "…") {
     return "";
   }
-  const short = words.length > maxWords ? `${words.slice(0, maxWords)}…` : words;
-  return short.includes("`") ? `\`\` ${short} \`\`` : `\`${short}\``;
+  const truncated = message.length > maxMessageLength ? `${message.slice(0, maxMessageLength)}…` : message;
+  return truncated.includes("`") ? `\`\` ${truncated} \`\`` : `\`${truncated}\``;
 }
 
 /** Describes the error that the caller receives and the retries that precede it. */
-function errorOf({ error, recovery }: ErrorRow): [error: string, retried: string] {
+function describeError({ error, recovery }: ErrorRow): [error: string, retried: string] {
   const outcome = error?.outcome === undefined ? "" : `, "${error.outcome}"`;
   const retried = { none: "no", few: "6 times", time: "until the timeout" }[recovery];
   return error ? [`\`${error.code}\`${outcome}`, retried] : ["none", ""];

@@ -1,7 +1,7 @@
 import { cpSync, globSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { must } from "./run.ts";
+import { runOrThrow } from "./run.ts";
 
 /**
  * Copies the publishable files of a built package to a temporary folder. The copy has no scripts: npm 10 runs
@@ -20,7 +20,7 @@ export function stage(source = ".", overrides: object = {}): { path: string } & 
 /** Packs a built package into `destination`, and returns the path of the tarball. */
 export async function pack(destination: string, source = "."): Promise<string> {
   using staged = stage(source);
-  await must("npm", ["pack"], { cwd: staged.path });
+  await runOrThrow("npm", ["pack"], { cwd: staged.path });
   const [tarball = ""] = globSync("*.tgz", { cwd: staged.path });
   cpSync(join(staged.path, tarball), join(destination, tarball));
   return join(destination, tarball);

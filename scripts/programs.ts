@@ -12,7 +12,7 @@ const programs = {
 export type Program = keyof typeof programs;
 
 /** Finds a tool on the PATH. */
-export function pathOf(program: Program): string | undefined {
+export function findProgram(program: Program): string | undefined {
   const folders = (process.env["PATH"] ?? "").split(delimiter);
   return programs[program]
     .flatMap((command) => folders.map((folder) => join(folder, command)))

@@ -28,7 +28,7 @@ function generateFile(f: GeneratedFile, file: DescFile): void {
   f.preamble(file);
   f.print(`import * as wire from "${toRoot}src/wire/message.ts";`);
   f.print(`import { type RpcMethod, rpcMethod } from "${toRoot}src/wire/rpc.ts";`);
-  const messages = inDependencyOrder(file.messages);
+  const messages = sortByDependency(file.messages);
   for (const enumeration of [...file.enums, ...messages.flatMap(({ nestedEnums }) => nestedEnums)]) {
     generateEnum(f, enumeration);
   }
@@ -87,18 +87,18 @@ function typeOf(field: DescField): string {
   if (field.fieldKind === "map") {
     return "Record<string, string>";
   }
-  const named = field.message ?? field.enum;
-  const type = named ? nameOf(named) : scalarOf(field).type;
+  const desc = field.message ?? field.enum;
+  const type = desc ? nameOf(desc) : scalarOf(field).type;
   return field.fieldKind === "list" ? `${type}[]` : type;
 }
 
 function tableEntryOf(field: DescField): string {
   if (field.fieldKind === "map") {
-    const isOfStrings = field.mapKey === ScalarType.STRING && field.scalar === ScalarType.STRING;
-    return isOfStrings ? call("map", field.number) : unsupported(field);
+    const isStringMap = field.mapKey === ScalarType.STRING && field.scalar === ScalarType.STRING;
+    return isStringMap ? call("map", field.number) : throwUnsupported(field);
   }
   if (field.fieldKind === "list") {
-    return field.packed ? unsupported(field) : call("repeated", singleEntryOf(field));
+    return field.packed ? throwUnsupported(field) : call("repeated", singleEntryOf(field));
   }
   return isOptional(field) && !field.message ? call("optional", singleEntryOf(field)) : singleEntryOf(field);
 }
@@ -115,10 +115,10 @@ function call(name: string, ...args: (string | number)[]): string {
 }
 
 function scalarOf(field: DescField): { field: string; type: string } {
-  return scalars[field.scalar as ScalarType] ?? unsupported(field);
+  return scalars[field.scalar as ScalarType] ?? throwUnsupported(field);
 }
 
-function unsupported(field: DescField): never {
+function throwUnsupported(field: DescField): never {
   throw new Error(`${field} has a type that src/wire/message.ts does not implement`);
 }
 
@@ -127,7 +127,7 @@ function nameOf({ name, parent }: DescMessage | DescEnum): string {
 }
 
 /** A table must come after those of the messages that it contains. */
-function inDependencyOrder(messages: readonly DescMessage[]): DescMessage[] {
+function sortByDependency(messages: readonly DescMessage[]): DescMessage[] {
   const ordered = new Set<DescMessage>();
   function visit(message: DescMessage, path: readonly DescMessage[]): void {
     if (path.includes(message)) {

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import process from "node:process";
 
 /** The files that repeat the version, with a pattern that matches it. */
-const copies: Readonly<Record<string, RegExp>> = {
+const versionPatterns: Readonly<Record<string, RegExp>> = {
   "deno.json": /(?<=^ {2}"version": ")[^"]+/m,
   "README.md": /(?<=danube-messaging-client-)[\w.-]+(?=\.tgz)/g,
   "src/cli/version.ts": /(?<=^export const version = ")[^"]+/m,
@@ -22,15 +22,15 @@ interface Manifest {
   homepage?: string;
 }
 
-const manifest = (folder = ".") => JSON.parse(readFileSync(`${folder}/package.json`, "utf8")) as Manifest;
+const readManifest = (folder = ".") => JSON.parse(readFileSync(`${folder}/package.json`, "utf8")) as Manifest;
 
 /** Throws if a copy of the version differs. */
 export function checkVersion(): void {
-  const { version } = manifest();
-  for (const [file, place] of Object.entries(copies)) {
-    const [found] = readFileSync(file, "utf8").match(place) ?? [];
-    if (found !== version) {
-      throw new Error(`version mismatch in ${file}: expected ${version}, found ${found}`);
+  const { version } = readManifest();
+  for (const [file, pattern] of Object.entries(versionPatterns)) {
+    const [actual] = readFileSync(file, "utf8").match(pattern) ?? [];
+    if (actual !== version) {
+      throw new Error(`version mismatch in ${file}: expected ${version}, found ${actual}`);
     }
   }
 }
@@ -45,9 +45,9 @@ function changelogParts(): [before: string, changes: string] {
 }
 
 function write(): void {
-  const { version } = manifest();
-  for (const [file, place] of Object.entries(copies)) {
-    writeFileSync(file, readFileSync(file, "utf8").replace(place, version));
+  const { version } = readManifest();
+  for (const [file, pattern] of Object.entries(versionPatterns)) {
+    writeFileSync(file, readFileSync(file, "utf8").replace(pattern, version));
   }
   checkVersion();
   const [before, changes] = changelogParts();
@@ -57,7 +57,7 @@ function write(): void {
 
 /** Runs before the tests, because npm would reject the package only after them. */
 function check(tag: string, repository = process.env["GITHUB_REPOSITORY"]): void {
-  const { version } = manifest();
+  const { version } = readManifest();
   checkVersion();
   if (tag !== `v${version}`) {
     throw new Error(`tag mismatch: expected v${version}, received ${tag}`);
@@ -74,7 +74,7 @@ function check(tag: string, repository = process.env["GITHUB_REPOSITORY"]): void
 function checkLinks(repository: string): void {
   const home = `https://github.com/${repository}`;
   for (const folder of [".", "packages/nestjs"]) {
-    const { repository: linked, bugs, homepage } = manifest(folder);
+    const { repository: linked, bugs, homepage } = readManifest(folder);
     if (linked?.url !== `git+${home}.git` || !bugs || !homepage) {
       const links = `repository.type=git repository.url=git+${home}.git bugs=${home}/issues homepage=${home}`;
       throw new Error(`${folder}/package.json must link to ${repository}; in that folder, run: npm pkg set ${links}`);

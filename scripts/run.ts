@@ -11,7 +11,7 @@ export interface RunOptions {
   cwd?: string;
 }
 
-export interface Finished {
+export interface RunResult {
   /** The exit code, or 124 on timeout. */
   code: number;
   /** Combined stdout and stderr. */
@@ -23,15 +23,15 @@ export function run(
   command: string,
   args: string[],
   { env = {}, timeoutMs = 600_000, cwd = process.cwd() }: RunOptions = {},
-): Promise<Finished> {
+): Promise<RunResult> {
   return new Promise((resolve) => {
     // On Windows, npm and the tools that it installs are batch files, which spawn cannot start by itself.
     const portable = normalizeSpawnCommand(command, args, { cwd, env: { ...environment(), ...env } });
     const child = spawn(portable.command, portable.args, { ...portable.options, stdio: ["ignore", "pipe", "pipe"] });
     let output = "";
-    let late = false;
+    let timedOut = false;
     const timer = setTimeout(() => {
-      late = true;
+      timedOut = true;
       child.kill("SIGKILL");
     }, timeoutMs);
     const collect = (chunk: Buffer) => {
@@ -46,15 +46,15 @@ export function run(
     child.on("close", (code) => {
       clearTimeout(timer);
       resolve({
-        code: late ? 124 : (code ?? 1),
-        output: late ? `${output}\n(timed out after ${timeoutMs} ms)` : output,
+        code: timedOut ? 124 : (code ?? 1),
+        output: timedOut ? `${output}\n(timed out after ${timeoutMs} ms)` : output,
       });
     });
   });
 }
 
 /** Throws unless the command prints `text` and exits with `code` (default 0). */
-export async function printing(
+export async function expectOutput(
   text: string,
   name: string,
   args: string[],
@@ -69,19 +69,19 @@ export async function printing(
 }
 
 /** Throws if the command fails. */
-export async function must(name: string, args: string[], options?: RunOptions): Promise<void> {
-  await printing("", name, args, options);
+export async function runOrThrow(name: string, args: string[], options?: RunOptions): Promise<void> {
+  await expectOutput("", name, args, options);
 }
 
 /** The environment for commands: the project's tools come first on the PATH. */
 export function environment(): Record<string, string> {
   const bin = resolvePath("node_modules/.bin");
-  const others = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => folder !== bin);
+  const otherPaths = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => folder !== bin);
   // Windows spells it `Path`, which would result in two variables.
   const inherited = Object.entries(process.env).filter(([name]) => name.toUpperCase() !== "PATH");
   return {
     ...(Object.fromEntries(inherited) as Record<string, string>),
-    PATH: [bin, ...others].join(delimiter),
+    PATH: [bin, ...otherPaths].join(delimiter),
     // Hundreds of processes load the same code.
     NODE_COMPILE_CACHE: resolvePath("node_modules/.cache/node"),
     NO_COLOR: "1",

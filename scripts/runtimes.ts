@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import { type Finished, type RunOptions, run } from "./run.ts";
+import { type RunOptions, type RunResult, run } from "./run.ts";
 
 export type Runtime = "node" | "deno" | "bun";
 export const runtimes: readonly Runtime[] = ["node", "deno", "bun"];
@@ -33,7 +33,7 @@ export function commandOf(runtime: Runtime): [command: string, ...args: string[]
 }
 
 /** Runs a file directly on a runtime, without a test runner. */
-export function runOn(runtime: Runtime, args: readonly string[], options?: RunOptions): Promise<Finished> {
+export function runOn(runtime: Runtime, args: readonly string[], options?: RunOptions): Promise<RunResult> {
   const [command, ...flags] = commandOf(runtime);
   return run(command, [...flags, ...args], options);
 }

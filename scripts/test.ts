@@ -13,13 +13,13 @@ import { type Selection, selectors, selectRuns } from "../test/runner/select.ts"
 function parse(args: string[]): { selection: Selection; vitestArgs: string[] } {
   const options = Object.fromEntries(selectors.map((name) => [name, { type: "string", multiple: true }] as const));
   const { values, tokens } = parseArgs({ args, options, strict: false, tokens: true });
-  const ours = tokens.flatMap((token) => {
+  const selectorIndexes = tokens.flatMap((token) => {
     if (token.kind !== "option" || !Object.hasOwn(options, token.name)) {
       return [];
     }
     return token.inlineValue ? [token.index] : [token.index, token.index + 1];
   });
-  return { selection: values as Selection, vitestArgs: args.filter((_, index) => !ours.includes(index)) };
+  return { selection: values as Selection, vitestArgs: args.filter((_, index) => !selectorIndexes.includes(index)) };
 }
 
 const [suite = "quick", ...args] = process.argv.slice(2);

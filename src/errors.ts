@@ -1,7 +1,7 @@
 import { bunBuildHint } from "./lib/bun-build-hint.ts";
 import { checkOptions } from "./lib/check.ts";
 import { detailsOf, withDetails } from "./lib/error-details.ts";
-import { safeText } from "./lib/safe-text.ts";
+import { sanitizeText } from "./lib/safe-text.ts";
 import { CallFailure } from "./transport/call-failure.ts";
 
 /** Stable identifier of a failure. Branch on the code, not on the error message. */
@@ -134,7 +134,7 @@ export class DanubeError extends Error {
   /** Creates a `DanubeError`. Use this constructor in tests to simulate client failures. */
   constructor(code: DanubeErrorCode, message: string, options: DanubeErrorOptions = {}) {
     checkOptions("the options of DanubeError", options, ["cause", "retryable", "outcome"]);
-    super(safeText(String(message)), options.cause === undefined ? undefined : { cause: options.cause });
+    super(sanitizeText(String(message)), options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.retryable = options.retryable ?? retryableCodes.has(code);
     this.outcome = options.outcome;
@@ -143,7 +143,7 @@ export class DanubeError extends Error {
 
   static {
     // Keep toJSON out of the class type, so that applications can mock errors and subclasses can define their own.
-    Object.defineProperty(DanubeError.prototype, "toJSON", { value: inJson, writable: true, configurable: true });
+    Object.defineProperty(DanubeError.prototype, "toJSON", { value: errorToJson, writable: true, configurable: true });
   }
 
   /** Makes `instanceof` recognize errors from other copies of this package. */
@@ -159,13 +159,13 @@ export class DanubeError extends Error {
 }
 
 /** Implements `toJSON`, adding the non-enumerable message and a summary of the cause. */
-function inJson(this: DanubeError): object {
+function errorToJson(this: DanubeError): object {
   const { name, code, message, cause } = this;
-  return Object.assign({ name, code, message }, this, cause !== undefined && { cause: inShort(cause) });
+  return Object.assign({ name, code, message }, this, cause !== undefined && { cause: summarizeCause(cause) });
 }
 
 /** Summarizes a cause for JSON. Omits third-party error messages, which may contain secrets from a token function. */
-function inShort(cause: unknown): object {
+function summarizeCause(cause: unknown): object {
   try {
     const { name, code, message } = Object(cause) as Record<string, unknown>;
     return {
@@ -205,8 +205,8 @@ export function withOutcome(error: DanubeError, outcome: SendOutcome): DanubeErr
 }
 
 /** Creates the error for a call on a closed object. */
-export function closedError(what: string): DanubeError {
-  return new DanubeError("CLOSED", `${what} is closed`);
+export function closedError(resource: string): DanubeError {
+  return new DanubeError("CLOSED", `${resource} is closed`);
 }
 
 /** Creates the error for a missing topic that the operation cannot create. */
@@ -215,7 +215,7 @@ export function topicNotFound(topic: string): DanubeError {
 }
 
 /** Creates the error for a feature that the publish-only entry points lack. */
-export function inFullEntries(name: string): DanubeError {
+export function fullEntryRequiredError(name: string): DanubeError {
   return new DanubeError(
     "UNSUPPORTED",
     `${name} is not available in this entry point; import from @danube-messaging/client/web/full or @danube-messaging/client/edge/full${bunBuildHint}`,

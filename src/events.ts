@@ -1,7 +1,7 @@
 import type { DanubeError } from "./errors.ts";
 import { type ErrorDetails, withDetails } from "./lib/error-details.ts";
-import { safeText } from "./lib/safe-text.ts";
-import { callAside } from "./lib/user-callbacks.ts";
+import { sanitizeText } from "./lib/safe-text.ts";
+import { callDetached } from "./lib/user-callbacks.ts";
 import { WarningLog } from "./lib/warning-log.ts";
 import type { Generation } from "./wire/generation.ts";
 
@@ -272,10 +272,10 @@ export interface EventLog {
   count(type: DanubeEvent["type"]): number;
 }
 
-const kept = 100;
+const maxRecentEvents = 100;
 
 /** Warnings that remain true until the application or its configuration changes. Repeating them adds nothing. */
-const advice: ReadonlySet<WarningEvent["code"]> = new Set([
+const adviceCodes: ReadonlySet<WarningEvent["code"]> = new Set([
   "ACCESS_NOT_ENFORCED",
   "AMBIGUOUS_OWNER",
   "ATTRIBUTES_FORWARDED",
@@ -302,7 +302,7 @@ const advice: ReadonlySet<WarningEvent["code"]> = new Set([
 ]);
 
 /** Incidents that are raised for every affected message or call. All other incidents are raised once by their source. */
-const repeating: ReadonlySet<WarningEvent["code"]> = new Set([
+const repeatingCodes: ReadonlySet<WarningEvent["code"]> = new Set([
   "ADMIN_FAILED",
   "BROKER_UNTRUSTED",
   "CACHE_FAILED",
@@ -316,11 +316,11 @@ const repeating: ReadonlySet<WarningEvent["code"]> = new Set([
 ]);
 
 /** A repeating incident has ended when it has not been raised for this long. */
-const quietMs = 30_000;
+const quietPeriodMs = 30_000;
 
 /** How long a repetition of the warning is suppressed. */
-function activeMsOf({ code }: WarningEvent): number {
-  return advice.has(code) ? Number.POSITIVE_INFINITY : repeating.has(code) ? quietMs : 0;
+function suppressionMsOf({ code }: WarningEvent): number {
+  return adviceCodes.has(code) ? Number.POSITIVE_INFINITY : repeatingCodes.has(code) ? quietPeriodMs : 0;
 }
 
 /**
@@ -330,17 +330,17 @@ function activeMsOf({ code }: WarningEvent): number {
 export function createEventLog(onEvent: ((event: DanubeEvent) => void) | undefined): EventLog {
   const events: DanubeEvent[] = [];
   const warnings = new WarningLog<WarningEvent>();
-  const byType = new Map<DanubeEvent["type"], number>();
+  const countsByType = new Map<DanubeEvent["type"], number>();
   const log: EventLog = {
     tally: { lookups: 0, transports: 0, acknowledged: 0, failed: 0 },
     warn: (code, message, details) =>
-      log.emit(withDetails({ type: "warning", code, message: safeText(message) }, details)),
+      log.emit(withDetails({ type: "warning", code, message: sanitizeText(message) }, details)),
     emit(event) {
-      if (event.type === "warning" && !warnings.add(event, activeMsOf(event))) {
+      if (event.type === "warning" && !warnings.add(event, suppressionMsOf(event))) {
         return;
       }
-      byType.set(event.type, (byType.get(event.type) ?? 0) + 1);
-      if (events.push(event) > kept) {
+      countsByType.set(event.type, (countsByType.get(event.type) ?? 0) + 1);
+      if (events.push(event) > maxRecentEvents) {
         events.shift();
       }
       if (!onEvent) {
@@ -349,11 +349,11 @@ export function createEventLog(onEvent: ((event: DanubeEvent) => void) | undefin
         }
         return;
       }
-      callAside(() => onEvent(event), "onEvent failed");
+      callDetached(() => onEvent(event), "onEvent failed");
     },
     recent: () => [...events],
     warnings: () => warnings.list(),
-    count: (type) => byType.get(type) ?? 0,
+    count: (type) => countsByType.get(type) ?? 0,
   };
   return log;
 }

@@ -34,20 +34,20 @@ export const optionsFor = (condition: Condition): BuildOptions & { metafile: tru
 
 const built = (entry: string) => new URL(`../dist/src/entries/${entry}.js`, import.meta.url);
 
-/** For `instead`: resolves the package's own name to this entry point. An alias also covers the paths below it. */
+/** For `replacements`: resolves the package's own name to this entry point. An alias also covers the paths below it. */
 export const withEntry = (entry: "edge" | "edge-full" | "web" | "web-full"): Readonly<Record<string, URL>> => ({
   "@danube-messaging/client/avro": built("avro"),
   "@danube-messaging/client/protobuf": built("protobuf"),
   "@danube-messaging/client": built(entry),
 });
 
-/** Bundles a file for a runtime. `instead` maps import specifiers to replacement files. */
+/** Bundles a file for a runtime. `replacements` maps import specifiers to replacement files. */
 export async function bundle(
   file: URL,
   condition: Condition,
-  instead: Readonly<Record<string, URL>> = {},
+  replacements: Readonly<Record<string, URL>> = {},
 ): Promise<Bundle> {
-  const alias = Object.fromEntries(Object.entries(instead).map(([name, url]) => [name, fileURLToPath(url)]));
+  const alias = Object.fromEntries(Object.entries(replacements).map(([name, url]) => [name, fileURLToPath(url)]));
   const { outputFiles, metafile } = await build({
     ...optionsFor(condition),
     entryPoints: [fileURLToPath(file)],

@@ -1,5 +1,5 @@
 import process from "node:process";
-import { listedIn } from "../src/cluster/routing/brokers-option.ts";
+import { splitAddresses } from "../src/cluster/routing/brokers-option.ts";
 
 /** A real cluster that tests may damage: they create and delete topics, and drain brokers. */
 export interface RealBrokers {
@@ -9,7 +9,7 @@ export interface RealBrokers {
   readonly adminUrl: string | undefined;
 }
 
-const urls = listedIn(process.env["DANUBE_TEST_URL"] ?? "");
+const urls = splitAddresses(process.env["DANUBE_TEST_URL"] ?? "");
 
 /**
  * The cluster that `DANUBE_TEST_URL` and `DANUBE_TEST_ADMIN_URL` specify. Without them, tests use the embedded broker.

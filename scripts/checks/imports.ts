@@ -1,12 +1,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path/posix";
 import { run } from "../run.ts";
-import { manifest } from "./manifests.ts";
-import { filesMatching, same } from "./support.ts";
+import { readManifest } from "./manifests.ts";
+import { assertSame, filesMatching } from "./support.ts";
 
 interface Import {
   /** Whether the import is type-only. */
-  types: boolean;
+  isTypeOnly: boolean;
   specifier: string;
   /** The imported file, for relative imports. */
   target: string | undefined;
@@ -15,8 +15,8 @@ interface Import {
 /** Returns a file's static imports and re-exports. */
 function importsOf(file: string): Import[] {
   const statements = readFileSync(file, "utf8").matchAll(/^(?:import|export) (type )?(?:[^;"]*?from )?"([^"]+)";/gm);
-  return [...statements].map(([, types, specifier = ""]) => ({
-    types: types !== undefined,
+  return [...statements].map(([, typeKeyword, specifier = ""]) => ({
+    isTypeOnly: typeKeyword !== undefined,
     specifier,
     target: specifier.startsWith(".") ? join(file, "..", specifier) : undefined,
   }));
@@ -25,7 +25,11 @@ function importsOf(file: string): Import[] {
 /** Returns a file's relative dynamic imports. */
 function lazyImportsOf(file: string): Import[] {
   const calls = readFileSync(file, "utf8").matchAll(/\bimport\("(\.[^"]+)"\)/g);
-  return [...calls].map(([, specifier = ""]) => ({ types: false, specifier, target: join(file, "..", specifier) }));
+  return [...calls].map(([, specifier = ""]) => ({
+    isTypeOnly: false,
+    specifier,
+    target: join(file, "..", specifier),
+  }));
 }
 
 /** The folders and files of src/, from the bottom up. Each imports only those before it. */
@@ -71,7 +75,7 @@ const forbidden: [from: RegExp, to: RegExp, why: string][] = [
 ];
 
 /** Checks that imports in src/ follow the layer order, and that only certain folders import `node:` modules. */
-export function layers(): void {
+export function checkLayers(): void {
   for (const file of filesMatching("src/**/*.ts")) {
     if (layerOf(file) === -1) {
       throw new Error(
@@ -85,9 +89,9 @@ export function layers(): void {
       if (target.startsWith("src/") && layerOf(target) > layerOf(file)) {
         throw new Error(`${file} imports ${target}, which is in a higher layer`);
       }
-      for (const [from, to, why] of forbidden) {
+      for (const [from, to, reason] of forbidden) {
         if (from.test(file) && to.test(target)) {
-          throw new Error(`${file} imports ${target}: ${why}`);
+          throw new Error(`${file} imports ${target}: ${reason}`);
         }
       }
     }
@@ -95,31 +99,31 @@ export function layers(): void {
 }
 
 /** The files of src/ form no import cycle. Type imports and `import()` count too. */
-export function noCircles(): void {
-  const circles: string[] = [];
-  const done = new Set<string>();
+export function checkNoCycles(): void {
+  const cycles: string[] = [];
+  const visited = new Set<string>();
   const visit = (file: string, path: readonly string[]) => {
     if (path.includes(file)) {
-      circles.push([...path.slice(path.indexOf(file)), file].join(" → "));
-    } else if (!done.has(file)) {
+      cycles.push([...path.slice(path.indexOf(file)), file].join(" → "));
+    } else if (!visited.has(file)) {
       for (const { target } of [...importsOf(file), ...lazyImportsOf(file)]) {
         if (target !== undefined) {
           visit(target, [...path, file]);
         }
       }
-      done.add(file);
+      visited.add(file);
     }
   };
   for (const file of filesMatching("src/**/*.ts")) {
     visit(file, []);
   }
-  if (circles.length > 0 || done.size === 0) {
-    throw new Error(`import cycles found:\n${circles.join("\n")}`);
+  if (cycles.length > 0 || visited.size === 0) {
+    throw new Error(`import cycles found:\n${cycles.join("\n")}`);
   }
 }
 
 /** Returns the files and packages that an entry point loads eagerly. */
-function loadedBy(entry: string): { files: Set<string>; packages: Set<string> } {
+function collectEagerImports(entry: string): { files: Set<string>; packages: Set<string> } {
   const files = new Set<string>();
   const packages = new Set<string>();
   const visit = (file: string) => {
@@ -127,7 +131,7 @@ function loadedBy(entry: string): { files: Set<string>; packages: Set<string> } 
       return;
     }
     files.add(file);
-    for (const { specifier, target } of importsOf(file).filter(({ types }) => !types)) {
+    for (const { specifier, target } of importsOf(file).filter(({ isTypeOnly }) => !isTypeOnly)) {
       if (target === undefined) {
         packages.add(specifier);
       } else {
@@ -139,16 +143,16 @@ function loadedBy(entry: string): { files: Set<string>; packages: Set<string> } 
   return { files, packages };
 }
 
-export function weight(): void {
-  const { files, packages } = loadedBy("src/entries/main.ts");
-  const heavy = [
+export function checkEagerImports(): void {
+  const { files, packages } = collectEagerImports("src/entries/main.ts");
+  const unexpected = [
     ...[...packages].filter((name) => /^@(connectrpc|bufbuild)\//.test(name)),
-    ...Object.keys(manifest().peerDependencies).filter((name) => packages.has(name)),
+    ...Object.keys(readManifest().peerDependencies).filter((name) => packages.has(name)),
     ...["src/schema/avro/avro.ts", "src/schema/protobuf/protobuf.ts"].filter((file) => files.has(file)),
   ];
-  if (heavy.length > 0 || !files.has("src/schema/json/json.ts")) {
+  if (unexpected.length > 0 || !files.has("src/schema/json/json.ts")) {
     throw new Error(
-      `unexpected eager imports among the ${files.size} files of src/entries/main.ts: ${heavy.join(", ")}`,
+      `unexpected eager imports among the ${files.size} files of src/entries/main.ts: ${unexpected.join(", ")}`,
     );
   }
 }
@@ -161,21 +165,22 @@ const otherEntries: Record<string, readonly string[]> = {
   "web-full": [],
 };
 
-export async function entries(): Promise<void> {
+export async function checkEntryPoints(): Promise<void> {
   const names = Object.keys(otherEntries);
   for (const name of names) {
-    const { files, packages } = loadedBy(`src/entries/${name}.ts`);
-    const own = [...packages].filter((specifier) => specifier.includes(":"));
-    same(`the runtime modules loaded by src/entries/${name}.ts`, own, otherEntries[name]);
+    const { files, packages } = collectEagerImports(`src/entries/${name}.ts`);
+    const runtimeModules = [...packages].filter((specifier) => specifier.includes(":"));
+    assertSame(`the runtime modules loaded by src/entries/${name}.ts`, runtimeModules, otherEntries[name]);
     const globals = [...files].filter((file) =>
       /\b(Buffer|process|setImmediate|require)\b[.(]/.test(
         readFileSync(file, "utf8").replace(/^ *(\/\/|\/?\*).*$/gm, ""),
       ),
     );
-    const connect = [...packages].filter((specifier) => /^@(connectrpc|bufbuild)\//.test(specifier));
+    const connectPackages = [...packages].filter((specifier) => /^@(connectrpc|bufbuild)\//.test(specifier));
     // The full entry points load Connect on the first call that needs it.
-    const right = connect.length === 0 && files.has("src/transport/tables/with-connect.ts") === name.endsWith("-full");
-    if (!right || globals.length > 0 || !files.has("src/client/create-client.ts")) {
+    const isValid =
+      connectPackages.length === 0 && files.has("src/transport/tables/with-connect.ts") === name.endsWith("-full");
+    if (!isValid || globals.length > 0 || !files.has("src/client/create-client.ts")) {
       throw new Error(
         `unexpected imports or Node globals in src/entries/${name}.ts: it loads [${[...packages].join(", ")}]; files using Node globals: [${globals.join(", ")}]`,
       );
@@ -191,7 +196,7 @@ export async function entries(): Promise<void> {
     return node?.symbols.map(({ name }) => name).sort();
   });
   for (const [i, other] of others.entries()) {
-    same(`the exports of src/entries/main.ts and ${sources[i + 1]}`, main, other);
+    assertSame(`the exports of src/entries/main.ts and ${sources[i + 1]}`, main, other);
   }
   if (!main?.includes("connect")) {
     throw new Error(`export connect not found in the deno doc output for src/entries/main.ts: ${main}`);

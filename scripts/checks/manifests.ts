@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from "node:fs";
-import { same } from "./support.ts";
+import { assertSame } from "./support.ts";
 
 interface Target extends Record<string, unknown> {
   types: { require: string; default: string };
@@ -21,7 +21,7 @@ interface PackageManifest {
   peerDependenciesMeta: Record<string, { optional?: boolean }>;
 }
 
-export const manifest = () => JSON.parse(readFileSync("package.json", "utf8")) as PackageManifest;
+export const readManifest = () => JSON.parse(readFileSync("package.json", "utf8")) as PackageManifest;
 
 interface JsrManifest {
   version: string;
@@ -31,12 +31,12 @@ interface JsrManifest {
   imports: Record<string, string>;
 }
 
-export const jsrManifest = () => JSON.parse(readFileSync("deno.json", "utf8")) as JsrManifest;
+export const readJsrManifest = () => JSON.parse(readFileSync("deno.json", "utf8")) as JsrManifest;
 
-export function manifests(): void {
-  const npm = manifest();
-  const jsr = jsrManifest();
-  same(
+export function checkManifests(): void {
+  const npm = readManifest();
+  const jsr = readJsrManifest();
+  assertSame(
     "the name, version and license in package.json and deno.json",
     [npm.name, npm.version, npm.license],
     [jsr.name, jsr.version, jsr.license],
@@ -44,48 +44,52 @@ export function manifests(): void {
   const entries = Object.entries(npm.exports).filter(([path]) => path !== "./package.json");
   // JSR has no `bin`, so the CLI is an export there.
   const { "./cli": cli = "", ...libraries } = jsr.exports;
-  same("the CLI in package.json and deno.json", npm.bin["danube"], cli.replace(/^\.(.*)\.ts$/, "dist$1.js"));
-  same(
+  assertSame("the CLI in package.json and deno.json", npm.bin["danube"], cli.replace(/^\.(.*)\.ts$/, "dist$1.js"));
+  assertSame(
     "the exports in package.json and deno.json",
     entries.map(([path]) => path),
     Object.keys(libraries),
   );
-  same("the deno and default export targets", targetOf(npm, ".", "deno"), targetOf(npm, ".", "default"));
-  same(
+  assertSame("the deno and default export targets", targetOf(npm, ".", "deno"), targetOf(npm, ".", "default"));
+  assertSame(
     "the workerd and /edge/full export targets",
     targetOf(npm, ".", "workerd"),
     targetOf(npm, "./edge/full", "default"),
   );
   for (const condition of ["edge-light", "browser"]) {
-    same(`the ${condition} and /web export targets`, targetOf(npm, ".", condition), targetOf(npm, "./web", "default"));
+    assertSame(
+      `the ${condition} and /web export targets`,
+      targetOf(npm, ".", condition),
+      targetOf(npm, "./web", "default"),
+    );
   }
   for (const [path, target] of entries) {
     const source = jsr.exports[path] as string;
-    const built = source.replace(/^\.\//, "./dist/").replace(/\.ts$/, "");
-    const beside = source.replace(/\.ts$/, ".js");
+    const distPath = source.replace(/^\.\//, "./dist/").replace(/\.ts$/, "");
+    const siblingJs = source.replace(/\.ts$/, ".js");
     const { types, bun, require, default: main } = target as Target;
-    same(`the targets of ${path}`, [bun, require, main], [beside, `${built}.cjs`, `${built}.js`]);
-    same(`the types of ${path}`, [types.require, types.default], [`${built}.d.cts`, `${built}.d.ts`]);
+    assertSame(`the targets of ${path}`, [bun, require, main], [siblingJs, `${distPath}.cjs`, `${distPath}.js`]);
+    assertSame(`the types of ${path}`, [types.require, types.default], [`${distPath}.d.cts`, `${distPath}.d.ts`]);
     // The first matching condition wins, and TypeScript may be configured with the "bun" condition.
-    same(`the first condition of ${path}`, Object.keys(target)[0], "types");
+    assertSame(`the first condition of ${path}`, Object.keys(target)[0], "types");
     // For module resolution modes that ignore `exports`.
-    const older = path === "." ? npm.types : npm.typesVersions["*"]?.[path.slice(2)]?.[0];
-    same(`the types of ${path} for "moduleResolution": "node10"`, older, types.default);
+    const legacyTypes = path === "." ? npm.types : npm.typesVersions["*"]?.[path.slice(2)]?.[0];
+    assertSame(`the types of ${path} for "moduleResolution": "node10"`, legacyTypes, types.default);
     if (!existsSync(source)) {
       throw new Error(`source file ${source} not found for export ${path}`);
     }
   }
-  same(
+  assertSame(
     "the peer dependencies and those marked optional",
     Object.keys(npm.peerDependencies),
     Object.keys(npm.peerDependenciesMeta).filter((name) => npm.peerDependenciesMeta[name]?.optional),
   );
-  const wanted = Object.entries({ ...npm.dependencies, ...npm.peerDependencies }).map(([name, range]) => [
+  const expected = Object.entries({ ...npm.dependencies, ...npm.peerDependencies }).map(([name, range]) => [
     name,
     `npm:${name}@${range}`,
   ]);
   const imports = Object.entries(jsr.imports).filter(([name]) => !name.startsWith(npm.name));
-  same("the dependencies in package.json and deno.json", wanted, imports);
+  assertSame("the dependencies in package.json and deno.json", expected, imports);
 }
 
 function targetOf({ exports }: PackageManifest, path: string, condition: string): unknown {

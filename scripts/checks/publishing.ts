@@ -3,11 +3,11 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { stage } from "../pack.ts";
 import { run } from "../run.ts";
-import { manifest } from "./manifests.ts";
-import { command } from "./support.ts";
+import { readManifest } from "./manifests.ts";
+import { runCommand } from "./support.ts";
 
 /** Fails on npm's warnings too, since they mean that it had to correct the package. Needs `dist/`. */
-export async function npmAccepts(version: string = manifest().version): Promise<void> {
+export async function checkNpmPublish(version: string = readManifest().version): Promise<void> {
   // Even a dry run rejects a version that the registry already has, so this one has no packages.
   await using registry = createServer((_, response) => response.writeHead(404).end("{}")).listen(0, "127.0.0.1");
   await once(registry, "listening");
@@ -24,6 +24,6 @@ export async function npmAccepts(version: string = manifest().version): Promise<
   }
 }
 
-export async function jsrAccepts(): Promise<void> {
-  await command("deno", ["publish", "--dry-run", "--allow-dirty", "--quiet"]);
+export async function checkJsrPublish(): Promise<void> {
+  await runCommand("deno", ["publish", "--dry-run", "--allow-dirty", "--quiet"]);
 }

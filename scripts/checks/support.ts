@@ -8,7 +8,7 @@ export function filesMatching(pattern: string): string[] {
 }
 
 /** Runs a command. If it fails, throws an error that includes its output. */
-export async function command(name: string, args: string[]): Promise<void> {
+export async function runCommand(name: string, args: string[]): Promise<void> {
   const { code, output } = await run(name, args);
   if (code !== 0) {
     throw new Error(`${name} ${args.join(" ")} exited with code ${code}:\n${output}`);
@@ -16,8 +16,8 @@ export async function command(name: string, args: string[]): Promise<void> {
 }
 
 /** Throws if the two values differ when serialized as JSON. */
-export function same(what: string, a: unknown, b: unknown): void {
+export function assertSame(label: string, a: unknown, b: unknown): void {
   if (JSON.stringify(a) !== JSON.stringify(b)) {
-    throw new Error(`mismatch in ${what}: ${JSON.stringify(a)} vs. ${JSON.stringify(b)}`);
+    throw new Error(`mismatch in ${label}: ${JSON.stringify(a)} vs. ${JSON.stringify(b)}`);
   }
 }

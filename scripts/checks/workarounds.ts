@@ -8,14 +8,14 @@ const folder = "src/consumer/partition/workarounds";
 const read = (...files: string[]) => files.map((file) => readFileSync(file, "utf8")).join("\n");
 
 /** Checks that each workaround is named after an emulated bug, states the affected releases, and is self-contained. */
-export function rulesHaveOneName(): void {
+export function checkWorkarounds(): void {
   const names = readdirSync(folder)
     .map((file) => basename(file, ".ts"))
     .filter((name) => name !== "index" && name !== "workaround");
   const tests = read(...filesMatching("test/{unit,simulation}/consumer/**/*.test.ts"));
   const sources = read(...filesMatching("src/**/*.ts").filter((file) => file !== `${folder}/index.ts`));
   const page = read("docs/contributing/broker-faults.md");
-  const wrong = names.flatMap((name) => {
+  const problems = names.flatMap((name) => {
     const range = faultRanges[name as BrokerFault];
     const releases = range?.to ? `${range.to} and earlier` : "all releases";
     return [
@@ -24,9 +24,9 @@ export function rulesHaveOneName(): void {
       !tests.includes(`"${name}`) && "has no test named after it",
       !page.includes(`| \`${name}\` | ${releases} |`) && "has no row in the docs",
       sources.includes(`/${name}.ts"`) && "is imported by a file other than index.ts",
-    ].flatMap((words) => (words ? `${name} ${words}` : []));
+    ].flatMap((problem) => (problem ? `${name} ${problem}` : []));
   });
-  if (wrong.length > 0 || names.length === 0) {
-    throw new Error(`found ${wrong.length} problems in ${names.length} workarounds:\n${wrong.join("\n")}`);
+  if (problems.length > 0 || names.length === 0) {
+    throw new Error(`found ${problems.length} problems in ${names.length} workarounds:\n${problems.join("\n")}`);
   }
 }

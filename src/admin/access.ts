@@ -5,7 +5,7 @@ import { optionError } from "../lib/error-details.ts";
 import type { Plain } from "../wire/message.ts";
 import type { AdminBindings, AdminRoles, Binding, CreateTokenOptions, Permission, PrincipalType } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
-import { says } from "./errors.ts";
+import { matchesBrokerMessage } from "./errors.ts";
 
 const { createBinding, createRole, deleteBinding, deleteRole, listAllBindings, listRoles } = SecurityAdmin.method;
 
@@ -33,7 +33,7 @@ export function createAdminRoles({ call }: AdminCalls): AdminRoles {
     },
     async delete(name) {
       checkNonEmptyString("name", name);
-      return found(call(deleteRole, { name }, name));
+      return awaitDeletion(call(deleteRole, { name }, name));
     },
   };
 }
@@ -44,7 +44,9 @@ export function createAdminBindings({ call }: AdminCalls): AdminBindings {
       const { bindings } = await call(listAllBindings, {}, "the cluster");
       // Brokers list cluster-wide bindings twice.
       return [
-        ...new Map(bindings.map((one) => [`${one.scope} ${one.resourceName} ${one.id}`, fromWire(one)])).values(),
+        ...new Map(
+          bindings.map((binding) => [`${binding.scope} ${binding.resourceName} ${binding.id}`, fromWire(binding)]),
+        ).values(),
       ];
     },
     async put(binding) {
@@ -57,13 +59,13 @@ export function createAdminBindings({ call }: AdminCalls): AdminBindings {
       for (const [i, role] of roles.entries()) {
         checkNonEmptyString(`roles[${i}]`, role);
       }
-      const request = { id, principalName: principal, principalType, roleNames: [...roles], ...placeOf(binding) };
+      const request = { id, principalName: principal, principalType, roleNames: [...roles], ...toWireScope(binding) };
       await call(createBinding, { binding: request }, id);
     },
     async delete(binding) {
       checkOptions("the binding", binding, ["id", "principal", "principalType", "roles", "namespace", "resource"]);
       checkNonEmptyString("id", binding.id);
-      return found(call(deleteBinding, { bindingId: binding.id, ...placeOf(binding) }, binding.id));
+      return awaitDeletion(call(deleteBinding, { bindingId: binding.id, ...toWireScope(binding) }, binding.id));
     },
   };
 }
@@ -74,7 +76,7 @@ function checkList(name: string, list: unknown): asserts list is readonly unknow
   }
 }
 
-function placeOf({ namespace, resource }: Pick<Binding, "namespace" | "resource">): {
+function toWireScope({ namespace, resource }: Pick<Binding, "namespace" | "resource">): {
   scope: string;
   resourceName: string;
 } {
@@ -113,12 +115,12 @@ function fromWire({
 }
 
 /** Awaits a delete call. Resolves with `false` if the resource did not exist. */
-async function found(work: Promise<unknown>): Promise<boolean> {
+async function awaitDeletion(deletion: Promise<unknown>): Promise<boolean> {
   try {
-    await work;
+    await deletion;
     return true;
   } catch (error) {
-    if (says(error, /' not found$/)) {
+    if (matchesBrokerMessage(error, /' not found$/)) {
       return false;
     }
     throw error;
@@ -138,13 +140,13 @@ export async function createToken(options: CreateTokenOptions): Promise<string> 
   checkInteger("expiresInMs", expiresInMs, 1);
   const exp = Math.ceil((Date.now() + expiresInMs) / 1_000);
   const claims = { iss: issuer, exp, sub: subject, principal_type: type, principal_name: subject };
-  const signed = [{ typ: "JWT", alg: "HS256" }, claims]
+  const signingInput = [{ typ: "JWT", alg: "HS256" }, claims]
     .map((part) => base64Url(utf8.encode(JSON.stringify(part))))
     .join(".");
   const algorithm = { name: "HMAC", hash: "SHA-256" };
   const key = await crypto.subtle.importKey("raw", utf8.encode(secretKey), algorithm, false, ["sign"]);
-  const signature = await crypto.subtle.sign("HMAC", key, utf8.encode(signed));
-  return `${signed}.${base64Url(new Uint8Array(signature))}`;
+  const signature = await crypto.subtle.sign("HMAC", key, utf8.encode(signingInput));
+  return `${signingInput}.${base64Url(new Uint8Array(signature))}`;
 }
 
 function base64Url(bytes: Uint8Array): string {

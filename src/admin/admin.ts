@@ -49,7 +49,7 @@ export interface AdminTopics {
    * }
    * ```
    */
-  list(of: { namespace: string } | { broker: string }): Promise<TopicSummary[]>;
+  list(filter: { namespace: string } | { broker: string }): Promise<TopicSummary[]>;
   /**
    * Returns a topic's dispatch mode, partitions and subscriptions. Rejects with `TOPIC_NOT_FOUND` if the topic does not
    * exist.
@@ -272,7 +272,7 @@ export interface AdminSubscriptions {
    * await admin.subscriptions.seek("/default/orders", "billing", new Date(Date.now() - 3_600_000));
    * ```
    */
-  seek(topic: string, subscription: string, to: Position): Promise<{ topic: string; offset: number }[]>;
+  seek(topic: string, subscription: string, position: Position): Promise<{ topic: string; offset: number }[]>;
   /**
    * Republishes a subscription's dead-lettered messages to `topic`. The messages keep their keys and schemas. Every
    * subscription of `topic` receives the republished messages. Requires Danube 0.17 or later.

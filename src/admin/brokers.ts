@@ -4,8 +4,8 @@ import { checkBoolean, checkNonEmptyString, checkOptions } from "../lib/check.ts
 import { optionError } from "../lib/error-details.ts";
 import type { AdminBrokers, TopicSummary, UnloadResult } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
-import { has } from "./errors.ts";
-import { namespaceOf, summaryOf } from "./find-topics.ts";
+import { hasErrorCode } from "./errors.ts";
+import { namespaceOf, toTopicSummary } from "./find-topics.ts";
 
 const { activateBroker, listBrokers, unloadBroker } = BrokerAdmin.method;
 const { listBrokerTopics, unloadTopic } = TopicAdmin.method;
@@ -19,48 +19,48 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
   /** Rejects if the broker is not registered. Without this check, the cluster would store a state for an unknown ID. */
   async function checkBroker(broker: unknown): Promise<void> {
     checkNonEmptyString("broker", broker);
-    if (!(await registeredBrokers(calls)).some(({ brokerId }) => brokerId === broker)) {
+    if (!(await listRegisteredBrokers(calls)).some(({ brokerId }) => brokerId === broker)) {
       throw new DanubeError("UNAVAILABLE", `broker ${broker} is not registered in the cluster`, { retryable: false });
     }
   }
 
   /** Lists a broker's topics in `namespaces`. Returns an empty array if the caller is not permitted to list topics. */
-  async function servedBy(broker: string, namespaces: readonly string[]): Promise<TopicSummary[]> {
+  async function listServedTopics(broker: string, namespaces: readonly string[]): Promise<TopicSummary[]> {
     const { topics } = await call(listBrokerTopics, { brokerId: broker }, `broker ${broker}`).catch((error) => {
-      if (has(error, "PERMISSION_DENIED")) {
+      if (hasErrorCode(error, "PERMISSION_DENIED")) {
         return { topics: [] };
       }
       throw error;
     });
     return topics
-      .map(summaryOf)
+      .map(toTopicSummary)
       .filter(({ topic }) => namespaces.length === 0 || namespaces.includes(namespaceOf(topic)));
   }
 
   /** Unloads only the reliable topics. Danube 0.17 and earlier would leave non-reliable topics without an owner. */
-  async function unloadReliable(broker: string, served: readonly TopicSummary[]): Promise<UnloadResult> {
+  async function unloadReliable(broker: string, servedTopics: readonly TopicSummary[]): Promise<UnloadResult> {
     // Stop new assignments to the broker without moving any topic.
     await call(unloadBroker, { brokerId: broker, namespacesInclude: [noNamespace] }, `broker ${broker}`);
     const failed: string[] = [];
-    for (const { topic, dispatch } of served) {
+    for (const { topic, dispatch } of servedTopics) {
       if (dispatch === "reliable") {
         await call(unloadTopic, { name: topic }, topic).catch(({ message }) => failed.push(`${topic}: ${message}`));
       } else {
         failed.push(`${topic}: non-reliable topics are reassigned only when their broker stops`);
       }
     }
-    return { topics: served.length, failed };
+    return { topics: servedTopics.length, failed };
   }
 
   return {
     async list() {
-      return (await registeredBrokers(calls)).map((one) => ({
-        id: one.brokerId,
-        url: one.brokerAddr,
-        adminUrl: one.adminAddr,
-        metricsAddress: one.metricsAddr,
-        leader: one.brokerRole === "Cluster_Leader",
-        status: one.brokerStatus,
+      return (await listRegisteredBrokers(calls)).map((broker) => ({
+        id: broker.brokerId,
+        url: broker.brokerAddr,
+        adminUrl: broker.adminAddr,
+        metricsAddress: broker.metricsAddr,
+        leader: broker.brokerRole === "Cluster_Leader",
+        status: broker.brokerStatus,
       }));
     },
     async unload(broker, options = {}) {
@@ -74,9 +74,9 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
       }
       checkBoolean("dryRun", dryRun);
       await checkBroker(broker);
-      const served = dryRun ? [] : await servedBy(broker, namespaces);
-      if (served.some(({ dispatch }) => dispatch !== "reliable")) {
-        return unloadReliable(broker, served);
+      const servedTopics = dryRun ? [] : await listServedTopics(broker, namespaces);
+      if (servedTopics.some(({ dispatch }) => dispatch !== "reliable")) {
+        return unloadReliable(broker, servedTopics);
       }
       const request = { brokerId: broker, namespacesInclude: [...namespaces], dryRun };
       const { total, failedTopics } = await call(unloadBroker, request, `broker ${broker}`);
@@ -89,6 +89,6 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
   };
 }
 
-export async function registeredBrokers({ call }: AdminCalls): Promise<BrokerInfo[]> {
+export async function listRegisteredBrokers({ call }: AdminCalls): Promise<BrokerInfo[]> {
   return (await call(listBrokers, {}, "the cluster")).brokers;
 }

@@ -8,7 +8,7 @@ import {
   toBinary,
 } from "@bufbuild/protobuf";
 import { BrokerAdmin, type BrokerInfo, EmptySchema } from "../../gen/danube_admin/danube_admin_pb.ts";
-import { createCredentials, tokensOf } from "../cluster/auth/credentials.ts";
+import { createCredentials, toTokenProvider } from "../cluster/auth/credentials.ts";
 import { isTokenFailure } from "../cluster/auth/token-failure.ts";
 import { createBrokerClient } from "../cluster/connections/broker-client.ts";
 import { directTarget } from "../cluster/connections/connection-pool.ts";
@@ -22,10 +22,10 @@ import { createSweeper, sleep } from "../lib/timers.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { Unimplemented } from "../wire/code.ts";
-import type { Ask, RpcMethod } from "../wire/rpc.ts";
+import type { RpcInvoker, RpcMethod } from "../wire/rpc.ts";
 import { adminAddressOf } from "./admin-address.ts";
-import { has, judgeAdmin } from "./errors.ts";
-import { findOwnPort } from "./legacy-port.ts";
+import { classifyAdminError, hasErrorCode } from "./errors.ts";
+import { findLegacyAdminUrl } from "./legacy-port.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
 
 /** Sends requests to the admin API. Calls reject with a `DanubeError`. */
@@ -33,42 +33,42 @@ export interface AdminCalls {
   /**
    * Makes a unary call to the admin API.
    *
-   * @param about The name of the affected resource, for use in error messages.
+   * @param resource The name of the affected resource, for use in error messages.
    * @param url The admin URL to call. Defaults to the discovered admin URL.
    */
   call<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
-    about: string,
+    resource: string,
     url?: string,
   ): Promise<MessageShape<O>>;
   /** Returns a function that makes unary calls with the client's `RpcMethod` descriptors. */
-  ask(about: string, url?: string): Ask;
+  createInvoker(resource: string, url?: string): RpcInvoker;
   /** Resolves a broker's advertised admin address to the URL to connect to. */
-  urlOf(adminAddress: string): Promise<string>;
+  resolveUrl(adminAddress: string): Promise<string>;
   close(): Promise<void>;
 }
 
 /** Interval between checks for idle connections, in milliseconds. */
-const sweepMs = 60_000;
+const sweepIntervalMs = 60_000;
 
 export function createAdminCalls(options: ResolvedAdminOptions, createTransport: CreateTransport): AdminCalls {
   const { urls, tls, proxy, token, allowInsecure, mapBrokerUrl, timeoutMs } = options;
   const closing = new AbortController();
-  const sweeper = createSweeper(sweepMs);
-  const credentials = createCredentials(token === undefined ? undefined : tokensOf(token), {
+  const sweeper = createSweeper(sweepIntervalMs);
+  const credentials = createCredentials(token === undefined ? undefined : toTokenProvider(token), {
     allowInsecure,
     attemptTimeoutMs: timeoutMs,
     closed: closing.signal,
   });
   const brokers = createBrokerClient({
     createTransport,
-    transportOptions: { tls, proxy, patienceMs: timeoutMs / 2 },
+    transportOptions: { tls, proxy, dialTimeoutMs: timeoutMs / 2 },
     credentials,
     // Discard events, because every failure is already reported as a rejected call.
     events: createEventLog(() => {}),
     sweeper,
-    silentMs: timeoutMs,
+    maxUnresponsiveMs: timeoutMs,
   });
   const seeds = urls.flat();
   const addresses = createAddressResolver({
@@ -78,36 +78,38 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     gateway: false,
     mapBrokerUrl,
   });
-  const places = urls.map((one) => [...one]);
+  const urlGroups = urls.map((candidates) => [...candidates]);
   /** The admin URL, discovered on first use. */
-  let found: Promise<string> | undefined;
+  let discoveredUrl: Promise<string> | undefined;
   /** The cluster's brokers as last listed. They are tried if no configured URL responds. */
   let members: readonly BrokerInfo[] = [];
 
-  async function call<I, O>(rpc: RpcMethod<I, O>, request: I, about: string, url: string): Promise<O> {
+  async function call<I, O>(rpc: RpcMethod<I, O>, request: I, resource: string, url: string): Promise<O> {
     try {
       const limits = { timeoutMs, signal: closing.signal, mayCreateTopic: rpc.name === "CreateTopic" };
       const attempt = () => brokers.unary(directTarget(url), rpc, request, limits);
       return await unlessAborted(retryTokenFailures(attempt, timeoutMs, closing.signal), closing.signal);
     } catch (reason) {
-      throw closing.signal.aborted ? closedError("the admin client") : judgeAdmin(rpc.name, reason, about).error;
+      throw closing.signal.aborted
+        ? closedError("the admin client")
+        : classifyAdminError(rpc.name, reason, resource).error;
     }
   }
 
   const listBrokers = async (url: string) =>
-    (await call(rpcOf(BrokerAdmin.method.listBrokers), create(EmptySchema), "the cluster", url)).brokers;
+    (await call(toRpcMethod(BrokerAdmin.method.listBrokers), create(EmptySchema), "the cluster", url)).brokers;
 
-  async function administrationAt(url: string): Promise<string> {
+  async function probeAdminUrl(url: string): Promise<string> {
     try {
       members = await listBrokers(url);
     } catch (error) {
-      if (has(error, "UNSUPPORTED")) {
-        const own = await findOwnPort(url, { listBrokers, mapBrokerUrl });
-        members = await listBrokers(own).catch(() => members);
-        return own;
+      if (hasErrorCode(error, "UNSUPPORTED")) {
+        const legacyUrl = await findLegacyAdminUrl(url, { listBrokers, mapBrokerUrl });
+        members = await listBrokers(legacyUrl).catch(() => members);
+        return legacyUrl;
       }
       // PERMISSION_DENIED proves that this is the admin API, and the token may still allow other calls.
-      if (!has(error, "PERMISSION_DENIED")) {
+      if (!hasErrorCode(error, "PERMISSION_DENIED")) {
         throw error;
       }
     }
@@ -118,15 +120,15 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
    * Tries the configured URLs in order and returns the first admin API URL found. The probe is a read-only request,
    * because retrying a write on several URLs could apply the write to the wrong cluster.
    */
-  async function find(): Promise<string> {
+  async function discoverAdminUrl(): Promise<string> {
     const failures: unknown[] = [];
-    for (const place of places) {
-      for (const url of place) {
+    for (const candidates of urlGroups) {
+      for (const url of candidates) {
         try {
-          const at = await administrationAt(url);
+          const adminUrl = await probeAdminUrl(url);
           // Drop the other candidate URLs of this host, which may belong to another cluster.
-          place.splice(0, place.length, url);
-          return at;
+          candidates.splice(0, candidates.length, url);
+          return adminUrl;
         } catch (error) {
           if (isTokenFailure(error)) {
             // The other URLs need the same token.
@@ -136,20 +138,20 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
         }
       }
     }
-    return findMember().catch(() => Promise.reject(failures[0]));
+    return findMemberUrl().catch(() => Promise.reject(failures[0]));
   }
 
   /** Returns the admin URL of any broker that still belongs to the cluster. Its address may have been reused. */
-  function findMember(): Promise<string> {
+  function findMemberUrl(): Promise<string> {
     const knownIds = new Set(members.map(({ brokerId }) => brokerId));
     return Promise.any(
       members.map(async (member) => {
         const url = resolve(adminAddressOf(member), seeds[0] as string);
-        const listed = await listBrokers(url);
-        if (!listed.some(({ brokerId }) => knownIds.has(brokerId))) {
+        const listedBrokers = await listBrokers(url);
+        if (!listedBrokers.some(({ brokerId }) => knownIds.has(brokerId))) {
           throw new Error(`${url} belongs to another cluster`);
         }
-        members = listed;
+        members = listedBrokers;
         return url;
       }),
     );
@@ -161,40 +163,41 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     return addresses.targetOf(advertised, "redirect", directTarget(sourceUrl)).url;
   }
 
-  function administration(): Promise<string> {
-    if (!found) {
-      found = find();
-      found.catch(forget);
+  function getAdminUrl(): Promise<string> {
+    if (!discoveredUrl) {
+      discoveredUrl = discoverAdminUrl();
+      discoveredUrl.catch(resetAdminUrl);
     }
-    return found;
+    return discoveredUrl;
   }
 
-  function forget(): void {
-    found = undefined;
+  function resetAdminUrl(): void {
+    discoveredUrl = undefined;
   }
 
-  const ask: AdminCalls["ask"] = (about, url) => async (rpc, request) => {
-    const at = url ?? (await administration());
+  const createInvoker: AdminCalls["createInvoker"] = (resource, url) => async (rpc, request) => {
+    const adminUrl = url ?? (await getAdminUrl());
     try {
-      return await call(rpc, request, about, at);
+      return await call(rpc, request, resource, adminUrl);
     } catch (error) {
       // Rediscover the admin URL on the next call, because the broker may have been replaced or upgraded.
-      if (!isAnswer(error as DanubeError)) {
-        forget();
+      if (!isBrokerResponse(error as DanubeError)) {
+        resetAdminUrl();
       }
       throw error;
     }
   };
 
   return {
-    ask,
-    call: (method, request, about, url) => ask(about, url)(rpcOf(method), create(method.input, request)),
-    async urlOf(adminAddress) {
-      const sourceUrl = await administration();
+    createInvoker,
+    call: (method, request, resource, url) =>
+      createInvoker(resource, url)(toRpcMethod(method), create(method.input, request)),
+    async resolveUrl(adminAddress) {
+      const sourceUrl = await getAdminUrl();
       try {
         return resolve(adminAddress, sourceUrl);
       } catch (reason) {
-        throw judgeAdmin("ListBrokers", reason, "the cluster").error;
+        throw classifyAdminError("ListBrokers", reason, "the cluster").error;
       }
     },
     async close() {
@@ -207,11 +210,11 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
 }
 
 /** Whether the error is a response from a broker that implements the RPC. */
-function isAnswer({ cause }: DanubeError): boolean {
+function isBrokerResponse({ cause }: DanubeError): boolean {
   return cause instanceof CallFailure && cause.kind === "status" && cause.status !== Unimplemented;
 }
 
-function rpcOf<I extends DescMessage, O extends DescMessage>(
+function toRpcMethod<I extends DescMessage, O extends DescMessage>(
   method: DescMethodUnary<I, O>,
 ): RpcMethod<MessageShape<I>, MessageShape<O>> {
   const { name, parent, input, output } = method;

@@ -3,8 +3,8 @@ import { DanubeError } from "../errors.ts";
 import { sleep } from "../lib/timers.ts";
 import type { TopicSummary } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
-import { has, says } from "./errors.ts";
-import { deletedWith, namespaceOf, newTopicMs, topicsIn } from "./find-topics.ts";
+import { hasErrorCode, matchesBrokerMessage } from "./errors.ts";
+import { listTopics, namespaceOf, selectTopicsToDelete, topicPropagationMs } from "./find-topics.ts";
 
 const { createTopic, deleteTopic, unloadTopic } = TopicAdmin.method;
 
@@ -18,44 +18,47 @@ export async function deleteFromCluster(
   topic: string,
   parts: readonly TopicSummary[],
 ): Promise<void> {
-  let left = parts;
+  let pending = parts;
   let helpers: string[] = [];
   try {
-    for (let vain = 0; left.length > 0; ) {
-      const failure = await attempt(calls, topic);
-      const rest = failure || parts[0]?.topic !== topic ? await remaining(calls, topic) : [];
-      vain = rest.length < left.length ? 0 : vain + 1;
+    for (let stalledRounds = 0; pending.length > 0; ) {
+      const failure = await tryDelete(calls, topic);
+      const remaining = failure || parts[0]?.topic !== topic ? await listRemaining(calls, topic) : [];
+      stalledRounds = remaining.length < pending.length ? 0 : stalledRounds + 1;
       // Create helper topics only after two rounds without progress: new partitions may be about to get an owner.
-      if (vain === 2) {
-        helpers = await lendBrokers(calls, rest);
+      if (stalledRounds === 2) {
+        helpers = await createHelperTopics(calls, remaining);
       }
-      if (vain > 2 || (vain > 0 && has(failure, "TIMEOUT"))) {
-        throw failure ?? new DanubeError("UNAVAILABLE", `no broker serves ${rest.map((one) => one.topic).join(", ")}`);
+      if (stalledRounds > 2 || (stalledRounds > 0 && hasErrorCode(failure, "TIMEOUT"))) {
+        throw (
+          failure ??
+          new DanubeError("UNAVAILABLE", `no broker serves ${remaining.map((partition) => partition.topic).join(", ")}`)
+        );
       }
-      left = rest;
+      pending = remaining;
     }
   } finally {
     for (const helper of helpers) {
-      await attempt(calls, helper);
+      await tryDelete(calls, helper);
     }
   }
-  await endForgotten(calls, parts);
+  await unloadOrphanedPartitions(calls, parts);
 }
 
 /** Lists the partitions that still exist. Checks twice, because a deletion takes a moment to reach all brokers. */
-async function remaining(calls: AdminCalls, topic: string): Promise<TopicSummary[]> {
-  const look = async () => deletedWith(topic, await topicsIn(calls, namespaceOf(topic)));
-  const found = await look();
-  return found.length > 0 ? sleep(newTopicMs).then(look) : found;
+async function listRemaining(calls: AdminCalls, topic: string): Promise<TopicSummary[]> {
+  const list = async () => selectTopicsToDelete(topic, await listTopics(calls, namespaceOf(topic)));
+  const partitions = await list();
+  return partitions.length > 0 ? sleep(topicPropagationMs).then(list) : partitions;
 }
 
 /** Calls DeleteTopic once. If the call fails with an error that a retry may resolve, returns that error. */
-async function attempt({ call }: AdminCalls, topic: string): Promise<unknown> {
+async function tryDelete({ call }: AdminCalls, topic: string): Promise<unknown> {
   try {
     await call(deleteTopic, { name: topic }, topic);
     return undefined;
   } catch (error) {
-    if (has(error, "TIMEOUT") || says(error, /find topic/i)) {
+    if (hasErrorCode(error, "TIMEOUT") || matchesBrokerMessage(error, /find topic/i)) {
       return error;
     }
     throw error;
@@ -69,13 +72,13 @@ async function attempt({ call }: AdminCalls, topic: string): Promise<unknown> {
  * In Danube 0.17 and earlier, an unloaded non-reliable topic has no owner, and can be neither deleted nor recreated.
  * Brokers look up owners by name prefix, so a helper topic whose name starts with that name makes the lookup succeed.
  */
-async function lendBrokers(calls: AdminCalls, topics: readonly TopicSummary[]): Promise<string[]> {
-  const lost = topics.filter(({ broker, dispatch }) => broker === undefined && dispatch === "non-reliable");
-  const helpers = lost.map(({ topic }) => `${topic}-${crypto.randomUUID().slice(0, 8)}`);
+async function createHelperTopics(calls: AdminCalls, topics: readonly TopicSummary[]): Promise<string[]> {
+  const unowned = topics.filter(({ broker, dispatch }) => broker === undefined && dispatch === "non-reliable");
+  const helpers = unowned.map(({ topic }) => `${topic}-${crypto.randomUUID().slice(0, 8)}`);
   for (const name of helpers) {
     await calls.call(createTopic, { name, dispatchStrategy: DispatchStrategy.NonReliable }, name);
   }
-  await sleep(2 * newTopicMs);
+  await sleep(2 * topicPropagationMs);
   // The helper topic of a partition is deleted automatically, together with the partition.
   return helpers.filter((name) => !name.includes("-part-"));
 }
@@ -85,13 +88,13 @@ async function lendBrokers(calls: AdminCalls, topics: readonly TopicSummary[]): 
  * `-part-10`), the deletion may reach the wrong broker, and the real owner keeps the partition and its messages. Once
  * the other partitions are deleted, unloading reaches the real owner.
  */
-async function endForgotten({ call }: AdminCalls, parts: readonly TopicSummary[]): Promise<void> {
+async function unloadOrphanedPartitions({ call }: AdminCalls, parts: readonly TopicSummary[]): Promise<void> {
   const names = parts.map(({ topic }) => topic).sort((a, b) => b.length - a.length);
   for (const name of names) {
     if (names.some((other) => other !== name && other.startsWith(name))) {
       await call(unloadTopic, { name }, name).catch((error) => {
         // These errors mean that the partition was deleted properly, or that the only broker was its owner.
-        if (!says(error, /find topic|single broker/i)) {
+        if (!matchesBrokerMessage(error, /find topic|single broker/i)) {
           throw error;
         }
       });

@@ -1,4 +1,4 @@
-import { type Judge, judgeWith, type Row } from "../cluster/errors/error-table.ts";
+import { type Classifier, createClassifier, type ErrorRule } from "../cluster/errors/error-table.ts";
 import { nameHint } from "../cluster/topics/topic-name.ts";
 import { type DanubeError, type DanubeErrorCode, isDanubeError } from "../errors.ts";
 import { CallFailure } from "../transport/call-failure.ts";
@@ -8,7 +8,7 @@ import { FailedPrecondition, Internal, InvalidArgument, NotFound, Unimplemented 
 // the actual failure only in the error message.
 
 // biome-ignore format: one table row per line
-const rows: readonly Row<string>[] = [
+const rules: readonly ErrorRule<string>[] = [
   { status: Unimplemented, text: /not available in/i, code: "UNSUPPORTED" },
   { calls: ["ExplainConsumerStall", "GetTopicTimeRange", "PeekMessages"], status: Unimplemented, code: "UNSUPPORTED", hint: "this operation requires Danube 0.17 or later" },
   { calls: ["CreateTopic"], status: NotFound, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
@@ -32,13 +32,13 @@ const rows: readonly Row<string>[] = [
   { status: Internal, code: "UNAVAILABLE", action: "again" },
 ];
 
-export const judgeAdmin: Judge<string> = judgeWith(rows);
+export const classifyAdminError: Classifier<string> = createClassifier(rules);
 
-export function has(error: unknown, code: DanubeErrorCode): error is DanubeError {
+export function hasErrorCode(error: unknown, code: DanubeErrorCode): error is DanubeError {
   return isDanubeError(error) && error.code === code;
 }
 
-/** Whether the broker's error message matches `words`. */
-export function says(error: unknown, words: RegExp): boolean {
-  return isDanubeError(error) && error.cause instanceof CallFailure && words.test(error.cause.message);
+/** Whether the broker's error message matches `pattern`. */
+export function matchesBrokerMessage(error: unknown, pattern: RegExp): boolean {
+  return isDanubeError(error) && error.cause instanceof CallFailure && pattern.test(error.cause.message);
 }

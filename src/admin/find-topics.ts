@@ -4,16 +4,16 @@ import { checkString } from "../lib/check.ts";
 import { withDetails } from "../lib/error-details.ts";
 import type { TopicSummary } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
-import { has } from "./errors.ts";
+import { hasErrorCode } from "./errors.ts";
 
 /** A topic or partition. `dispatch` is unknown if the caller may not list the namespace. */
 export type TopicPart = Pick<TopicSummary, "topic"> & Partial<Pick<TopicSummary, "dispatch">>;
 
 /** Upper bound on the time that a topic change takes to propagate through a cluster. */
-export const newTopicMs = 500;
+export const topicPropagationMs = 500;
 
 /** Validates a topic name leniently, so that topics whose names only brokers accept can still be deleted. */
-export function checkName(topic: unknown): asserts topic is string {
+export function checkTopicName(topic: unknown): asserts topic is string {
   checkString("topic", topic);
   if (!/^\/[^/]*\//.test(topic)) {
     const invalidTopic = topic.slice(0, 200);
@@ -27,13 +27,13 @@ export function namespaceOf(topic: string): string {
 }
 
 /** Lists the topics of a namespace, with one entry per partition. */
-export async function topicsIn(calls: AdminCalls, namespace: string): Promise<TopicSummary[]> {
+export async function listTopics(calls: AdminCalls, namespace: string): Promise<TopicSummary[]> {
   const { topics } = await calls.call(TopicAdmin.method.listNamespaceTopics, { name: namespace }, namespace);
   // Brokers match the namespace by prefix.
-  return topics.filter(({ name }) => namespaceOf(name) === namespace).map(summaryOf);
+  return topics.filter(({ name }) => namespaceOf(name) === namespace).map(toTopicSummary);
 }
 
-export function summaryOf({ name, brokerId, delivery }: TopicInfo): TopicSummary {
+export function toTopicSummary({ name, brokerId, delivery }: TopicInfo): TopicSummary {
   return {
     topic: name,
     dispatch: delivery === "Reliable" ? "reliable" : "non-reliable",
@@ -42,30 +42,32 @@ export function summaryOf({ name, brokerId, delivery }: TopicInfo): TopicSummary
 }
 
 /** Returns the topic itself, or its partitions in order. Empty if the topic does not exist. */
-export function partsOf(topic: string, all: readonly TopicSummary[]): TopicSummary[] {
-  const itself = all.filter((one) => one.topic === topic);
-  return itself.length > 0
-    ? itself
-    : all
-        .filter((one) => one.topic.startsWith(topic) && /^-part-\d+$/.test(one.topic.slice(topic.length)))
-        .sort((a, b) => partition(a) - partition(b));
+export function selectPartitions(topic: string, topics: readonly TopicSummary[]): TopicSummary[] {
+  const exactMatches = topics.filter((summary) => summary.topic === topic);
+  return exactMatches.length > 0
+    ? exactMatches
+    : topics
+        .filter((summary) => summary.topic.startsWith(topic) && /^-part-\d+$/.test(summary.topic.slice(topic.length)))
+        .sort((a, b) => partitionIndexOf(a) - partitionIndexOf(b));
 }
 
 /**
  * Returns a topic, or its partitions and their dead-letter topics. Danube 0.17 or later names these dead-letter topics
  * like partitions, so a cluster can delete them only together with the partitions.
  */
-export function deletedWith(topic: string, all: readonly TopicSummary[]): TopicSummary[] {
-  const parts = partsOf(topic, all);
-  return parts[0]?.topic === topic ? parts : [...parts, ...all.filter((one) => isDeadLetters(topic, one.topic))];
+export function selectTopicsToDelete(topic: string, topics: readonly TopicSummary[]): TopicSummary[] {
+  const parts = selectPartitions(topic, topics);
+  return parts[0]?.topic === topic
+    ? parts
+    : [...parts, ...topics.filter((summary) => isDeadLetterTopic(topic, summary.topic))];
 }
 
 /** Whether `other` is the broker-created dead-letter topic of a partition of `topic`. */
-export function isDeadLetters(topic: string, other: string): boolean {
+export function isDeadLetterTopic(topic: string, other: string): boolean {
   return other.startsWith(topic) && /^-part-\d+-dlq$/.test(other.slice(topic.length));
 }
 
-function partition({ topic }: TopicSummary): number {
+function partitionIndexOf({ topic }: TopicSummary): number {
   return Number(topic.slice(topic.lastIndexOf("-") + 1));
 }
 
@@ -75,13 +77,13 @@ function partition({ topic }: TopicSummary): number {
  */
 export async function findTopic(calls: AdminCalls, topic: string): Promise<TopicPart[]> {
   try {
-    const parts = partsOf(topic, await topicsIn(calls, namespaceOf(topic)));
+    const parts = selectPartitions(topic, await listTopics(calls, namespaceOf(topic)));
     if (parts.length === 0) {
-      throw topicNotFound(topic);
+      throw topicNotFoundError(topic);
     }
     return parts;
   } catch (error) {
-    if (has(error, "PERMISSION_DENIED")) {
+    if (hasErrorCode(error, "PERMISSION_DENIED")) {
       return [{ topic }];
     }
     throw error;
@@ -89,14 +91,17 @@ export async function findTopic(calls: AdminCalls, topic: string): Promise<Topic
 }
 
 /** Lists the unique subscription names of the given topics or partitions. */
-export async function subscriptionsOf({ call }: AdminCalls, parts: readonly { topic: string }[]): Promise<string[]> {
-  const all = await Promise.all(
+export async function listSubscriptionNames(
+  { call }: AdminCalls,
+  parts: readonly { topic: string }[],
+): Promise<string[]> {
+  const responses = await Promise.all(
     parts.map(({ topic }) => call(TopicAdmin.method.listSubscriptions, { name: topic }, topic)),
   );
   // Brokers may repeat a name for each record that they store about the subscription.
-  return [...new Set(all.flatMap(({ subscriptions }) => subscriptions))];
+  return [...new Set(responses.flatMap(({ subscriptions }) => subscriptions))];
 }
 
-export function topicNotFound(topic: string): DanubeError {
+export function topicNotFoundError(topic: string): DanubeError {
   return new DanubeError("TOPIC_NOT_FOUND", `topic ${topic} not found`);
 }

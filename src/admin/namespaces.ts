@@ -4,18 +4,18 @@ import { checkString } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import type { AdminNamespaces, NamespacePolicies } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
-import { says } from "./errors.ts";
+import { matchesBrokerMessage } from "./errors.ts";
 
 const { createNamespace, deleteNamespace, getNamespacePolicies } = NamespaceAdmin.method;
 
 export function createAdminNamespaces({ call }: AdminCalls): AdminNamespaces {
-  /** Resolves with `true` if `work` succeeds, and with `false` if it fails with a broker error that matches `words`. */
-  async function unless(words: RegExp, work: Promise<unknown>): Promise<boolean> {
+  /** Resolves with `true` if `operation` succeeds, and with `false` if it fails with a broker error that matches `pattern`. */
+  async function falseIfErrorMatches(pattern: RegExp, operation: Promise<unknown>): Promise<boolean> {
     try {
-      await work;
+      await operation;
       return true;
     } catch (error) {
-      if (says(error, words)) {
+      if (matchesBrokerMessage(error, pattern)) {
         return false;
       }
       throw error;
@@ -30,16 +30,16 @@ export function createAdminNamespaces({ call }: AdminCalls): AdminNamespaces {
     },
     async create(namespace) {
       checkNamespace(namespace);
-      return unless(/ already exists/, call(createNamespace, { name: namespace }, namespace));
+      return falseIfErrorMatches(/ already exists/, call(createNamespace, { name: namespace }, namespace));
     },
     async delete(namespace) {
       checkNamespace(namespace);
-      return unless(/ does not exist/, call(deleteNamespace, { name: namespace }, namespace));
+      return falseIfErrorMatches(/ does not exist/, call(deleteNamespace, { name: namespace }, namespace));
     },
     async policies(namespace) {
       checkNamespace(namespace);
       const { policies } = await call(getNamespacePolicies, { name: namespace }, namespace);
-      return read(policies, namespace);
+      return parsePolicies(policies, namespace);
     },
   };
 }
@@ -55,7 +55,7 @@ function checkNamespace(namespace: unknown): asserts namespace is string {
   }
 }
 
-function read(json: string, namespace: string): NamespacePolicies {
+function parsePolicies(json: string, namespace: string): NamespacePolicies {
   try {
     const limits = JSON.parse(json) as Record<string, unknown>;
     const limit = (name: string) => Number(limits[name] ?? 0);

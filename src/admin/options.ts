@@ -1,11 +1,11 @@
-import { isToken, type TokenSource, tokenForm } from "../cluster/auth/credentials.ts";
-import { isLoopback, typedUrl } from "../cluster/routing/broker-url.ts";
-import { listedIn } from "../cluster/routing/brokers-option.ts";
+import { isToken, type TokenSource, tokenRequirements } from "../cluster/auth/credentials.ts";
+import { isLoopback, normalizeUserUrl } from "../cluster/routing/broker-url.ts";
+import { splitAddresses } from "../cluster/routing/brokers-option.ts";
 import { checkBoolean, checkFunction, checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
-import { tlsNames } from "../transport/dial/check-tls.ts";
+import { tlsOptionNames } from "../transport/dial/check-tls.ts";
 import type { TlsOptions, TlsSource } from "../transport/transport-options.ts";
-import { atOwnPort } from "./legacy-port.ts";
+import { withDefaultAdminPort } from "./legacy-port.ts";
 
 /** Options for {@link connectAdmin}. Only `url` is required. */
 export interface AdminOptions<Tls extends TlsSource = TlsOptions> {
@@ -48,29 +48,29 @@ export interface ResolvedAdminOptions {
   timeoutMs: number;
 }
 
-export function resolveAdminOptions(from: AdminOptions<TlsSource> | string): ResolvedAdminOptions {
-  const all = typeof from === "string" ? { url: from } : from;
-  const options: AdminOptions<TlsSource> = all ?? {};
+export function resolveAdminOptions(optionsOrUrl: AdminOptions<TlsSource> | string): ResolvedAdminOptions {
+  const rawOptions = typeof optionsOrUrl === "string" ? { url: optionsOrUrl } : optionsOrUrl;
+  const options: AdminOptions<TlsSource> = rawOptions ?? {};
   const { tls, proxy, token, allowInsecure = false, mapBrokerUrl, timeoutMs = 10_000 } = options;
-  const others = { tls, proxy, token, allowInsecure, mapBrokerUrl, timeoutMs };
-  checkOptions("the options of connectAdmin()", all, ["url", ...Object.keys(others)]);
+  const settings = { tls, proxy, token, allowInsecure, mapBrokerUrl, timeoutMs };
+  checkOptions("the options of connectAdmin()", rawOptions, ["url", ...Object.keys(settings)]);
   checkBoolean("allowInsecure", allowInsecure);
   checkInteger("timeoutMs", timeoutMs, 1);
   if (mapBrokerUrl !== undefined) {
     checkFunction("mapBrokerUrl", mapBrokerUrl);
   }
   if (tls !== undefined && typeof tls !== "function") {
-    checkOptions('"tls"', tls, tlsNames);
+    checkOptions('"tls"', tls, tlsOptionNames);
   }
   if (token !== undefined && typeof token !== "function" && !isToken(token)) {
-    throw optionError("token", `must be ${tokenForm}`);
+    throw optionError("token", `must be ${tokenRequirements}`);
   }
   checkNonEmptyString("url", options.url);
-  const urls = listedIn(options.url).map((one) => resolveUrl(one, tls !== undefined));
+  const urls = splitAddresses(options.url).map((address) => resolveUrl(address, tls !== undefined));
   if (urls.length === 0) {
     throw optionError("url", "must contain at least one broker URL");
   }
-  for (const url of urls.flat().filter((one) => one.startsWith("http:"))) {
+  for (const url of urls.flat().filter((candidate) => candidate.startsWith("http:"))) {
     if (tls !== undefined) {
       throw optionError("tls", 'is set, but "url" uses http://; use https://', "url");
     }
@@ -82,15 +82,15 @@ export function resolveAdminOptions(from: AdminOptions<TlsSource> | string): Res
       );
     }
   }
-  return { ...others, urls };
+  return { ...settings, urls };
 }
 
 /** Returns the URLs to try for an address. For a host without a port, these use the default admin and client ports. */
 function resolveUrl(address: string, secure: boolean): string[] {
-  const isBare = /^([^:/]+|\[.*\])$/.test(address);
+  const isHostOnly = /^([^:/]+|\[.*\])$/.test(address);
   try {
-    const url = typedUrl(address, secure);
-    return isBare ? [atOwnPort(url), url] : [url];
+    const url = normalizeUserUrl(address, secure);
+    return isHostOnly ? [withDefaultAdminPort(url), url] : [url];
   } catch (error) {
     // Omit the address, which may contain a password.
     throw optionError("url", `is not a valid broker URL: ${(error as Error).message}`);

@@ -1,50 +1,57 @@
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { DanubeError } from "../errors.ts";
 import { sleep } from "../lib/timers.ts";
-import type { Ask } from "../wire/rpc.ts";
+import type { RpcInvoker } from "../wire/rpc.ts";
 import type { TopicSummary } from "./admin.ts";
 import { adminAddressOf } from "./admin-address.ts";
-import { registeredBrokers } from "./brokers.ts";
+import { listRegisteredBrokers } from "./brokers.ts";
 import type { AdminCalls } from "./calls.ts";
-import { has } from "./errors.ts";
-import { checkName, namespaceOf, newTopicMs, partsOf, topicNotFound, topicsIn } from "./find-topics.ts";
+import { hasErrorCode } from "./errors.ts";
+import {
+  checkTopicName,
+  listTopics,
+  namespaceOf,
+  selectPartitions,
+  topicNotFoundError,
+  topicPropagationMs,
+} from "./find-topics.ts";
 
 /** A topic or partition, with a way to call its owner. Any other broker would respond from its own local log. */
-export interface OwnedPart extends TopicSummary {
+export interface OwnedPartition extends TopicSummary {
   /** The owner's admin URL, or `undefined` if there is only one broker. */
   url: string | undefined;
-  ask: Ask;
+  invoke: RpcInvoker;
 }
 
 /** Returns the topic, or its partitions in order, each with a function that calls its owner. */
-export async function ownedParts(calls: AdminCalls, topic: string): Promise<OwnedPart[]> {
-  checkName(topic);
-  const all = await topicsIn(calls, namespaceOf(topic));
-  const parts = partsOf(topic, all);
+export async function resolveOwners(calls: AdminCalls, topic: string): Promise<OwnedPartition[]> {
+  checkTopicName(topic);
+  const topics = await listTopics(calls, namespaceOf(topic));
+  const parts = selectPartitions(topic, topics);
   if (parts.length === 0) {
-    throw topicNotFound(topic);
+    throw topicNotFoundError(topic);
   }
-  const brokers = await registeredBrokers(calls).catch((error) => {
+  const brokers = await listRegisteredBrokers(calls).catch((error) => {
     // A standalone broker reports no topic owners, so the broker list is not needed in that case.
-    if (has(error, "PERMISSION_DENIED") && all.every(({ broker }) => broker === undefined)) {
+    if (hasErrorCode(error, "PERMISSION_DENIED") && topics.every(({ broker }) => broker === undefined)) {
       return [];
     }
     throw error;
   });
 
-  async function urlOf({ topic: name, broker }: TopicSummary): Promise<string> {
+  async function findOwnerUrl({ topic: name, broker }: TopicSummary): Promise<string> {
     // Brokers look up owners by substring, and may return the owner of the topic's dead-letter topic.
-    const isSure = !all.some((other) => other.topic !== name && other.topic.includes(name));
+    const isUnambiguous = !topics.some((other) => other.topic !== name && other.topic.includes(name));
     if (broker === undefined) {
-      await sleep(newTopicMs);
+      await sleep(topicPropagationMs);
     }
-    const serves = async (brokerId: string) =>
+    const servesTopic = async (brokerId: string) =>
       (await calls.call(TopicAdmin.method.listBrokerTopics, { brokerId }, name)).topics.some(
-        (one) => one.name === name,
+        (info) => info.name === name,
       );
-    for (const one of brokers) {
-      if (isSure && broker ? one.brokerId === broker : await serves(one.brokerId)) {
-        return calls.urlOf(adminAddressOf(one));
+    for (const candidate of brokers) {
+      if (isUnambiguous && broker ? candidate.brokerId === broker : await servesTopic(candidate.brokerId)) {
+        return calls.resolveUrl(adminAddressOf(candidate));
       }
     }
     throw new DanubeError("UNAVAILABLE", `no broker currently serves ${name}`);
@@ -52,8 +59,8 @@ export async function ownedParts(calls: AdminCalls, topic: string): Promise<Owne
 
   return Promise.all(
     parts.map(async (part) => {
-      const url = brokers.length > 1 ? await urlOf(part) : undefined;
-      return { ...part, url, ask: calls.ask(part.topic, url) };
+      const url = brokers.length > 1 ? await findOwnerUrl(part) : undefined;
+      return { ...part, url, invoke: calls.createInvoker(part.topic, url) };
     }),
   );
 }

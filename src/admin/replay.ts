@@ -2,17 +2,17 @@ import { createProducer, DispatchStrategy, sendMessage } from "../../gen/danube/
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import type { PeekedMessage } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
-import { safeText } from "../lib/safe-text.ts";
+import { sanitizeText } from "../lib/safe-text.ts";
 import { errorMessage } from "../lib/user-callbacks.ts";
-import { readStored, storedRangeOf } from "../protocol/stored-log.ts";
+import { fetchStoredRange, readStoredMessages } from "../protocol/stored-log.ts";
 import { attribute, deadLetterAttribute } from "../wire/attributes.ts";
 import { replayAttributes } from "../wire/replay-attributes.ts";
 import type { ReplayResult } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
-import { has } from "./errors.ts";
-import { namespaceOf, topicsIn } from "./find-topics.ts";
-import type { OwnedPart } from "./owners.ts";
-import { createLetterRestorer, type Letter } from "./restore-dead-letter.ts";
+import { hasErrorCode } from "./errors.ts";
+import { listTopics, namespaceOf } from "./find-topics.ts";
+import type { OwnedPartition } from "./owners.ts";
+import { createDeadLetterRestorer, type RestoredDeadLetter } from "./restore-dead-letter.ts";
 
 // The broker's ReplayDlq call republishes a range of offsets, whatever their origin. It drops the key and schema of a
 // dead letter, and keeps its deadline (known issue `replay-drops-key-and-schema`). ReplayDlq does not require the
@@ -27,19 +27,19 @@ interface ReplayRequest {
   readonly from: number;
   readonly limit: number;
   /** Whether the dead letters were written by brokers under a failure policy, rather than by a client. */
-  readonly isOfBrokers: boolean;
+  readonly isBrokerWritten: boolean;
 }
 
 /** A topic or partition, and its dead-letter topic if that exists. */
 interface Route {
-  readonly target: OwnedPart;
-  readonly source: OwnedPart | undefined;
+  readonly target: OwnedPartition;
+  readonly source: OwnedPartition | undefined;
 }
 
 /** The replay to one topic or partition. */
-interface PartReplay extends ReplayRequest {
-  readonly target: OwnedPart;
-  readonly source: OwnedPart;
+interface PartitionReplay extends ReplayRequest {
+  readonly target: OwnedPartition;
+  readonly source: OwnedPartition;
   /** Whether the same call replays `source` to other partitions too. */
   readonly isSourceShared: boolean;
   /** Updated after every step, so that a failed replay can be resumed. */
@@ -60,7 +60,7 @@ export async function replay(
   function warn(message: string): void {
     if (!warned.has(message)) {
       warned.add(message);
-      console.warn(`danube: ${safeText(message)}`);
+      console.warn(`danube: ${sanitizeText(message)}`);
     }
   }
 
@@ -70,7 +70,7 @@ export async function replay(
       const result = { topic: target.topic, replayed: 0, next: request.from };
       results.push(result);
       const isSourceShared = routes.some((other) => other.target !== target && other.source?.topic === source?.topic);
-      return source && replayPart(calls, { ...request, target, source, isSourceShared, result, warn });
+      return source && replayPartition(calls, { ...request, target, source, isSourceShared, result, warn });
     }),
   );
   const failure = outcomes.find((outcome) => outcome.status === "rejected");
@@ -80,37 +80,37 @@ export async function replay(
   return results;
 }
 
-async function replayPart(calls: AdminCalls, part: PartReplay): Promise<void> {
-  const { source, target, subscription, limit, isOfBrokers, result, warn } = part;
+async function replayPartition(calls: AdminCalls, part: PartitionReplay): Promise<void> {
+  const { source, target, subscription, limit, isBrokerWritten, result, warn } = part;
   const { topic } = target;
   // Capture the end offset now, because messages that fail again are appended during the replay.
-  const { first, end } = await storedRangeOf(source.ask, source.topic);
+  const { first, end } = await fetchStoredRange(source.invoke, source.topic);
   result.next = Math.max(result.next, first);
-  const restore = createLetterRestorer(target, isOfBrokers);
+  const restore = createDeadLetterRestorer(target, isBrokerWritten);
   let producer: Promise<{ producerId: bigint }> | undefined;
 
   /** Has the broker republish the next `count` dead letters. */
-  async function byBroker(count: number): Promise<void> {
+  async function replayViaBroker(count: number): Promise<void> {
     for (const total = result.replayed + count; result.replayed < total && result.next < end; ) {
       const maxMessages = total - result.replayed;
-      const page = { topic, subscription, dlqTopic: source.topic, maxMessages, startOffset: BigInt(result.next) };
-      const about = `${source.topic} from offset ${result.next}`;
-      const response = await calls.call(TopicAdmin.method.replayDlq, page, about, source.url);
+      const request = { topic, subscription, dlqTopic: source.topic, maxMessages, startOffset: BigInt(result.next) };
+      const resource = `${source.topic} from offset ${result.next}`;
+      const response = await calls.call(TopicAdmin.method.replayDlq, request, resource, source.url);
       if (response.replayedCount === 0) {
-        throw new DanubeError("UNAVAILABLE", `the broker could not read ${about}`);
+        throw new DanubeError("UNAVAILABLE", `the broker could not read ${resource}`);
       }
       result.replayed += response.replayedCount;
       result.next = Number(response.lastReplayedOffset) + 1;
     }
   }
 
-  async function byClient({ stored, key, schema }: Letter): Promise<void> {
-    producer ??= target.ask(createProducer, {
+  async function replayViaClient({ stored, key, schema }: RestoredDeadLetter): Promise<void> {
+    producer ??= target.invoke(createProducer, {
       producerName,
       topicName: topic,
       dispatchStrategy: DispatchStrategy.Reliable,
     });
-    await target.ask(sendMessage, {
+    await target.invoke(sendMessage, {
       requestId: stored.offset + 1n,
       msgId: { producerId: (await producer).producerId, topicName: topic, brokerAddr: "", topicOffset: 0n },
       payload: stored.payload,
@@ -128,15 +128,15 @@ async function replayPart(calls: AdminCalls, part: PartReplay): Promise<void> {
     result.next = Number(stored.offset) + 1;
   }
 
-  async function byClientOrBroker(letter: Letter): Promise<void> {
+  async function replayWithFallback(deadLetter: RestoredDeadLetter): Promise<void> {
     try {
-      await byClient(letter);
+      await replayViaClient(deadLetter);
     } catch (error) {
       // A topic that enforces its schema rejects a client's message without a schema ID.
       const mayFallBack =
-        letter.schema === "unknown"
-          ? has(error, "PERMISSION_DENIED") || has(error, "SCHEMA_REJECTED")
-          : has(error, "PERMISSION_DENIED") && !needsClient(letter);
+        deadLetter.schema === "unknown"
+          ? hasErrorCode(error, "PERMISSION_DENIED") || hasErrorCode(error, "SCHEMA_REJECTED")
+          : hasErrorCode(error, "PERMISSION_DENIED") && !needsClient(deadLetter);
       if (!mayFallBack) {
         throw error;
       }
@@ -144,55 +144,55 @@ async function replayPart(calls: AdminCalls, part: PartReplay): Promise<void> {
       warn(
         `the broker is replaying dead letters of ${source.topic} that the client cannot publish (${errorMessage(error)}); ${effect}`,
       );
-      await byBroker(1);
+      await replayViaBroker(1);
     }
   }
 
   async function replayPage(page: readonly PeekedMessage[]): Promise<void> {
     // Number of consecutive dead letters, starting at `result.next`, that are left to one ReplayDlq call.
-    let plain = 0;
+    let batchSize = 0;
     for (const stored of page) {
-      if (stored.offset >= end || result.replayed + plain >= limit) {
+      if (stored.offset >= end || result.replayed + batchSize >= limit) {
         break;
       }
-      const letter = isOwn(part, stored) ? await restore(stored) : undefined;
-      if (letter?.schema === "unknown") {
+      const deadLetter = belongsToReplay(part, stored) ? await restore(stored) : undefined;
+      if (deadLetter?.schema === "unknown") {
         const problem = `dead letters of ${source.topic} are replayed without a schema ID: they do not specify one, and the subject has several versions`;
         warn(`${problem}; check that the consumers can decode them`);
       }
-      if (letter && !needsClient(letter) && !(attribute.checkpoint in stored.attributes)) {
-        plain++;
+      if (deadLetter && !needsClient(deadLetter) && !(attribute.checkpoint in stored.attributes)) {
+        batchSize++;
         continue;
       }
-      await byBroker(plain);
-      plain = 0;
-      if (letter) {
-        await byClientOrBroker(letter);
+      await replayViaBroker(batchSize);
+      batchSize = 0;
+      if (deadLetter) {
+        await replayWithFallback(deadLetter);
       } else {
         result.next = Number(stored.offset) + 1;
       }
     }
-    await byBroker(plain);
+    await replayViaBroker(batchSize);
   }
 
   /** Replays the remaining dead letters without reading them, which also means without filtering them. */
   async function replayUnread(): Promise<void> {
-    const other = await otherTopicUsing(calls, source.topic, topic);
+    const otherTopic = await findOtherTopicUsing(calls, source.topic, topic);
     const fix = `grant ReadPayload to replay only the dead letters of subscription ${subscription}`;
-    if (other !== undefined) {
-      throw new DanubeError("PERMISSION_DENIED", `cannot read ${source.topic}, which ${other} also uses; ${fix}`);
+    if (otherTopic !== undefined) {
+      throw new DanubeError("PERMISSION_DENIED", `cannot read ${source.topic}, which ${otherTopic} also uses; ${fix}`);
     }
     warn(`cannot read ${source.topic}, so all of its messages are replayed unchanged; ${fix}`);
     while (result.next < end && result.replayed < limit) {
-      await byBroker(Math.min(pageSize, limit - result.replayed, end - result.next));
+      await replayViaBroker(Math.min(pageSize, limit - result.replayed, end - result.next));
     }
   }
 
   while (result.next < end && result.replayed < limit) {
     const count = Math.min(pageSize, end - result.next);
-    const page = await readStored(source.ask, source.topic, result.next, count).catch((error) => {
+    const page = await readStoredMessages(source.invoke, source.topic, result.next, count).catch((error) => {
       // If reading is not permitted, fall back to ReplayDlq: broker-written dead letters have no key or schema.
-      return isOfBrokers && has(error, "PERMISSION_DENIED") ? undefined : Promise.reject(error);
+      return isBrokerWritten && hasErrorCode(error, "PERMISSION_DENIED") ? undefined : Promise.reject(error);
     });
     if (!page) {
       return replayUnread();
@@ -204,7 +204,10 @@ async function replayPart(calls: AdminCalls, part: PartReplay): Promise<void> {
 }
 
 /** Whether a dead letter belongs to this replay. If it does not specify its origin, the caller's choice applies. */
-function isOwn({ source, target, subscription, isSourceShared }: PartReplay, stored: PeekedMessage): boolean {
+function belongsToReplay(
+  { source, target, subscription, isSourceShared }: PartitionReplay,
+  stored: PeekedMessage,
+): boolean {
   const { [deadLetterAttribute.topic]: topic, [deadLetterAttribute.subscription]: name = subscription } =
     stored.attributes;
   if (!topic && isSourceShared && name === subscription) {
@@ -215,7 +218,7 @@ function isOwn({ source, target, subscription, isSourceShared }: PartReplay, sto
 }
 
 /** Whether ReplayDlq would lose the dead letter's key or schema, or keep its deadline. */
-function needsClient({ stored, key, schema }: Letter): boolean {
+function needsClient({ stored, key, schema }: RestoredDeadLetter): boolean {
   return key !== undefined || typeof schema === "object" || attribute.deadline in stored.attributes;
 }
 
@@ -232,18 +235,28 @@ function withProgress(cause: unknown, results: readonly ReplayResult[]): unknown
 const { listSubscriptions, getSubscriptionFailurePolicy } = TopicAdmin.method;
 
 /** Returns another topic or partition in the namespace of `topic` whose failure policy uses `deadLetterTopic`. */
-async function otherTopicUsing(calls: AdminCalls, deadLetterTopic: string, topic: string): Promise<string | undefined> {
+async function findOtherTopicUsing(
+  calls: AdminCalls,
+  deadLetterTopic: string,
+  topic: string,
+): Promise<string | undefined> {
   // Brokers derive the default name from the topic, so no other topic uses it.
   if (deadLetterTopic === `${topic}-dlq`) {
     return undefined;
   }
-  const all = await topicsIn(calls, namespaceOf(topic));
-  for (const { topic: other } of all.filter((one) => one.topic !== topic && one.dispatch === "reliable")) {
-    const { subscriptions } = await calls.call(listSubscriptions, { name: other }, other);
+  const topics = await listTopics(calls, namespaceOf(topic));
+  for (const { topic: otherTopic } of topics.filter(
+    (summary) => summary.topic !== topic && summary.dispatch === "reliable",
+  )) {
+    const { subscriptions } = await calls.call(listSubscriptions, { name: otherTopic }, otherTopic);
     for (const subscription of subscriptions) {
-      const { failurePolicy } = await calls.call(getSubscriptionFailurePolicy, { topic: other, subscription }, other);
+      const { failurePolicy } = await calls.call(
+        getSubscriptionFailurePolicy,
+        { topic: otherTopic, subscription },
+        otherTopic,
+      );
       if (failurePolicy?.deadLetterTopic === deadLetterTopic) {
-        return other;
+        return otherTopic;
       }
     }
   }

@@ -4,8 +4,8 @@ import { describe } from "../lib/check.ts";
 import { classOf } from "../lib/cross-realm.ts";
 import { optionError } from "../lib/error-details.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import { readStored, type StoredRange, storedRangeOf } from "../protocol/stored-log.ts";
-import type { Ask } from "../wire/rpc.ts";
+import { fetchStoredRange, readStoredMessages, type StoredRange } from "../protocol/stored-log.ts";
+import type { RpcInvoker } from "../wire/rpc.ts";
 
 /**
  * A position in a reliable topic.
@@ -19,13 +19,17 @@ export type Position = "next" | "beginning" | Date | number;
 
 export function checkPosition(name: string, position: unknown): asserts position is Position {
   const isDate = classOf(position) === "Date";
-  const number = isDate ? Math.max(0, Number(position)) : position;
-  if (position !== "next" && position !== "beginning" && !(Number.isSafeInteger(number) && (number as number) >= 0)) {
+  const numericValue = isDate ? Math.max(0, Number(position)) : position;
+  if (
+    position !== "next" &&
+    position !== "beginning" &&
+    !(Number.isSafeInteger(numericValue) && (numericValue as number) >= 0)
+  ) {
     throw optionError(name, `must be "next", "beginning", a valid Date or an offset; received ${describe(position)}`);
   }
 }
 
-export function offsetOfPartitions(topic: string): DanubeError {
+export function partitionedOffsetError(topic: string): DanubeError {
   return new DanubeError(
     "TOPIC_CONFLICT",
     `cannot use an offset with partitioned topic ${topic}: offsets are per partition; specify a single partition`,
@@ -37,54 +41,61 @@ export function publishTimeOf(time: number): Date {
   return new Date(time > 1e17 ? time / 1e6 : time);
 }
 
-type Move = (position: { toOffset: bigint } | { toTimestampNs: bigint }) => Promise<number>;
+type MoveCursor = (position: { toOffset: bigint } | { toTimestampNs: bigint }) => Promise<number>;
 
 /** Moves a subscription's cursor on the owner of one partition. Returns the next offset. */
-export async function seek(ask: Ask, topic: string, subscription: string, to: Position): Promise<number> {
-  const range = await storedRangeOf(ask, topic);
+export async function seek(invoke: RpcInvoker, topic: string, subscription: string, target: Position): Promise<number> {
+  const range = await fetchStoredRange(invoke, topic);
   const { first, end, firstAt = 0 } = range;
-  const move: Move = async (position) =>
-    Number((await ask(seekSubscription, { topic, subscription, ...position })).resolvedOffset);
+  const move: MoveCursor = async (position) =>
+    Number((await invoke(seekSubscription, { topic, subscription, ...position })).resolvedOffset);
 
-  if (typeof to === "object" && end > 0 && to > publishTimeOf(firstAt)) {
-    const offset = await seekByTime(move, to, range);
-    if (offset < end || (range.lastAt !== undefined && publishTimeOf(range.lastAt) < to)) {
+  if (typeof target === "object" && end > 0 && target > publishTimeOf(firstAt)) {
+    const offset = await seekByTime(move, target, range);
+    if (offset < end || (range.lastAt !== undefined && publishTimeOf(range.lastAt) < target)) {
       return offset;
     }
     // A broker whose search times out moves the cursor to the end. Rewind first, so that no message is skipped if the
     // client-side search also fails.
     await move({ toOffset: BigInt(first) });
-    const found = await searchByTime(ask, topic, to, range).catch((cause) => {
-      const problem = `could not find the offset of ${to.toISOString()} in ${topic} (${errorText(cause)})`;
+    const foundOffset = await searchByTime(invoke, topic, target, range).catch((cause) => {
+      const problem = `could not find the offset of ${target.toISOString()} in ${topic} (${errorText(cause)})`;
       const message = `${problem}; subscription ${subscription} was moved to the beginning, so seek to an offset instead`;
       throw new DanubeError("UNAVAILABLE", message, { cause, retryable: false });
     });
-    return move({ toOffset: BigInt(found) });
+    return move({ toOffset: BigInt(foundOffset) });
   }
-  if (typeof to === "number" && to > end) {
+  if (typeof target === "number" && target > end) {
     // After a seek past the end, the broker would skip all new messages until it reaches the requested offset.
-    throw new DanubeError("TOPIC_CONFLICT", `offset ${to} is out of range: the next offset of ${topic} is ${end}`);
+    throw new DanubeError("TOPIC_CONFLICT", `offset ${target} is out of range: the next offset of ${topic} is ${end}`);
   }
-  return move({ toOffset: BigInt(to === "next" ? end : typeof to === "number" ? Math.max(to, first) : first) });
+  return move({
+    toOffset: BigInt(target === "next" ? end : typeof target === "number" ? Math.max(target, first) : first),
+  });
 }
 
 /**
  * Seeks to a timestamp. Tries milliseconds first, because Danube 0.17 expects milliseconds in `toTimestampNs`. If the
  * cursor moves to the beginning of the topic, the broker may expect nanoseconds, so the seek is repeated in that unit.
  */
-async function seekByTime(move: Move, time: Date, { first }: StoredRange): Promise<number> {
+async function seekByTime(move: MoveCursor, time: Date, { first }: StoredRange): Promise<number> {
   const ms = BigInt(time.getTime());
   const offset = await move({ toTimestampNs: ms });
   return offset > first ? offset : move({ toTimestampNs: ms * 1_000_000n });
 }
 
 /** Finds the first message that was published at `time` or later, with a binary search. */
-async function searchByTime(ask: Ask, topic: string, time: Date, { first, end }: StoredRange): Promise<number> {
+async function searchByTime(
+  invoke: RpcInvoker,
+  topic: string,
+  time: Date,
+  { first, end }: StoredRange,
+): Promise<number> {
   let low = first;
   let high = end;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
-    const [{ offset, publishTime }] = await readStored(ask, topic, middle, 1);
+    const [{ offset, publishTime }] = await readStoredMessages(invoke, topic, middle, 1);
     if (publishTimeOf(Number(publishTime)) < time) {
       low = Number(offset) + 1;
     } else {

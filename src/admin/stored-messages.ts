@@ -4,61 +4,69 @@ import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { explainConsumerStall, peekMessages } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
-import { readStored, storedRangeOf } from "../protocol/stored-log.ts";
+import { fetchStoredRange, readStoredMessages } from "../protocol/stored-log.ts";
 import { forgetSubscription } from "../protocol/subscription-epochs.ts";
-import { hasConsumers, recordOf, toDiagnosis } from "../protocol/topic-admin.ts";
+import { fetchSubscriptionRecord, hasConsumers, toDiagnosis } from "../protocol/topic-admin.ts";
 import type { AdminSubscriptions, AdminTopics, PeekedMessage } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
-import { has } from "./errors.ts";
-import { type OwnedPart, ownedParts } from "./owners.ts";
+import { hasErrorCode } from "./errors.ts";
+import { type OwnedPartition, resolveOwners } from "./owners.ts";
 import { replay } from "./replay.ts";
-import { checkPosition, offsetOfPartitions, publishTimeOf, seek } from "./seek.ts";
+import { checkPosition, partitionedOffsetError, publishTimeOf, seek } from "./seek.ts";
 
 const { getSubscriptionFailurePolicy } = TopicAdmin.method;
 /** Maximum number of messages per request. */
 const pageSize = 100;
 
-async function logsOf(calls: AdminCalls, topic: string, offset?: unknown): Promise<OwnedPart[]> {
-  const parts = await ownedParts(calls, topic);
+async function resolveReliablePartitions(
+  calls: AdminCalls,
+  topic: string,
+  offset?: unknown,
+): Promise<OwnedPartition[]> {
+  const parts = await resolveOwners(calls, topic);
   if (parts.some(({ dispatch }) => dispatch !== "reliable")) {
     throw new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable and does not store messages`);
   }
   if (typeof offset === "number" && parts.length > 1) {
-    throw offsetOfPartitions(topic);
+    throw partitionedOffsetError(topic);
   }
   return parts;
 }
 
 /** Returns the offset and publish time of the first or last stored message. Reads the message if `time` is unknown. */
-async function boundOf(
-  { topic, ask }: OwnedPart,
+async function readBoundary(
+  { topic, invoke }: OwnedPartition,
   offset: number,
   time: number | undefined,
 ): Promise<{ offset: number; publishedAt: Date }> {
   if (time !== undefined) {
     return { offset, publishedAt: publishTimeOf(time) };
   }
-  const [message] = await readStored(ask, topic, offset, 1);
+  const [message] = await readStoredMessages(invoke, topic, offset, 1);
   return { offset: Number(message.offset), publishedAt: publishTimeOf(Number(message.publishTime)) };
 }
 
-export function createTopicReads(calls: AdminCalls): Pick<AdminTopics, "peek" | "timeRange"> {
-  async function peekOne({ topic, ask }: OwnedPart, from: number, limit: number): Promise<PeekedMessage[]> {
-    const found: PeekedMessage[] = [];
-    for (let next = from; found.length < limit; ) {
-      const count = Math.min(pageSize, limit - found.length);
-      let { messages } = await ask(peekMessages, { topic, startOffset: BigInt(next), count });
+export function createTopicReadMethods(calls: AdminCalls): Pick<AdminTopics, "peek" | "timeRange"> {
+  async function peekPartition(
+    { topic, invoke }: OwnedPartition,
+    from: number,
+    limit: number,
+  ): Promise<PeekedMessage[]> {
+    const peeked: PeekedMessage[] = [];
+    for (let next = from; peeked.length < limit; ) {
+      const count = Math.min(pageSize, limit - peeked.length);
+      let { messages } = await invoke(peekMessages, { topic, startOffset: BigInt(next), count });
       // An empty response means either that the log has ended or that the read timed out.
       if (messages.length === 0) {
-        if (next >= (await storedRangeOf(ask, topic)).end) {
+        if (next >= (await fetchStoredRange(invoke, topic)).end) {
           break;
         }
-        messages = await readStored(ask, topic, next, count);
+        messages = await readStoredMessages(invoke, topic, next, count);
       }
       for (const { offset, payload: bytes, routingKey, attributes, producerName: producer, publishTime } of messages) {
         const publishedAt = publishTimeOf(Number(publishTime));
         const text = () => new TextDecoder().decode(bytes);
-        found.push({
+        peeked.push({
           topic,
           offset: Number(offset),
           bytes,
@@ -71,7 +79,7 @@ export function createTopicReads(calls: AdminCalls): Pick<AdminTopics, "peek" | 
         next = Number(offset) + 1;
       }
     }
-    return found;
+    return peeked;
   }
 
   return {
@@ -80,54 +88,62 @@ export function createTopicReads(calls: AdminCalls): Pick<AdminTopics, "peek" | 
       const { from = 0, limit = 10 } = options;
       checkInteger("from", from, 0, Number.MAX_SAFE_INTEGER);
       checkInteger("limit", limit, 1);
-      const parts = await logsOf(calls, topic, options.from);
-      return (await Promise.all(parts.map((part) => peekOne(part, from, limit)))).flat();
+      const parts = await resolveReliablePartitions(calls, topic, options.from);
+      return (await Promise.all(parts.map((part) => peekPartition(part, from, limit)))).flat();
     },
     async timeRange(name) {
-      const ranges = (await logsOf(calls, name)).map(async (part) => {
-        const { topic, ask } = part;
-        const { first, end, firstAt, lastAt } = await storedRangeOf(ask, topic);
+      const ranges = (await resolveReliablePartitions(calls, name)).map(async (part) => {
+        const { topic, invoke } = part;
+        const { first, end, firstAt, lastAt } = await fetchStoredRange(invoke, topic);
         if (end === 0) {
           return { topic, first: undefined, last: undefined };
         }
-        return { topic, first: await boundOf(part, first, firstAt), last: await boundOf(part, end - 1, lastAt) };
+        return {
+          topic,
+          first: await readBoundary(part, first, firstAt),
+          last: await readBoundary(part, end - 1, lastAt),
+        };
       });
       return Promise.all(ranges);
     },
   };
 }
 
-export function createSubscriptionMoves(
+export function createCursorMethods(
   calls: AdminCalls,
 ): Pick<AdminSubscriptions, "explain" | "seek" | "replayDeadLetters"> {
-  const diagnose = (parts: readonly OwnedPart[], subscription: string) =>
+  const diagnose = (parts: readonly OwnedPartition[], subscription: string) =>
     Promise.all(
-      parts.map(async ({ topic, ask }) => ({
+      parts.map(async ({ topic, invoke }) => ({
         topic,
-        ...toDiagnosis(await ask(explainConsumerStall, { topic, subscription }), subscription),
+        ...toDiagnosis(await invoke(explainConsumerStall, { topic, subscription }), subscription),
       })),
     );
 
   /** Rejects if the subscription may have consumers, because they would discard replayed messages as duplicates. */
-  async function checkNoConsumers(name: string, subscription: string, { topic, ask }: OwnedPart): Promise<void> {
-    const diagnosis = toDiagnosis(await ask(explainConsumerStall, { topic, subscription }), subscription);
+  async function checkNoConsumers(
+    name: string,
+    subscription: string,
+    { topic, invoke }: OwnedPartition,
+  ): Promise<void> {
+    const diagnosis = toDiagnosis(await invoke(explainConsumerStall, { topic, subscription }), subscription);
     const isConsumed = hasConsumers(diagnosis);
-    const what = `subscription ${subscription} of ${name}`;
+    const label = `subscription ${subscription} of ${name}`;
     if (isConsumed) {
-      throw new DanubeError("EXCLUSIVE_CONSUMER", `${what} has active consumers; close them first`);
+      throw new DanubeError("EXCLUSIVE_CONSUMER", `${label} has active consumers; close them first`);
     }
     // A subscription that has ever had a consumer has a failure policy.
-    if (isConsumed === undefined && (await recordOf(ask, topic, subscription)).hasPolicy) {
-      const problem = `cannot determine whether ${what} has consumers (${diagnosis.diagnosis})`;
+    if (isConsumed === undefined && (await fetchSubscriptionRecord(invoke, topic, subscription)).hasPolicy) {
+      const problem = `cannot determine whether ${label} has consumers (${diagnosis.diagnosis})`;
       throw new DanubeError("EXCLUSIVE_CONSUMER", `${problem}; close any consumers, unsubscribe, and seek again`);
     }
   }
 
-  async function deadLettersOf(topic: string, subscription: string): Promise<string> {
+  async function fetchDeadLetterTopic(topic: string, subscription: string): Promise<string> {
     const { failurePolicy } = await calls.call(getSubscriptionFailurePolicy, { topic, subscription }, topic);
     if (!failurePolicy?.deadLetterTopic) {
-      const words = `the failure policy of subscription ${subscription} of ${topic} has no dead-letter topic`;
-      throw new DanubeError("TOPIC_NOT_FOUND", `${words}; set "deadLetterTopic" to replay client-side dead letters`);
+      const problem = `the failure policy of subscription ${subscription} of ${topic} has no dead-letter topic`;
+      throw new DanubeError("TOPIC_NOT_FOUND", `${problem}; set "deadLetterTopic" to replay client-side dead letters`);
     }
     return failurePolicy.deadLetterTopic;
   }
@@ -135,16 +151,16 @@ export function createSubscriptionMoves(
   return {
     async explain(topic, subscription) {
       checkNonEmptyString("subscription", subscription);
-      return diagnose(await ownedParts(calls, topic), subscription);
+      return diagnose(await resolveOwners(calls, topic), subscription);
     },
-    async seek(name, subscription, to) {
+    async seek(name, subscription, position) {
       checkNonEmptyString("subscription", subscription);
-      checkPosition("to", to);
-      const parts = await logsOf(calls, name, to);
+      checkPosition("to", position);
+      const parts = await resolveReliablePartitions(calls, name, position);
       await Promise.all(parts.map((part) => checkNoConsumers(name, subscription, part)));
       forgetSubscription(name, subscription);
       return Promise.all(
-        parts.map(async ({ topic, ask }) => ({ topic, offset: await seek(ask, topic, subscription, to) })),
+        parts.map(async ({ topic, invoke }) => ({ topic, offset: await seek(invoke, topic, subscription, position) })),
       );
     },
     async replayDeadLetters(name, subscription, options = {}) {
@@ -153,23 +169,23 @@ export function createSubscriptionMoves(
       const { deadLetterTopic, from = 0, limit = Number.MAX_SAFE_INTEGER } = options;
       checkInteger("from", from, 0, Number.MAX_SAFE_INTEGER);
       checkInteger("limit", limit, 1, Number.MAX_SAFE_INTEGER);
-      const parts = await logsOf(calls, name, options.from);
+      const parts = await resolveReliablePartitions(calls, name, options.from);
       // Check for broker support first: this call rejects with UNSUPPORTED on older brokers.
       await diagnose(parts, subscription);
       const sources = await Promise.all(
-        parts.map(({ topic }) => deadLetterTopic ?? deadLettersOf(topic, subscription)),
+        parts.map(({ topic }) => deadLetterTopic ?? fetchDeadLetterTopic(topic, subscription)),
       );
       const routes = parts.map(async (target, i) => {
-        const [source] = await logsOf(calls, sources[i] as string, from).catch((error) => {
+        const [source] = await resolveReliablePartitions(calls, sources[i] as string, from).catch((error) => {
           // Brokers create the topic only when they write the first dead letter.
-          if (has(error, "TOPIC_NOT_FOUND") && !deadLetterTopic) {
+          if (hasErrorCode(error, "TOPIC_NOT_FOUND") && !deadLetterTopic) {
             return [];
           }
           throw error;
         });
         return { target, source };
       });
-      const request = { subscription, from, limit, isOfBrokers: deadLetterTopic === undefined };
+      const request = { subscription, from, limit, isBrokerWritten: deadLetterTopic === undefined };
       return replay(calls, await Promise.all(routes), request);
     },
   };

@@ -11,11 +11,11 @@ import { forgetSubscription } from "../protocol/subscription-epochs.ts";
 import type { Plain } from "../wire/message.ts";
 import type { AdminSubscriptions, FailurePolicy } from "./admin.ts";
 import { adminAddressOf } from "./admin-address.ts";
-import { registeredBrokers } from "./brokers.ts";
+import { listRegisteredBrokers } from "./brokers.ts";
 import type { AdminCalls } from "./calls.ts";
-import { has } from "./errors.ts";
-import { checkName, findTopic, subscriptionsOf, type TopicPart } from "./find-topics.ts";
-import { createSubscriptionMoves } from "./stored-messages.ts";
+import { hasErrorCode } from "./errors.ts";
+import { checkTopicName, findTopic, listSubscriptionNames, type TopicPart } from "./find-topics.ts";
+import { createCursorMethods } from "./stored-messages.ts";
 
 const {
   explainConsumerStall,
@@ -33,27 +33,28 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
    * with an "active consumers" error. After that error, the call is retried on every broker.
    */
   async function unsubscribeFrom(topic: string, subscription: string): Promise<void> {
-    const ask = (url?: string) => call(unsubscribe, { topic, subscription }, `${subscription} on ${topic}`, url);
+    const sendUnsubscribe = (url?: string) =>
+      call(unsubscribe, { topic, subscription }, `${subscription} on ${topic}`, url);
     try {
-      await ask();
+      await sendUnsubscribe();
     } catch (error) {
-      if (!has(error, "EXCLUSIVE_CONSUMER")) {
+      if (!hasErrorCode(error, "EXCLUSIVE_CONSUMER")) {
         throw error;
       }
-      const brokers = await registeredBrokers(calls).catch((reason) => {
-        throw has(reason, "PERMISSION_DENIED") ? mayBeElsewhere(error) : reason;
+      const brokers = await listRegisteredBrokers(calls).catch((reason) => {
+        throw hasErrorCode(reason, "PERMISSION_DENIED") ? withOwnerHint(error) : reason;
       });
-      const others = brokers.length > 1 ? brokers : [];
+      const candidates = brokers.length > 1 ? brokers : [];
       // Only the owner can succeed, so there is no need to wait for a broker that is down.
-      await Promise.any(others.map(async (one) => ask(await calls.urlOf(adminAddressOf(one))))).catch(
-        ({ errors }: AggregateError) => {
-          throw errors.find((reason) => !has(reason, "EXCLUSIVE_CONSUMER")) ?? error;
-        },
-      );
+      await Promise.any(
+        candidates.map(async (broker) => sendUnsubscribe(await calls.resolveUrl(adminAddressOf(broker)))),
+      ).catch(({ errors }: AggregateError) => {
+        throw errors.find((reason) => !hasErrorCode(reason, "EXCLUSIVE_CONSUMER")) ?? error;
+      });
     }
   }
 
-  async function policyOf(topic: string, subscription: string): Promise<SubscriptionFailurePolicy | undefined> {
+  async function fetchPolicy(topic: string, subscription: string): Promise<SubscriptionFailurePolicy | undefined> {
     return (await call(getSubscriptionFailurePolicy, { topic, subscription }, topic)).failurePolicy;
   }
 
@@ -64,20 +65,20 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
   async function mayHaveSubscription({ topic, dispatch }: TopicPart, subscription: string): Promise<boolean> {
     const [listedName] = subscription.split("/");
     if (listedName !== subscription && dispatch !== "non-reliable") {
-      return (await policyOf(topic, subscription)) !== undefined;
+      return (await fetchPolicy(topic, subscription)) !== undefined;
     }
-    return (await subscriptionsOf(calls, [{ topic }])).some((name) => name === listedName);
+    return (await listSubscriptionNames(calls, [{ topic }])).some((name) => name === listedName);
   }
 
-  async function isKeptBy(topic: string, subscription: string): Promise<boolean> {
+  async function hasSubscription(topic: string, subscription: string): Promise<boolean> {
     const { subscriptions } = await call(listSubscriptions, { name: topic }, topic);
-    const hasPolicy = async () => (await policyOf(topic, subscription)) !== undefined;
+    const hasPolicy = async () => (await fetchPolicy(topic, subscription)) !== undefined;
     if (subscription.includes("/")) {
       return hasPolicy();
     }
-    const times = subscriptions.filter((one) => one === subscription).length;
-    if (times !== 1) {
-      return times > 1;
+    const occurrences = subscriptions.filter((name) => name === subscription).length;
+    if (occurrences !== 1) {
+      return occurrences > 1;
     }
     // Danube 0.10 to 0.16 list a subscription once per stored record. A single entry may be just its failure policy.
     const listsOnce = await call(explainConsumerStall, { topic, subscription }, topic).then(
@@ -88,32 +89,32 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
   }
 
   return {
-    ...createSubscriptionMoves(calls),
+    ...createCursorMethods(calls),
 
     async list(topic) {
-      checkName(topic);
-      const own = await subscriptionsOf(calls, [{ topic }]);
-      return own.length > 0 ? own : subscriptionsOf(calls, await findTopic(calls, topic));
+      checkTopicName(topic);
+      const names = await listSubscriptionNames(calls, [{ topic }]);
+      return names.length > 0 ? names : listSubscriptionNames(calls, await findTopic(calls, topic));
     },
 
     async exists(topic, subscription) {
-      checkName(topic);
+      checkTopicName(topic);
       checkNonEmptyString("subscription", subscription);
-      if (await isKeptBy(topic, subscription)) {
+      if (await hasSubscription(topic, subscription)) {
         return true;
       }
       const parts = await findTopic(calls, topic);
-      const kept = await Promise.all(parts.map((part) => isKeptBy(part.topic, subscription)));
-      return kept.every(Boolean);
+      const results = await Promise.all(parts.map((part) => hasSubscription(part.topic, subscription)));
+      return results.every(Boolean);
     },
 
     async unsubscribe(topic, subscription) {
-      checkName(topic);
+      checkTopicName(topic);
       checkNonEmptyString("subscription", subscription);
       let found = false;
-      const isOn = (part: TopicPart) => mayHaveSubscription(part, subscription);
-      for (const part of (await isOn({ topic })) ? [{ topic }] : await findTopic(calls, topic)) {
-        if (await isOn(part)) {
+      const mayExistOn = (part: TopicPart) => mayHaveSubscription(part, subscription);
+      for (const part of (await mayExistOn({ topic })) ? [{ topic }] : await findTopic(calls, topic)) {
+        if (await mayExistOn(part)) {
           await unsubscribeFrom(part.topic, subscription);
           forgetSubscription(part.topic, subscription);
           found = true;
@@ -123,31 +124,31 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
     },
 
     async failurePolicy(topic, subscription) {
-      checkName(topic);
+      checkTopicName(topic);
       checkNonEmptyString("subscription", subscription);
       // All partitions have the same policy, unless it was set per partition.
       const policy =
-        (await policyOf(topic, subscription)) ??
-        (await policyOf((await findTopic(calls, topic))[0]?.topic ?? topic, subscription));
+        (await fetchPolicy(topic, subscription)) ??
+        (await fetchPolicy((await findTopic(calls, topic))[0]?.topic ?? topic, subscription));
       return policy && fromWire(policy);
     },
 
     async setFailurePolicy(topic, subscription, policy) {
-      checkName(topic);
+      checkTopicName(topic);
       checkNonEmptyString("subscription", subscription);
-      const failurePolicy = toWire(checkedPolicy(policy));
-      const set = (name: string) =>
+      const failurePolicy = toWire(resolvePolicy(policy));
+      const setPolicy = (name: string) =>
         call(setSubscriptionFailurePolicy, { topic: name, subscription, failurePolicy }, name);
       try {
-        await set(topic);
+        await setPolicy(topic);
       } catch (error) {
         // Brokers return the same error for a missing topic, and for the base name of a partitioned one.
-        const parts = has(error, "DISPATCH_MISMATCH") ? await findTopic(calls, topic) : [];
+        const parts = hasErrorCode(error, "DISPATCH_MISMATCH") ? await findTopic(calls, topic) : [];
         if (parts.length === 0 || parts[0]?.topic === topic) {
           throw error;
         }
         for (const part of parts) {
-          await set(part.topic);
+          await setPolicy(part.topic);
         }
       }
     },
@@ -155,19 +156,19 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
 }
 
 function falseIfUnsupported(error: unknown): false {
-  if (!has(error, "UNSUPPORTED")) {
+  if (!hasErrorCode(error, "UNSUPPORTED")) {
     throw error;
   }
   return false;
 }
 
-function mayBeElsewhere({ code, message, cause, retryable }: DanubeError): DanubeError {
-  const why = "another broker may own the topic, but finding it requires the ManageBroker permission";
-  return new DanubeError(code, `${message}; ${why}`, { cause, retryable });
+function withOwnerHint({ code, message, cause, retryable }: DanubeError): DanubeError {
+  const hint = "another broker may own the topic, but finding it requires the ManageBroker permission";
+  return new DanubeError(code, `${message}; ${hint}`, { cause, retryable });
 }
 
-const backoffs = { fixed: Backoff.Fixed, exponential: Backoff.Exponential } as const;
-const poisons = { block: Poison.Block, drop: Poison.Drop, "dead-letter": Poison.DeadLetter } as const;
+const backoffStrategies = { fixed: Backoff.Fixed, exponential: Backoff.Exponential } as const;
+const poisonPolicies = { block: Poison.Block, drop: Poison.Drop, "dead-letter": Poison.DeadLetter } as const;
 
 /** The brokers' default failure policy. */
 const defaults: FailurePolicy = {
@@ -180,21 +181,21 @@ const defaults: FailurePolicy = {
   deadLetterTopic: undefined,
 };
 
-function checkedPolicy(given: Partial<FailurePolicy>): FailurePolicy {
-  checkOptions("the failure policy", given, Object.keys(defaults));
-  const set = Object.entries(given).filter(([, value]) => value !== undefined);
-  const policy: FailurePolicy = { ...defaults, ...Object.fromEntries(set) };
+function resolvePolicy(options: Partial<FailurePolicy>): FailurePolicy {
+  checkOptions("the failure policy", options, Object.keys(defaults));
+  const overrides = Object.entries(options).filter(([, value]) => value !== undefined);
+  const policy: FailurePolicy = { ...defaults, ...Object.fromEntries(overrides) };
   checkInteger("ackTimeoutMs", policy.ackTimeoutMs, 1);
   checkInteger("maxRedeliveryCount", policy.maxRedeliveryCount, 0, 0xffff_ffff);
   checkInteger("baseRedeliveryDelayMs", policy.baseRedeliveryDelayMs, 0);
   checkInteger("maxRedeliveryDelayMs", policy.maxRedeliveryDelayMs, 0);
-  checkOneOf("backoffStrategy", policy.backoffStrategy, Object.keys(backoffs));
-  checkOneOf("poisonPolicy", policy.poisonPolicy, Object.keys(poisons));
+  checkOneOf("backoffStrategy", policy.backoffStrategy, Object.keys(backoffStrategies));
+  checkOneOf("poisonPolicy", policy.poisonPolicy, Object.keys(poisonPolicies));
   if ((policy.poisonPolicy === "dead-letter") !== (policy.deadLetterTopic !== undefined)) {
     throw optionError("deadLetterTopic", 'must be set if and only if "poisonPolicy" is "dead-letter"', "poisonPolicy");
   }
   if (policy.deadLetterTopic !== undefined) {
-    checkName(policy.deadLetterTopic);
+    checkTopicName(policy.deadLetterTopic);
   }
   return policy;
 }
@@ -206,8 +207,8 @@ function toWire(policy: FailurePolicy): Omit<Plain<SubscriptionFailurePolicy>, "
     maxRedeliveryCount,
     baseRedeliveryDelayMs: BigInt(baseRedeliveryDelayMs),
     maxRedeliveryDelayMs: BigInt(maxRedeliveryDelayMs),
-    backoffStrategy: backoffs[policy.backoffStrategy],
-    poisonPolicy: poisons[policy.poisonPolicy],
+    backoffStrategy: backoffStrategies[policy.backoffStrategy],
+    poisonPolicy: poisonPolicies[policy.poisonPolicy],
     ...(deadLetterTopic !== undefined && { deadLetterTopic }),
   };
 }

@@ -1,5 +1,5 @@
 import { DispatchStrategy, TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
-import { maxPartitions, namesAtBrokers } from "../cluster/topics/partition-layout.ts";
+import { brokerTopicNames, maxPartitions } from "../cluster/topics/partition-layout.ts";
 import { checkTopic } from "../cluster/topics/topic-name.ts";
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
@@ -10,77 +10,84 @@ import { CallFailure } from "../transport/call-failure.ts";
 import type { AdminTopics, CreateTopicOptions, IntentTopicOptions, TopicSummary } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { deleteFromCluster } from "./delete-topic.ts";
-import { has, says } from "./errors.ts";
+import { hasErrorCode, matchesBrokerMessage } from "./errors.ts";
 import {
-  checkName,
-  deletedWith,
+  checkTopicName,
+  listSubscriptionNames,
+  listTopics,
   namespaceOf,
-  newTopicMs,
-  partsOf,
-  subscriptionsOf,
-  summaryOf,
-  topicNotFound,
-  topicsIn,
+  selectPartitions,
+  selectTopicsToDelete,
+  topicNotFoundError,
+  topicPropagationMs,
+  toTopicSummary,
 } from "./find-topics.ts";
-import { createTopicReads } from "./stored-messages.ts";
+import { createTopicReadMethods } from "./stored-messages.ts";
 
 const { createTopic, deleteTopic, explainConsumerStall, listBrokerTopics, unloadTopic } = TopicAdmin.method;
 
 export function createAdminTopics(calls: AdminCalls): AdminTopics {
   const { call } = calls;
 
-  async function servedBy(broker: string): Promise<TopicSummary[]> {
+  async function listServedTopics(broker: string): Promise<TopicSummary[]> {
     const { topics } = await call(listBrokerTopics, { brokerId: broker }, `broker ${broker}`);
-    return topics.map(summaryOf);
+    return topics.map(toTopicSummary);
   }
 
   /**
    * Rejects if brokers would confuse the topic with another topic that has a longer name. Clustered brokers look up the
    * owner by partial name, and deleting or unloading a topic on the wrong broker would damage both topics.
    */
-  async function refuseMistaken({ topic, broker }: TopicSummary, all: readonly TopicSummary[]): Promise<void> {
-    const longer = all.find((one) => one.topic !== topic && one.topic.startsWith(topic));
-    if (longer && broker !== undefined && !(await servedBy(broker)).some((one) => one.topic === topic)) {
+  async function checkUnambiguous({ topic, broker }: TopicSummary, allTopics: readonly TopicSummary[]): Promise<void> {
+    const conflicting = allTopics.find((summary) => summary.topic !== topic && summary.topic.startsWith(topic));
+    if (
+      conflicting &&
+      broker !== undefined &&
+      !(await listServedTopics(broker)).some((summary) => summary.topic === topic)
+    ) {
       throw new DanubeError(
         "TOPIC_CONFLICT",
-        `cannot modify ${topic}: brokers confuse it with ${longer.topic} and would damage that topic`,
+        `cannot modify ${topic}: brokers confuse it with ${conflicting.topic} and would damage that topic`,
       );
     }
   }
 
   /**
-   * Returns all topics in the namespace (`all`) and the entries that belong to `topic` (`parts`). Repeats the query
+   * Returns all topics in the namespace (`allTopics`) and the entries that belong to `topic` (`parts`). Repeats the query
    * once if the dispatch mode is unexpected, because the mode of a new topic takes longest to propagate in a cluster.
    */
-  async function look(topic: string, expected: Dispatch): Promise<{ all: TopicSummary[]; parts: TopicSummary[] }> {
-    for (let isNew = false; ; isNew = true) {
-      const all = await topicsIn(calls, namespaceOf(topic));
-      const parts = partsOf(topic, all);
-      if (isNew || parts.every(({ dispatch }) => dispatch === expected)) {
-        return { all, parts };
+  async function lookUpTopic(
+    topic: string,
+    expected: Dispatch,
+  ): Promise<{ allTopics: TopicSummary[]; parts: TopicSummary[] }> {
+    for (let isRetry = false; ; isRetry = true) {
+      const allTopics = await listTopics(calls, namespaceOf(topic));
+      const parts = selectPartitions(topic, allTopics);
+      if (isRetry || parts.every(({ dispatch }) => dispatch === expected)) {
+        return { allTopics, parts };
       }
-      await sleep(newTopicMs);
+      await sleep(topicPropagationMs);
     }
   }
 
   /** Checks that the broker supports intents. Older brokers would ignore the intent and create a non-reliable topic. */
-  async function checkIntents(topic: string, nearest: Dispatch): Promise<void> {
+  async function checkIntentSupport(topic: string, closestDispatch: Dispatch): Promise<void> {
     await call(explainConsumerStall, { topic }, topic).catch((cause) => {
-      const words = `topic intents require Danube 0.17 or later; the closest alternative is dispatch: "${nearest}"`;
-      throw has(cause, "UNSUPPORTED") && cause.cause instanceof CallFailure
-        ? new DanubeError("UNSUPPORTED", words, { cause })
+      const message = `topic intents require Danube 0.17 or later; the closest alternative is dispatch: "${closestDispatch}"`;
+      throw hasErrorCode(cause, "UNSUPPORTED") && cause.cause instanceof CallFailure
+        ? new DanubeError("UNSUPPORTED", message, { cause })
         : cause;
     });
   }
 
   /** Creates one topic or partition. Returns `false` if it already exists. */
-  async function createOne(topic: string, dispatch: Dispatch, intent: Intent | undefined): Promise<boolean> {
+  async function createIfMissing(topic: string, dispatch: Dispatch, intent: Intent | undefined): Promise<boolean> {
     const dispatchStrategy = dispatch === "reliable" ? DispatchStrategy.Reliable : DispatchStrategy.NonReliable;
     try {
       await call(createTopic, { name: topic, ...(intent ? { intent } : { dispatchStrategy }) }, topic);
       return true;
     } catch (error) {
-      if (says(error, /Topic '[^']*' already exists/)) {
+      if (matchesBrokerMessage(error, /Topic '[^']*' already exists/)) {
         return false;
       }
       throw error;
@@ -92,13 +99,13 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
    * topics in a cluster have no owner yet either, and a wrong guess would also delete the topic `other`. If `other` is
    * set, this function therefore waits for owners to be assigned and checks again.
    */
-  async function isStandalone(all: readonly TopicSummary[], other: TopicSummary | undefined): Promise<boolean> {
-    const hasNone = (topics: readonly TopicSummary[]) => topics.every(({ broker }) => broker === undefined);
-    if (!other || !hasNone(all)) {
-      return hasNone(all);
+  async function isStandalone(allTopics: readonly TopicSummary[], other: TopicSummary | undefined): Promise<boolean> {
+    const hasNoOwners = (topics: readonly TopicSummary[]) => topics.every(({ broker }) => broker === undefined);
+    if (!other || !hasNoOwners(allTopics)) {
+      return hasNoOwners(allTopics);
     }
-    await sleep(newTopicMs);
-    return hasNone(await topicsIn(calls, namespaceOf(other.topic)));
+    await sleep(topicPropagationMs);
+    return hasNoOwners(await listTopics(calls, namespaceOf(other.topic)));
   }
 
   /** Deletes the partitions from a standalone broker. Returns `false` if the broker turns out to be in a cluster. */
@@ -109,7 +116,7 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
       }
       return true;
     } catch (error) {
-      if (says(error, /find topic|delete individual/i)) {
+      if (matchesBrokerMessage(error, /find topic|delete individual/i)) {
         return false;
       }
       throw error;
@@ -117,30 +124,30 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
   }
 
   return {
-    ...createTopicReads(calls),
+    ...createTopicReadMethods(calls),
 
-    async list(of) {
-      checkOptions("the filter of list()", of, ["namespace", "broker"]);
-      if ("broker" in of) {
-        checkNonEmptyString("broker", of.broker);
-        return servedBy(of.broker);
+    async list(filter) {
+      checkOptions("the filter of list()", filter, ["namespace", "broker"]);
+      if ("broker" in filter) {
+        checkNonEmptyString("broker", filter.broker);
+        return listServedTopics(filter.broker);
       }
-      checkNonEmptyString("namespace", of.namespace);
-      if (of.namespace.includes("/")) {
-        throw optionError("namespace", `must be a name without slashes; received ${JSON.stringify(of.namespace)}`);
+      checkNonEmptyString("namespace", filter.namespace);
+      if (filter.namespace.includes("/")) {
+        throw optionError("namespace", `must be a name without slashes; received ${JSON.stringify(filter.namespace)}`);
       }
-      return topicsIn(calls, of.namespace);
+      return listTopics(calls, filter.namespace);
     },
 
     async describe(topic) {
-      checkName(topic);
-      const partitions = partsOf(topic, await topicsIn(calls, namespaceOf(topic)));
+      checkTopicName(topic);
+      const partitions = selectPartitions(topic, await listTopics(calls, namespaceOf(topic)));
       const [first] = partitions;
       if (!first) {
-        throw topicNotFound(topic);
+        throw topicNotFoundError(topic);
       }
       const { dispatch } = first;
-      return { topic, dispatch, partitions, subscriptions: await subscriptionsOf(calls, partitions) };
+      return { topic, dispatch, partitions, subscriptions: await listSubscriptionNames(calls, partitions) };
     },
 
     async create(topic, options) {
@@ -153,35 +160,37 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
         checkInteger("partitions", partitions, 1, maxPartitions);
       }
       if (intent) {
-        await checkIntents(topic, dispatch);
+        await checkIntentSupport(topic, dispatch);
       }
-      const names = namesAtBrokers(topic, partitions);
-      const { parts: present } = await look(topic, dispatch);
-      if (present.some((one) => !names.includes(one.topic))) {
-        const shape = present[0]?.topic === topic ? "without partitions" : `with ${present.length} partitions`;
-        throw new DanubeError("TOPIC_CONFLICT", `topic ${topic} already exists ${shape}`);
+      const names = brokerTopicNames(topic, partitions);
+      const { parts: existing } = await lookUpTopic(topic, dispatch);
+      if (existing.some((summary) => !names.includes(summary.topic))) {
+        const layout = existing[0]?.topic === topic ? "without partitions" : `with ${existing.length} partitions`;
+        throw new DanubeError("TOPIC_CONFLICT", `topic ${topic} already exists ${layout}`);
       }
-      if (present.some((one) => one.dispatch !== dispatch)) {
+      if (existing.some((summary) => summary.dispatch !== dispatch)) {
         throw new DanubeError("DISPATCH_MISMATCH", `topic ${topic} already exists and is not ${dispatch}`);
       }
       let created = false;
       for (const name of names) {
-        created = (!present.some((one) => one.topic === name) && (await createOne(name, dispatch, intent))) || created;
+        created =
+          (!existing.some((summary) => summary.topic === name) && (await createIfMissing(name, dispatch, intent))) ||
+          created;
       }
       return created;
     },
 
     async delete(topic) {
-      checkName(topic);
-      const all = await topicsIn(calls, namespaceOf(topic));
-      const parts = deletedWith(topic, all);
+      checkTopicName(topic);
+      const allTopics = await listTopics(calls, namespaceOf(topic));
+      const parts = selectTopicsToDelete(topic, allTopics);
       const [first] = parts;
       if (!first) {
         return false;
       }
       // A cluster cannot delete individual partitions. Deleting a topic deletes all partitions with that name prefix.
-      const other = all.find((one) => isPartitionBeside(topic, one.topic));
-      if ((await isStandalone(all, other)) && (await deleteFromStandalone(parts))) {
+      const other = allTopics.find((summary) => isPartitionOfOtherTopic(topic, summary.topic));
+      if ((await isStandalone(allTopics, other)) && (await deleteFromStandalone(parts))) {
         return true;
       }
       if (other) {
@@ -191,27 +200,27 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
         );
       }
       if (first.topic === topic) {
-        await refuseMistaken(first, all);
+        await checkUnambiguous(first, allTopics);
       }
       await deleteFromCluster(calls, topic, parts);
       return true;
     },
 
     async unload(topic) {
-      checkName(topic);
-      const { all, parts } = await look(topic, "reliable");
+      checkTopicName(topic);
+      const { allTopics, parts } = await lookUpTopic(topic, "reliable");
       if (parts.length === 0) {
-        throw topicNotFound(topic);
+        throw topicNotFoundError(topic);
       }
       if (parts.some(({ dispatch }) => dispatch !== "reliable")) {
-        const why = "the topic would be left without an owner, and its name could not be reused";
+        const reason = "the topic would be left without an owner, and its name could not be reused";
         throw new DanubeError(
           "UNSUPPORTED",
-          `cannot move non-reliable topic ${topic}: ${why}; the topic is reassigned when its broker stops`,
+          `cannot move non-reliable topic ${topic}: ${reason}; the topic is reassigned when its broker stops`,
         );
       }
       for (const part of parts) {
-        await refuseMistaken(part, all);
+        await checkUnambiguous(part, allTopics);
       }
       for (const part of parts) {
         await call(unloadTopic, { name: part.topic }, part.topic);
@@ -221,7 +230,7 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
 }
 
 /** Whether `other` is a partition of a different topic whose name starts with `topic`. */
-function isPartitionBeside(topic: string, other: string): boolean {
+function isPartitionOfOtherTopic(topic: string, other: string): boolean {
   return (
     other !== topic &&
     other.startsWith(topic) &&

@@ -1,19 +1,23 @@
 import * as namespace from "./admin/namespaces.ts";
 import * as subscription from "./admin/subscriptions.ts";
 import * as topic from "./admin/topics.ts";
-import { type Command, type CommandGroup, group } from "./command.ts";
+import { type Command, type CommandGroup, defineGroup } from "./command.ts";
 
 // Commands that use the admin API. Publishing and consuming do not require it.
 
-export const topics: CommandGroup<Command> = group("topics", "Manage the topics of a cluster through the admin API.", {
-  list: topic.list,
-  describe: topic.describe,
-  create: topic.create,
-  delete: topic.deleteTopic,
-  unload: topic.unload,
-});
+export const topics: CommandGroup<Command> = defineGroup(
+  "topics",
+  "Manage the topics of a cluster through the admin API.",
+  {
+    list: topic.list,
+    describe: topic.describe,
+    create: topic.create,
+    delete: topic.deleteTopic,
+    unload: topic.unload,
+  },
+);
 
-export const subscriptions: CommandGroup<Command> = group(
+export const subscriptions: CommandGroup<Command> = defineGroup(
   "subscriptions",
   "Manage subscriptions through the admin API. A subscription that does not exist is created by its first consumer.",
   {
@@ -26,7 +30,7 @@ export const subscriptions: CommandGroup<Command> = group(
   },
 );
 
-export const namespaces: CommandGroup<Command> = group(
+export const namespaces: CommandGroup<Command> = defineGroup(
   "namespaces",
   "Manage the namespaces of a cluster. The namespace is the first segment of a topic name.",
   {

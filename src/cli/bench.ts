@@ -1,15 +1,15 @@
 import type { Danube } from "../entries/main.ts";
-import { asJson, asText, type Report } from "./bench/report.ts";
-import { flood, type Load, onSchedule, smallestSize, watchArrivals } from "./bench/workloads.ts";
-import { type Command, command } from "./command.ts";
-import { withNearAdmin } from "./companion-admin.ts";
-import { connectionOptions, connectTo, ownPortOption } from "./connection.ts";
+import { formatJsonReport, formatTextReport, type Report } from "./bench/report.ts";
+import { measureLatency, measureThroughput, minPayloadBytes, type Workload, watchArrivals } from "./bench/workloads.ts";
+import { type Command, defineCommand } from "./command.ts";
+import { withCompanionAdmin } from "./companion-admin.ts";
+import { adminUrlOption, connectClient, connectionOptions } from "./connection.ts";
 import { describeError } from "./describe-error.ts";
-import { interrupted, onInterrupt } from "./interrupt.ts";
-import { self } from "./invocation.ts";
+import { interruptedExitCode, watchInterrupt } from "./interrupt.ts";
+import { cliName } from "./invocation.ts";
 import type { Values } from "./options.ts";
 import { print, printError } from "./output.ts";
-import { checked, duration, wholeNumber } from "./usage.ts";
+import { parseDuration, parseInteger, withUsageErrors } from "./usage.ts";
 
 const options = {
   rate: {
@@ -29,12 +29,12 @@ const options = {
   namespace: { type: "string", value: "NAME", help: 'namespace of the temporary topic (default: "default")' },
   json: { type: "boolean", help: "print the results as one line of JSON" },
   quiet: { type: "boolean", short: "q", help: "print only errors and warnings to standard error" },
-  ...ownPortOption,
+  ...adminUrlOption,
 } as const;
 
-export const bench: Command = command({
+export const bench: Command = defineCommand({
   name: "bench",
-  about: `
+  description: `
 Benchmark the brokers using a temporary topic. Measures publish and end-to-end throughput, then acknowledgement and
 delivery latency at a fixed rate. Latency is measured from each message's scheduled send time, so it includes time spent
 waiting for a stalled broker.
@@ -48,32 +48,32 @@ waiting for a stalled broker.
 type BenchValues = Values<typeof options & typeof connectionOptions>;
 
 async function run(values: BenchValues): Promise<number> {
-  const rate = wholeNumber("rate", values.rate, 1, 1_000_000);
-  const forMs = duration("for", values.for) ?? 5_000;
-  const size = wholeNumber("size", values.size, smallestSize, 4_000_000) ?? 1_024;
+  const rate = parseInteger("rate", values.rate, 1, 1_000_000);
+  const durationMs = parseDuration("for", values.for) ?? 5_000;
+  const size = parseInteger("size", values.size, minPayloadBytes, 4_000_000) ?? 1_024;
   // The maximum stays below 256, because a subscription loses messages once it falls that far behind.
-  const atOnce = wholeNumber("at-once", values["at-once"], 1, 200) ?? 64;
+  const atOnce = parseInteger("at-once", values["at-once"], 1, 200) ?? 64;
   const dispatch = values["non-reliable"] ? "non-reliable" : "reliable";
   const topic = `/${values.namespace ?? "default"}/danube-bench-${crypto.randomUUID().slice(0, 8)}`;
-  const tell = (line: string) => values.quiet || printError(line);
+  const log = (line: string) => values.quiet || printError(line);
 
-  using interrupt = onInterrupt();
-  const danube = await connectTo(values);
-  let isMade = false;
+  using interrupt = watchInterrupt();
+  const danube = await connectClient(values);
+  let isTopicCreated = false;
   try {
-    const producer = await checked(() => danube.createProducer({ topic, dispatch, order: "none" }));
-    isMade = true;
-    tell(`sending ${size}-byte messages to ${dispatch} topic ${topic}`);
-    const load: Load = { producer, size, forMs, signal: interrupt.signal };
-    const report = await measure(danube, load, { topic, dispatch, size, atOnce }, rate);
+    const producer = await withUsageErrors(() => danube.createProducer({ topic, dispatch, order: "none" }));
+    isTopicCreated = true;
+    log(`sending ${size}-byte messages to ${dispatch} topic ${topic}`);
+    const workload: Workload = { producer, size, durationMs, signal: interrupt.signal };
+    const report = await measure(danube, workload, { topic, dispatch, size, atOnce }, rate);
     if (report) {
-      print(values.json ? asJson(report) : asText(report));
+      print(values.json ? formatJsonReport(report) : formatTextReport(report));
     }
-    return report ? 0 : interrupted;
+    return report ? 0 : interruptedExitCode;
   } finally {
     await danube.close();
-    if (isMade) {
-      await remove(topic, values);
+    if (isTopicCreated) {
+      await deleteTopic(topic, values);
     }
   }
 }
@@ -81,35 +81,35 @@ async function run(values: BenchValues): Promise<number> {
 /** Runs the measurements and returns the report, or `undefined` if interrupted. */
 async function measure(
   danube: Danube,
-  load: Load,
-  about: Pick<Report, "topic" | "dispatch" | "size" | "atOnce">,
-  given: number | undefined,
+  workload: Workload,
+  settings: Pick<Report, "topic" | "dispatch" | "size" | "atOnce">,
+  targetRate: number | undefined,
 ): Promise<Report | undefined> {
-  const { signal } = load;
-  const { topic, atOnce } = about;
+  const { signal } = workload;
+  const { topic, atOnce } = settings;
   // Warm up the JIT compiler.
-  await flood({ ...load, forMs: Math.min(1_000, load.forMs) }, atOnce);
-  const published = given === undefined ? await flood(load, atOnce) : undefined;
+  await measureThroughput({ ...workload, durationMs: Math.min(1_000, workload.durationMs) }, atOnce);
+  const published = targetRate === undefined ? await measureThroughput(workload, atOnce) : undefined;
   const subscription = await danube.subscribe({ topic, subscription: "bench", type: "exclusive" });
   const arrivals = watchArrivals(subscription);
-  const consumed = given === undefined ? await flood(load, atOnce, arrivals) : undefined;
-  const rate = given ?? half(consumed as NonNullable<typeof consumed>);
-  const timed = await onSchedule(load, rate, arrivals);
+  const consumed = targetRate === undefined ? await measureThroughput(workload, atOnce, arrivals) : undefined;
+  const rate = targetRate ?? halfRate(consumed as NonNullable<typeof consumed>);
+  const latency = await measureLatency(workload, rate, arrivals);
   subscription.stop();
   await arrivals.ended;
-  return signal.aborted ? undefined : { ...about, published, consumed, rate, timed };
+  return signal.aborted ? undefined : { ...settings, published, consumed, rate, latency };
 }
 
 /** Half the measured rate in messages/s, rounded to one significant digit. */
-function half({ messages, ms }: { messages: number; ms: number }): number {
+function halfRate({ messages, ms }: { messages: number; ms: number }): number {
   return Math.max(1, Number(((messages / ms) * 500).toPrecision(1)));
 }
 
-async function remove(topic: string, values: BenchValues): Promise<void> {
+async function deleteTopic(topic: string, values: BenchValues): Promise<void> {
   try {
-    await withNearAdmin(values, ({ topics }) => topics.delete(topic));
+    await withCompanionAdmin(values, ({ topics }) => topics.delete(topic));
   } catch (error) {
-    const remedy = `Run \`${self} topics delete ${topic} --admin URL\` to delete it`;
-    printError(`danube: could not delete temporary topic ${topic}: ${describeError(error)}\n${remedy}`);
+    const hint = `Run \`${cliName} topics delete ${topic} --admin URL\` to delete it`;
+    printError(`danube: could not delete temporary topic ${topic}: ${describeError(error)}\n${hint}`);
   }
 }

@@ -3,13 +3,13 @@ import { faultyVersions } from "../testing/broker-faults.ts";
 import { generations, hasAdminPort } from "../testing/generations.ts";
 import { startBroker } from "../testing/start.ts";
 import type { BrokerFault, BrokerOptions } from "../testing/types.ts";
-import { type Command, command } from "./command.ts";
+import { type Command, defineCommand } from "./command.ts";
 import { print } from "./output.ts";
-import { checked, wholeNumber } from "./usage.ts";
+import { parseInteger, withUsageErrors } from "./usage.ts";
 
-export const broker: Command = command({
+export const broker: Command = defineCommand({
   name: "broker",
-  about: `
+  description: `
 Run the embedded broker, an in-memory implementation of the Danube protocol for development and testing. Press Ctrl-C to stop.
 
   danube broker                 # one broker on the default port, 6650
@@ -72,30 +72,33 @@ Run the embedded broker, an in-memory implementation of the Danube protocol for 
     json: { type: "boolean", help: "print the broker URLs as one line of JSON when ready" },
   },
   async run(values) {
-    const webPort = wholeNumber("web-port", values["web-port"], 0, 65_535);
+    const webPort = parseInteger("web-port", values["web-port"], 0, 65_535);
     const origins = values["web-origin"];
     const hasWeb = values.web || webPort !== undefined || origins !== undefined;
     const options: BrokerOptions = {
-      port: wholeNumber("port", values.port, 0, 65_535) ?? 6650,
-      adminPort: wholeNumber("admin-port", values["admin-port"], 0, 65_535),
+      port: parseInteger("port", values.port, 0, 65_535) ?? 6650,
+      adminPort: parseInteger("admin-port", values["admin-port"], 0, 65_535),
       host: values.host,
       advertisedHost: values["advertised-host"],
-      brokers: wholeNumber("brokers", values.brokers, 1, 100),
+      brokers: parseInteger("brokers", values.brokers, 1, 100),
       mode: values.mode,
       generation: values.generation,
       proxy: values.proxy,
       connectUrl: values["connect-url"],
       web: hasWeb && { port: webPort ?? (values.port === undefined ? 6680 : 0), origins },
       enforceExclusive: values["enforce-exclusive"],
-      failoverMs: wholeNumber("failover-ms", values["failover-ms"], 0),
+      failoverMs: parseInteger("failover-ms", values["failover-ms"], 0),
       faults:
         faultyVersions.find((version) => version === values.faults) ??
         (values.faults?.split(",") as BrokerFault[] | undefined),
     };
-    const isUsual = values.port === undefined && values["admin-port"] === undefined && hasAdminPort(values.generation);
-    const embedded = await checked(() =>
+    const usesDefaultPorts =
+      values.port === undefined && values["admin-port"] === undefined && hasAdminPort(values.generation);
+    const embedded = await withUsageErrors(() =>
       // Prefer the port that the admin commands use by default, but fall back if it is in use.
-      isUsual ? startBroker({ ...options, adminPort: 50_051 }).catch(() => startBroker(options)) : startBroker(options),
+      usesDefaultPorts
+        ? startBroker({ ...options, adminPort: 50_051 }).catch(() => startBroker(options))
+        : startBroker(options),
     );
     const { urls, adminUrl, webUrl } = embedded;
     const lines = [

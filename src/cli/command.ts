@@ -1,6 +1,6 @@
-import { contextOptions, hintAtContext, withContext } from "./contexts.ts";
-import { glossary, optionHelp, wrap } from "./help.ts";
-import { self } from "./invocation.ts";
+import { applyContext, contextOptions, warnOfUnusedContext } from "./contexts.ts";
+import { formatDefinitionList, formatOptionHelp, wrap } from "./help.ts";
+import { cliName } from "./invocation.ts";
 import type { Options, Values } from "./options.ts";
 import { parse, UsageError } from "./usage.ts";
 
@@ -15,44 +15,44 @@ export interface Command {
   run(args: string[]): Promise<number>;
 }
 
-/** The command definition passed to {@link command}. */
-export interface Definition<O extends Options> {
+/** The command definition passed to {@link defineCommand}. */
+export interface CommandDefinition<O extends Options> {
   /** The full command name, such as `schema register`. */
   name: string;
   /** The names of the positional arguments, such as `TOPIC`. Optional arguments are in brackets, as in `[FILE|-]`. */
   arguments?: readonly string[];
   /** Help text. Indented lines are examples and are printed verbatim; other lines are wrapped. */
-  about: string;
+  description: string;
   options: O;
   run(values: Values<O>, args: string[]): Promise<number>;
 }
 
 /** Creates a command whose help and argument validation are derived from one option table. */
-export function command<const O extends Options>(definition: Definition<O>): Command {
-  const { name, about, arguments: wanted = [] } = definition;
-  const connects = "broker" in definition.options;
-  const options: Options = { ...definition.options, ...(connects && contextOptions) };
-  const usage = [self, name, ...wanted].join(" ");
+export function defineCommand<const O extends Options>(definition: CommandDefinition<O>): Command {
+  const { name, description, arguments: argumentNames = [] } = definition;
+  const needsConnection = "broker" in definition.options;
+  const options: Options = { ...definition.options, ...(needsConnection && contextOptions) };
+  const usage = [cliName, name, ...argumentNames].join(" ");
   return {
-    help: [usage, wrap(about), optionHelp(options).replace(/^\n/, "")].filter(Boolean).join("\n\n"),
+    help: [usage, wrap(description), formatOptionHelp(options).replace(/^\n/, "")].filter(Boolean).join("\n\n"),
     options,
-    arguments: wanted,
+    arguments: argumentNames,
     async run(args) {
       const { values, positionals } = parse({ args, allowPositionals: true, options });
-      const missing = wanted.filter((one) => !one.startsWith("["))[positionals.length];
+      const missing = argumentNames.filter((argument) => !argument.startsWith("["))[positionals.length];
       if (missing !== undefined) {
         throw new UsageError(`missing argument ${missing}; usage: ${usage}`);
       }
-      if (positionals.length > wanted.length && !wanted.at(-1)?.endsWith("...")) {
+      if (positionals.length > argumentNames.length && !argumentNames.at(-1)?.endsWith("...")) {
         throw new UsageError(
-          `unexpected argument: expected at most ${wanted.length}, received ${positionals.length}; usage: ${usage}`,
+          `unexpected argument: expected at most ${argumentNames.length}, received ${positionals.length}; usage: ${usage}`,
         );
       }
-      const given = withContext(values);
-      if (connects) {
-        hintAtContext(given);
+      const resolved = applyContext(values);
+      if (needsConnection) {
+        warnOfUnusedContext(resolved);
       }
-      return definition.run(given as Values<O>, positionals);
+      return definition.run(resolved as Values<O>, positionals);
     },
   };
 }
@@ -60,22 +60,22 @@ export function command<const O extends Options>(definition: Definition<O>): Com
 /** A command that has subcommands. */
 export interface CommandGroup<C = Command | LazyCommand> {
   help: string;
-  commands: Readonly<Record<string, Listed<C>>>;
+  commands: Readonly<Record<string, WithSummary<C>>>;
 }
 
 /** Creates a command group and its help text. */
-export function group(
+export function defineGroup(
   name: string,
-  about: string,
-  commands: Readonly<Record<string, Listed<Command>>>,
+  description: string,
+  commands: Readonly<Record<string, WithSummary<Command>>>,
 ): CommandGroup<Command> {
-  const help = `${self} ${name} COMMAND [OPTIONS]
+  const help = `${cliName} ${name} COMMAND [OPTIONS]
 
-${wrap(about)}
+${wrap(description)}
 
-${listOf(commands)}
+${formatCommandList(commands)}
 
-Run \`${self} ${name} COMMAND --help\` for details on a command.`;
+Run \`${cliName} ${name} COMMAND --help\` for details on a command.`;
   return { help, commands };
 }
 
@@ -85,12 +85,12 @@ interface LazyCommand {
 }
 
 /** A command with the one-line `summary` shown in command lists. */
-export type Listed<C = Command | LazyCommand> = C & { summary: string };
+export type WithSummary<C = Command | LazyCommand> = C & { summary: string };
 
 /** Formats commands and their summaries as two columns. */
-export function listOf(commands: CommandGroup["commands"]): string {
+export function formatCommandList(commands: CommandGroup["commands"]): string {
   const column = Math.max(...Object.keys(commands).map((name) => name.length)) + 5;
-  return glossary(
+  return formatDefinitionList(
     Object.entries(commands).map(([name, { summary }]) => [`  ${name}`, summary]),
     column,
   );

@@ -1,5 +1,5 @@
-import { type CommandGroup, listOf } from "./command.ts";
-import { self } from "./invocation.ts";
+import { type CommandGroup, formatCommandList } from "./command.ts";
+import { cliName } from "./invocation.ts";
 
 // Commands are loaded lazily for fast startup. Loading the embedded broker would more than double the load time of
 // `produce`.
@@ -34,7 +34,7 @@ const commands: CommandGroup["commands"] = {
   },
   completion: {
     summary: "generate a shell completion script",
-    load: () => import("./completion.ts").then((module) => module.completionOf(danube)),
+    load: () => import("./completion.ts").then((module) => module.createCompletionCommand(rootCommand)),
   },
   broker: {
     summary: "run the embedded broker",
@@ -46,14 +46,14 @@ const commands: CommandGroup["commands"] = {
   },
 };
 
-const help = `${self} COMMAND [OPTIONS]
+const help = `${cliName} COMMAND [OPTIONS]
 
-${listOf(commands)}
+${formatCommandList(commands)}
 
-Run \`${self} help COMMAND\` or \`${self} COMMAND --help\` for details on a command.
-Run \`${self} --version\` to print the version.
+Run \`${cliName} help COMMAND\` or \`${cliName} COMMAND --help\` for details on a command.
+Run \`${cliName} --version\` to print the version.
 
 Exit codes: 0 success, 1 failure, 2 usage error, 130 interrupted.`;
 
 /** The root command. */
-export const danube: CommandGroup = { help, commands };
+export const rootCommand: CommandGroup = { help, commands };

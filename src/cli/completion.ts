@@ -1,20 +1,24 @@
-import { type Command, type CommandGroup, command } from "./command.ts";
-import { bash } from "./completion/bash.ts";
-import { type Place, placesOf } from "./completion/command-tree.ts";
-import { fish } from "./completion/fish.ts";
-import { zsh } from "./completion/zsh.ts";
-import { self } from "./invocation.ts";
+import { type Command, type CommandGroup, defineCommand } from "./command.ts";
+import { generateBashScript } from "./completion/bash.ts";
+import { type CommandNode, loadCommandNodes } from "./completion/command-tree.ts";
+import { generateFishScript } from "./completion/fish.ts";
+import { generateZshScript } from "./completion/zsh.ts";
+import { cliName } from "./invocation.ts";
 import { print } from "./output.ts";
 import { UsageError } from "./usage.ts";
 
-const shells: Readonly<Record<string, (places: readonly Place[]) => string>> = { bash, zsh, fish };
+const generators: Readonly<Record<string, (nodes: readonly CommandNode[]) => string>> = {
+  bash: generateBashScript,
+  zsh: generateZshScript,
+  fish: generateFishScript,
+};
 
 /** Creates the `danube completion` command, which generates scripts from the option tables of all commands. */
-export function completionOf(danube: CommandGroup): Command {
-  return command({
+export function createCompletionCommand(root: CommandGroup): Command {
+  return defineCommand({
     name: "completion",
     arguments: ["SHELL"],
-    about: `
+    description: `
 Print a script that completes commands, options and option values in bash, zsh or fish.
 
   bash: eval "$(danube completion bash)"        in ~/.bashrc
@@ -22,18 +26,18 @@ Print a script that completes commands, options and option values in bash, zsh o
   fish: danube completion fish | source         in ~/.config/fish/config.fish`,
     options: {},
     async run(_, [shell = ""]) {
-      const script = Object.hasOwn(shells, shell) ? shells[shell] : undefined;
-      if (!script) {
-        throw new UsageError(`SHELL must be one of ${Object.keys(shells).join(", ")}`);
+      const generate = Object.hasOwn(generators, shell) ? generators[shell] : undefined;
+      if (!generate) {
+        throw new UsageError(`SHELL must be one of ${Object.keys(generators).join(", ")}`);
       }
-      print(renamed(script(await placesOf(danube))));
+      print(replaceCommandName(generate(await loadCommandNodes(root))));
       return 0;
     },
   });
 }
 
-/** Replaces `danube` in a completion script with the name that the CLI was invoked with, such as `danube-js`. */
-function renamed(script: string): string {
-  const [, name = "danube"] = /^(?:\w+ )?([\w-]+)$/.exec(self) ?? [];
+/** Replaces `root` in a completion script with the name that the CLI was invoked with, such as `danube-js`. */
+function replaceCommandName(script: string): string {
+  const [, name = "danube"] = /^(?:\w+ )?([\w-]+)$/.exec(cliName) ?? [];
   return script.replace(/_danube/g, `_${name.replace("-", "_")}`).replace(/(?<![\w-])danube(?![\w-])/g, name);
 }

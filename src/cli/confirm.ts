@@ -3,10 +3,10 @@ import { createInterface } from "node:readline";
 import { escapeControls } from "./output.ts";
 import { UsageError } from "./usage.ts";
 
-const yes = { yes: { type: "boolean", short: "y", help: "skip the confirmation prompt" } } as const;
+const yesOption = { yes: { type: "boolean", short: "y", help: "skip the confirmation prompt" } } as const;
 
-/** The `--yes` option, for commands that call {@link isConfirmed}. */
-export const confirmOptions: typeof yes = yes;
+/** The `--yes` option, for commands that call {@link confirmAction}. */
+export const confirmOptions: typeof yesOption = yesOption;
 
 interface Terminal {
   readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean };
@@ -14,11 +14,11 @@ interface Terminal {
 }
 
 /**
- * Prompts for confirmation of the irreversible action described by `what`, unless `--yes` is set. Throws if a prompt is
+ * Prompts for confirmation of the irreversible action described by `description`, unless `--yes` is set. Throws if a prompt is
  * needed and there is no terminal.
  */
-export async function isConfirmed(
-  what: string,
+export async function confirmAction(
+  description: string,
   values: { yes?: boolean | undefined },
   { input, output }: Terminal = { input: process.stdin, output: process.stderr },
 ): Promise<boolean> {
@@ -26,9 +26,9 @@ export async function isConfirmed(
     return true;
   }
   if (!input.isTTY || !output.isTTY) {
-    throw new UsageError(`${what}. Cannot prompt in non-interactive mode; pass --yes`);
+    throw new UsageError(`${description}. Cannot prompt in non-interactive mode; pass --yes`);
   }
-  output.write(`${escapeControls(what)}. Continue? [y/N] `);
+  output.write(`${escapeControls(description)}. Continue? [y/N] `);
   const lines = createInterface({ input });
   try {
     for await (const line of lines) {

@@ -1,14 +1,14 @@
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import type { ConnectOptions } from "../client/options.ts";
-import { listedIn, resolveSeeds } from "../cluster/routing/brokers-option.ts";
+import { resolveSeeds, splitAddresses } from "../cluster/routing/brokers-option.ts";
 import { connect, type Danube } from "../entries/main.ts";
 import type { TlsOptions } from "../transport/transport-options.ts";
 import { generations } from "../wire/generation.ts";
-import { inFlags } from "./error-messages.ts";
-import { tellTrouble } from "./event-reporter.ts";
+import { toCliMessage } from "./error-messages.ts";
+import { createEventReporter } from "./event-reporter.ts";
 import type { Values } from "./options.ts";
-import { checked, oneOf, UsageError, unreadableFile } from "./usage.ts";
+import { parseChoice, UsageError, unreadableFileError, withUsageErrors } from "./usage.ts";
 
 const seedOptions = {
   broker: {
@@ -53,7 +53,7 @@ export const accessOptions = {
   },
 } as const;
 
-const rareOptions = {
+const advancedOptions = {
   "api-key": {
     type: "string",
     value: "KEY",
@@ -68,16 +68,16 @@ const rareOptions = {
 } as const;
 
 /** The options of every command that connects to brokers as a client. */
-export const connectionOptions: typeof seedOptions & typeof accessOptions & typeof rareOptions = {
+export const connectionOptions: typeof seedOptions & typeof accessOptions & typeof advancedOptions = {
   ...seedOptions,
   ...accessOptions,
-  ...rareOptions,
+  ...advancedOptions,
 };
 
 export type ConnectionValues = Values<typeof connectionOptions>;
 
 /** The `--admin` option, for brokers whose admin port cannot be discovered. */
-export const ownPortOption = {
+export const adminUrlOption = {
   admin: {
     type: "string",
     value: "URL",
@@ -86,7 +86,7 @@ export const ownPortOption = {
 } as const;
 
 /** The {@link ConnectOptions} that {@link accessOptions} control. */
-interface Access {
+interface AccessSettings {
   token: string | undefined;
   tls: TlsOptions | undefined;
   allowInsecure: boolean | undefined;
@@ -94,23 +94,23 @@ interface Access {
 }
 
 /** Creates a client from the command line options. Warnings and connection problems go to standard error. */
-export function connectTo(values: ConnectionValues, more: Partial<ConnectOptions> = {}): Promise<Danube> {
-  return checked(() => {
-    const options = { ...connectOptions(values), ...more };
-    return connect({ onEvent: tellTrouble(options.createTimeoutMs), ...options });
+export function connectClient(values: ConnectionValues, overrides: Partial<ConnectOptions> = {}): Promise<Danube> {
+  return withUsageErrors(() => {
+    const options = { ...resolveConnectOptions(values), ...overrides };
+    return connect({ onEvent: createEventReporter(options.createTimeoutMs), ...options });
   });
 }
 
 /** The brokers specified with `--broker` or `DANUBE_URL`, if any. */
-export function namedBrokers({ broker }: Values<typeof seedOptions>): readonly string[] | undefined {
-  const listed = listedIn(process.env["DANUBE_URL"] ?? "");
-  return broker ?? (listed.length > 0 ? listed : undefined);
+export function configuredBrokers({ broker }: Values<typeof seedOptions>): readonly string[] | undefined {
+  const envUrls = splitAddresses(process.env["DANUBE_URL"] ?? "");
+  return broker ?? (envUrls.length > 0 ? envUrls : undefined);
 }
 
-export function connectOptions(values: ConnectionValues): ConnectOptions {
-  const brokers = namedBrokers(values) ?? ["http://127.0.0.1:6650"];
-  const access = accessOf(values, brokers);
-  urlsOf(values, brokers, access);
+export function resolveConnectOptions(values: ConnectionValues): ConnectOptions {
+  const brokers = configuredBrokers(values) ?? ["http://127.0.0.1:6650"];
+  const access = resolveAccess(values, brokers);
+  resolveBrokerUrls(values, brokers, access);
   // Flags take precedence over environment variables.
   const token = values["api-key"] && values.token === undefined ? undefined : access.token;
   return {
@@ -118,57 +118,62 @@ export function connectOptions(values: ConnectionValues): ConnectOptions {
     ...access,
     token,
     apiKey: values["api-key"] ?? (token === undefined ? process.env["DANUBE_API_KEY"] || undefined : undefined),
-    protocol: oneOf("protocol", values.protocol, generations),
+    protocol: parseChoice("protocol", values.protocol, generations),
     gateway: values.gateway,
   };
 }
 
 /** Resolves the credentials and TLS settings for the servers at `urls`. */
-export function accessOf(values: Values<typeof accessOptions>, urls: readonly string[]): Access {
+export function resolveAccess(values: Values<typeof accessOptions>, urls: readonly string[]): AccessSettings {
   // TLS environment variables apply to every invocation, so ignore them for plaintext brokers.
-  const isPlain = urls.flatMap(listedIn).every((url) => /^http:/i.test(url));
-  const pem = (option: "tls-ca" | "tls-cert" | "tls-key") => {
+  const isPlaintext = urls.flatMap(splitAddresses).every((url) => /^http:/i.test(url));
+  const loadPem = (option: "tls-ca" | "tls-cert" | "tls-key") => {
     const variable = `DANUBE_${option.toUpperCase().replace("-", "_")}`;
-    const given = values[option];
-    return given === undefined
-      ? readPem(variable, isPlain ? undefined : process.env[variable] || undefined)
-      : readPem(`--${option}`, given);
+    const file = values[option];
+    return file === undefined
+      ? readPem(variable, isPlaintext ? undefined : process.env[variable] || undefined)
+      : readPem(`--${option}`, file);
   };
-  const tls = { ca: pem("tls-ca"), cert: pem("tls-cert"), key: pem("tls-key"), serverName: values["tls-server-name"] };
+  const tls = {
+    ca: loadPem("tls-ca"),
+    cert: loadPem("tls-cert"),
+    key: loadPem("tls-key"),
+    serverName: values["tls-server-name"],
+  };
   const hasTls = Object.values(tls).some((value) => value !== undefined);
   const passphrase = process.env["DANUBE_TLS_PASSPHRASE"] || undefined;
   return {
     token: values.token ?? (process.env["DANUBE_TOKEN"] || undefined),
     tls: hasTls ? { ...tls, ...(tls.key !== undefined && passphrase !== undefined && { passphrase }) } : undefined,
     allowInsecure: values["allow-insecure"],
-    mapBrokerUrl: values["map-broker"] && mapping(values["map-broker"]),
+    mapBrokerUrl: values["map-broker"] && parseBrokerMapping(values["map-broker"]),
   };
 }
 
 /** Normalizes broker URLs. If a URL is invalid, the error names the flag or environment variable that supplied it. */
-export function urlsOf(
+export function resolveBrokerUrls(
   { broker }: Values<typeof seedOptions>,
   brokers: readonly string[],
-  { tls }: Pick<Access, "tls">,
+  { tls }: Pick<AccessSettings, "tls">,
 ): string[] {
   try {
     return resolveSeeds(brokers, tls !== undefined);
   } catch (error) {
-    const from = broker ? "--broker" : "DANUBE_URL";
-    throw new UsageError(inFlags(error as Error, { brokers: from }));
+    const source = broker ? "--broker" : "DANUBE_URL";
+    throw new UsageError(toCliMessage(error as Error, { brokers: source }));
   }
 }
 
-function readPem(from: string, file: string | undefined): string | undefined {
+function readPem(source: string, file: string | undefined): string | undefined {
   try {
     return file === undefined ? undefined : readFileSync(file, "utf8");
   } catch (error) {
-    throw unreadableFile(from, file ?? "", error, "PEM file");
+    throw unreadableFileError(source, file ?? "", error, "PEM file");
   }
 }
 
 /** Parses `--map-broker` pairs into a function that rewrites advertised broker URLs, matching on host and port. */
-function mapping(pairs: readonly string[]): (url: string) => string {
+function parseBrokerMapping(pairs: readonly string[]): (url: string) => string {
   const addresses = new Map(
     pairs.map((pair) => {
       const [, from, to] = /^(?:https?:\/\/)?([^=/]+)\/?=(.+)$/.exec(pair) ?? [];

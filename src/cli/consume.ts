@@ -4,23 +4,29 @@ import type { Subscription } from "../consumer/subscription.ts";
 import { isDanubeError } from "../errors.ts";
 import { timeLimit } from "../lib/timeout.ts";
 import { subscriptionTypes } from "../protocol/subscription-type.ts";
-import { type Command, command } from "./command.ts";
-import { withNearAdmin } from "./companion-admin.ts";
-import { connectionOptions, connectTo, ownPortOption } from "./connection.ts";
-import { fields, formatOf, jsonLine, officialLine, visible } from "./consume/format.ts";
-import { lineSchemas } from "./consume/line-schemas.ts";
-import { decodingOf, type Payload, schemaForms } from "./consume/payload.ts";
-import { outputPipe } from "./consume/pipe.ts";
-import { prepareRange, rangeOf, rangeOptions } from "./consume/range.ts";
-import { forget, newName } from "./consume/temporary-subscription.ts";
+import { type Command, defineCommand } from "./command.ts";
+import { withCompanionAdmin } from "./companion-admin.ts";
+import { adminUrlOption, connectClient, connectionOptions } from "./connection.ts";
+import {
+  createJsonFormatter,
+  createTemplateFormatter,
+  escapeForTerminal,
+  formatOfficialJsonLine,
+  placeholders,
+} from "./consume/format.ts";
+import { createSchemaLookup } from "./consume/line-schemas.ts";
+import { type Payload, resolveDecoding, schemaForms } from "./consume/payload.ts";
+import { watchOutputPipe } from "./consume/pipe.ts";
+import { parseRange, prepareRange, rangeOptions } from "./consume/range.ts";
+import { deleteTemporarySubscription, generateSubscriptionName } from "./consume/temporary-subscription.ts";
 import { writeAll } from "./consume/write-all.ts";
-import { interrupted, onInterrupt } from "./interrupt.ts";
+import { interruptedExitCode, watchInterrupt } from "./interrupt.ts";
 import type { Values } from "./options.ts";
 import { printError } from "./output.ts";
-import { count } from "./progress.ts";
+import { formatCount } from "./progress.ts";
 import { protobufMessageOption } from "./schema-names.ts";
 import { openOutput } from "./stdout.ts";
-import { checked, duration, UsageError, wholeNumber } from "./usage.ts";
+import { parseDuration, parseInteger, UsageError, withUsageErrors } from "./usage.ts";
 
 const options = {
   subscription: {
@@ -89,7 +95,7 @@ const options = {
     value: "FORMAT",
     help: "output template, such as '%k: %s'; supports the escapes \\n, \\t, \\0 and \\x1f",
     forms: {
-      ...Object.fromEntries(Object.entries(fields).map(([field, [meaning]]) => [field, meaning])),
+      ...Object.fromEntries(Object.entries(placeholders).map(([field, [description]]) => [field, description])),
       "%{NAME}": "value of the attribute NAME",
     },
   },
@@ -112,13 +118,13 @@ const options = {
   },
   "protobuf-message": protobufMessageOption,
   quiet: { type: "boolean", short: "q", help: "print only errors and warnings to standard error" },
-  ...ownPortOption,
+  ...adminUrlOption,
 } as const;
 
-export const consume: Command = command({
+export const consume: Command = defineCommand({
   name: "consume",
   arguments: ["TOPIC"],
-  about: `
+  description: `
 Print the messages of a topic to standard output, one per line. By default, starts with the next published message and runs until Ctrl-C.
 
   danube consume /default/logs
@@ -135,8 +141,8 @@ command stops and unread messages remain available to other consumers.`,
 type ConsumeValues = Values<typeof options & typeof connectionOptions>;
 
 async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<number> {
-  const { subscription: given, quiet, json } = values;
-  const own = given === undefined;
+  const { subscription: subscriptionName, quiet, json } = values;
+  const isTemporary = subscriptionName === undefined;
   if (json && (values.format ?? values.delimiter) !== undefined) {
     throw new UsageError("--json cannot be used with --format or --delimiter");
   }
@@ -146,87 +152,96 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
   if (values["avro-decimals"] !== undefined && !/^(topic|avro)/.test(values.schema ?? "")) {
     throw new UsageError("--avro-decimals requires --schema topic or --schema avro:SUBJECT");
   }
-  const limit = wholeNumber("count", values.count, 1) ?? (wholeNumber("limit", values.limit, 0) || undefined);
-  const least = values["require-count"] ? limit : 0;
-  if (least === undefined) {
+  const limit = parseInteger("count", values.count, 1) ?? (parseInteger("limit", values.limit, 0) || undefined);
+  const requiredCount = values["require-count"] ? limit : 0;
+  if (requiredCount === undefined) {
     throw new UsageError("--require-count requires --count");
   }
-  const range = rangeOf(values, own);
+  const range = parseRange(values, isTemporary);
   const type =
     (values.type === "fail-over" ? "failover" : values.type) ??
-    (own ? "exclusive" : values.keys ? "key-shared" : "shared");
-  const text = formatOf(values.format, values.delimiter);
-  const forMs = duration("for", values.for);
-  const reading = {
+    (isTemporary ? "exclusive" : values.keys ? "key-shared" : "shared");
+  const formatText = createTemplateFormatter(values.format, values.delimiter);
+  const durationMs = parseDuration("for", values.for);
+  const readOptions = {
     limit,
-    idleMs: duration("idle", values.idle),
+    idleMs: parseDuration("idle", values.idle),
     keepGoing: values["keep-going"] ?? false,
     // A temporary subscription has no other consumers, so filter keys locally. This avoids key-shared bugs in brokers.
-    wants: own && type !== "key-shared" ? keyFilter(values.keys) : () => true,
+    filter: isTemporary && type !== "key-shared" ? createKeyFilter(values.keys) : () => true,
   };
-  const createTimeoutMs = wholeNumber("timeout-ms", values["timeout-ms"], 1) ?? timeToSubscribe(forMs);
-  const subscribing = {
+  const createTimeoutMs = parseInteger("timeout-ms", values["timeout-ms"], 1) ?? subscribeTimeoutFor(durationMs);
+  const subscribeOptions = {
     topic,
-    subscription: given ?? newName(),
+    subscription: subscriptionName ?? generateSubscriptionName(),
     type,
     from: range.from,
     name: values.name,
-    keys: type === "key-shared" || !own ? values.keys : undefined,
-    partitions: values.partition?.map((number) => wholeNumber("partition", number, 0) as number),
+    keys: type === "key-shared" || !isTemporary ? values.keys : undefined,
+    partitions: values.partition?.map((number) => parseInteger("partition", number, 0) as number),
     create: values.create && { dispatch: values.create },
   };
-  const tell = (line: string) => quiet || printError(line);
+  const log = (line: string) => quiet || printError(line);
 
-  process.on("SIGTSTP", refuse);
-  using interrupt = onInterrupt();
-  using pipe = outputPipe();
-  const stop = new AbortController();
-  for (const over of [interrupt.signal, pipe?.gone]) {
-    over?.addEventListener("abort", () => stop.abort());
+  process.on("SIGTSTP", rejectSuspend);
+  using interrupt = watchInterrupt();
+  using pipe = watchOutputPipe();
+  const controller = new AbortController();
+  for (const signal of [interrupt.signal, pipe?.readerExited]) {
+    signal?.addEventListener("abort", () => controller.abort());
   }
-  const danube = await connectTo(values, { createTimeoutMs });
+  const danube = await connectClient(values, { createTimeoutMs });
   try {
-    const { schema, isJson } = await checked(() => decodingOf(values, topic, danube));
+    const { schema, isJson } = await withUsageErrors(() => resolveDecoding(values, topic, danube));
     const end = await prepareRange(
-      (work) => withNearAdmin({ ...values, adminTimeoutMs: "10000" }, work),
-      subscribing,
+      (callback) => withCompanionAdmin({ ...values, adminTimeoutMs: "10000" }, callback),
+      subscribeOptions,
       range,
     );
-    const subscription = await checked(() => danube.subscribe({ ...subscribing, schema, signal: stop.signal }));
+    const subscription = await withUsageErrors(() =>
+      danube.subscribe({ ...subscribeOptions, schema, signal: controller.signal }),
+    );
     const start = values.from ?? (range.last ? `the last ${range.last}` : "the next message");
-    tell(`subscribed to ${topic} ${own ? `from ${start}` : `as ${given} (${type})`}; press Ctrl-C to stop`);
-    const line = jsonLine(isJson);
-    const schemaOf = lineSchemas(danube.schemas);
+    log(
+      `subscribed to ${topic} ${isTemporary ? `from ${start}` : `as ${subscriptionName} (${type})`}; press Ctrl-C to stop`,
+    );
+    const formatJson = createJsonFormatter(isJson);
+    const schemaOf = createSchemaLookup(danube.schemas);
     // Omit the schema from the output if the payload is decoded, because the schema describes the encoded form.
-    const whole = async (message: Message<Payload>) => line(message, schema ? undefined : await schemaOf(message));
+    const formatJsonWithSchema = async (message: Message<Payload>) =>
+      formatJson(message, schema ? undefined : await schemaOf(message));
     const write = openOutput();
     const isSafe = values.raw || !process.stdout.isTTY;
-    const time = timeLimit(forMs ?? Number.POSITIVE_INFINITY, stop.signal);
+    const deadline = timeLimit(durationMs ?? Number.POSITIVE_INFINITY, controller.signal);
     const result = await writeAll(subscription as Subscription<Payload>, {
-      ...reading,
+      ...readOptions,
       end,
-      format: json ? whole : values.output === "jsonl" ? officialLine : text,
-      write: (data) => write(isSafe ? data : visible(data)),
+      format: json ? formatJsonWithSchema : values.output === "jsonl" ? formatOfficialJsonLine : formatText,
+      write: (data) => write(isSafe ? data : escapeForTerminal(data)),
       // No other consumer gets the unread messages of a temporary subscription, so there is no need to track them.
-      taken: own ? undefined : pipe?.taken,
-      signal: time.signal,
+      waitForDrain: isTemporary ? undefined : pipe?.waitForDrain,
+      signal: deadline.signal,
     }).finally(async () => {
-      time.end();
+      deadline.end();
       await subscription.close();
-      if (own) {
-        await forget(subscription, values);
+      if (isTemporary) {
+        await deleteTemporarySubscription(subscription, values);
       }
     });
-    if (result.hasReader && !pipe?.gone.aborted) {
-      tell(`${count(result.messages, "message")} from ${topic}`);
+    if (result.hasReader && !pipe?.readerExited.aborted) {
+      log(`${formatCount(result.messages, "message")} from ${topic}`);
     }
-    if (result.messages < least) {
-      printError(`danube: received ${result.messages} of ${least} messages (--require-count)`);
+    if (result.messages < requiredCount) {
+      printError(`danube: received ${result.messages} of ${requiredCount} messages (--require-count)`);
     }
-    return interrupt.signal.aborted ? interrupted : result.undecodable > 0 || result.messages < least ? 1 : 0;
+    return interrupt.signal.aborted
+      ? interruptedExitCode
+      : result.undecodable > 0 || result.messages < requiredCount
+        ? 1
+        : 0;
   } catch (error) {
-    if (isDanubeError(error) && error.code === "CANCELED" && (interrupt.signal.aborted || pipe?.gone.aborted)) {
-      return interrupt.signal.aborted ? interrupted : 0;
+    if (isDanubeError(error) && error.code === "CANCELED" && (interrupt.signal.aborted || pipe?.readerExited.aborted)) {
+      return interrupt.signal.aborted ? interruptedExitCode : 0;
     }
     throw error;
   } finally {
@@ -238,17 +253,17 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
  * Derives the subscribe timeout from `--for`, so that a short run does not wait a minute for the topic. The minimum of
  * 5 seconds is enough for healthy brokers.
  */
-function timeToSubscribe(forMs: number | undefined): number | undefined {
-  return forMs === undefined ? undefined : Math.min(60_000, Math.max(5_000, forMs));
+function subscribeTimeoutFor(durationMs: number | undefined): number | undefined {
+  return durationMs === undefined ? undefined : Math.min(60_000, Math.max(5_000, durationMs));
 }
 
 /** Ignores Ctrl-Z and prints a warning, because a stalled consumer blocks producers on Danube 0.15.1 and earlier. */
-function refuse(): void {
+function rejectSuspend(): void {
   printError("danube: cannot suspend: a stalled consumer would block the topic's producers; press Ctrl-C to stop");
 }
 
 /** Matches keys in the same way as a key-shared subscription. */
-function keyFilter(patterns: readonly string[] | undefined): (message: Message<Payload>) => boolean {
+function createKeyFilter(patterns: readonly string[] | undefined): (message: Message<Payload>) => boolean {
   const expressions = patterns?.map((pattern) => {
     const escaped = pattern.replace(/[\\^$.+()[\]{}|]/g, "\\$&");
     return new RegExp(`^${escaped.replaceAll("*", ".*").replaceAll("?", ".")}$`, "su");

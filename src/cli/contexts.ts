@@ -21,10 +21,10 @@ export const contextOptions: Options = {
 
 type Settings = Record<string, string | undefined>;
 
-const variable = (name: string) => process.env[name] || undefined;
-const fileOf = () =>
+const readEnv = (name: string) => process.env[name] || undefined;
+const contextsFilePath = () =>
   join(
-    variable("DANUBE_CONFIG_DIR") ?? join(variable("XDG_CONFIG_HOME") ?? join(homedir(), ".config"), "danube"),
+    readEnv("DANUBE_CONFIG_DIR") ?? join(readEnv("XDG_CONFIG_HOME") ?? join(homedir(), ".config"), "danube"),
     "contexts.toml",
   );
 
@@ -48,21 +48,21 @@ function readContexts(file: string): ContextsFile {
   }
 }
 
-function settingsIn(table: unknown): Settings {
+function toSettings(table: unknown): Settings {
   const scalars = Object.entries(Object(table)).filter(([, value]) => typeof value !== "object");
   return Object.fromEntries(scalars.map(([name, value]) => [name, String(value)]));
 }
 
-function settingsOf(given: string): Settings {
-  const { current, contexts = {} } = readContexts(fileOf());
-  const all = new Map(Object.entries(contexts).map(([name, table]) => [name, settingsIn(table)]));
-  const isCurrent = given === "current" && !all.has(given);
-  const name = isCurrent ? (variable("DANUBE_CONTEXT") ?? (current as string | undefined)) : given;
-  const settings = name ? all.get(name) : {};
-  const endpoint = (isCurrent && variable("DANUBE_ENDPOINT")) || settings?.["endpoint"];
+function loadSettings(requestedName: string): Settings {
+  const { current, contexts = {} } = readContexts(contextsFilePath());
+  const settingsByName = new Map(Object.entries(contexts).map(([name, table]) => [name, toSettings(table)]));
+  const isCurrent = requestedName === "current" && !settingsByName.has(requestedName);
+  const name = isCurrent ? (readEnv("DANUBE_CONTEXT") ?? (current as string | undefined)) : requestedName;
+  const settings = name ? settingsByName.get(name) : {};
+  const endpoint = (isCurrent && readEnv("DANUBE_ENDPOINT")) || settings?.["endpoint"];
   if (!settings || !endpoint) {
     throw new UsageError(
-      `--context: ${name === undefined ? "no current context" : "context not found"} in ${fileOf()}; available contexts: ${[...all.keys()].join(", ") || "none"}`,
+      `--context: ${name === undefined ? "no current context" : "context not found"} in ${contextsFilePath()}; available contexts: ${[...settingsByName.keys()].join(", ") || "none"}`,
     );
   }
   return { ...settings, endpoint };
@@ -72,39 +72,42 @@ function settingsOf(given: string): Settings {
  * Translates `--endpoint` and `--context` into connection options. As in the official CLI, flags override environment
  * variables, and environment variables override the context.
  */
-export function withContext({ endpoint, context, ...values }: Record<string, unknown>): Record<string, unknown> {
+export function applyContext({ endpoint, context, ...values }: Record<string, unknown>): Record<string, unknown> {
   if (endpoint !== undefined && values["broker"] !== undefined) {
     throw new UsageError("--endpoint and --broker are mutually exclusive");
   }
   if (context === undefined) {
     return endpoint === undefined ? values : { ...values, broker: [endpoint] };
   }
-  const settings = settingsOf(String(context));
-  const setting = (name: string) => variable(`DANUBE_${name.toUpperCase()}`) ?? settings[name];
+  const settings = loadSettings(String(context));
+  const getSetting = (name: string) => readEnv(`DANUBE_${name.toUpperCase()}`) ?? settings[name];
   const url = String(endpoint ?? settings["endpoint"]);
   const isSecure =
-    /^(true|1)$/.test(setting("tls") ?? "") || url.startsWith("https:") || setting("tls_ca") !== undefined;
+    /^(true|1)$/.test(getSetting("tls") ?? "") || url.startsWith("https:") || getSetting("tls_ca") !== undefined;
   const tls = {
-    "tls-ca": setting("tls_ca"),
-    "tls-cert": setting("tls_cert"),
-    "tls-key": setting("tls_key"),
-    "tls-server-name": setting("tls_domain"),
+    "tls-ca": getSetting("tls_ca"),
+    "tls-cert": getSetting("tls_cert"),
+    "tls-key": getSetting("tls_key"),
+    "tls-server-name": getSetting("tls_domain"),
   };
   return {
     broker: [isSecure ? url.replace(/^(https?:\/\/)?/, "https://") : url],
-    token: setting("token"),
+    token: getSetting("token"),
     ...(isSecure && tls),
     ...values,
   };
 }
 
 /** Warns if the CLI falls back to the default broker while the official CLI is configured to use a different broker. */
-export function hintAtContext({ broker, admin }: Record<string, unknown>): void {
+export function warnOfUnusedContext({ broker, admin }: Record<string, unknown>): void {
   try {
-    const isNamed = broker ?? admin ?? variable("DANUBE_URL") ?? variable("DANUBE_ADMIN_URL");
-    if (!isNamed && !/^http:\/\/(127\.0\.0\.1|localhost):6650\/?$/.test(settingsOf("current")["endpoint"] ?? "")) {
-      const which = variable("DANUBE_ENDPOINT") ? "DANUBE_ENDPOINT" : "the current context of the official Danube CLI";
-      printError(`danube: ${which} does not point to the default local broker; pass --context current to use it`);
+    const explicitUrl = broker ?? admin ?? readEnv("DANUBE_URL") ?? readEnv("DANUBE_ADMIN_URL");
+    if (
+      !explicitUrl &&
+      !/^http:\/\/(127\.0\.0\.1|localhost):6650\/?$/.test(loadSettings("current")["endpoint"] ?? "")
+    ) {
+      const source = readEnv("DANUBE_ENDPOINT") ? "DANUBE_ENDPOINT" : "the current context of the official Danube CLI";
+      printError(`danube: ${source} does not point to the default local broker; pass --context current to use it`);
     }
   } catch {
     // No usable current context.

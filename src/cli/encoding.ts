@@ -3,7 +3,7 @@ import { concat } from "../lib/bytes.ts";
 import { UsageError } from "./usage.ts";
 
 /** Magic numbers of unsupported file formats, with advice for each. */
-const noText: readonly [begin: readonly number[], what: string, remedy: (file: string) => string][] = [
+const unsupportedFormats: readonly [begin: readonly number[], what: string, remedy: (file: string) => string][] = [
   [[0x1f, 0x8b], "gzip-compressed", (file) => `pipe it through "gunzip -c ${file}"`],
   [[0x28, 0xb5, 0x2f, 0xfd], "zstd-compressed", (file) => `pipe it through "zstd -dc ${file}"`],
   [[0xfd, 0x37, 0x7a, 0x58, 0x5a], "xz-compressed", (file) => `pipe it through "xz -dc ${file}"`],
@@ -15,7 +15,7 @@ const noText: readonly [begin: readonly number[], what: string, remedy: (file: s
 ];
 
 /** Number of bytes to buffer before detecting the format. A newline triggers detection earlier. */
-const enough = 8;
+const minDetectionBytes = 8;
 /** Maximum number of bytes that are inspected to detect UTF-16 without a BOM. */
 const sampleBytes = 4_096;
 
@@ -42,7 +42,7 @@ export function checkEncoding(name: string): void {
  * zero bytes, throws for known binary formats, and leaves other input unchanged. If `encoding` is `"binary"`, leaves
  * all input unchanged.
  */
-export async function* decoded(
+export async function* transcodeToUtf8(
   name: string,
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   encoding?: string,
@@ -55,34 +55,34 @@ export async function* decoded(
   let unread: Uint8Array = new Uint8Array();
   for await (const chunk of chunks) {
     unread = concat([unread, chunk]);
-    if (!decoder && unread.length < enough && !unread.includes(0x0a)) {
+    if (!decoder && unread.length < minDetectionBytes && !unread.includes(0x0a)) {
       continue;
     }
-    decoder ??= decoderOf(name, unread, encoding);
+    decoder ??= selectDecoder(name, unread, encoding);
     yield decoder.decode(unread);
     unread = new Uint8Array();
   }
-  decoder ??= decoderOf(name, unread, encoding);
+  decoder ??= selectDecoder(name, unread, encoding);
   yield concat([decoder.decode(unread), decoder.end()]);
 }
 
-function decoderOf(name: string, head: Uint8Array, encoding: string | undefined): Decoder {
-  const found = noText.find(([begin]) => begin.every((byte, i) => head[i] === byte));
-  if (found && encoding === undefined) {
-    const [, what, remedy] = found;
-    throw new Error(`${name} is ${what}; ${remedy(name)}`);
+function selectDecoder(name: string, head: Uint8Array, encoding: string | undefined): Decoder {
+  const unsupported = unsupportedFormats.find(([magic]) => magic.every((byte, i) => head[i] === byte));
+  if (unsupported && encoding === undefined) {
+    const [, description, hint] = unsupported;
+    throw new Error(`${name} is ${description}; ${hint(name)}`);
   }
-  const label = encoding ?? (utf16Of(head) || "utf-8");
-  return encoding === undefined && label === "utf-8" ? unmarked(head) : converter(name, label);
+  const label = encoding ?? (detectUtf16(head) || "utf-8");
+  return encoding === undefined && label === "utf-8" ? createBomStripper(head) : createTranscoder(name, label);
 }
 
 /** Strips a UTF-8 BOM. The remaining bytes are not validated. */
-function unmarked(head: Uint8Array): Decoder {
-  let mark = head[0] === 0xef && head[1] === 0xbb && head[2] === 0xbf ? 3 : 0;
+function createBomStripper(head: Uint8Array): Decoder {
+  let bomLength = head[0] === 0xef && head[1] === 0xbb && head[2] === 0xbf ? 3 : 0;
   return {
     decode(chunk) {
-      const text = mark === 0 ? chunk : chunk.subarray(mark);
-      mark = 0;
+      const text = bomLength === 0 ? chunk : chunk.subarray(bomLength);
+      bomLength = 0;
       return text;
     },
     end: () => new Uint8Array(),
@@ -91,7 +91,7 @@ function unmarked(head: Uint8Array): Decoder {
 
 const utf8 = new TextEncoder();
 
-function converter(name: string, label: string): Decoder {
+function createTranscoder(name: string, label: string): Decoder {
   const decoder = new TextDecoder(label, { fatal: true });
   const convert = (chunk?: Uint8Array) => {
     try {
@@ -104,7 +104,7 @@ function converter(name: string, label: string): Decoder {
 }
 
 /** Detects the UTF-16 byte order from a BOM, or from the zero bytes of ASCII characters. */
-function utf16Of(head: Uint8Array): string | undefined {
+function detectUtf16(head: Uint8Array): string | undefined {
   const [first, second] = head;
   if (first === 0xff && second === 0xfe) {
     return "utf-16le";
@@ -127,7 +127,9 @@ function utf16Of(head: Uint8Array): string | undefined {
     return low > 0 ? "utf-16le" : "utf-16be";
   }
   // Non-Latin UTF-16 text has few zero bytes, at both even and odd offsets, so try decoding it in both byte orders.
-  const [label, ...others] = isUtf8(sample) ? [] : ["utf-16le", "utf-16be"].filter((one) => isPlainText(one, sample));
+  const [label, ...others] = isUtf8(sample)
+    ? []
+    : ["utf-16le", "utf-16be"].filter((candidate) => isPlainText(candidate, sample));
   return others.length === 0 ? label : undefined;
 }
 

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { detailsOf, type ErrorDetails } from "../lib/error-details.ts";
-import { self } from "./invocation.ts";
+import { cliName } from "./invocation.ts";
 
 /** Maps library options to their CLI names. Options that are not listed map to their name in kebab case. */
 const flags: Readonly<Record<string, string>> = {
@@ -23,7 +23,10 @@ const flags: Readonly<Record<string, string>> = {
  * Returns the message of a library error or warning, with option names replaced by CLI flags. `sources` overrides the
  * flag for options whose value came from elsewhere, such as an environment variable.
  */
-export function inFlags(error: { readonly message: string }, sources: Readonly<Record<string, string>> = {}): string {
+export function toCliMessage(
+  error: { readonly message: string },
+  sources: Readonly<Record<string, string>> = {},
+): string {
   const { invalidTopic, isTopicMissing, timeout } = detailsOf(error);
   const suggestion = invalidTopic === undefined ? undefined : suggestTopic(invalidTopic);
   if (suggestion) {
@@ -41,28 +44,28 @@ export function inFlags(error: { readonly message: string }, sources: Readonly<R
     }
   }
   if (isTopicMissing) {
-    message += `; create it with ${self} topics create`;
+    message += `; create it with ${cliName} topics create`;
   }
   return isInstalledGlobally() ? message.replaceAll("npm install ", "npm install -g ") : message;
 }
 
 /** Returns an error and all of its causes, including those in an `AggregateError`. */
 export function causesOf(error: unknown): unknown[] {
-  const found = new Set([error]);
-  for (const current of found) {
+  const causes = new Set([error]);
+  for (const current of causes) {
     const { cause, errors } = Object(current) as Partial<AggregateError>;
     for (const next of [cause ?? [], errors ?? []].flat()) {
-      found.add(next);
+      causes.add(next);
     }
   }
-  return [...found];
+  return [...causes];
 }
 
 function flagOf(option: string, sources: Readonly<Record<string, string>>): string {
   const name = option.replace(/\[\d+\]$/, "");
-  const known = sources[name] ?? flags[name];
-  if (known !== undefined) {
-    return known;
+  const flag = sources[name] ?? flags[name];
+  if (flag !== undefined) {
+    return flag;
   }
   // A nested value, such as a single entry of `attributes`, has no flag of its own.
   const hasFlag = /^(tls\.)?\w+$/.test(name);
@@ -75,10 +78,10 @@ function describeTimeout({ operation, ms }: NonNullable<ErrorDetails["timeout"]>
 }
 
 /** Completes a topic name that lacks its namespace or its leading slash. */
-function suggestTopic(given: string): string | undefined {
-  const [, parents = "default/", name] = /^\/?((?:[\w-][\w.-]*\/)+)?([\w-][\w.-]*)$/.exec(given) ?? [];
+function suggestTopic(topic: string): string | undefined {
+  const [, parents = "default/", name] = /^\/?((?:[\w-][\w.-]*\/)+)?([\w-][\w.-]*)$/.exec(topic) ?? [];
   const suggestion = `/${parents}${name}`;
-  return name === undefined || suggestion === given ? undefined : suggestion;
+  return name === undefined || suggestion === topic ? undefined : suggestion;
 }
 
 /** Checks whether the package is installed globally, that is, in a `node_modules` that belongs to no project. */

@@ -1,4 +1,4 @@
-import { self } from "./invocation.ts";
+import { cliName } from "./invocation.ts";
 import type { Options } from "./options.ts";
 
 /** Terminal width that help is wrapped to. */
@@ -13,50 +13,55 @@ const textColumn = 27;
 export function wrap(text: string, indent: string = ""): string {
   const lines: string[] = [];
   let line = "";
-  const end = () => {
+  const flushLine = () => {
     if (line !== "") {
       lines.push(indent + line);
       line = "";
     }
   };
-  for (const given of text
+  for (const inputLine of text
     .trim()
-    .replace(/\bdanube(?= \w)/g, self)
+    .replace(/\bdanube(?= \w)/g, cliName)
     .split("\n")) {
-    if (given === "" || given.startsWith(" ")) {
-      end();
-      lines.push(given && indent + given);
+    if (inputLine === "" || inputLine.startsWith(" ")) {
+      flushLine();
+      lines.push(inputLine && indent + inputLine);
       continue;
     }
-    for (const word of given.split(/\s+/)) {
+    for (const word of inputLine.split(/\s+/)) {
       if (indent.length + line.length + 1 + word.length > width) {
-        end();
+        flushLine();
       }
       line += line === "" ? word : ` ${word}`;
     }
   }
-  end();
+  flushLine();
   return lines.join("\n");
 }
 
 /** Formats terms and descriptions as two columns. A term that is too long gets a separate line. */
-export function glossary(entries: readonly (readonly [word: string, meaning: string])[], column: number): string {
+export function formatDefinitionList(
+  entries: readonly (readonly [word: string, meaning: string])[],
+  column: number,
+): string {
   return entries
-    .map(([word, meaning]) => {
-      const text = wrap(meaning, " ".repeat(column));
-      return word.length < column ? word + text.slice(word.length) : `${word}\n${text}`;
+    .map(([term, description]) => {
+      const text = wrap(description, " ".repeat(column));
+      return term.length < column ? term + text.slice(term.length) : `${term}\n${text}`;
     })
     .join("\n");
 }
 
 /** Formats the options section of a command's help. */
-export function optionHelp(options: Options): string {
+export function formatOptionHelp(options: Options): string {
   return Object.entries(options)
     .map(([name, { short, value, help, choices, forms, heading }]) => {
-      const word = `  ${short ? `-${short},` : "   "} --${name}${value ? ` ${value}` : ""}`;
+      const term = `  ${short ? `-${short},` : "   "} --${name}${value ? ` ${value}` : ""}`;
       const text = choices ? help.replace(/(?= \((?:broker )?default)|$/, `: ${choices.join(", ")}`) : help;
-      const inner = Object.entries(forms ?? {}).map(([form, meaning]) => [`${" ".repeat(8)}${form}`, meaning] as const);
-      const lines = glossary([[word, text], ...inner], textColumn);
+      const formEntries = Object.entries(forms ?? {}).map(
+        ([form, description]) => [`${" ".repeat(8)}${form}`, description] as const,
+      );
+      const lines = formatDefinitionList([[term, text], ...formEntries], textColumn);
       return heading ? `\n${heading}:\n${lines}` : lines;
     })
     .join("\n");

@@ -5,7 +5,7 @@ import { pipeline } from "node:stream";
 import { promisify } from "node:util";
 import { createGunzip } from "node:zlib";
 import { DanubeError } from "../errors.ts";
-import { decoded } from "./encoding.ts";
+import { transcodeToUtf8 } from "./encoding.ts";
 
 /** An input stream of a command. */
 export interface Input {
@@ -31,22 +31,22 @@ export async function open(file: string): Promise<Input> {
 }
 
 /** Decompresses the stream if it starts with the gzip magic number. Otherwise passes it through. */
-export async function* gunzipped(
+export async function* gunzipIfCompressed(
   name: string,
   chunks: AsyncGenerator<Uint8Array>,
   onCompressed: () => void,
 ): AsyncGenerator<Uint8Array> {
   const { value: first = new Uint8Array() } = await chunks.next();
-  const all = (async function* () {
+  const allChunks = (async function* () {
     yield first;
     yield* chunks;
   })();
   if (first[0] !== 0x1f || first[1] !== 0x8b) {
-    return yield* all;
+    return yield* allChunks;
   }
   onCompressed();
   try {
-    yield* pipeline(all, createGunzip(), () => {});
+    yield* pipeline(allChunks, createGunzip(), () => {});
   } catch (cause) {
     throw new Error(`${name} is truncated or corrupt (gzip: ${(cause as Error).message})`, { cause });
   }
@@ -55,21 +55,21 @@ export async function* gunzipped(
 /** Reads a non-empty schema definition from a file or `-`. A binary Protobuf descriptor set is returned as base64. */
 export async function readDefinitionText(file: string): Promise<string> {
   const { name, chunks } = await open(file);
-  const data = await everything(chunks);
-  if (data[0] === 0x0a && data.some((byte) => byte > 0 && byte < 0x20 && !blanks.includes(byte))) {
+  const data = await readAll(chunks);
+  if (data[0] === 0x0a && data.some((byte) => byte > 0 && byte < 0x20 && !whitespaceBytes.includes(byte))) {
     return Buffer.from(data).toString("base64");
   }
-  const text = textOf(name, await everything(decoded(name, [data])));
+  const text = decodeUtf8(name, await readAll(transcodeToUtf8(name, [data])));
   if (text.trim() === "") {
     throw new Error(`${name} is empty`);
   }
   return text;
 }
 
-const blanks: readonly number[] = [...Buffer.from("\t\n\v\f\r")];
+const whitespaceBytes: readonly number[] = [...Buffer.from("\t\n\v\f\r")];
 
 /** Reads a whole stream. Throws if it exceeds `maxBytes`. */
-export async function everything(
+export async function readAll(
   source: AsyncIterable<Uint8Array>,
   maxBytes: number = Number.POSITIVE_INFINITY,
 ): Promise<Uint8Array> {
@@ -78,7 +78,7 @@ export async function everything(
   for await (const chunk of source) {
     size += chunk.length;
     if (size > maxBytes) {
-      throw tooLong(maxBytes);
+      throw tooLargeError(maxBytes);
     }
     chunks.push(chunk);
   }
@@ -86,12 +86,12 @@ export async function everything(
 }
 
 /** Creates the error for oversized input. It omits the actual size, because reading stops at the limit. */
-export function tooLong(maxBytes: number): DanubeError {
+export function tooLargeError(maxBytes: number): DanubeError {
   const message = `message exceeds the size limit of ${maxBytes.toLocaleString("en")} bytes`;
   return new DanubeError("MESSAGE_TOO_LARGE", message, { outcome: "not-sent" });
 }
 
-function textOf(name: string, data: Uint8Array): string {
+function decodeUtf8(name: string, data: Uint8Array): string {
   try {
     return new TextDecoder("utf-8", { fatal: true }).decode(data);
   } catch {

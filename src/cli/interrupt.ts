@@ -6,23 +6,23 @@ export interface Interrupt extends Disposable {
 }
 
 /** The exit code of a command that was interrupted. */
-export const interrupted = 130;
+export const interruptedExitCode = 130;
 
-export function onInterrupt(): Interrupt {
-  const first = new AbortController();
-  const hear = () => {
-    if (first.signal.aborted) {
-      process.exit(interrupted);
+export function watchInterrupt(): Interrupt {
+  const controller = new AbortController();
+  const onSignal = () => {
+    if (controller.signal.aborted) {
+      process.exit(interruptedExitCode);
     }
-    first.abort();
+    controller.abort();
   };
-  process.on("SIGINT", hear);
-  process.on("SIGTERM", hear);
+  process.on("SIGINT", onSignal);
+  process.on("SIGTERM", onSignal);
   return {
-    signal: first.signal,
+    signal: controller.signal,
     [Symbol.dispose]() {
-      process.off("SIGINT", hear);
-      process.off("SIGTERM", hear);
+      process.off("SIGINT", onSignal);
+      process.off("SIGTERM", onSignal);
     },
   };
 }

@@ -1,7 +1,7 @@
 import process from "node:process";
 
 /** The temporary install directories of package runners such as `npx`, each with the runner's command prefix. */
-const passing: readonly (readonly [folder: RegExp, call: string])[] = [
+const packageRunners: readonly (readonly [folder: RegExp, call: string])[] = [
   [/[\\/]_npx[\\/]/, "npx "],
   [/[\\/]pnpm(-cache)?[\\/]dlx[\\/]/, "pnpm dlx "],
   [/[\\/]dlx-\d+[\\/]/, "yarn dlx "],
@@ -10,10 +10,10 @@ const passing: readonly (readonly [folder: RegExp, call: string])[] = [
 ];
 
 /** Returns the shell command that starts this CLI. `script` is the path of the running file or of a symlink to it. */
-export function callOf(script: string, env: Readonly<Record<string, string | undefined>>): string {
-  const [, call] = passing.find(([folder]) => folder.test(script)) ?? [];
-  if (call !== undefined) {
-    return `${call}@danube-messaging/client`;
+export function detectInvocation(script: string, env: Readonly<Record<string, string | undefined>>): string {
+  const [, prefix] = packageRunners.find(([folder]) => folder.test(script)) ?? [];
+  if (prefix !== undefined) {
+    return `${prefix}@danube-messaging/client`;
   }
   // On Windows and with pnpm, bin entries are wrapper scripts, so the invoked name is not available.
   const [, link, file] = /[\\/](?:(danube|danube-js|client)|(main\.js))$/.exec(script) ?? [];
@@ -23,4 +23,4 @@ export function callOf(script: string, env: Readonly<Record<string, string | und
 }
 
 /** The name of this CLI, for use in suggested commands. */
-export const self: string = callOf(process.argv[1] ?? "", process.env);
+export const cliName: string = detectInvocation(process.argv[1] ?? "", process.env);

@@ -1,20 +1,20 @@
 #!/usr/bin/env node
 /**
- * The `danube` CLI. Run this module instead of importing it.
+ * The `rootCommand` CLI. Run this module instead of importing it.
  *
  * @module
  */
 
 import process from "node:process";
 import type { Command, CommandGroup } from "./command.ts";
-import { danube } from "./commands.ts";
+import { rootCommand } from "./commands.ts";
 import { describeError } from "./describe-error.ts";
-import { self } from "./invocation.ts";
-import { inOwnWords, ofOtherProgram } from "./official-cli.ts";
+import { cliName } from "./invocation.ts";
+import { describeOfficialCommand, resolveAliases } from "./official-cli.ts";
 import { print, printError } from "./output.ts";
 import { watchOutput } from "./stdout.ts";
-import { similar } from "./suggestions.ts";
-import { nameIn, UsageError, withoutStrayCredentials } from "./usage.ts";
+import { findSimilar } from "./suggestions.ts";
+import { extractName, UsageError, withoutStrayCredentials } from "./usage.ts";
 import { version } from "./version.ts";
 
 // Polyfill the symbols that `using` declarations need. Early releases of Node 20 lack them.
@@ -25,7 +25,7 @@ for (const name of ["dispose", "asyncDispose"]) {
 }
 
 /** Maps command names from other tools to the command that this CLI suggests instead. */
-const otherNames: Readonly<Record<string, string>> = {
+const commandSuggestions: Readonly<Record<string, string>> = {
   publish: "produce",
   send: "produce",
   subscribe: "consume",
@@ -33,28 +33,30 @@ const otherNames: Readonly<Record<string, string>> = {
   tail: "consume",
 };
 
-const isHelp = (word: string | undefined) => word === "--help" || word === "-h";
+const isHelp = (arg: string | undefined) => arg === "--help" || arg === "-h";
 
-/** Runs the subcommand of `group` that `words` selects, and resolves with its exit code. `before` is the group path. */
-async function main(group: CommandGroup, words: string[], before: string[] = []): Promise<number> {
-  const [name, ...rest] = words;
+/** Runs the subcommand of `group` that `words` selects, and resolves with its exit code. `parentPath` is the group path. */
+async function main(group: CommandGroup, args: string[], parentPath: string[] = []): Promise<number> {
+  const [name, ...rest] = args;
   if (name === "help" && rest.length > 0) {
-    return main(group, [...rest.filter((word) => !isHelp(word)), "--help"], before);
+    return main(group, [...rest.filter((arg) => !isHelp(arg)), "--help"], parentPath);
   }
   if (name === undefined || isHelp(name) || name === "help") {
     print(group.help);
     return name === undefined ? 2 : 0;
   }
-  const path = [...before, name];
-  const named = Object.hasOwn(group.commands, name) ? group.commands[name] : undefined;
-  if (!named) {
-    const meant = similar(name, Object.keys(group.commands)) ?? (before.length === 0 ? otherNames[name] : undefined);
-    const what = name.startsWith("-") ? "option" : "command";
-    const otherHint = what === "option" ? "; options must follow the command" : "";
-    const hint = meant ? `; did you mean ${[...before, meant].join(" ")}?` : otherHint;
-    return misused(`unknown ${what} ${[...before, nameIn(name)].join(" ")}${hint}`, before);
+  const path = [...parentPath, name];
+  const entry = Object.hasOwn(group.commands, name) ? group.commands[name] : undefined;
+  if (!entry) {
+    const suggestion =
+      findSimilar(name, Object.keys(group.commands)) ??
+      (parentPath.length === 0 ? commandSuggestions[name] : undefined);
+    const kind = name.startsWith("-") ? "option" : "command";
+    const fallbackHint = kind === "option" ? "; options must follow the command" : "";
+    const hint = suggestion ? `; did you mean ${[...parentPath, suggestion].join(" ")}?` : fallbackHint;
+    return reportUsageError(`unknown ${kind} ${[...parentPath, extractName(name)].join(" ")}${hint}`, parentPath);
   }
-  const command = "load" in named ? await named.load() : named;
+  const command = "load" in entry ? await entry.load() : entry;
   return "commands" in command ? main(command, rest, path) : run(command, rest, path);
 }
 
@@ -68,7 +70,7 @@ async function run(command: Command, args: string[], path: string[]): Promise<nu
     return await command.run(args);
   } catch (error) {
     if (error instanceof UsageError) {
-      return misused(withoutStrayCredentials(error.message, args), path);
+      return reportUsageError(withoutStrayCredentials(error.message, args), path);
     }
     printError(`danube: ${describeError(error)}`);
     return 1;
@@ -76,24 +78,24 @@ async function run(command: Command, args: string[], path: string[]): Promise<nu
 }
 
 /** Prints a usage error and returns exit code 2. The full help is omitted, as it would scroll the error out of view. */
-function misused(message: string, path: string[]): number {
-  printError(`danube: ${message}\nRun \`${[self, ...path, "--help"].join(" ")}\` for usage`);
+function reportUsageError(message: string, path: string[]): number {
+  printError(`danube: ${message}\nRun \`${[cliName, ...path, "--help"].join(" ")}\` for usage`);
   return 2;
 }
 
 watchOutput();
-const words = inOwnWords(process.argv.slice(2));
-const foreign = ofOtherProgram(words);
-if (words[0] === "--version" || words[0] === "-v") {
+const argv = resolveAliases(process.argv.slice(2));
+const officialCliMessage = describeOfficialCommand(argv);
+if (argv[0] === "--version" || argv[0] === "-v") {
   print(version);
-} else if (foreign) {
-  process.exitCode = misused(foreign, []);
-} else if (words[0] === "__complete") {
-  const { namesAfter } = await import("./completion/names.ts");
-  print((await namesAfter(danube, words[1] ?? "")).join("\n"));
+} else if (officialCliMessage) {
+  process.exitCode = reportUsageError(officialCliMessage, []);
+} else if (argv[0] === "__complete") {
+  const { completeNames } = await import("./completion/names.ts");
+  print((await completeNames(rootCommand, argv[1] ?? "")).join("\n"));
 } else {
   process.exitCode = await import("../lib/node-version.ts").then(
-    () => main(danube, words),
+    () => main(rootCommand, argv),
     (error: unknown) => {
       printError(`danube: ${describeError(error)}`);
       return 1;

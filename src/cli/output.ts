@@ -1,5 +1,5 @@
 import process from "node:process";
-import { controlCharacters, withoutSecrets } from "../lib/safe-text.ts";
+import { controlCharacters, redactSecrets } from "../lib/safe-text.ts";
 
 // Sanitizes all CLI output except payloads, because names and errors come from brokers, files and other clients.
 
@@ -16,7 +16,7 @@ export function print(text: string): void {
 
 /** Writes a line to standard error. */
 export function printError(text: string): void {
-  console.error(escapeControls(withoutSecrets(text)));
+  console.error(escapeControls(redactSecrets(text)));
 }
 
 /** Pretty-prints JSON. Bigints become strings, because JSON parsers round large numbers. */

@@ -5,30 +5,30 @@ import type { ProducerOptions } from "../producer/options.ts";
 import type { Producer } from "../producer/types.ts";
 import { bytes } from "../schema/plain.ts";
 import type { Schema } from "../schema/schema.ts";
-import { type Command, command } from "./command.ts";
-import { connectionOptions, connectTo } from "./connection.ts";
-import type { SchemaOfLine } from "./consume/line-schemas.ts";
-import { interrupted } from "./interrupt.ts";
+import { type Command, defineCommand } from "./command.ts";
+import { connectClient, connectionOptions } from "./connection.ts";
+import type { DumpedSchema } from "./consume/line-schemas.ts";
+import { interruptedExitCode } from "./interrupt.ts";
 import type { Values } from "./options.ts";
 import { printError } from "./output.ts";
-import { type ColumnTypes, columnTypes } from "./produce/column-types.ts";
+import { type ColumnTypes, loadColumnTypes } from "./produce/column-types.ts";
 import type { Table } from "./produce/columns.ts";
 import { copyVersion } from "./produce/copied-schemas.ts";
 import { withLookahead } from "./produce/csv-sample.ts";
-import { columnsOf } from "./produce/header-columns.ts";
-import { readingOf, readingOptions } from "./produce/input-options.ts";
-import { keyOptions, lineKey } from "./produce/keys.ts";
-import { lineSchema, schemaOptions } from "./produce/line-schema.ts";
+import { matchColumns } from "./produce/header-columns.ts";
+import { inputOptions, resolveInputFormat } from "./produce/input-options.ts";
+import { createKeyExtractor, keyOptions } from "./produce/keys.ts";
+import { createLineSchema, schemaOptions } from "./produce/line-schema.ts";
 import { publish } from "./produce/publish.ts";
-import { checkJsonColumn, recordObjects } from "./produce/record-objects.ts";
-import { readSource, type Source, wholeFile, wholeSource } from "./produce/source.ts";
-import { checked, oneOf, UsageError, wholeNumber } from "./usage.ts";
+import { checkJsonColumn, createRecordConverter } from "./produce/record-objects.ts";
+import { createMessageSource, readSource, readWholeFile, type Source } from "./produce/source.ts";
+import { parseChoice, parseInteger, UsageError, withUsageErrors } from "./usage.ts";
 
 /** Maximum number of messages to read ahead. The limit is low because queued messages are still sent after Ctrl-C. */
 const maxQueued = 500;
 
 const options = {
-  ...readingOptions,
+  ...inputOptions,
   ...keyOptions,
   attribute: {
     type: "string",
@@ -77,10 +77,10 @@ const options = {
   ...connectionOptions,
 } as const;
 
-export const produce: Command = command({
+export const produce: Command = defineCommand({
   name: "produce",
   arguments: ["TOPIC", "[FILE|-]..."],
-  about: `
+  description: `
 Publish files or standard input to a topic, one message per line. Exits with status 0 if every line was acknowledged. On
 failure, reports which lines were published and how to resume.
 
@@ -92,18 +92,18 @@ failure, reports which lines were published and how to resume.
   run,
 });
 
-async function run(given: Values<typeof options>, [topic = "", ...files]: string[]): Promise<number> {
-  if (given.json && (given.format ?? given.message ?? given.file) !== undefined) {
+async function run(rawValues: Values<typeof options>, [topic = "", ...files]: string[]): Promise<number> {
+  if (rawValues.json && (rawValues.format ?? rawValues.message ?? rawValues.file) !== undefined) {
     throw new UsageError("--json cannot be used with --format, --message or --file");
   }
-  if (given.objects && (!given.header || given["strip-key"])) {
+  if (rawValues.objects && (!rawValues.header || rawValues["strip-key"])) {
     throw new UsageError("--objects requires --header and cannot be used with --strip-key");
   }
-  const values = { ...given, format: given.json ? "messages" : given.format };
+  const values = { ...rawValues, format: rawValues.json ? "messages" : rawValues.format };
   if (values.reliable && values["non-reliable"]) {
     throw new UsageError("--reliable and --non-reliable are mutually exclusive");
   }
-  const timeoutMs = wholeNumber("timeout-ms", values["timeout-ms"], 1) ?? 60_000;
+  const timeoutMs = parseInteger("timeout-ms", values["timeout-ms"], 1) ?? 60_000;
   const hasTypedColumns = values.header && !values["strip-key"] && /^(json|avro|proto)/.test(values.schema ?? "");
   if (values.decimal !== undefined && !hasTypedColumns) {
     throw new UsageError("--decimal requires --header and a JSON, Avro or Protobuf --schema, without --strip-key");
@@ -112,68 +112,76 @@ async function run(given: Values<typeof options>, [topic = "", ...files]: string
   // Each file has its own header and separator.
   const inputs = (files.length > 0 ? files : [undefined]).map((file, i) => {
     const table: Table = { hasHeader: values.header, wantsNames, decimal: values.decimal };
-    const keyOf = lineKey(values, table);
-    return { table, keyOf, open: sourceOf(i === 0 ? values : { ...values, "from-line": undefined }, file, table) };
+    const keyOf = createKeyExtractor(values, table);
+    return {
+      table,
+      keyOf,
+      open: createSourceOpener(i === 0 ? values : { ...values, "from-line": undefined }, file, table),
+    };
   });
-  const order = oneOf("order", values.order, ["partition", "key", "none"]);
+  const order = parseChoice("order", values.order, ["partition", "key", "none"]);
   const producerOptions: Omit<ProducerOptions<Uint8Array>, "schema"> = {
     topic,
     name: values.name,
-    partitions: wholeNumber("partitions", values.partitions, 1),
+    partitions: parseInteger("partitions", values.partitions, 1),
     dispatch: values.reliable ? "reliable" : values["non-reliable"] ? "non-reliable" : undefined,
     order,
-    maxInFlight: wholeNumber("max-in-flight", values["max-in-flight"], 1),
+    maxInFlight: parseInteger("max-in-flight", values["max-in-flight"], 1),
     maxQueuedMessages: maxQueued,
   };
-  const sending = {
-    attributes: attributes(values.attribute ?? []),
-    anyOrder: order === "none",
+  const publishOptions = {
+    attributes: parseAttributes(values.attribute ?? []),
+    isUnordered: order === "none",
     keepsTime: values.json,
     quiet: values.quiet ?? false,
     keepGoing: values["keep-going"] ?? false,
   };
-  const danube = await connectTo(values, { createTimeoutMs: timeoutMs, sendTimeoutMs: timeoutMs });
+  const danube = await connectClient(values, { createTimeoutMs: timeoutMs, sendTimeoutMs: timeoutMs });
   try {
     // Check the files before creating the producer, so that an unreadable file does not leave an unused topic behind.
     await Promise.all(files.slice(1).map((file) => file === "-" || access(file)));
-    const first = await inputs[0]?.open();
+    const firstSource = await inputs[0]?.open();
     const isDump = values.format === "messages";
-    const schema: Schema<Uint8Array> = (await lineSchema(values, { schemas: danube.schemas, say, isDump })) ?? bytes();
-    const types = wantsNames && (await columnTypes(schema, values["protobuf-message"]));
-    const producer = await checked(() => danube.createProducer({ ...producerOptions, schema }));
-    const producerOf = values.schema === undefined ? producersBySchema(danube, producerOptions, say) : undefined;
-    let code = 0;
-    for (const [i, { table, keyOf: plain, open }] of inputs.entries()) {
-      const source = (i === 0 && first) || (await open());
+    const schema: Schema<Uint8Array> =
+      (await createLineSchema(values, { schemas: danube.schemas, log, isDump })) ?? bytes();
+    const types = wantsNames && (await loadColumnTypes(schema, values["protobuf-message"]));
+    const producer = await withUsageErrors(() => danube.createProducer({ ...producerOptions, schema }));
+    const producerOf = values.schema === undefined ? createProducerCache(danube, producerOptions, log) : undefined;
+    let exitCode = 0;
+    for (const [i, { table, keyOf: extractKey, open }] of inputs.entries()) {
+      const source = (i === 0 && firstSource) || (await open());
       const groups = types ? withLookahead(source.groups, table, types) : source.groups;
-      const payloadOf = types && recordPayloads(source.name, table, types, values.objects);
-      const keyOf = payloadOf ? (line: Uint8Array) => ({ ...plain(line), data: payloadOf(line) }) : plain;
-      code = Math.max(code, await publish(producer, { ...source, groups }, { ...sending, keyOf, producerOf }));
-      if (i + 1 < files.length && (code === interrupted || (code > 0 && !sending.keepGoing))) {
-        say(`files not sent: ${files.slice(i + 1).join(", ")}; to resume, start with ${files[i]}`);
+      const payloadOf = types && createRecordEncoder(source.name, table, types, values.objects);
+      const keyOf = payloadOf ? (line: Uint8Array) => ({ ...extractKey(line), data: payloadOf(line) }) : extractKey;
+      exitCode = Math.max(
+        exitCode,
+        await publish(producer, { ...source, groups }, { ...publishOptions, keyOf, producerOf }),
+      );
+      if (i + 1 < files.length && (exitCode === interruptedExitCode || (exitCode > 0 && !publishOptions.keepGoing))) {
+        log(`files not sent: ${files.slice(i + 1).join(", ")}; to resume, start with ${files[i]}`);
         break;
       }
     }
-    return code;
+    return exitCode;
   } finally {
     await danube.close();
   }
 }
 
 /** Converts records to objects, unless the only column matches no field and so contains complete JSON values. */
-function recordPayloads(
+function createRecordEncoder(
   name: string,
   table: Table,
   types: ColumnTypes,
   wantsObjects: boolean | undefined,
 ): (record: Uint8Array) => Uint8Array {
-  const objectOf = recordObjects(table, types, (text) => say(`${name}: ${text}`));
+  const toObject = createRecordConverter(table, types, (text) => log(`${name}: ${text}`));
   let hasFields = wantsObjects;
   return (record) => {
     const { names = [] } = table;
-    hasFields ??= names.length > 1 || columnsOf(names, types).some((column) => column.types.length > 0);
+    hasFields ??= names.length > 1 || matchColumns(names, types).some((column) => column.types.length > 0);
     if (hasFields) {
-      return objectOf(record);
+      return toObject(record);
     }
     checkJsonColumn(record);
     return record;
@@ -181,61 +189,65 @@ function recordPayloads(
 }
 
 /** Returns a function that opens the input: `file`, `--message` or `--file`. */
-function sourceOf(values: Values<typeof options>, file: string | undefined, table: Table): () => Promise<Source> {
+function createSourceOpener(
+  values: Values<typeof options>,
+  file: string | undefined,
+  table: Table,
+): () => Promise<Source> {
   const { message, file: files } = values;
-  if ([file, message, files].filter((one) => one !== undefined).length > 1) {
+  if ([file, message, files].filter((input) => input !== undefined).length > 1) {
     throw new UsageError("FILE, --message and --file are mutually exclusive");
   }
   // A line may be much larger than the message that it encodes, because JSON repeats field names and escapes bytes.
-  const isLonger = /^(avro|proto)/.test(values.schema ?? "") || values.format === "messages";
-  const maxBytes = isLonger ? 16 * brokerMessageLimit : brokerMessageLimit;
+  const allowsLongLines = /^(avro|proto)/.test(values.schema ?? "") || values.format === "messages";
+  const maxBytes = allowsLongLines ? 16 * brokerMessageLimit : brokerMessageLimit;
   if (message) {
-    const texts = message.map((text) => async () => new TextEncoder().encode(text));
-    return async () => wholeSource("command line", "message", texts);
+    const textReaders = message.map((text) => async () => new TextEncoder().encode(text));
+    return async () => createMessageSource("command line", "message", textReaders);
   }
   if (files) {
-    const whole = files.map((one) => () => wholeFile(one, maxBytes));
-    return async () => wholeSource(files.join(", "), "file", whole);
+    const fileReaders = files.map((path) => () => readWholeFile(path, maxBytes));
+    return async () => createMessageSource(files.join(", "), "file", fileReaders);
   }
   const hasJsonSchema = /^json/.test(values.schema ?? "");
   const needsData = (values["key-from"] !== undefined && !values["key-optional"]) || hasJsonSchema;
-  const reading = readingOf(values, file ?? "-", table, needsData);
+  const inputFormat = resolveInputFormat(values, file ?? "-", table, needsData);
   // Lines that are parsed must be valid UTF-8. For lines that are sent unchanged, invalid UTF-8 is only a warning.
   const isBytes = values.encoding === "binary" || values.delimiter !== undefined || /^bytes/.test(values.schema ?? "");
-  const isJson = reading.format === "json" || reading.format === "messages";
+  const isJson = inputFormat.format === "json" || inputFormat.format === "messages";
   const isText = !isBytes && (values.schema !== undefined || table.wantsNames || isJson);
-  return () => readSource(file ?? "-", { ...reading, isText, hasJsonSchema, maxBytes, say });
+  return () => readSource(file ?? "-", { ...inputFormat, isText, hasJsonSchema, maxBytes, log });
 }
 
-function say(text: string): void {
+function log(text: string): void {
   printError(`danube: ${text}`);
 }
 
-function attributes(given: string[]): Record<string, string> {
+function parseAttributes(pairs: string[]): Record<string, string> {
   return Object.fromEntries(
-    given.map((pair) => {
-      const at = pair.indexOf("=");
-      if (at <= 0) {
+    pairs.map((pair) => {
+      const separatorIndex = pair.indexOf("=");
+      if (separatorIndex <= 0) {
         throw new UsageError("--attribute must be NAME=VALUE");
       }
-      return [pair.slice(0, at), pair.slice(at + 1)];
+      return [pair.slice(0, separatorIndex), pair.slice(separatorIndex + 1)];
     }),
   );
 }
 
-type Bytes = Producer<Uint8Array>;
+type BytesProducer = Producer<Uint8Array>;
 
 /** Returns a function that creates and caches a producer for each schema, registering the schema if it is missing. */
-function producersBySchema(
+function createProducerCache(
   danube: Danube,
   options: Omit<ProducerOptions<Uint8Array>, "schema">,
-  say: (text: string) => void,
-): (schema: SchemaOfLine) => Promise<Bytes> {
-  const made = new Map<string, Promise<Bytes>>();
+  log: (text: string) => void,
+): (schema: DumpedSchema) => Promise<BytesProducer> {
+  const producers = new Map<string, Promise<BytesProducer>>();
 
-  async function create(schema: SchemaOfLine): Promise<Bytes> {
+  async function create(schema: DumpedSchema): Promise<BytesProducer> {
     const { subject, type } = schema;
-    const version = await copyVersion(danube.schemas, schema, say);
+    const version = await copyVersion(danube.schemas, schema, log);
     return danube.createProducer({
       ...options,
       schema: { subject, type, version, register: false, encode: (data: Uint8Array) => data },
@@ -244,8 +256,8 @@ function producersBySchema(
 
   return (schema) => {
     const key = `${schema.subject} ${schema.fingerprint}`;
-    const producer = made.get(key) ?? create(schema);
-    made.set(key, producer);
+    const producer = producers.get(key) ?? create(schema);
+    producers.set(key, producer);
     return producer;
   };
 }

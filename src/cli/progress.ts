@@ -3,8 +3,8 @@ import { delay } from "../lib/timers.ts";
 
 /** A single-line progress display on a terminal. */
 export interface Progress {
-  /** Reports `done` messages totalling `bytes`. `share` is the completed fraction, from 0 to 1, if known. */
-  update(done: number, bytes: number, share: number | undefined): void;
+  /** Reports `done` messages totalling `bytes`. `fraction` is the completed fraction, from 0 to 1, if known. */
+  update(done: number, bytes: number, fraction: number | undefined): void;
   /** Erases the progress line. */
   clear(): void;
 }
@@ -15,9 +15,9 @@ export interface Terminal {
   write(text: string): unknown;
 }
 
-const everyMs = 100;
+const throttleMs = 100;
 /** Redraw interval while there are no updates. Redrawing is needed because the average rate keeps changing. */
-const idleMs = 1_000;
+const idleRedrawMs = 1_000;
 const barWidth = 24;
 
 /** Creates a progress display. It writes nothing unless `terminal` is a TTY. */
@@ -28,32 +28,32 @@ export function createProgress(terminal: Terminal, now: () => number = clock): P
   const startedAt = now();
   let writtenAt = Number.NEGATIVE_INFINITY;
   let latest: Parameters<Progress["update"]> = [0, 0, undefined];
-  let stop = () => {};
+  let cancelTimer = () => {};
   let isWaiting = false;
   // Throttled updates are drawn by a timer, because the next update may not arrive soon.
   const write = () => {
     isWaiting = false;
-    stop();
-    stop = delay(write, idleMs);
+    cancelTimer();
+    cancelTimer = delay(write, idleRedrawMs);
     writtenAt = now();
-    const [done, bytes, share] = latest;
-    const text = `${bar(share)}${summary(done, bytes, now() - startedAt)}`;
+    const [done, bytes, fraction] = latest;
+    const text = `${renderBar(fraction)}${formatSummary(done, bytes, now() - startedAt)}`;
     // Terminals of unknown width report 0 columns.
     terminal.write(`\r\x1b[2K${text.slice(0, (terminal.columns || 80) - 1)}`);
   };
   return {
-    update(...numbers) {
-      latest = numbers;
-      if (now() - writtenAt >= everyMs) {
+    update(...args) {
+      latest = args;
+      if (now() - writtenAt >= throttleMs) {
         write();
       } else if (!isWaiting) {
         isWaiting = true;
-        stop();
-        stop = delay(write, everyMs);
+        cancelTimer();
+        cancelTimer = delay(write, throttleMs);
       }
     },
     clear() {
-      stop();
+      cancelTimer();
       isWaiting = false;
       if (writtenAt > Number.NEGATIVE_INFINITY) {
         terminal.write("\r\x1b[2K");
@@ -63,16 +63,16 @@ export function createProgress(terminal: Terminal, now: () => number = clock): P
 }
 
 /** Formats a transfer summary, such as `1,024 messages, 57.8 kB, 2,048 messages/s`. */
-export function summary(messages: number, bytes: number, tookMs: number): string {
-  const rate = tookMs > 0 ? Math.round((messages / tookMs) * 1_000) : messages;
-  return `${count(messages, "message")}, ${size(bytes)}, ${rate.toLocaleString("en")} messages/s`;
+export function formatSummary(messages: number, bytes: number, elapsedMs: number): string {
+  const rate = elapsedMs > 0 ? Math.round((messages / elapsedMs) * 1_000) : messages;
+  return `${formatCount(messages, "message")}, ${formatBytes(bytes)}, ${rate.toLocaleString("en")} messages/s`;
 }
 
-export function count(n: number, what: string): string {
-  return `${n.toLocaleString("en")} ${what}${n === 1 ? "" : "s"}`;
+export function formatCount(n: number, noun: string): string {
+  return `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
 }
 
-function size(bytes: number): string {
+function formatBytes(bytes: number): string {
   for (const [unit, factor] of [
     ["GB", 1e9],
     ["MB", 1e6],
@@ -82,13 +82,13 @@ function size(bytes: number): string {
       return `${(bytes / factor).toFixed(1)} ${unit}`;
     }
   }
-  return count(bytes, "byte");
+  return formatCount(bytes, "byte");
 }
 
-function bar(share: number | undefined): string {
-  if (share === undefined) {
+function renderBar(fraction: number | undefined): string {
+  if (fraction === undefined) {
     return "";
   }
-  const full = Math.round(Math.min(1, share) * barWidth);
-  return `[${"#".repeat(full)}${"-".repeat(barWidth - full)}] ${Math.floor(share * 100)}% `;
+  const filled = Math.round(Math.min(1, fraction) * barWidth);
+  return `[${"#".repeat(filled)}${"-".repeat(barWidth - filled)}] ${Math.floor(fraction * 100)}% `;
 }

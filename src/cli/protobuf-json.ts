@@ -32,9 +32,9 @@ export interface ProtobufJson {
  * FileDescriptorSet as registered by the client. `name` selects the message type. It can be omitted if exactly one
  * message type is not referenced by any other.
  */
-export async function protobufJson(definition: string, name: string | undefined): Promise<ProtobufJson> {
-  const registry = await typesIn(definition);
-  const message = messageNamed(name, registry);
+export async function createProtobufJson(definition: string, name: string | undefined): Promise<ProtobufJson> {
+  const registry = await loadRegistry(definition);
+  const message = findMessage(name, registry);
   return {
     encode(json) {
       const exact = withExactIntegers(message, json, registry) as JsonValue;
@@ -45,18 +45,19 @@ export async function protobufJson(definition: string, name: string | undefined)
       }
     },
     decode: (data) => toJsonString(message, fromBinary(message, data), { registry }),
-    typesOf: (name) => message.fields.filter((one) => one.name === name || one.jsonName === name).flatMap(typesOf),
+    typesOf: (name) =>
+      message.fields.filter((field) => field.name === name || field.jsonName === name).flatMap(typesOf),
   };
 }
 
 /** Matches the parts of a protobuf-es error message that do not include payload values. */
-const reasons =
+const reasonPattern =
   /expected [\w ().]+|key "[^"]*" is unknown|(?:oneof )?set multiple times[\w ]*|[a-z]+ [a-z]+ must not be null|invalid RFC 3339 string|maximum recursion depth of \d+ reached|out of range/g;
 
 function withoutValue(message: string): string {
   const [problem = "", ...rest] = message.split(" from JSON");
   const details = rest.join().replace(/ got .*|^:? "(?!@type).*/s, "");
-  return `${problem} from JSON: ${details.match(reasons)?.join(", ") ?? "invalid value"}`;
+  return `${problem} from JSON: ${details.match(reasonPattern)?.join(", ") ?? "invalid value"}`;
 }
 
 function typesOf({ fieldKind, message, scalar, oneof }: DescField): string[] {
@@ -74,54 +75,56 @@ function typesOf({ fieldKind, message, scalar, oneof }: DescField): string[] {
   return [type === "string" && oneof && oneof.fields.length > 1 ? "nonempty-string" : type];
 }
 
-async function typesIn(definition: string): Promise<Registry> {
+async function loadRegistry(definition: string): Promise<Registry> {
   const { FileDescriptorSetSchema } = wellKnown;
   const isSet = isDescriptorSet(definition);
   const { file } = isSet
     ? fromBinary(FileDescriptorSetSchema, base64Decode(definition.replace(/\s/g, "")))
-    : { file: await parsed(definition) };
+    : { file: await parseSource(definition) };
   return createFileRegistry(create(FileDescriptorSetSchema, { file: withImports(file) }));
 }
 
-function messageNamed(name: string | undefined, registry: Registry): DescMessage {
-  const all = [...registry].filter((one) => one.kind === "message");
+function findMessage(name: string | undefined, registry: Registry): DescMessage {
+  const messages = [...registry].filter((desc) => desc.kind === "message");
   // Well-known types are only present as dependencies.
-  const own = all.filter(({ typeName }) => !typeName.startsWith("google.protobuf."));
-  const named = all.filter((one) => one.name === name || one.typeName === name);
-  const [message, ...more] = name === undefined ? outermost(own) : named;
-  if (message && more.length === 0) {
+  const userMessages = messages.filter(({ typeName }) => !typeName.startsWith("google.protobuf."));
+  const matches = messages.filter((desc) => desc.name === name || desc.typeName === name);
+  const [message, ...others] = name === undefined ? findRootMessages(userMessages) : matches;
+  if (message && others.length === 0) {
     return message;
   }
-  if (own.length === 0) {
+  if (userMessages.length === 0) {
     throw new TypeError("the Protobuf definition contains no message types");
   }
-  throw new UsageError(`--protobuf-message must be one of ${own.map(({ typeName }) => typeName).join(", ")}`);
+  throw new UsageError(`--protobuf-message must be one of ${userMessages.map(({ typeName }) => typeName).join(", ")}`);
 }
 
-async function parsed(text: string): Promise<wellKnown.FileDescriptorProto[]> {
-  const { parsedProto } = await withPackage(
+async function parseSource(text: string): Promise<wellKnown.FileDescriptorProto[]> {
+  const { parseProto } = await withPackage(
     "protobufjs",
     "parsing a .proto file requires",
     () => import("./protobuf-source.ts"),
   );
-  return parsedProto(text);
+  return parseProto(text);
 }
 
 /** Prepends the files of imported well-known types. protoc omits them unless `--include_imports` is passed. */
 function withImports(files: readonly wellKnown.FileDescriptorProto[]): wellKnown.FileDescriptorProto[] {
-  const found = new Map(files.map((file) => [file.name, file]));
-  const known = (Object.values(wellKnown) as Partial<DescFile>[]).filter(({ kind }) => kind === "file") as DescFile[];
+  const filesByName = new Map(files.map((file) => [file.name, file]));
+  const wellKnownFiles = (Object.values(wellKnown) as Partial<DescFile>[]).filter(
+    ({ kind }) => kind === "file",
+  ) as DescFile[];
   const missing = files.flatMap(({ dependency }) =>
-    known.filter(({ proto }) => dependency.includes(proto.name) && !found.has(proto.name)),
+    wellKnownFiles.filter(({ proto }) => dependency.includes(proto.name) && !filesByName.has(proto.name)),
   );
   return [...new Set([...missing.flatMap(({ dependencies }) => dependencies), ...missing])]
     .map(({ proto }) => proto)
     .concat(files);
 }
 
-function outermost(messages: readonly DescMessage[]): DescMessage[] {
-  const isPart = (message: DescMessage) =>
+function findRootMessages(messages: readonly DescMessage[]): DescMessage[] {
+  const isReferenced = (message: DescMessage) =>
     messages.some((other) => other !== message && other.fields.some((field) => field.message === message));
   const isImported = ({ file }: DescMessage) => messages.some((other) => other.file.dependencies.includes(file));
-  return messages.filter((message) => !isPart(message) && !isImported(message));
+  return messages.filter((message) => !isReferenced(message) && !isImported(message));
 }

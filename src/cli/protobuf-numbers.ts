@@ -1,6 +1,6 @@
 import { type DescField, type DescMessage, type Registry, ScalarType } from "@bufbuild/protobuf";
 import { isWrapperDesc } from "@bufbuild/protobuf/wkt";
-import { isPlain } from "../lib/cross-realm.ts";
+import { isPlainObject } from "../lib/cross-realm.ts";
 import { LongNumber } from "../schema/long-numbers.ts";
 
 const { INT64, UINT64, SINT64, FIXED64, SFIXED64, FLOAT, DOUBLE, BOOL, STRING, BYTES } = ScalarType;
@@ -19,31 +19,35 @@ export function jsonTypeOf(scalar: ScalarType): "boolean" | "string" | "number" 
  * has lost precision. `message` is `undefined` for untyped JSON, such as the contents of a `Struct`.
  */
 export function withExactIntegers(message: DescMessage | undefined, json: unknown, registry: Registry): unknown {
-  function ofMessage(type: DescMessage | undefined, value: unknown): unknown {
+  function convertMessage(type: DescMessage | undefined, value: unknown): unknown {
     if (type && isWrapperDesc(type)) {
-      return ofField(type.fields[0], value);
+      return convertField(type.fields[0], value);
     }
-    if (!isPlain(value)) {
-      return Array.isArray(value) ? value.map((item) => ofMessage(undefined, item)) : ofScalar(undefined, value);
+    if (!isPlainObject(value)) {
+      return Array.isArray(value)
+        ? value.map((item) => convertMessage(undefined, item))
+        : convertScalar(undefined, value);
     }
     const packed = type?.typeName === "google.protobuf.Any" && String(value["@type"]).replace(/^.*\//, "");
     const fields = (packed ? registry.getMessage(packed) : type)?.fields ?? [];
     return mapValues(value, (inner, name) => {
-      const field = fields.find((one) => one.name === name || one.jsonName === name);
-      return field && !isJsonType(field.parent) ? ofField(field, inner) : ofMessage(undefined, inner);
+      const field = fields.find((candidate) => candidate.name === name || candidate.jsonName === name);
+      return field && !isJsonType(field.parent) ? convertField(field, inner) : convertMessage(undefined, inner);
     });
   }
 
-  function ofField(field: DescField, value: unknown): unknown {
-    const single = (item: unknown) =>
-      field.scalar === undefined || isPlain(item) ? ofMessage(field.message, item) : ofScalar(field, item);
+  function convertField(field: DescField, value: unknown): unknown {
+    const convertItem = (item: unknown) =>
+      field.scalar === undefined || isPlainObject(item)
+        ? convertMessage(field.message, item)
+        : convertScalar(field, item);
     if (field.fieldKind === "list" && Array.isArray(value)) {
-      return value.map(single);
+      return value.map(convertItem);
     }
-    return field.fieldKind === "map" && isPlain(value) ? mapValues(value, single) : single(value);
+    return field.fieldKind === "map" && isPlainObject(value) ? mapValues(value, convertItem) : convertItem(value);
   }
 
-  return ofMessage(message, json);
+  return convertMessage(message, json);
 }
 
 /** Checks whether a message type holds arbitrary JSON. The JSON keys of such a type are not Protobuf field names. */
@@ -51,7 +55,7 @@ function isJsonType({ typeName }: DescMessage): boolean {
   return typeName === "google.protobuf.Struct" || typeName === "google.protobuf.Value";
 }
 
-function ofScalar(field: DescField | undefined, value: unknown): unknown {
+function convertScalar(field: DescField | undefined, value: unknown): unknown {
   if (typeof value === "bigint") {
     // Convert even for string fields and Struct values, because a double would lose digits.
     return String(value);
@@ -68,6 +72,6 @@ function ofScalar(field: DescField | undefined, value: unknown): unknown {
   return number;
 }
 
-function mapValues(object: object, change: (value: unknown, name: string) => unknown): object {
-  return Object.fromEntries(Object.entries(object).map(([name, value]) => [name, change(value, name)]));
+function mapValues(object: object, transform: (value: unknown, name: string) => unknown): object {
+  return Object.fromEntries(Object.entries(object).map(([name, value]) => [name, transform(value, name)]));
 }

@@ -8,7 +8,7 @@ import protobufjs from "protobufjs";
  * parser. Every file is converted to edition 2023, with explicit encoding features on each field. This module is loaded
  * lazily, so that users of descriptor sets do not need `protobufjs`.
  */
-export function parsedProto(
+export function parseProto(
   text: string,
   read: (name: string) => string | undefined = () => undefined,
 ): FileDescriptorProto[] {
@@ -18,21 +18,21 @@ export function parsedProto(
 
   function add(file: string, source: string): void {
     // Parse the file in isolation to determine which types it declares, because several files can share a package.
-    const { root: alone, imports = [], package: name = "" } = protobufjs.parse(source, { keepCase: true });
-    for (const other of imports) {
-      if (!seen.has(other)) {
-        seen.add(other);
-        const known = protobufjs.common.get(other);
-        if (known) {
-          root.addJSON(known.nested ?? {});
+    const { root: isolatedRoot, imports = [], package: name = "" } = protobufjs.parse(source, { keepCase: true });
+    for (const importPath of imports) {
+      if (!seen.has(importPath)) {
+        seen.add(importPath);
+        const wellKnown = protobufjs.common.get(importPath);
+        if (wellKnown) {
+          root.addJSON(wellKnown.nested ?? {});
         } else {
-          add(other, read(other) ?? notFound(other));
+          add(importPath, read(importPath) ?? throwImportNotFound(importPath));
         }
       }
     }
     protobufjs.parse(source, root, { keepCase: true });
-    const packageOf = (whole: protobufjs.Root) =>
-      name === "" ? whole : (whole.lookup(`.${name}`) as protobufjs.Namespace);
+    const packageOf = (tree: protobufjs.Root) =>
+      name === "" ? tree : (tree.lookup(`.${name}`) as protobufjs.Namespace);
     files.push(() => ({
       name: file,
       package: name,
@@ -43,8 +43,8 @@ export function parsedProto(
       options: {
         features: { enumType: /^\s*(?:syntax\s*=\s*["']proto3|edition\b)/m.test(source) ? "OPEN" : "CLOSED" },
       },
-      ...typesIn(
-        { nestedArray: packageOf(root).nestedArray.filter((one) => packageOf(alone).get(one.name)) },
+      ...convertNestedTypes(
+        { nestedArray: packageOf(root).nestedArray.filter((nested) => packageOf(isolatedRoot).get(nested.name)) },
         "messageType",
       ),
     }));
@@ -55,7 +55,7 @@ export function parsedProto(
   return files.map((file) => fromJson(FileDescriptorProtoSchema, file()));
 }
 
-function notFound(file: string): never {
+function throwImportNotFound(file: string): never {
   throw new TypeError(
     `imported file ${file} is not in the registry; register the schema with --include FOLDER, or register the output of protoc --include_imports --descriptor_set_out`,
   );
@@ -64,43 +64,43 @@ function notFound(file: string): never {
 /** Bundles a file and its imports as a base64 descriptor set. */
 export function bundleProto(text: string, read: (name: string) => string | undefined): string {
   return base64Encode(
-    toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file: parsedProto(text, read) })),
+    toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file: parseProto(text, read) })),
   );
 }
 
-function typesIn(
+function convertNestedTypes(
   { nestedArray }: Pick<protobufjs.NamespaceBase, "nestedArray">,
-  messages: "messageType" | "nestedType",
+  messagesKey: "messageType" | "nestedType",
 ): JsonObject {
   return {
-    [messages]: nestedArray.filter((one) => one instanceof protobufjs.Type).map(messageOf),
-    enumType: nestedArray.filter((one) => one instanceof protobufjs.Enum).map(enumOf),
+    [messagesKey]: nestedArray.filter((nested) => nested instanceof protobufjs.Type).map(convertMessage),
+    enumType: nestedArray.filter((nested) => nested instanceof protobufjs.Enum).map(convertEnum),
     extension: nestedArray
-      .filter((one) => one instanceof protobufjs.Field)
-      .map((field) => ({ ...fieldOf(field), extendee: field.extensionField?.parent?.fullName ?? "" })),
+      .filter((nested) => nested instanceof protobufjs.Field)
+      .map((field) => ({ ...convertField(field), extendee: field.extensionField?.parent?.fullName ?? "" })),
   };
 }
 
-function messageOf(type: protobufjs.Type): JsonObject {
+function convertMessage(type: protobufjs.Type): JsonObject {
   // Skip the synthetic oneofs that wrap proto3 optional fields.
   const oneofs = type.oneofsArray.filter(({ fieldsArray }) => !fieldsArray[0]?.options?.["proto3_optional"]);
-  const { nestedType, ...others } = typesIn(type, "nestedType");
+  const { nestedType, ...others } = convertNestedTypes(type, "nestedType");
   const fields = type.fieldsArray.filter(({ declaringField }) => !declaringField);
   const maps = fields.filter((field) => field instanceof protobufjs.MapField);
   return {
     name: type.name,
     // Extension fields are listed in the scope that declares them.
     field: fields.map((field) => ({
-      ...fieldOf(field),
+      ...convertField(field),
       ...(field.partOf && oneofs.includes(field.partOf) && { oneofIndex: oneofs.indexOf(field.partOf) }),
     })),
     oneofDecl: oneofs.map(({ name }) => ({ name })),
-    nestedType: [...(nestedType as JsonObject[]), ...maps.map(entryOf)],
+    nestedType: [...(nestedType as JsonObject[]), ...maps.map(createMapEntry)],
     ...others,
   };
 }
 
-function fieldOf(field: protobufjs.Field): JsonObject {
+function convertField(field: protobufjs.Field): JsonObject {
   const { name, id: number, jsonName = protobufjs.util.jsonName(name), repeated, map, required, partOf } = field;
   const presence = required ? "LEGACY_REQUIRED" : field.hasPresence ? "EXPLICIT" : "IMPLICIT";
   const isSingle = !repeated && !map;
@@ -127,8 +127,8 @@ function typeOf({ type, resolvedType }: Pick<protobufjs.Field, "type" | "resolve
 }
 
 /** Builds the entry type of a map field. Protobuf encodes a map as repeated messages with a key and a value. */
-function entryOf(field: protobufjs.MapField): JsonObject {
-  const part = (name: string, number: number, type: JsonObject) => ({
+function createMapEntry(field: protobufjs.MapField): JsonObject {
+  const createField = (name: string, number: number, type: JsonObject) => ({
     name,
     number,
     jsonName: name,
@@ -138,7 +138,10 @@ function entryOf(field: protobufjs.MapField): JsonObject {
   return {
     name: entryName(field),
     options: { mapEntry: true },
-    field: [part("key", 1, { type: `TYPE_${field.keyType.toUpperCase()}` }), part("value", 2, typeOf(field))],
+    field: [
+      createField("key", 1, { type: `TYPE_${field.keyType.toUpperCase()}` }),
+      createField("value", 2, typeOf(field)),
+    ],
   };
 }
 
@@ -146,7 +149,7 @@ function entryName({ name }: { name: string }): string {
   return `${protobufjs.util.ucFirst(protobufjs.util.camelCase(name))}Entry`;
 }
 
-function enumOf({ name, values }: protobufjs.Enum): JsonObject {
+function convertEnum({ name, values }: protobufjs.Enum): JsonObject {
   return {
     name,
     options: { allowAlias: true },

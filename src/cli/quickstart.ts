@@ -4,23 +4,23 @@ import process from "node:process";
 import { connect, type Message } from "../entries/main.ts";
 import { now } from "../lib/time.ts";
 import { startBroker } from "../testing/start.ts";
-import { type Command, command } from "./command.ts";
+import { type Command, defineCommand } from "./command.ts";
 import { print } from "./output.ts";
-import { count, createProgress, summary } from "./progress.ts";
+import { createProgress, formatCount, formatSummary } from "./progress.ts";
 
 const topic = "/default/opticks";
 
-export const quickstart: Command = command({
+export const quickstart: Command = defineCommand({
   name: "quickstart",
-  about: `
+  description: `
 Start an embedded three-broker cluster that emulates Danube 0.19, publish about a thousand lines of text, read them back, and verify
 that every line arrived exactly once and in order.`,
   options: {},
-  run: tryOut,
+  run: runQuickstart,
 });
 
-async function tryOut(): Promise<number> {
-  const text = await shippedText();
+async function runQuickstart(): Promise<number> {
+  const text = await readSampleText();
   const lines = text.trimEnd().split("\n");
 
   await using cluster = await startBroker({ brokers: 3, generation: "0.19" });
@@ -33,7 +33,7 @@ async function tryOut(): Promise<number> {
   const subscription = await danube.subscribe({ topic, subscription: "quickstart", type: "exclusive" });
   print(`producer     "${producer.name}" on ${topic}, ${producer.dispatch}`);
 
-  const reading = readAll(subscription.messages({ limit: lines.length, forMs: 60_000 }));
+  const pendingMessages = readAll(subscription.messages({ limit: lines.length, forMs: 60_000 }));
   const startedAt = now();
   const progress = createProgress(process.stderr);
   let bytes = 0;
@@ -46,33 +46,33 @@ async function tryOut(): Promise<number> {
   });
   const ids = await Promise.all(acknowledgements);
   progress.clear();
-  print(`published    ${summary(ids.length, bytes, now() - startedAt)} (one at a time, to preserve order)`);
+  print(`published    ${formatSummary(ids.length, bytes, now() - startedAt)} (one at a time, to preserve order)`);
   const last = ids.at(-1);
   print(`last id      ${last?.producer}/${last?.session}/${last?.sequence}`);
 
-  const read = await reading;
-  const trouble = compare(lines, read);
-  print(`read back    ${count(read.length, "line")}: ${trouble ?? "every line arrived, once and in order"}`);
+  const received = await pendingMessages;
+  const mismatch = findMismatch(lines, received);
+  print(`read back    ${formatCount(received.length, "line")}: ${mismatch ?? "every line arrived, once and in order"}`);
 
   const { owners, connections, counters } = danube.status();
   const [owner] = owners;
-  print(`owner        ${owner?.url}, found with ${count(counters.lookups, "lookup")}`);
-  print(`connections  ${count(connections.length, "transport")} in use, ${counters.transports} created`);
-  return trouble ? 1 : 0;
+  print(`owner        ${owner?.url}, found with ${formatCount(counters.lookups, "lookup")}`);
+  print(`connections  ${formatCount(connections.length, "transport")} in use, ${counters.transports} created`);
+  return mismatch ? 1 : 0;
 }
 
 async function readAll(messages: AsyncIterable<Message>): Promise<Message[]> {
-  const read: Message[] = [];
+  const received: Message[] = [];
   for await (const message of messages) {
-    read.push(message);
+    received.push(message);
   }
-  return read;
+  return received;
 }
 
 /** Describes the first mismatch, if any. */
-function compare(lines: string[], read: Message[]): string | undefined {
+function findMismatch(lines: string[], received: Message[]): string | undefined {
   for (const [i, line] of lines.entries()) {
-    const message = read[i];
+    const message = received[i];
     if (message?.text() !== line || message.attributes["line"] !== String(i + 1)) {
       return `line ${i + 1}: expected ${JSON.stringify(line)}, received ${JSON.stringify(message?.text())} (line ${message?.attributes["line"]})`;
     }
@@ -84,7 +84,7 @@ function compare(lines: string[], read: Message[]): string | undefined {
  * Reads the sample text, an excerpt of Newton's Opticks (1730), from the package's `data/` directory. The relative path
  * differs between `src/` and `dist/src/`.
  */
-async function shippedText(): Promise<string> {
+async function readSampleText(): Promise<string> {
   const candidates = ["../../data/opticks.txt", "../../../data/opticks.txt"].map(
     (path) => new URL(path, import.meta.url),
   );

@@ -1,5 +1,5 @@
 import type { SchemaType } from "../schema/schema.ts";
-import { oneOf } from "./usage.ts";
+import { parseChoice } from "./usage.ts";
 
 /** The `--protobuf-message` option, needed because a Protobuf payload does not identify its message type. */
 export const protobufMessageOption = {
@@ -8,7 +8,7 @@ export const protobufMessageOption = {
   help: "Protobuf message type (default: the type that no other message references, if there is exactly one)",
 } as const;
 
-interface Named {
+interface SchemaTypeAlias {
   /** The type name in the registry. */
   readonly type: SchemaType;
   /** The format of an input line. Not set for the `number` type, which may be either an int64 or a double. */
@@ -16,7 +16,7 @@ interface Named {
 }
 
 /** Schema type names accepted by all commands: the registry's names, plus aliases that select a line format. */
-const names: Readonly<Record<string, Named>> = {
+const aliases: Readonly<Record<string, SchemaTypeAlias>> = {
   avro: { type: "avro", kind: "avro" },
   json: { type: "json_schema", kind: "json" },
   json_schema: { type: "json_schema", kind: "json" },
@@ -30,12 +30,12 @@ const names: Readonly<Record<string, Named>> = {
 };
 
 /** Resolves an option value to the registry's schema type. */
-export function typeNamed(option: string, name: string | undefined): SchemaType | undefined {
-  const known = oneOf(option, name, Object.keys(names));
-  return known === undefined ? undefined : names[known]?.type;
+export function parseSchemaType(option: string, name: string | undefined): SchemaType | undefined {
+  const alias = parseChoice(option, name, Object.keys(aliases));
+  return alias === undefined ? undefined : aliases[alias]?.type;
 }
 
 /** Resolves a schema type name to its line format. Returns `name` unchanged if the type has no line format. */
-export function lineKindNamed(name: string): string {
-  return (Object.hasOwn(names, name) && names[name]?.kind) || name;
+export function resolveLineKind(name: string): string {
+  return (Object.hasOwn(aliases, name) && aliases[name]?.kind) || name;
 }

@@ -1,22 +1,22 @@
 import process from "node:process";
 import { printError } from "./output.ts";
 
-function end(error: NodeJS.ErrnoException): void {
+function exitOnWriteError(error: NodeJS.ErrnoException): void {
   // It is not an error if the reader closes the pipe early, as `head` does.
   if (error.code === "EPIPE") {
     process.exit(0);
   }
-  printError(`danube: ${unwritable(error)}`);
+  printError(`danube: ${describeWriteError(error)}`);
   process.exit(1);
 }
 
-function unwritable({ message }: Error): string {
+function describeWriteError({ message }: Error): string {
   return `cannot write to standard output: ${message}`;
 }
 
 /** Exits the process if a write to standard output fails. Node reports such failures only through an `error` event. */
 export function watchOutput(): void {
-  process.stdout.on("error", end);
+  process.stdout.on("error", exitOnWriteError);
   process.stderr.on("error", () => {});
 }
 
@@ -25,13 +25,13 @@ export function watchOutput(): void {
  * `false` if the reader has closed the pipe, and rejects on any other error.
  */
 export function openOutput(): (data: Uint8Array) => Promise<boolean> {
-  process.stdout.off("error", end);
+  process.stdout.off("error", exitOnWriteError);
   process.stdout.on("error", () => {});
   return (data) =>
     new Promise((resolve, reject) => {
       process.stdout.write(data, (error) => {
         if (error && (error as NodeJS.ErrnoException).code !== "EPIPE") {
-          reject(new Error(unwritable(error)));
+          reject(new Error(describeWriteError(error)));
         } else {
           resolve(!error);
         }

@@ -1,23 +1,23 @@
 import process from "node:process";
 
-const leastWidth = 8;
+const minWidth = 8;
 
 /** Returns the terminal width. Returns infinity if the output is not a terminal, so that rows are not wrapped. */
 const screenWidth = () => (process.stdout.isTTY ? process.stdout.columns || 80 : Number.POSITIVE_INFINITY);
 
 /** Formats a table, wrapping the widest columns to fit. Control characters in cells are replaced with spaces. */
-export function table(
+export function formatTable(
   headings: readonly string[],
   rows: readonly (readonly string[])[],
   width: number = screenWidth(),
 ): string {
-  const cells = [headings, ...rows].map((row) => row.map(plain));
+  const cells = [headings, ...rows].map((row) => row.map(toSingleLine));
   const widths = headings.map((_, i) => Math.max(...cells.map((row) => row[i]?.length ?? 0)));
-  while (widths.reduce((sum, one) => sum + 2 + one) > width && Math.max(...widths) > leastWidth) {
+  while (widths.reduce((sum, columnWidth) => sum + 2 + columnWidth) > width && Math.max(...widths) > minWidth) {
     widths[widths.lastIndexOf(Math.max(...widths))] = Math.max(...widths) - 1;
   }
   const lines = cells.flatMap((row) => {
-    const pieces = row.map((cell, i) => wrapped(cell, widths[i] ?? cell.length));
+    const pieces = row.map((cell, i) => wrapCell(cell, widths[i] ?? cell.length));
     return Array.from({ length: Math.max(...pieces.map(({ length }) => length)) }, (_, line) =>
       pieces
         .map((cell, i) => (cell[line] ?? "").padEnd(widths[i] ?? 0))
@@ -29,13 +29,13 @@ export function table(
 }
 
 /** Wraps text to the given width, breaking at spaces where possible. */
-function wrapped(text: string, width: number): string[] {
+function wrapCell(text: string, width: number): string[] {
   return text.length <= width
     ? [text]
     : (text.match(new RegExp(`\\S.{0,${width - 1}}(?= |$)|\\S{1,${width}}`, "gu")) ?? []);
 }
 
 /** Replaces newlines and other control characters with a space. */
-export function plain(text: string): string {
+export function toSingleLine(text: string): string {
   return text.replace(/\p{Cc}+/gu, " ");
 }

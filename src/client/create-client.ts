@@ -1,5 +1,5 @@
 import { createCluster } from "../cluster/cluster.ts";
-import { firstAnswer } from "../cluster/health/ready.ts";
+import { waitForAnySeed } from "../cluster/health/ready.ts";
 import type { ClientContext } from "../context.ts";
 import { closedError } from "../errors.ts";
 import { countdown } from "../lib/timeout.ts";
@@ -33,31 +33,37 @@ export interface Client {
   /** Whether the client has pending messages or open subscriptions. */
   isBusy(): boolean;
   /** Returns the time of the stall monitor's latest sample. Samples are taken every second while the client is busy. */
-  aliveAt(): number;
+  lastActiveAt(): number;
 }
 
 /** Assembles a client. Does no I/O. */
 export function createClient(setup: ClientSetup): Client {
-  const { build, options, state: clientState, cache, routeFor, watchGrowth, telemetry, knownProducers } = setup;
+  const { build, options, state: clientState, cache, routeFor, watchGrowth, telemetry, memoryCache } = setup;
   const { events, protocolState } = clientState;
   const { seeds, attemptTimeoutMs } = options;
   const closing = new AbortController();
   let state: DanubeStatus["state"] = "open";
 
   // Workers need no leak warnings, because clients and producers end with their request.
-  const leakWarnings = knownProducers ? undefined : createLeakWarnings(options, events, status);
+  const leakWarnings = memoryCache ? undefined : createLeakWarnings(options, events, status);
   const cluster = createCluster(options, setup.createTransport, clientState, leakWarnings?.onConnect);
   const { brokers } = cluster;
-  const protocol = build.createProtocol({ brokers, events, told: options.protocol, protocolState, attemptTimeoutMs });
+  const protocol = build.createProtocol({
+    brokers,
+    events,
+    fixedGeneration: options.protocol,
+    protocolState,
+    attemptTimeoutMs,
+  });
   const registry = createRegistryClient(cluster);
   const context: ClientContext = { options, cluster, protocol, registry, closing: closing.signal };
 
   const createTracedProducer = telemetry?.createProducer ?? createProducer;
   const producers = createProducers(context, {
     cache,
-    known: knownProducers,
+    memoryCache,
     routeFor,
-    silences: setup.silences,
+    outages: setup.sendOutages,
     watchGrowth,
     onSendAttempt: telemetry?.onSendAttempt,
   });
@@ -89,8 +95,8 @@ export function createClient(setup: ClientSetup): Client {
     if (state === "open") {
       state = "closing";
     }
-    for (const part of [consumers, requesters, internalConsumers]) {
-      const pending = part.close({ timeoutMs: remainingMs() });
+    for (const component of [consumers, requesters, internalConsumers]) {
+      const pending = component.close({ timeoutMs: remainingMs() });
       // Avoid an unnecessary await, so that a client without subscriptions rejects `send` immediately after `close()`.
       if (pending) {
         await pending;
@@ -111,7 +117,7 @@ export function createClient(setup: ClientSetup): Client {
     if (closing.signal.aborted) {
       throw closedError("the client");
     }
-    await firstAnswer(seeds, brokers, attemptTimeoutMs, closing.signal).catch((error) => {
+    await waitForAnySeed(seeds, brokers, attemptTimeoutMs, closing.signal).catch((error) => {
       throw closing.signal.aborted ? closedError("the client") : error;
     });
   }
@@ -158,6 +164,6 @@ export function createClient(setup: ClientSetup): Client {
     createProducerHandle,
     resumeProducer: producers.resume,
     isBusy,
-    aliveAt: cluster.stalls.sampledAt,
+    lastActiveAt: cluster.stalls.sampledAt,
   };
 }

@@ -1,6 +1,6 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Condition } from "../cluster/health/stall-monitor.ts";
-import { checkGiven, checkInteger, checkOptions } from "../lib/check.ts";
+import { checkIfDefined, checkInteger, checkOptions } from "../lib/check.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import type { Danube, DanubeStatus, Health, HealthOptions } from "./danube.ts";
 
@@ -15,40 +15,40 @@ export function createHealth(
   { brokers, events, stalls }: Cluster,
   isPerRequest = false,
 ): Pick<Danube, "ready" | "health"> {
-  let isAsking = false;
+  let isChecking = false;
   // Result of the latest broker check. The check is needed because a service that is not ready receives no traffic, and
   // therefore makes no other calls that would detect that the brokers have recovered.
-  let answer: { failure?: string } | undefined;
-  const noResponse = `no broker has responded yet${isPerRequest ? "; in a Worker, await ready() before health()" : ""}`;
+  let lastCheck: { failure?: string } | undefined;
+  const noResponseMessage = `no broker has responded yet${isPerRequest ? "; in a Worker, await ready() before health()" : ""}`;
 
   async function checkBrokers(): Promise<void> {
     try {
       await client.ready();
-      answer = {};
+      lastCheck = {};
     } catch (error) {
-      answer = { failure: errorText(error) };
+      lastCheck = { failure: errorText(error) };
       throw error;
     }
   }
 
-  async function ask(): Promise<void> {
-    isAsking = true;
+  async function checkInBackground(): Promise<void> {
+    isChecking = true;
     await checkBrokers().catch(() => {});
-    isAsking = false;
+    isChecking = false;
   }
 
   function health(options: HealthOptions = {}): Health {
     checkOptions("the options of health()", options, ["stuckAfterMs"]);
-    checkGiven(checkInteger, { ...options });
+    checkIfDefined(checkInteger, { ...options });
     const state = client.state();
     if (state !== "open") {
       return healthAfterClose(state);
     }
-    if (!isAsking) {
-      void ask();
+    if (!isChecking) {
+      void checkInBackground();
     }
-    const isHeard = answer || events.count("owner-found") > 0 || brokers.status().some(({ answered }) => answered);
-    const outage = isHeard ? answer?.failure : noResponse;
+    const hasResult = lastCheck || events.count("owner-found") > 0 || brokers.status().some(({ answered }) => answered);
+    const outage = hasResult ? lastCheck?.failure : noResponseMessage;
     const conditions = stalls.conditions(options.stuckAfterMs).filter(({ level }) => level !== "note");
     return {
       ready: !outage && conditions.every(({ level }) => level === "degraded"),

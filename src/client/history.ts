@@ -1,5 +1,5 @@
 import type { EventLog } from "../events.ts";
-import { jsonable } from "../lib/bigint-json.ts";
+import { makeSerializable } from "../lib/bigint-json.ts";
 import type { DanubeStatus } from "./danube.ts";
 
 /** Returns the fields of `status()` that are derived from the event log. */
@@ -10,7 +10,7 @@ export function historyOf({
   recent,
 }: EventLog): Pick<DanubeStatus, "counters" | "warnings" | "events"> {
   return {
-    counters: jsonable({
+    counters: makeSerializable({
       lookups: tally.lookups,
       transports: tally.transports,
       disconnected: count("disconnected"),

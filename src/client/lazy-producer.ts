@@ -15,7 +15,7 @@ import {
 import { createSharedRoutes } from "../producer/routing.ts";
 import type { CreateProducer, Producer } from "../producer/types.ts";
 import type { BinaryData } from "../schema/plain.ts";
-import { checkRegistered, type Schema } from "../schema/schema.ts";
+import { checkRegistryProperties, type Schema } from "../schema/schema.ts";
 import type { Danube } from "./danube.ts";
 
 /** A producer that is created on first use. Its methods do not use `this`, so they can be destructured. */
@@ -61,15 +61,15 @@ export function lazyProducer<T extends Payload | BinaryData = Payload | BinaryDa
 ): LazyProducer<T>;
 export function lazyProducer<T>(danube: Pick<Danube, "createProducer">, options: ProducerOptions<T>): LazyProducer<T> {
   checkFunction("danube.createProducer", danube?.createProducer);
-  const scopes = (danube as { [scopesKey]?: ClientScopes })[scopesKey] ?? scopesOfFake();
+  const scopes = (danube as { [scopesKey]?: ClientScopes })[scopesKey] ?? createFallbackScopes();
   const resolved = resolveProducerOptions(options, scopes.options);
-  checkRegistered(resolved.schema);
-  const given = { ...options };
+  checkRegistryProperties(resolved.schema);
+  const userOptions = { ...options };
   const producers = new WeakMap<ClientScope, ScopedProducer<T>>();
   let isPrepared = false;
   let isClosed = false;
 
-  function createFor(scope: ClientScope): ScopedProducer<T> {
+  function createForScope(scope: ClientScope): ScopedProducer<T> {
     const { topic, schema } = resolved;
     const withWarnings = (schema.warning?.(schema, scope.cluster.events.warn) ?? schema) as Schema<T, unknown>;
     return createScopedProducer(scope, {
@@ -79,7 +79,10 @@ export function lazyProducer<T>(danube: Pick<Danube, "createProducer">, options:
       async create(signal) {
         // Many short-lived processes would otherwise all start at partition 0.
         scope.routeFor(topic, Math.floor(Math.random() * 2 ** 30));
-        const producer = await (danube as { createProducer: CreateProducer }).createProducer({ ...given, signal });
+        const producer = await (danube as { createProducer: CreateProducer }).createProducer({
+          ...userOptions,
+          signal,
+        });
         isPrepared = true;
         return producer;
       },
@@ -94,7 +97,7 @@ export function lazyProducer<T>(danube: Pick<Danube, "createProducer">, options:
     const scope = scopes.current();
     let producer = producers.get(scope);
     if (!producer) {
-      producer = createFor(scope);
+      producer = createForScope(scope);
       producers.set(scope, producer);
     }
     return producer;
@@ -133,7 +136,7 @@ export function lazyProducer<T>(danube: Pick<Danube, "createProducer">, options:
 }
 
 /** Supports an application's fake client, which has only the public methods and enforces no size limit. */
-function scopesOfFake(): ClientScopes {
+function createFallbackScopes(): ClientScopes {
   const scope: ClientScope = {
     cluster: { events: createEventLog(undefined), tokenOutage: () => undefined, brokers: { status: () => [] } },
     routeFor: createSharedRoutes(),

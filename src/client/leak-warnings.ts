@@ -15,12 +15,12 @@ export interface LeakWarnings {
   onConnect(): void;
 }
 
-const manyProducers = 100;
-const manyClients = 50;
+const producerLeakThreshold = 100;
+const clientLeakThreshold = 50;
 
 const fix = "create one and reuse it across requests, jobs and messages, or close() each one after use";
 
-interface KnownClient {
+interface TrackedClient {
   readonly brokers: string;
   readonly credentials: unknown;
   status(): DanubeStatus;
@@ -28,8 +28,8 @@ interface KnownClient {
 
 // The clients in this process that have connected. Duplicates are counted only when the number of clients may have
 // doubled, which keeps the amortized cost of each call constant. Producers are counted in the same way.
-let clients: WeakRef<KnownClient>[] = [];
-let countClientsAt = manyClients;
+let clients: WeakRef<TrackedClient>[] = [];
+let countClientsAt = clientLeakThreshold;
 
 export function createLeakWarnings(
   { seeds, token, apiKey }: ResolvedOptions,
@@ -38,22 +38,22 @@ export function createLeakWarnings(
 ): LeakWarnings {
   // Token functions are usually recreated for each client, so they cannot be compared.
   const credentials = typeof token === "function" ? "a function" : (token ?? apiKey);
-  const client: KnownClient = { brokers: seeds.join(), credentials, status };
+  const client: TrackedClient = { brokers: seeds.join(), credentials, status };
   let hasConnected = false;
   let uncountedProducers = 0;
-  let countProducersAt = manyProducers;
+  let countProducersAt = producerLeakThreshold;
 
   function onProducer({ topic, name }: Pick<Producer, "topic" | "name">): void {
     if (++uncountedProducers < countProducersAt) {
       return;
     }
     const { producers } = status();
-    const alike = producers.filter((other) => other.topic === topic && other.name === name).length;
+    const duplicates = producers.filter((other) => other.topic === topic && other.name === name).length;
     uncountedProducers = 0;
-    countProducersAt = Math.max(manyProducers, producers.length);
-    if (alike >= manyProducers) {
+    countProducersAt = Math.max(producerLeakThreshold, producers.length);
+    if (duplicates >= producerLeakThreshold) {
       countProducersAt = Number.POSITIVE_INFINITY;
-      events.warn("NOT_CLOSED", `possible leak: ${alike} producers named ${name} are open for ${topic}; ${fix}`);
+      events.warn("NOT_CLOSED", `possible leak: ${duplicates} producers named ${name} are open for ${topic}; ${fix}`);
     }
   }
 
@@ -66,16 +66,18 @@ export function createLeakWarnings(
     if (clients.length < countClientsAt) {
       return;
     }
-    const open = clients
+    const openClients = clients
       .flatMap((reference) => reference.deref() ?? [])
       .filter((other) => other === client || other.status().connections.length > 0);
-    const alike = open.filter((other) => other.brokers === client.brokers && other.credentials === credentials).length;
-    clients = open.map((other) => new WeakRef(other));
-    countClientsAt = Math.max(manyClients, 2 * open.length);
-    if (alike >= manyClients) {
+    const duplicates = openClients.filter(
+      (other) => other.brokers === client.brokers && other.credentials === credentials,
+    ).length;
+    clients = openClients.map((other) => new WeakRef(other));
+    countClientsAt = Math.max(clientLeakThreshold, 2 * openClients.length);
+    if (duplicates >= clientLeakThreshold) {
       countClientsAt = Number.POSITIVE_INFINITY;
       clients = [];
-      const message = `possible leak: ${alike} clients for ${seeds.join(", ")} are open in this process, each with its own connections; ${fix}`;
+      const message = `possible leak: ${duplicates} clients for ${seeds.join(", ")} are open in this process, each with its own connections; ${fix}`;
       events.warn("NOT_CLOSED", message);
     }
   }

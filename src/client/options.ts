@@ -1,5 +1,5 @@
 import type { Interceptor } from "@connectrpc/connect";
-import { isToken, type TokenSource, tokenForm } from "../cluster/auth/credentials.ts";
+import { isToken, type TokenSource, tokenRequirements } from "../cluster/auth/credentials.ts";
 import type { ClusterOptions } from "../cluster/options.ts";
 import { isLoopback } from "../cluster/routing/broker-url.ts";
 import { resolveSeeds } from "../cluster/routing/brokers-option.ts";
@@ -8,7 +8,7 @@ import { type Backoff, type BackoffOptions, exponentialBackoff } from "../lib/ba
 import {
   checkBoolean,
   checkFunction,
-  checkGiven,
+  checkIfDefined,
   checkInteger,
   checkNonEmptyString,
   checkOneOf,
@@ -17,7 +17,7 @@ import {
 import { optionError } from "../lib/error-details.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import type { ProducerCache } from "../producer/cache/snapshot.ts";
-import { tlsNames } from "../transport/dial/check-tls.ts";
+import { tlsOptionNames } from "../transport/dial/check-tls.ts";
 import { type TransportFactory, type TransportName, transportNames } from "../transport/select-transport.ts";
 import type { TlsOptions, TlsSource } from "../transport/transport-options.ts";
 import { type Generation, generations } from "../wire/generation.ts";
@@ -154,9 +154,9 @@ export const brokerMessageLimit = 4_194_304;
 /** The argument of `connect`. */
 export type ConnectArgument = (ConnectOptions<TlsSource> & TelemetryOptions) | string | readonly string[];
 
-export function resolveOptions(from: ConnectArgument): ResolvedOptions {
-  const given = (
-    typeof from === "object" && !Array.isArray(from) ? from : { brokers: from }
+export function resolveOptions(argument: ConnectArgument): ResolvedOptions {
+  const options = (
+    typeof argument === "object" && !Array.isArray(argument) ? argument : { brokers: argument }
   ) as ConnectOptions<TlsSource> & TelemetryOptions;
   const {
     brokers,
@@ -179,8 +179,8 @@ export function resolveOptions(from: ConnectArgument): ResolvedOptions {
     cache,
     telemetry,
     // `checkOptions` rejects null below.
-  } = given ?? ({} as typeof given);
-  const others = {
+  } = options ?? ({} as typeof options);
+  const withDefaults = {
     tls,
     proxy,
     token,
@@ -199,22 +199,22 @@ export function resolveOptions(from: ConnectArgument): ResolvedOptions {
     interceptors,
     cache,
     telemetry,
-  } satisfies Record<Exclude<keyof typeof given, "brokers">, unknown>;
-  checkOptions("the options of connect()", given, ["brokers", ...Object.keys(others)]);
+  } satisfies Record<Exclude<keyof typeof options, "brokers">, unknown>;
+  checkOptions("the options of connect()", options, ["brokers", ...Object.keys(withDefaults)]);
 
-  checkGiven(checkBoolean, { allowInsecure, gateway });
-  checkGiven(checkInteger, { attemptTimeoutMs, createTimeoutMs, sendTimeoutMs, maxMessageBytes });
-  checkGiven(checkFunction, { mapBrokerUrl, onEvent });
+  checkIfDefined(checkBoolean, { allowInsecure, gateway });
+  checkIfDefined(checkInteger, { attemptTimeoutMs, createTimeoutMs, sendTimeoutMs, maxMessageBytes });
+  checkIfDefined(checkFunction, { mapBrokerUrl, onEvent });
   if (typeof transport !== "function") {
     checkOneOf("transport", transport, transportNames);
   }
-  if (!Array.isArray(interceptors) || !interceptors.every((one) => typeof one === "function")) {
+  if (!Array.isArray(interceptors) || !interceptors.every((interceptor) => typeof interceptor === "function")) {
     throw optionError("interceptors", "must be an array of functions");
   }
   if (token !== undefined && typeof token !== "function") {
     checkNonEmptyString("token", token);
     if (!isToken(token)) {
-      throw optionError("token", `must be ${tokenForm}`);
+      throw optionError("token", `must be ${tokenRequirements}`);
     }
   }
   if (apiKey !== undefined) {
@@ -233,7 +233,7 @@ export function resolveOptions(from: ConnectArgument): ResolvedOptions {
     checkOneOf("protocol", protocol, generations);
   }
   if (tls !== undefined && typeof tls !== "function") {
-    checkOptions('"tls"', tls, tlsNames);
+    checkOptions('"tls"', tls, tlsOptionNames);
   }
 
   const seeds = resolveSeeds(brokers, tls !== undefined);
@@ -251,14 +251,14 @@ export function resolveOptions(from: ConnectArgument): ResolvedOptions {
     }
   }
   return {
-    ...others,
+    ...withDefaults,
     seeds,
     secure: seeds.every((seed) => seed.startsWith("https:")),
     backoff: resolveBackoff(backoff),
     interceptors: interceptors.map(
-      (one: Interceptor): Interceptor =>
+      (interceptor: Interceptor): Interceptor =>
         (next) =>
-          syncResult(one(next)),
+          syncResult(interceptor(next)),
     ),
   };
 }
@@ -269,7 +269,7 @@ function resolveBackoff(backoff: ConnectOptions["backoff"]): Backoff {
   }
   if (backoff !== undefined) {
     checkOptions('"backoff"', backoff, ["initialMs", "maxMs", "factor", "jitter"]);
-    checkGiven(checkInteger, { "backoff.initialMs": backoff.initialMs, "backoff.maxMs": backoff.maxMs });
+    checkIfDefined(checkInteger, { "backoff.initialMs": backoff.initialMs, "backoff.maxMs": backoff.maxMs });
     for (const [name, min, max] of [
       ["factor", 1, 100],
       ["jitter", 0, 1],

@@ -1,9 +1,9 @@
 import { type ClientState, createClientState } from "../cluster/client-state.ts";
-import type { KnownProducers } from "../producer/cache/memory-cache.ts";
+import type { ProducerMemoryCache } from "../producer/cache/memory-cache.ts";
 import { openCache, type ProducerStateStore } from "../producer/cache/snapshot.ts";
-import { createGrowthWatches, type WatchGrowth } from "../producer/diagnostics/growth-watcher.ts";
-import type { Silences } from "../producer/diagnostics/send-stalls.ts";
-import { createSharedRoutes, type RouteFor } from "../producer/routing.ts";
+import { createGrowthWatchers, type WatchGrowth } from "../producer/diagnostics/growth-watcher.ts";
+import type { SendOutages } from "../producer/diagnostics/send-stalls.ts";
+import { createSharedRoutes, type RouteProvider } from "../producer/routing.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
 import { selectTransport } from "../transport/select-transport.ts";
 import type { Build } from "./builds/build.ts";
@@ -20,12 +20,12 @@ export interface ClientSetup {
   readonly createTransport: CreateTransport;
   readonly state: ClientState;
   readonly cache: ProducerStateStore | undefined;
-  readonly routeFor: RouteFor;
-  readonly silences: Silences;
+  readonly routeFor: RouteProvider;
+  readonly sendOutages: SendOutages;
   readonly watchGrowth: WatchGrowth;
   readonly telemetry: ClientTelemetry | undefined;
   /** Producers set up by earlier requests. Set only in Workers, which create one client per request. */
-  readonly knownProducers?: KnownProducers;
+  readonly memoryCache?: ProducerMemoryCache;
 }
 
 /** Resolves the arguments of `connect`. Throws a `TypeError` if an option is invalid or unsupported in this build. */
@@ -41,8 +41,8 @@ export function createSetup(argument: ConnectArgument, build: Build): ClientSetu
     state,
     cache: options.cache && openCache(options.cache, options, state),
     routeFor: createSharedRoutes(),
-    silences: new Map(),
-    watchGrowth: createGrowthWatches(),
+    sendOutages: new Map(),
+    watchGrowth: createGrowthWatchers(),
     telemetry: options.telemetry && createClientTelemetry(options.telemetry),
   };
 }

@@ -1,7 +1,7 @@
 import { createEventLog, type EventLog } from "../events.ts";
-import { newest, type ProtocolState } from "../wire/generation.ts";
+import { latestGeneration, type ProtocolState } from "../wire/generation.ts";
 import type { TokenState } from "./auth/credentials.ts";
-import { createTokenForm, type TokenForm } from "./auth/token-format.ts";
+import { createTokenFormat, type TokenFormat } from "./auth/token-format.ts";
 import type { ClusterOptions } from "./options.ts";
 import { type AddressResolver, createAddressResolver } from "./routing/address-resolver.ts";
 import type { FailoverRecords } from "./routing/failovers.ts";
@@ -17,7 +17,7 @@ export interface ClientState {
   readonly seeds: Seeds;
   readonly addressing: AddressResolver;
   readonly tokenState: TokenState;
-  readonly tokenForm: TokenForm;
+  readonly tokenFormat: TokenFormat;
   readonly creationState: CreationState;
   readonly failovers: FailoverRecords;
   readonly protocolState: ProtocolState;
@@ -29,11 +29,11 @@ export function createClientState(options: ClusterOptions): ClientState {
     events: createEventLog(onEvent),
     seeds: createSeeds(seeds),
     addressing: createAddressResolver(options),
-    tokenState: { kept: undefined, used: [] },
+    tokenState: { cached: undefined, recent: [] },
     // Brokers that issue tokens for API keys expect the token without the `Bearer` prefix.
-    tokenForm: createTokenForm({ alone: apiKey !== undefined }),
+    tokenFormat: createTokenFormat({ bare: apiKey !== undefined }),
     creationState: new Map(),
     failovers: new Map(),
-    protocolState: { generation: newest },
+    protocolState: { generation: latestGeneration },
   };
 }

@@ -6,13 +6,13 @@ export interface Delivery extends LinkedItem<Delivery> {
   /** The message ID, stable across redeliveries. */
   readonly id: string;
   /** The ID assigned by a producer with `deduplicate`, stable across send retries. */
-  readonly sentId: string | undefined;
+  readonly generatedId: string | undefined;
   /** The `deduplicationId` passed to `send`. */
-  readonly givenId: string | undefined;
+  readonly customId: string | undefined;
   readonly message: DeliveredMessage;
   readonly source: DeliverySource;
   /** The time of the most recent delivery. The broker's ack timeout starts at this time. */
-  readonly sentAt: number;
+  readonly deliveredAt: number;
   /** Whether the message is, or will be, acknowledged. This includes dead-lettered and expired messages. */
   readonly isHandled: boolean;
   /** Whether the application has handled the message successfully. */
@@ -22,7 +22,7 @@ export interface Delivery extends LinkedItem<Delivery> {
   /** Number of times the dispatcher has passed the message to the application. */
   attempts: number;
   /** The message's position in the arrival order of the receive queue. */
-  place: number;
+  arrivalIndex: number;
 }
 
 /** The dispatcher's view of a partition's ledger. */
@@ -32,23 +32,23 @@ export interface DeliverySource {
   readonly partition: number | undefined;
   readonly subscription: string;
   /** Whether the broker expects an acknowledgement from this consumer. Returns `undefined` while no stream is open. */
-  holds(delivery: Delivery): boolean | undefined;
+  expectsAck(delivery: Delivery): boolean | undefined;
   /** Drops the message or aborts its handler, because the broker no longer expects an acknowledgement. */
   abandon(delivery: Delivery): void;
   /** Whether the topic appears to be reliable. Non-reliable topics have no offsets or acknowledgements. */
   isReliable(): boolean;
-  handled(delivery: Delivery): void;
+  markHandled(delivery: Delivery): void;
   /** Removes a message that the application will not handle. */
-  forget(delivery: Delivery): void;
+  discard(delivery: Delivery): void;
   /** Whether the buffered messages have reached the byte limit. */
-  isBehind(): boolean;
+  isBufferFull(): boolean;
   /** The estimated number of unacknowledged messages that the broker allows. */
-  window(): number;
+  windowSize(): number;
 }
 
 /** The ID exposed as `Message.id`. */
-export function publicId({ id, sentId, givenId }: Delivery): string {
-  return givenId ?? sentId ?? id;
+export function publicId({ id, generatedId, customId }: Delivery): string {
+  return customId ?? generatedId ?? id;
 }
 
 export function offsetOf({ msgId }: Pick<DeliveredMessage, "msgId">): number {

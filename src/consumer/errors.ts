@@ -1,39 +1,39 @@
-import { type CallName, type Judge, judgeWith, type Row } from "../cluster/errors/error-table.ts";
+import { type CallName, type Classifier, createClassifier, type ErrorRule } from "../cluster/errors/error-table.ts";
 import { inadequateSecurity } from "../transport/http2/error-code.ts";
 import { InvalidArgument, NotFound, PermissionDenied, ResourceExhausted } from "../wire/code.ts";
 
 /** The calls that the error table classifies. Ack failures are ignored, because the message is redelivered. */
 export type ConsumerCall = "Subscribe" | "ReceiveMessages";
 
-const subscribe: readonly ConsumerCall[] = ["Subscribe"];
+const subscribeCalls: readonly ConsumerCall[] = ["Subscribe"];
 
 // Most Subscribe failures have the status PERMISSION_DENIED and the message "Not able to subscribe to the topic …". The
 // messages include subscription and consumer names, which can be arbitrary strings.
 // biome-ignore format: a table with one row per line
-const consumerRows: readonly Row<ConsumerCall>[] = [
-  { calls: subscribe, status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC" },
-  { calls: subscribe, status: ResourceExhausted, text: /consumer limit/i, code: "CONSUMER_LIMIT" },
-  { calls: subscribe, status: PermissionDenied, text: /not allowed to create the subscription|(subscription|consumer) limit (per \S+ )?reached/i, code: "CONSUMER_LIMIT" },
-  { calls: subscribe, status: PermissionDenied, text: /exclusive subscription can't be shared/i, code: "EXCLUSIVE_CONSUMER" },
-  { calls: subscribe, status: PermissionDenied, text: /should not get here/i, code: "PROTOCOL", hint: "the broker does not support this subscription type" },
+const consumerRules: readonly ErrorRule<ConsumerCall>[] = [
+  { calls: subscribeCalls, status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC" },
+  { calls: subscribeCalls, status: ResourceExhausted, text: /consumer limit/i, code: "CONSUMER_LIMIT" },
+  { calls: subscribeCalls, status: PermissionDenied, text: /not allowed to create the subscription|(subscription|consumer) limit (per \S+ )?reached/i, code: "CONSUMER_LIMIT" },
+  { calls: subscribeCalls, status: PermissionDenied, text: /exclusive subscription can't be shared/i, code: "EXCLUSIVE_CONSUMER" },
+  { calls: subscribeCalls, status: PermissionDenied, text: /should not get here/i, code: "PROTOCOL", hint: "the broker does not support this subscription type" },
   // Metadata cannot be written while the topic is being unloaded or the brokers are electing a leader.
-  { calls: subscribe, status: PermissionDenied, text: /not able to subscribe/i, code: "UNAVAILABLE", action: "locate" },
+  { calls: subscribeCalls, status: PermissionDenied, text: /not able to subscribe/i, code: "UNAVAILABLE", action: "locate" },
   // While a topic moves between owners, every broker reports it as not found. The subscription has already checked that
   // the topic exists.
-  { calls: subscribe, status: NotFound, code: "TOPIC_NOT_FOUND", action: "locate" },
+  { calls: subscribeCalls, status: NotFound, code: "TOPIC_NOT_FOUND", action: "locate" },
   // The broker no longer knows the consumer ID, because the broker restarted or the topic was unloaded.
   { calls: ["ReceiveMessages"], status: NotFound, code: "UNAVAILABLE", action: "locate" },
 ];
 
 // biome-ignore format: a table with one row per line
-const overriding: readonly Row<CallName | ConsumerCall>[] = [
+const overrideRules: readonly ErrorRule<CallName | ConsumerCall>[] = [
   { status: PermissionDenied, text: /no binding grants Consume on Cluster/i, code: "PERMISSION_DENIED", hint: "subscribing requires the Consume permission on the whole cluster; with Danube 0.17 or later, a topic or namespace binding is sufficient" },
   { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },
   // Treating a reset as permanent would end the subscription whenever a proxy restarts.
   { calls: ["TopicLookup", "Subscribe", "ReceiveMessages"], kind: "reset", code: "UNAVAILABLE", action: "locate" },
 ];
 
-export const judgeConsumer: Judge<CallName | ConsumerCall> = judgeWith<CallName | ConsumerCall>(
-  consumerRows,
-  ...overriding,
+export const classifyConsumerError: Classifier<CallName | ConsumerCall> = createClassifier<CallName | ConsumerCall>(
+  consumerRules,
+  ...overrideRules,
 );

@@ -1,43 +1,43 @@
 import type { Cluster } from "../cluster/cluster.ts";
-import { type CallLimits, withinTime } from "../cluster/errors/operation-timeout.ts";
+import { type CallLimits, runWithTimeout } from "../cluster/errors/operation-timeout.ts";
 import type { Condition, ConditionSource } from "../cluster/health/stall-monitor.ts";
-import { findShape } from "../cluster/topics/find-layout.ts";
-import { nameAtBroker } from "../cluster/topics/partition-layout.ts";
+import { findLayout } from "../cluster/topics/find-layout.ts";
+import { brokerTopicName } from "../cluster/topics/partition-layout.ts";
 import { closedError, type DanubeError, isDanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
 import { checkInteger, checkOptions } from "../lib/check.ts";
-import { isPlain } from "../lib/cross-realm.ts";
+import { isPlainObject } from "../lib/cross-realm.ts";
 import { lockstepStream } from "../lib/lockstep-stream.ts";
 import { now } from "../lib/time.ts";
 import { expireAfter, waitFor } from "../lib/timeout.ts";
 import { delay } from "../lib/timers.ts";
 import type { Producers } from "../producer/create-producer.ts";
-import { noteReceived } from "../producer/diagnostics/forwarded-attributes.ts";
+import { recordReceived } from "../producer/diagnostics/forwarded-attributes.ts";
 import { prepare } from "../schema/encode.ts";
-import { createDeadLetters } from "./dead-letters/publisher.ts";
-import { createPayloadDecoder, schemaAsWritten } from "./decoding/payload-decoder.ts";
+import { createDeadLetterPublisher } from "./dead-letters/publisher.ts";
+import { createPayloadDecoder, resolveDecoder } from "./decoding/payload-decoder.ts";
 import { createWriterSchemas, type WriterSchemas } from "./decoding/writer-schemas.ts";
 import type { RequestDeduplication } from "./deduplication/duplicate-filter.ts";
 import type { Delivery } from "./delivery.ts";
-import { checkDispatch, warnOfClose, watchKeys } from "./diagnostics/advice.ts";
+import { checkDispatch, createConcurrencyCheck, warnIfCloseTimedOut } from "./diagnostics/advice.ts";
 import { explain } from "./diagnostics/explain.ts";
-import { findingsOf } from "./diagnostics/findings.ts";
-import { type Outages, ReceiveStall } from "./diagnostics/receive-stall.ts";
-import { stallsOf, tokenStall } from "./diagnostics/stalls.ts";
-import { messagesOfCaller } from "./dispatch/caller-context.ts";
+import { collectFindings } from "./diagnostics/findings.ts";
+import { type Outages, ReceiveStallDetector } from "./diagnostics/receive-stall.ts";
+import { detectStalls, detectTokenStall } from "./diagnostics/stalls.ts";
+import { getCallerMessages } from "./dispatch/caller-context.ts";
 import { Dispatcher } from "./dispatch/dispatcher.ts";
 import { isStopped } from "./dispatch/dispatcher-state.ts";
 import type { InFlightMessage } from "./dispatch/in-flight-message.ts";
-import { batchesOf, messagesOf } from "./dispatch/loops.ts";
+import { iterateBatches, iterateMessages } from "./dispatch/loops.ts";
 import { run } from "./dispatch/run.ts";
-import type { CancelWatch } from "./jobs/cancellation-poller.ts";
-import { forgetCheckpoint } from "./jobs/checkpoint.ts";
-import { noReplies } from "./jobs/replies.ts";
-import type { Tasks } from "./jobs/services.ts";
+import type { CancellationPoller } from "./jobs/cancellation-poller.ts";
+import { deleteLocalCheckpoint } from "./jobs/checkpoint.ts";
+import { noopReplySender } from "./jobs/replies.ts";
+import type { TaskServices } from "./jobs/services.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 import { createPartitionConsumer } from "./partition/partition-consumer.ts";
 import type { PartitionConsumer, PartitionEvent, PartitionListener, PartitionOptions } from "./partition/ports.ts";
-import { TopicConsumers } from "./partition-set.ts";
+import { PartitionSet } from "./partition-set.ts";
 import { TemporarySubscription } from "./provisioning/temporary-subscription.ts";
 import type { createRepairedConsumer } from "./repair/repaired-consumer.ts";
 import type { StopSubscriptionOptions, Subscribe, Subscription, SubscriptionStatus } from "./subscription.ts";
@@ -52,13 +52,13 @@ export interface SubscriptionContext
   readonly requestDeduplication?: RequestDeduplication | undefined;
   /** Whether the client opened the subscription for itself. It then affects `health()` only if it stalls. */
   readonly isInternal: boolean;
-  readonly tasks: Tasks;
+  readonly tasks: TaskServices;
   readonly producers: Producers;
   /** Creates the subscription that retains dead letters. See `ConsumersOptions.subscribeInternally`. */
   readonly subscribe: Subscribe;
   readonly open: Set<TrackedSubscription>;
-  /** Keeps the client's connections open until `work` has settled. */
-  keepOpenUntil(work: Promise<unknown>): void;
+  /** Keeps the client's connections open until `promise` has settled. */
+  keepOpenUntil(promise: Promise<unknown>): void;
   /** Creates a consumer for the `admin` option. Set only on runtimes that support the admin API. */
   readonly createRepairedConsumer?: typeof createRepairedConsumer | undefined;
 }
@@ -66,11 +66,11 @@ export interface SubscriptionContext
 /** The client's view of an open subscription. */
 export type TrackedSubscription = Pick<OpenSubscription<unknown>, "options" | "close" | "status">;
 
-const defaultCloseMs = 20_000;
+const defaultCloseTimeoutMs = 20_000;
 /** The minimum time for each final step of `close`: aborting handlers, flushing acknowledgements, ending streams. */
-const stepMs = 1_000;
+const minCloseStepMs = 1_000;
 
-function timeoutOf(name: string, options: StopSubscriptionOptions): number | undefined {
+function parseTimeoutOption(name: string, options: StopSubscriptionOptions): number | undefined {
   checkOptions(`the options of ${name}()`, options, ["timeoutMs"]);
   const { timeoutMs = 0 } = options;
   checkInteger("timeoutMs", timeoutMs, 0);
@@ -87,13 +87,13 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
   readonly options: ResolvedSubscribeOptions;
   readonly temporary: TemporarySubscription | undefined;
   readonly onAckConfirmed: PartitionListener["onAckConfirmed"];
-  readonly #consumers = new TopicConsumers(this);
+  readonly #consumers = new PartitionSet(this);
   readonly #dispatcher: Dispatcher<T>;
-  readonly #receiveStall = new ReceiveStall(() => this.#unexplainedOutages());
-  readonly #writers: WriterSchemas | undefined;
-  #cancels: CancelWatch | undefined;
-  #arrived = 0;
-  #missed = 0;
+  readonly #stallDetector = new ReceiveStallDetector(() => this.#unexplainedOutages());
+  readonly #writerSchemas: WriterSchemas | undefined;
+  #cancellationPoller: CancellationPoller | undefined;
+  #receivedCount = 0;
+  #missedCount = 0;
   #closed: Promise<void> | undefined;
 
   constructor(context: SubscriptionContext, options: ResolvedSubscribeOptions) {
@@ -102,15 +102,15 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
     this.options = options;
     this.#dispatcher = new Dispatcher({
       events: this.events,
-      tasks: options.replies === false ? { ...context.tasks, replies: noReplies } : context.tasks,
+      tasks: options.replies === false ? { ...context.tasks, replies: noopReplySender } : context.tasks,
       options,
-      deadLetters: createDeadLetters<T>(context, this.events, options),
+      deadLetters: createDeadLetterPublisher<T>(context, this.events, options),
       clusterName: context.clusterName,
       requestDeduplication: context.requestDeduplication,
     });
     this.temporary = options.temporary ? new TemporarySubscription(context.cluster, options) : undefined;
     this.onAckConfirmed = context.requestDeduplication && ((delivery) => this.#dispatcher.onAckConfirmed(delivery));
-    this.#writers = createWriterSchemas(context.cluster, options.schema, () => this.#closed !== undefined);
+    this.#writerSchemas = createWriterSchemas(context.cluster, options.schema, () => this.#closed !== undefined);
   }
 
   /** Resolves when the streams of all partitions are open. */
@@ -125,18 +125,18 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
       signal,
     };
     try {
-      await withinTime(cluster, limits, async (signal) => {
+      await runWithTimeout(cluster, limits, async (signal) => {
         if (schema) {
           await prepare(schema);
         }
         if (typeof deadLetter === "string" && !/^\/[\w-]+\/[\w-]+$/.test(deadLetter)) {
           // Brokers before 0.17 reject topic names that are not of the form /namespace/topic. Look up the topic so that
           // the error occurs now rather than on the first dead letter.
-          await findShape(cluster, deadLetter, signal);
+          await findLayout(cluster, deadLetter, signal);
         }
         await this.#consumers.open(signal);
-        const written = await schemaAsWritten(cluster, topic, schema, signal);
-        this.#dispatcher.setDecoder(createPayloadDecoder(written, this.#writers, this.events.warn));
+        const decoder = await resolveDecoder(cluster, topic, schema, signal);
+        this.#dispatcher.setDecoder(createPayloadDecoder(decoder, this.#writerSchemas, this.events.warn));
       });
       if (closing.aborted) {
         throw closedError("the client");
@@ -144,7 +144,7 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
     } catch (error) {
       // Clean up in the background, so that a cancelled caller does not wait for brokers. Messages that arrive
       // meanwhile are left for the next subscription.
-      keepOpenUntil(this.#consumers.close().then(() => this.#leave()));
+      keepOpenUntil(this.#consumers.close().then(() => this.#cleanUp()));
       this.#dispatcher.releaseClaims();
       const { cause } = error as DanubeError;
       throw isDanubeError(cause) && cause.code === "TOPIC_NOT_FOUND" ? cause : error;
@@ -154,39 +154,40 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
     if (create?.dispatch === "reliable") {
       checkDispatch(cluster, topic, this.status().partitions[0]?.topic ?? topic).catch(() => {});
     }
-    return this.#publicObject();
+    return this.#createHandle();
   }
 
   /** Builds the result of `subscribe`. Its members do not use `this`, so that callers can destructure it. */
-  #publicObject(): Subscription<T> {
+  #createHandle(): Subscription<T> {
     const { topic, subscription, name } = this.options;
     const dispatcher = this.#dispatcher;
     const consumers = this.#consumers;
     return {
-      messages: (options) => messagesOf(dispatcher, options),
-      batches: (options) => batchesOf(dispatcher, () => consumers.all().every((one) => one.isFull()), options),
-      readable: (options) => lockstepStream(messagesOf(dispatcher, options)),
+      messages: (options) => iterateMessages(dispatcher, options),
+      batches: (options) =>
+        iterateBatches(dispatcher, () => consumers.all().every((consumer) => consumer.isFull()), options),
+      readable: (options) => lockstepStream(iterateMessages(dispatcher, options)),
       run: (handler, options) =>
-        run(dispatcher, handler, options, watchKeys(this.events, consumers.all().length, options)),
+        run(dispatcher, handler, options, createConcurrencyCheck(this.events, consumers.all().length, options)),
       // When used as an event listener, `stop` receives arguments that are not options.
       stop: (options?: StopSubscriptionOptions) =>
-        this.#stop(isPlain(options) ? timeoutOf("stop", options) : undefined),
-      flush: () => consumers.each((one) => one.flush()),
+        this.#stop(isPlainObject(options) ? parseTimeoutOption("stop", options) : undefined),
+      flush: () => consumers.runOnAll((consumer) => consumer.flush()),
       close: (options) => this.close(options),
       status: () => this.status(),
       explain: () => explain(this.context.cluster, this.status(), this.conditions(), this.options),
       topic,
       subscription,
       name,
-      [Symbol.asyncIterator]: () => messagesOf(dispatcher),
+      [Symbol.asyncIterator]: () => iterateMessages(dispatcher),
       [Symbol.asyncDispose]: () => this.close(),
     };
   }
 
-  consumerOf(partition: number | undefined): PartitionConsumer {
+  createConsumer(partition: number | undefined): PartitionConsumer {
     const { cluster, lock, clientClosing, onAcknowledge, isDisposable, createRepairedConsumer } = this.context;
     const { topic, subscription, isNameUnique, type, keys, admin, sharedStorage } = this.options;
-    const topicName = nameAtBroker(topic, partition);
+    const topicName = brokerTopicName(topic, partition);
     const name = partition === undefined ? this.options.name : `${this.options.name}-${partition}`;
     const names = { topic, partition, topicName, subscription, name };
     const options = {
@@ -211,12 +212,12 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
   }
 
   onDelivery(delivery: Delivery): void {
-    this.#arrived++;
-    noteReceived(delivery.message.attributes);
-    this.#cancels ??= this.context.tasks.createCancelWatch();
-    this.#cancels.add(delivery);
-    if (this.#writers) {
-      this.#writers.whenKnown(delivery.message, () => this.#dispatcher.receive(delivery));
+    this.#receivedCount++;
+    recordReceived(delivery.message.attributes);
+    this.#cancellationPoller ??= this.context.tasks.createCancellationPoller();
+    this.#cancellationPoller.add(delivery);
+    if (this.#writerSchemas) {
+      this.#writerSchemas.whenLoaded(delivery.message, () => this.#dispatcher.receive(delivery));
     } else {
       this.#dispatcher.receive(delivery);
     }
@@ -224,15 +225,15 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
 
   onSettled(delivery: Delivery): void {
     this.#dispatcher.onSettled(delivery);
-    this.#cancels?.delete(delivery);
-    forgetCheckpoint(delivery);
+    this.#cancellationPoller?.delete(delivery);
+    deleteLocalCheckpoint(delivery);
   }
 
   onEvent(event: PartitionEvent): void {
     if (event.type === "lost") {
-      this.#dispatcher.lose(event.source, event.isCertain);
+      this.#dispatcher.dropLost(event.source, event.isCertain);
     } else if (event.type === "missed") {
-      this.#missed += event.count;
+      this.#missedCount += event.count;
     } else if (event.type === "retry") {
       void this.#consumers.restore(event.error);
     } else if (event.type === "failed") {
@@ -245,42 +246,42 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
     const partitions = this.#consumers.all().map((consumer) => consumer.status());
     const ready = partitions.every(({ state }) => state === "attached");
     const { duplicates, withheld, ...outcomes } = this.#dispatcher.counts();
-    const counts = { received: this.#arrived - duplicates - withheld, ...outcomes };
-    return { topic, subscription, name, type, ready, partitions, ...counts, missed: this.#missed, duplicates };
+    const counts = { received: this.#receivedCount - duplicates - withheld, ...outcomes };
+    return { topic, subscription, name, type, ready, partitions, ...counts, missed: this.#missedCount, duplicates };
   }
 
   conditions(stuckAfterMs?: number): Condition[] {
     const { topic, subscription, temporary } = this.options;
     const snapshot = this.#dispatcher.snapshot();
-    const findings = findingsOf(snapshot, this.#consumers.opened(), stuckAfterMs);
+    const findings = collectFindings(snapshot, this.#consumers.opened(), stuckAfterMs);
     // A temporary subscription ends with each request, which says nothing about the next one.
-    const isIncidental = this.context.isInternal || (temporary && snapshot.state !== "running");
+    const isNonCritical = this.context.isInternal || (temporary && snapshot.state !== "running");
     return [
-      ...(this.#closed ? [] : tokenStall(this.context.cluster.tokenOutage(), this.options)),
-      ...this.#receiveStall.stalls(this.options),
-      ...stallsOf(snapshot, this.#consumers.all(), this.options),
+      ...(this.#closed ? [] : detectTokenStall(this.context.cluster.tokenOutage(), this.options)),
+      ...this.#stallDetector.stalls(this.options),
+      ...detectStalls(snapshot, this.#consumers.all(), this.options),
       ...findings.map(({ level, message }): Condition => {
-        return { level: isIncidental && level !== "dead" ? "note" : level, message, topic, subscription };
+        return { level: isNonCritical && level !== "dead" ? "note" : level, message, topic, subscription };
       }),
     ];
   }
 
   sample(): boolean {
-    this.#receiveStall.sample();
+    this.#stallDetector.sample();
     return true;
   }
 
   #unexplainedOutages(): Outages {
-    const lacksToken = tokenStall(this.context.cluster.tokenOutage(), this.options).length > 0;
+    const lacksToken = detectTokenStall(this.context.cluster.tokenOutage(), this.options).length > 0;
     const { state, failure } = this.#dispatcher.snapshot();
     return lacksToken || isStopped(state) || failure ? new Map() : this.#consumers.outages();
   }
 
   async close(options: StopSubscriptionOptions = {}): Promise<void> {
-    const timeoutMs = timeoutOf("close", options) ?? defaultCloseMs;
-    void messagesOfCaller().then((messages) => this.#dispatcher.exempt(messages));
+    const timeoutMs = parseTimeoutOption("close", options) ?? defaultCloseTimeoutMs;
+    void getCallerMessages().then((messages) => this.#dispatcher.exempt(messages));
     if (!this.#closed) {
-      this.#consumers.following.end();
+      this.#consumers.polling.end();
       this.#stop();
       this.#dispatcher.close();
       this.#closed = this.#finish(timeoutMs);
@@ -303,11 +304,11 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
     }
     if (wasRunning) {
       const signal = this.#dispatcher.resumeSignal();
-      const left = this.#consumers.each((one) =>
-        one.leave(signal, () => this.#dispatcher.snapshot().inFlight.size > 0),
+      const paused = this.#consumers.runOnAll((consumer) =>
+        consumer.pause(signal, () => this.#dispatcher.snapshot().inFlight.size > 0),
       );
       if (isKeyShared) {
-        this.context.keepOpenUntil(this.#drain(left));
+        this.context.keepOpenUntil(this.#drain(paused));
       }
     }
   }
@@ -316,10 +317,10 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
    * Lets the application handle a key-shared consumer's remaining messages, because no other consumer would receive
    * them. Then disconnects the consumer before more messages arrive.
    */
-  async #drain(left: Promise<void>): Promise<void> {
-    this.#consumers.following.end();
-    this.#dispatcher.drain(left);
-    const stopWaiting = delay(() => this.#dispatcher.stop("halt"), defaultCloseMs);
+  async #drain(paused: Promise<void>): Promise<void> {
+    this.#consumers.polling.end();
+    this.#dispatcher.drain(paused);
+    const stopWaiting = delay(() => this.#dispatcher.stop("halt"), defaultCloseTimeoutMs);
     await this.#dispatcher.idle();
     stopWaiting();
     this.#dispatcher.stop("halt");
@@ -331,16 +332,16 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
    * stream has ended.
    */
   async #finish(timeoutMs: number): Promise<void> {
-    const endsAt = now() + timeoutMs;
+    const deadline = now() + timeoutMs;
     await this.#waitForHandlers(timeoutMs);
     this.#dispatcher.stop("halt");
-    const flushed = this.#consumers.each((one) => one.flush());
-    await waitFor(flushed, Math.max(stepMs, endsAt - now()));
+    const flushed = this.#consumers.runOnAll((consumer) => consumer.flush());
+    await waitFor(flushed, Math.max(minCloseStepMs, deadline - now()));
     const closed = this.#consumers.close();
     this.#dispatcher.abortResumeSignal();
-    await waitFor(closed, stepMs);
+    await waitFor(closed, minCloseStepMs);
     this.#dispatcher.releaseClaims();
-    await this.#leave();
+    await this.#cleanUp();
     this.context.open.delete(this);
     this.context.cluster.stalls.unwatch(this);
   }
@@ -351,20 +352,20 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
     let aborted: InFlightMessage<T>[] = [];
     const cancelAbort = expireAfter(
       () => {
-        aborted = dispatcher.awaited().filter(({ isStopping }) => !isStopping);
+        aborted = dispatcher.pendingAttempts().filter(({ isStopping }) => !isStopping);
         dispatcher.abort();
       },
-      Math.max(timeoutMs - stepMs, 0.9 * timeoutMs),
+      Math.max(timeoutMs - minCloseStepMs, 0.9 * timeoutMs),
     );
     const cancelTimeout = expireAfter(() => dispatcher.onShutdownTimeout(), timeoutMs);
     await waitFor(dispatcher.idle(), timeoutMs);
     cancelAbort();
     cancelTimeout();
-    warnOfClose(this.events, aborted, this.options.subscription, timeoutMs);
+    warnIfCloseTimedOut(this.events, aborted, this.options.subscription, timeoutMs);
   }
 
-  async #leave(): Promise<void> {
-    this.#cancels?.close();
+  async #cleanUp(): Promise<void> {
+    this.#cancellationPoller?.close();
     await this.temporary?.delete();
   }
 }

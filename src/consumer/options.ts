@@ -5,7 +5,7 @@ import { maxPartitions } from "../cluster/topics/partition-layout.ts";
 import { checkTopic } from "../cluster/topics/topic-name.ts";
 import {
   checkBoolean,
-  checkGiven,
+  checkIfDefined,
   checkInteger,
   checkNonEmptyString,
   checkOneOf,
@@ -15,7 +15,7 @@ import {
 } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import { type Dispatch, dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
-import { getsAll, type SubscriptionType, subscriptionTypes } from "../protocol/subscription-type.ts";
+import { isSingleConsumer, type SubscriptionType, subscriptionTypes } from "../protocol/subscription-type.ts";
 import type { PayloadDecoder } from "../schema/schema.ts";
 import { checkDecoder } from "./decoding/payload-decoder.ts";
 import type { Message } from "./message.ts";
@@ -146,23 +146,23 @@ export interface SubscribeOptions<T = Uint8Array> {
   signal?: AbortSignal | undefined;
 }
 
-type Defaulted = "type" | "name" | "ack" | "sharedStorage" | "createTimeoutMs";
+type DefaultedKey = "type" | "name" | "ack" | "sharedStorage" | "createTimeoutMs";
 
 /** {@link SubscribeOptions} with defaults applied. `isNameUnique` is set if no other consumer can share the name. */
 export type ResolvedSubscribeOptions = SubscribeOptions<unknown> & {
-  [K in Defaulted]-?: NonNullable<SubscribeOptions[K]>;
+  [K in DefaultedKey]-?: NonNullable<SubscribeOptions[K]>;
 } & { isNameUnique: boolean };
 
 export function resolveSubscribeOptions<T>(
   options: SubscribeOptions<T>,
   defaults: { createTimeoutMs: number },
 ): ResolvedSubscribeOptions {
-  const given = (options ?? {}) as SubscribeOptions<unknown>;
+  const input = (options ?? {}) as SubscribeOptions<unknown>;
   const {
     topic,
     subscription,
     type = "shared",
-    name = getsAll(type) ? subscription : `${subscription}-${crypto.randomUUID()}`,
+    name = isSingleConsumer(type) ? subscription : `${subscription}-${crypto.randomUUID()}`,
     keys = [],
     partitions,
     schema,
@@ -176,8 +176,8 @@ export function resolveSubscribeOptions<T>(
     create,
     createTimeoutMs = defaults.createTimeoutMs,
     signal,
-  } = given;
-  const all = {
+  } = input;
+  const resolved = {
     topic,
     subscription,
     type,
@@ -196,12 +196,16 @@ export function resolveSubscribeOptions<T>(
     createTimeoutMs,
     signal,
   };
-  checkOptions("the options of subscribe()", options, Object.keys(all satisfies Record<keyof typeof given, unknown>));
+  checkOptions(
+    "the options of subscribe()",
+    options,
+    Object.keys(resolved satisfies Record<keyof typeof input, unknown>),
+  );
   checkTopic(topic);
   checkNonEmptyString("subscription", subscription);
   checkNonEmptyString("name", name);
   checkOneOf("type", type, subscriptionTypes);
-  if (given.keys !== undefined) {
+  if (input.keys !== undefined) {
     checkKeys(keys, type);
   }
   checkOneOf("ack", ack, ["auto", "manual"]);
@@ -212,7 +216,7 @@ export function resolveSubscribeOptions<T>(
   if (deadLetter !== undefined && typeof deadLetter !== "function") {
     checkDeadLetter(deadLetter, topic);
   }
-  checkGiven(checkAdmin, { admin });
+  checkIfDefined(checkAdmin, { admin });
   checkBoolean("sharedStorage", sharedStorage);
   if (sharedStorage && !admin) {
     throw optionError("sharedStorage", 'requires "admin"', "admin");
@@ -223,7 +227,7 @@ export function resolveSubscribeOptions<T>(
   if (create !== undefined) {
     checkOptions('"create"', create, ["dispatch", "intent", "partitions"]);
     if (create.intent !== undefined) {
-      all.create = { ...create, dispatch: dispatchOfIntent(create.intent, create.dispatch) };
+      resolved.create = { ...create, dispatch: dispatchOfIntent(create.intent, create.dispatch) };
     }
     if (create.partitions !== undefined) {
       checkInteger("create.partitions", create.partitions, 1, maxPartitions);
@@ -233,7 +237,7 @@ export function resolveSubscribeOptions<T>(
   if (signal !== undefined) {
     checkSignal("signal", signal);
   }
-  return { ...all, isNameUnique: type === "key-shared" || (type === "shared" && given.name === undefined) };
+  return { ...resolved, isNameUnique: type === "key-shared" || (type === "shared" && input.name === undefined) };
 }
 
 function checkKeys(keys: readonly string[], type: SubscriptionType): void {
@@ -263,8 +267,8 @@ function checkPartitions(partitions: SubscribeOptions["partitions"]): void {
     if (partitions.length === 0) {
       throw optionError("partitions", "must contain at least one partition");
     }
-    for (const [i, one] of partitions.entries()) {
-      checkInteger(`partitions[${i}]`, one, 0, maxPartitions - 1);
+    for (const [i, partition] of partitions.entries()) {
+      checkInteger(`partitions[${i}]`, partition, 0, maxPartitions - 1);
     }
   } else if (partitions !== undefined) {
     checkOptions('"partitions"', partitions, ["share", "of"]);

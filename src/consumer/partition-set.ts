@@ -1,8 +1,8 @@
 import type { Cluster } from "../cluster/cluster.ts";
-import { findShape } from "../cluster/topics/find-layout.ts";
-import type { TopicShape } from "../cluster/topics/partition-layout.ts";
+import { findLayout } from "../cluster/topics/find-layout.ts";
+import type { TopicLayout } from "../cluster/topics/partition-layout.ts";
 import { DanubeError } from "../errors.ts";
-import { EndSignal } from "../lib/abort.ts";
+import { LazyAbortController } from "../lib/abort.ts";
 import { withDetails } from "../lib/error-details.ts";
 import type { KeyedLock } from "../lib/keyed-lock.ts";
 import { now } from "../lib/time.ts";
@@ -23,49 +23,49 @@ const partitionsPollMs = 60_000;
  * How long a topic must be reported missing before the client treats it as missing. A broker that has just started may
  * not know its topics yet.
  */
-const sureAfterMs = 1_000;
+const confirmMissingAfterMs = 1_000;
 /**
  * The fraction of the timeout allowed for topic creation. The value is below 1 so that the caller receives the creation
  * error instead of a generic timeout.
  */
-const createShare = 0.95;
+const createTimeoutFraction = 0.95;
 /**
  * Maximum number of concurrent topic creations. With 1,000 concurrent creations, a three-broker cluster leaves some
  * topics unassigned.
  */
-const maxCreations = 20;
-let creations = 0;
+const maxConcurrentCreations = 20;
+let creationCount = 0;
 
 /** The consumers' view of the subscription. */
-interface TopicHost {
+interface PartitionSetHost {
   readonly context: { cluster: Cluster; producers: Producers; lock: KeyedLock };
   readonly options: ResolvedSubscribeOptions;
   readonly temporary: TemporarySubscription | undefined;
-  consumerOf(partition: number | undefined): PartitionConsumer;
+  createConsumer(partition: number | undefined): PartitionConsumer;
 }
 
 /** The consumers of a topic: one for a non-partitioned topic, or one per selected partition. */
-export class TopicConsumers {
+export class PartitionSet {
   /** Ends the polling for added partitions and for a missing topic. */
-  readonly following: EndSignal = new EndSignal();
-  readonly #host: TopicHost;
+  readonly polling: LazyAbortController = new LazyAbortController();
+  readonly #host: PartitionSetHost;
   #consumers: { partition: number | undefined; consumer: PartitionConsumer; isAdding?: boolean }[] = [];
   #state: "opening" | "open" | "restoring" = "opening";
   #isBrokerLost = false;
   /** The added partitions that could not be opened so far, by name. */
-  #unopened: Map<string, Outage> | undefined;
+  #openFailures: Map<string, Outage> | undefined;
 
-  constructor(host: TopicHost) {
+  constructor(host: PartitionSetHost) {
     this.#host = host;
   }
 
   /** Resolves when all streams are open. Waits for the topic if it does not exist. */
   async open(signal: AbortSignal): Promise<void> {
-    const shape = await this.#existing(signal);
-    await Promise.all(this.#add(shape).map((consumer) => this.#open(consumer, signal)));
+    const layout = await this.#waitForTopic(signal);
+    await Promise.all(this.#addConsumers(layout).map((consumer) => this.#open(consumer, signal)));
     this.#state = "open";
-    if (shape.kind === "partitioned" && !Array.isArray(this.#host.options.partitions)) {
-      void this.following.during((signal) => this.#follow(signal));
+    if (layout.kind === "partitioned" && !Array.isArray(this.#host.options.partitions)) {
+      void this.polling.withSignal((signal) => this.#pollPartitions(signal));
     }
   }
 
@@ -77,9 +77,9 @@ export class TopicConsumers {
     const { kind } = (cause ?? {}) as Partial<CallFailure>;
     if (kind === "unreachable" || kind === "lost") {
       this.#isBrokerLost = true;
-    } else if (this.#state === "open" && !this.following.isOver) {
+    } else if (this.#state === "open" && !this.polling.isEnded) {
       this.#state = "restoring";
-      await this.following.during((signal) => this.#existing(signal)).catch(() => {});
+      await this.polling.withSignal((signal) => this.#waitForTopic(signal)).catch(() => {});
       this.#state = "open";
       this.#isBrokerLost = false;
     }
@@ -96,7 +96,7 @@ export class TopicConsumers {
 
   /** Returns the outages by partition name. A blocked subscription is omitted, because it reports a suspicion. */
   outages(): Map<string, Outage> {
-    const outages = new Map(this.#unopened);
+    const outages = new Map(this.#openFailures);
     for (const { consumer } of this.#consumers) {
       const outage = consumer.outage();
       if (outage && !isBlocked(consumer)) {
@@ -107,13 +107,13 @@ export class TopicConsumers {
     return outages;
   }
 
-  async each(work: (consumer: PartitionConsumer) => Promise<void>): Promise<void> {
-    await Promise.all(this.all().map(work));
+  async runOnAll(operation: (consumer: PartitionConsumer) => Promise<void>): Promise<void> {
+    await Promise.all(this.all().map(operation));
   }
 
   close(): Promise<void> {
-    this.following.end();
-    return this.each((consumer) => consumer.close());
+    this.polling.end();
+    return this.runOnAll((consumer) => consumer.close());
   }
 
   async #open(consumer: PartitionConsumer, signal: AbortSignal): Promise<void> {
@@ -128,8 +128,8 @@ export class TopicConsumers {
     const { context, options, temporary } = this.#host;
     const { topic } = consumer.status();
     const onFailure = (error: DanubeError) => {
-      this.#unopened ??= new Map();
-      this.#unopened.set(topic, { since: this.#unopened.get(topic)?.since ?? now(), error });
+      this.#openFailures ??= new Map();
+      this.#openFailures.set(topic, { since: this.#openFailures.get(topic)?.since ?? now(), error });
     };
     try {
       await startAtBeginning(context.cluster, options.subscription, topic, signal, onFailure);
@@ -138,12 +138,14 @@ export class TopicConsumers {
       onFailure(error as DanubeError);
       throw error;
     }
-    this.#unopened?.delete(topic);
+    this.#openFailures?.delete(topic);
     temporary?.claimAdded(topic);
-    this.#consumers = this.#consumers.map((one) => (one.consumer === consumer ? { ...one, isAdding: false } : one));
+    this.#consumers = this.#consumers.map((entry) =>
+      entry.consumer === consumer ? { ...entry, isAdding: false } : entry,
+    );
   }
 
-  async #follow(signal: AbortSignal): Promise<void> {
+  async #pollPartitions(signal: AbortSignal): Promise<void> {
     // A partition that cannot be opened is retried on the next poll.
     const open = (added: PartitionConsumer) =>
       this.#openAdded(added, signal).catch(async () => {
@@ -151,54 +153,54 @@ export class TopicConsumers {
         this.#consumers = this.#consumers.filter(({ consumer }) => consumer !== added);
       });
     for (await sleep(partitionsPollMs, signal); !signal.aborted; await sleep(partitionsPollMs, signal)) {
-      await findShape(this.#host.context.cluster, this.#host.options.topic, signal)
-        .then((shape) => Promise.all(shape.kind === "none" ? [] : this.#add(shape).map(open)))
+      await findLayout(this.#host.context.cluster, this.#host.options.topic, signal)
+        .then((layout) => Promise.all(layout.kind === "none" ? [] : this.#addConsumers(layout).map(open)))
         .catch(() => {});
     }
   }
 
   /** Resolves with the topic's partition layout once the topic exists. */
-  async #existing(signal: AbortSignal): Promise<TopicShape> {
+  async #waitForTopic(signal: AbortSignal): Promise<TopicLayout> {
     const { cluster, producers, lock } = this.#host.context;
     const { topic, subscription, create, createTimeoutMs } = this.#host.options;
     let hasWarned = false;
-    function warn(words: string): void {
+    function warn(detail: string): void {
       if (!hasWarned) {
         hasWarned = true;
-        cluster.events.warn("TOPIC_MISSING", `${topic} ${words}`, { options: ["create"] });
+        cluster.events.warn("TOPIC_MISSING", `${topic} ${detail}`, { options: ["create"] });
       }
     }
-    const isFirst = this.#state === "opening";
+    const isOpening = this.#state === "opening";
     let missingSince: number | undefined;
     do {
-      const shape = await findShape(cluster, topic, signal).catch((error: DanubeError) => {
+      const layout = await findLayout(cluster, topic, signal).catch((error: DanubeError) => {
         // If the deadline interrupts a poll, report the result of the previous poll: the topic is missing.
         if (missingSince === undefined || !signal.aborted || error.retryable) {
           throw error;
         }
       });
-      if (!shape) {
+      if (!layout) {
         break;
       }
-      if (shape.kind !== "none") {
-        return shape;
+      if (layout.kind !== "none") {
+        return layout;
       }
       missingSince ??= now();
-      const isSure = now() - missingSince >= sureAfterMs;
-      if (create && (isFirst || (isSure && this.#isBrokerLost))) {
-        if (!isFirst) {
+      const isConfirmedMissing = now() - missingSince >= confirmMissingAfterMs;
+      if (create && (isOpening || (isConfirmedMissing && this.#isBrokerLost))) {
+        if (!isOpening) {
           warn("and its messages were lost in a broker restart; recreating the topic");
         }
         const { intent, ...wanted } = { ...create, topic };
-        const options = { ...wanted, signal, createTimeoutMs: Math.ceil(createShare * createTimeoutMs) };
-        await lock(`create ${creations++ % maxCreations}`, signal, async () =>
+        const options = { ...wanted, signal, createTimeoutMs: Math.ceil(createTimeoutFraction * createTimeoutMs) };
+        await lock(`create ${creationCount++ % maxConcurrentCreations}`, signal, async () =>
           intent ? createWithIntent(cluster, { ...wanted, intent }, signal) : producers.createTopic(options),
         );
         continue;
       }
-      if (isSure && isFirst) {
+      if (isConfirmedMissing && isOpening) {
         warn(`does not exist; waiting up to ${createTimeoutMs / 1_000} s for it (use "create" to create it)`);
-      } else if (isSure) {
+      } else if (isConfirmedMissing) {
         warn(`was deleted; subscription ${subscription} is waiting for it to be recreated`);
       }
       await sleep(missingPollMs, signal);
@@ -210,33 +212,36 @@ export class TopicConsumers {
   }
 
   /** Creates and returns a consumer for each selected partition that does not have one yet. */
-  #add(shape: TopicShape): PartitionConsumer[] {
-    const known = new Set(this.#consumers.map(({ partition }) => partition));
+  #addConsumers(layout: TopicLayout): PartitionConsumer[] {
+    const existing = new Set(this.#consumers.map(({ partition }) => partition));
     const isAdding = this.#state !== "opening";
-    const added = wantedOf(shape, this.#host.options)
-      .filter((partition) => !known.has(partition))
-      .map((partition) => ({ partition, consumer: this.#host.consumerOf(partition), isAdding }));
+    const added = selectPartitions(layout, this.#host.options)
+      .filter((partition) => !existing.has(partition))
+      .map((partition) => ({ partition, consumer: this.#host.createConsumer(partition), isAdding }));
     this.#consumers = this.#consumers.concat(added);
     return added.map(({ consumer }) => consumer);
   }
 }
 
 /** Returns the selected partitions. Throws if a selected partition does not exist. */
-function wantedOf(shape: TopicShape, { topic, partitions }: ResolvedSubscribeOptions): (number | undefined)[] {
-  if (shape.kind !== "partitioned") {
+function selectPartitions(
+  layout: TopicLayout,
+  { topic, partitions }: ResolvedSubscribeOptions,
+): (number | undefined)[] {
+  if (layout.kind !== "partitioned") {
     if (partitions) {
       throw new DanubeError("TOPIC_CONFLICT", `cannot select partitions: ${topic} is not partitioned`);
     }
     return [undefined];
   }
-  const all = Array.from({ length: shape.partitions }, (_, index) => index);
+  const indexes = Array.from({ length: layout.partitions }, (_, index) => index);
   if (!partitions || "of" in partitions) {
-    return all.filter((index) => !partitions || index % partitions.of === partitions.share);
+    return indexes.filter((index) => !partitions || index % partitions.of === partitions.share);
   }
-  const missing = partitions.find((index) => index >= shape.partitions);
+  const missing = partitions.find((index) => index >= layout.partitions);
   if (missing !== undefined) {
-    const message = `partition ${missing} is out of range: ${topic} has ${shape.partitions} partitions`;
+    const message = `partition ${missing} is out of range: ${topic} has ${layout.partitions} partitions`;
     throw new DanubeError("TOPIC_CONFLICT", message);
   }
-  return all.filter((index) => partitions.includes(index));
+  return indexes.filter((index) => partitions.includes(index));
 }

@@ -1,4 +1,9 @@
-import { type Condition, type ConditionSource, sampleMs, stalledAfterMs } from "../cluster/health/stall-monitor.ts";
+import {
+  type Condition,
+  type ConditionSource,
+  sampleIntervalMs,
+  stalledAfterMs,
+} from "../cluster/health/stall-monitor.ts";
 import type { ClientContext } from "../context.ts";
 import { closedError } from "../errors.ts";
 import { createKeyedLock } from "../lib/keyed-lock.ts";
@@ -9,7 +14,7 @@ import type { CloseOptions } from "../producer/options.ts";
 import type { CreateProducer } from "../producer/types.ts";
 import type { RequestDeduplication } from "./deduplication/duplicate-filter.ts";
 import type { AcknowledgeHook } from "./hooks.ts";
-import type { Tasks } from "./jobs/services.ts";
+import type { TaskServices } from "./jobs/services.ts";
 import { loadConsumer } from "./load-consumer.ts";
 import type { SubscriptionContext, TrackedSubscription } from "./open-subscription.ts";
 import { type ResolvedSubscribeOptions, resolveSubscribeOptions, type SubscribeOptions } from "./options.ts";
@@ -63,13 +68,13 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
   const { producers, createTracedProducer, onAcknowledge, isInternal = false, loadRepairs } = options;
   const open = new Set<TrackedSubscription>();
   const opening = new Set<ResolvedSubscribeOptions>();
-  const background = new Set<Promise<unknown>>();
+  const backgroundTasks = new Set<Promise<unknown>>();
   // Aborted before the client's close signal, because running handlers may still publish during shutdown.
   const closing = new AbortController();
-  let tasks: Tasks | undefined;
+  let tasks: TaskServices | undefined;
   let requestDeduplication: RequestDeduplication | undefined;
-  const subscribe: Subscribe = (given) => subscribeAs(isInternal, given);
-  const shared = {
+  const subscribe: Subscribe = (subscribeOptions) => subscribeAs(isInternal, subscribeOptions);
+  const sharedContext = {
     cluster: client.cluster,
     clusterName: client.options.seeds.toSorted().join(),
     clientClosing: closing.signal,
@@ -85,13 +90,13 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     ? watchUnsubscribedTopics(client.cluster, hasConsumer)
     : undefined;
 
-  async function subscribeAs<T>(isInternal: boolean, given: SubscribeOptions<T>): Promise<Subscription<T>> {
-    const resolved = resolveSubscribeOptions(given, client.options);
+  async function subscribeAs<T>(isInternal: boolean, subscribeOptions: SubscribeOptions<T>): Promise<Subscription<T>> {
+    const resolved = resolveSubscribeOptions(subscribeOptions, client.options);
     if (closing.signal.aborted) {
       throw closedError("the client");
     }
     const subscribing = openSubscription<T>(resolved, isInternal);
-    const pending = pendingSubscribe(resolved, isInternal);
+    const pending = createPendingCondition(resolved, isInternal);
     client.cluster.stalls.watch(pending);
     keepOpenUntil(subscribing);
     opening.add(resolved);
@@ -110,13 +115,13 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     isInternal: boolean,
   ): Promise<Subscription<T>> {
     requestDeduplication ??= options.findDeduplication?.();
-    const [{ OpenSubscription, createTasks }, repairs] = await Promise.all([
+    const [{ OpenSubscription, createTaskServices }, repairs] = await Promise.all([
       loadConsumer(),
       resolved.admin && loadRepairs?.(),
     ]);
-    tasks ??= createTasks(client, createTracedProducer);
+    tasks ??= createTaskServices(client, createTracedProducer);
     const createRepairedConsumer = repairs?.createRepairedConsumer;
-    const context = { ...shared, isInternal, tasks, requestDeduplication, createRepairedConsumer };
+    const context = { ...sharedContext, isInternal, tasks, requestDeduplication, createRepairedConsumer };
     return new OpenSubscription<T>(context, resolved).open();
   }
 
@@ -124,24 +129,24 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     return [...opening, ...[...open].map(({ options }) => options)].some((consumer) => consumer.topic === topic);
   }
 
-  function keepOpenUntil(work: Promise<unknown>): void {
-    const settled: Promise<unknown> = work.catch(() => {}).then(() => background.delete(settled));
-    background.add(settled);
+  function keepOpenUntil(promise: Promise<unknown>): void {
+    const settled: Promise<unknown> = promise.catch(() => {}).then(() => backgroundTasks.delete(settled));
+    backgroundTasks.add(settled);
   }
 
-  async function backgroundDone(): Promise<void> {
-    while (background.size > 0) {
-      await Promise.all(background);
+  async function drainBackgroundTasks(): Promise<void> {
+    while (backgroundTasks.size > 0) {
+      await Promise.all(backgroundTasks);
     }
   }
 
   async function closeAll(closeOptions: CloseOptions): Promise<void> {
     const remainingMs = countdown(closeOptions.timeoutMs);
     await Promise.all([...open].map((subscription) => subscription.close(closeOptions)));
-    await waitFor(backgroundDone(), Math.max(minCleanupMs, remainingMs() ?? defaultCleanupMs));
+    await waitFor(drainBackgroundTasks(), Math.max(minCleanupMs, remainingMs() ?? defaultCleanupMs));
   }
 
-  const subscribeForProducer: Subscribe = (given) => subscribeAs(true, given);
+  const subscribeForProducer: Subscribe = (subscribeOptions) => subscribeAs(true, subscribeOptions);
   const setup = { ...client, closing: closing.signal, subscribe: subscribeForProducer };
   return {
     subscribe,
@@ -157,7 +162,7 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     opening,
     close(closeOptions) {
       closing.abort();
-      return open.size + background.size > 0 ? closeAll(closeOptions) : undefined;
+      return open.size + backgroundTasks.size > 0 ? closeAll(closeOptions) : undefined;
     },
   };
 }
@@ -166,14 +171,14 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
  * Reports a `subscribe` call that has not resolved. An application is not ready until its subscriptions are open, except
  * for the temporary ones that it opens per request. The client's own subscriptions count once they take too long.
  */
-function pendingSubscribe(
+function createPendingCondition(
   { topic, subscription, temporary }: ResolvedSubscribeOptions,
   isInternal: boolean,
 ): ConditionSource {
   let waitedMs = 0;
   return {
     sample() {
-      waitedMs += sampleMs;
+      waitedMs += sampleIntervalMs;
       return true;
     },
     conditions(): Condition[] {

@@ -9,7 +9,7 @@ import { fullBuild } from "../client/builds/full.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
-import { thisRequest } from "../client/workers/current-request.ts";
+import { captureRequest } from "../client/workers/current-request.ts";
 import { connectShared } from "../client/workers/shared-client.ts";
 import { fullWorkerdTransports } from "../transport/tables/workerd-full.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
@@ -38,5 +38,5 @@ export * from "./public.ts";
  * ```
  */
 export function connect(options: (ConnectOptions<TlsSource> & TelemetryOptions) | string | readonly string[]): Danube {
-  return connectShared(options, fullBuild(fullWorkerdTransports), thisRequest);
+  return connectShared(options, fullBuild(fullWorkerdTransports), captureRequest);
 }

@@ -7,7 +7,7 @@
 import { publishOnlyBuild } from "../client/builds/publish-only.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
-import { thisRequest } from "../client/workers/current-request.ts";
+import { captureRequest } from "../client/workers/current-request.ts";
 import { connectShared } from "../client/workers/shared-client.ts";
 import { workerdTransports } from "../transport/tables/workerd.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
@@ -41,5 +41,9 @@ export * from "./public.ts";
  * ```
  */
 export function connect(options: ConnectOptions<TlsSource> | string | readonly string[]): Danube {
-  return connectShared(options, publishOnlyBuild(workerdTransports, "@danube-messaging/client/edge/full"), thisRequest);
+  return connectShared(
+    options,
+    publishOnlyBuild(workerdTransports, "@danube-messaging/client/edge/full"),
+    captureRequest,
+  );
 }

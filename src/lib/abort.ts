@@ -1,30 +1,30 @@
 /** The callbacks for one signal. The set itself is the event listener. */
-class Waiting extends Set<() => void> {
+class AbortCallbacks extends Set<() => void> {
   handleEvent(): void {
-    for (const work of this) {
-      work();
+    for (const callback of this) {
+      callback();
     }
   }
 }
 
-const waiting = new WeakMap<AbortSignal, Waiting>();
+const callbacksBySignal = new WeakMap<AbortSignal, AbortCallbacks>();
 
 /**
- * Runs `work` when `signal` aborts, or immediately if it is already aborted. Returns a function that unregisters the
+ * Runs `callback` when `signal` aborts, or immediately if it is already aborted. Returns a function that unregisters the
  * callback. All callbacks for a signal share one event listener, because Node 20 prints a memory leak warning if a
  * signal has more than ten listeners.
  */
-export function onAbort(signal: AbortSignal | undefined, work: () => void): (() => void) | undefined {
+export function onAbort(signal: AbortSignal | undefined, callback: () => void): (() => void) | undefined {
   if (signal?.aborted) {
-    work();
+    callback();
   } else if (signal) {
-    const all = waiting.get(signal) ?? new Waiting();
-    waiting.set(signal, all.add(work));
-    signal.addEventListener("abort", all);
+    const callbacks = callbacksBySignal.get(signal) ?? new AbortCallbacks();
+    callbacksBySignal.set(signal, callbacks.add(callback));
+    signal.addEventListener("abort", callbacks);
     return () => {
-      all.delete(work);
-      if (all.size === 0) {
-        signal.removeEventListener("abort", all);
+      callbacks.delete(callback);
+      if (callbacks.size === 0) {
+        signal.removeEventListener("abort", callbacks);
       }
     };
   }
@@ -33,10 +33,10 @@ export function onAbort(signal: AbortSignal | undefined, work: () => void): (() 
 
 /** Resolves when one of the signals is aborted. */
 export async function untilAborted(...signals: AbortSignal[]): Promise<void> {
-  const stops: ((() => void) | undefined)[] = [];
-  await new Promise<void>((resolve) => stops.push(...signals.map((signal) => onAbort(signal, resolve))));
-  for (const stop of stops) {
-    stop?.();
+  const cleanups: ((() => void) | undefined)[] = [];
+  await new Promise<void>((resolve) => cleanups.push(...signals.map((signal) => onAbort(signal, resolve))));
+  for (const cleanup of cleanups) {
+    cleanup?.();
   }
 }
 
@@ -54,33 +54,33 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | unde
  * A lazily allocated abort signal. An `AbortSignal` costs 0.5 KiB, and thousands of instances may be idle for hours, so
  * the signal exists only while a caller uses it.
  */
-export class EndSignal {
-  #isOver = false;
+export class LazyAbortController {
+  #isEnded = false;
   #controller: AbortController | undefined;
-  #users = 0;
+  #refCount = 0;
 
-  get isOver(): boolean {
-    return this.#isOver;
+  get isEnded(): boolean {
+    return this.#isEnded;
   }
 
-  /** Runs `work` with a signal that `end()` aborts. The signal is valid only until `work` settles. */
-  async during<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  /** Runs `operation` with a signal that `end()` aborts. The signal is valid only until `operation` settles. */
+  async withSignal<T>(operation: (signal: AbortSignal) => Promise<T>): Promise<T> {
     this.#controller ??= new AbortController();
-    if (this.#isOver) {
+    if (this.#isEnded) {
       this.#controller.abort();
     }
-    this.#users++;
+    this.#refCount++;
     try {
-      return await work(this.#controller.signal);
+      return await operation(this.#controller.signal);
     } finally {
-      if (--this.#users === 0) {
+      if (--this.#refCount === 0) {
         this.#controller = undefined;
       }
     }
   }
 
   end(): void {
-    this.#isOver = true;
+    this.#isEnded = true;
     this.#controller?.abort();
   }
 }

@@ -19,7 +19,7 @@ export type Backoff = (attempt: number) => number;
 export function exponentialBackoff(options: BackoffOptions = {}, random: () => number = Math.random): Backoff {
   const { initialMs = 50, maxMs = 2_000, factor = 2, jitter = 0.5 } = options;
   return (attempt) => {
-    const whole = Math.min(maxMs, initialMs * factor ** (attempt - 1));
-    return whole * (1 - jitter * random());
+    const baseDelayMs = Math.min(maxMs, initialMs * factor ** (attempt - 1));
+    return baseDelayMs * (1 - jitter * random());
   };
 }

@@ -2,25 +2,25 @@
 // precision above 2^53, and the Protobuf JSON mapping also uses strings for 64-bit integers.
 
 /** Converts a bigint to a decimal string, and returns other values unchanged. */
-export function digits(value: unknown): unknown {
+export function bigintToString(value: unknown): unknown {
   return typeof value === "bigint" ? String(value) : value;
 }
 
 /**
- * Returns a prototype whose `toJSON` method converts each property value with the `write` function. The prototype has
+ * Returns a prototype whose `toJSON` method converts each property value with the `convert` function. The prototype has
  * no `constructor` property of its own, so objects that use it compare and print like object literals.
  */
-export function jsonForm(write: (value: unknown) => unknown): object {
+export function createJsonPrototype(convert: (value: unknown) => unknown): object {
   function toJSON(this: object): object {
-    return Object.fromEntries(Object.entries(this).map(([name, value]) => [name, write(value)]));
+    return Object.fromEntries(Object.entries(this).map(([name, value]) => [name, convert(value)]));
   }
   return Object.create(Object.prototype, { toJSON: { value: toJSON } });
 }
 
 /** The prototype for objects with bigint properties. */
-export const withDigits: object = jsonForm(digits);
+export const bigintJsonPrototype: object = createJsonPrototype(bigintToString);
 
 /** Makes `value` serializable with JSON.stringify by replacing its prototype. */
-export function jsonable<T extends object>(value: T): T {
-  return Object.setPrototypeOf(value, withDigits);
+export function makeSerializable<T extends object>(value: T): T {
+  return Object.setPrototypeOf(value, bigintJsonPrototype);
 }

@@ -8,11 +8,11 @@ export interface PooledBuffer {
 
 interface Slab {
   readonly memory: ArrayBuffer;
-  /** Views into the slab. The first `taken` views have been allocated. The remaining views are kept for reuse. */
+  /** Views into the slab. The first `allocatedCount` views have been allocated. The remaining views are kept for reuse. */
   readonly buffers: PooledBuffer[];
-  taken: number;
+  allocatedCount: number;
   /** Number of allocated views that have not been freed. */
-  needed: number;
+  liveCount: number;
 }
 
 /**
@@ -22,7 +22,7 @@ interface Slab {
  */
 export interface BufferPool {
   /** Allocates `length` bytes. They are not zeroed. */
-  place(length: number): PooledBuffer;
+  allocate(length: number): PooledBuffer;
   /**
    * Returns a buffer to the pool. A buffer must be freed at most once, and must not be used afterwards. If a buffer is
    * never freed, its slab is garbage-collected instead of reused.
@@ -32,38 +32,43 @@ export interface BufferPool {
 
 /** Creates a buffer pool that keeps at most `maxSpare` unused slabs. */
 export function createBufferPool(slabBytes: number, maxSpare: number): BufferPool {
-  const spare: Slab[] = [];
+  const spareSlabs: Slab[] = [];
   let current: Slab | undefined;
-  let used = 0;
+  let usedBytes = 0;
 
   return {
-    place(length) {
-      if (!current || used + length > slabBytes) {
-        current = spare.pop() ?? { memory: new ArrayBuffer(slabBytes), buffers: [], taken: 0, needed: 0 };
-        used = 0;
+    allocate(length) {
+      if (!current || usedBytes + length > slabBytes) {
+        current = spareSlabs.pop() ?? {
+          memory: new ArrayBuffer(slabBytes),
+          buffers: [],
+          allocatedCount: 0,
+          liveCount: 0,
+        };
+        usedBytes = 0;
       }
       const slab = current;
-      const start = used;
-      used += length;
-      let buffer = slab.buffers[slab.taken];
-      if (buffer?.end !== used || buffer.bytes.length !== length) {
-        buffer = { bytes: new Uint8Array(slab.memory, start, length), slab, end: used };
-        slab.buffers[slab.taken] = buffer;
+      const start = usedBytes;
+      usedBytes += length;
+      let buffer = slab.buffers[slab.allocatedCount];
+      if (buffer?.end !== usedBytes || buffer.bytes.length !== length) {
+        buffer = { bytes: new Uint8Array(slab.memory, start, length), slab, end: usedBytes };
+        slab.buffers[slab.allocatedCount] = buffer;
       }
-      slab.taken++;
-      slab.needed++;
+      slab.allocatedCount++;
+      slab.liveCount++;
       return buffer;
     },
     free({ slab }) {
-      slab.needed--;
-      if (slab.needed !== 0) {
+      slab.liveCount--;
+      if (slab.liveCount !== 0) {
         return;
       }
-      slab.taken = 0;
+      slab.allocatedCount = 0;
       if (slab === current) {
-        used = 0;
-      } else if (spare.length < maxSpare) {
-        spare.push(slab);
+        usedBytes = 0;
+      } else if (spareSlabs.length < maxSpare) {
+        spareSlabs.push(slab);
       }
     },
   };

@@ -45,7 +45,7 @@ export function checkFunction(name: string, value: unknown): void {
 }
 
 /** Checks each option that is not `undefined`. Integers must be at least 1. */
-export function checkGiven(
+export function checkIfDefined(
   check: (name: string, value: unknown, min: number) => void,
   options: Readonly<Record<string, unknown>>,
 ): void {
@@ -58,22 +58,22 @@ export function checkGiven(
 
 export function checkOneOf<T extends string>(name: string, value: unknown, choices: readonly T[]): asserts value is T {
   if (!(choices as readonly unknown[]).includes(value)) {
-    throw optionError(name, `must be one of ${quoted(choices)}; received ${describe(value)}`);
+    throw optionError(name, `must be one of ${quoteList(choices)}; received ${describe(value)}`);
   }
 }
 
-function quoted(names: readonly string[]): string {
+function quoteList(names: readonly string[]): string {
   return `"${names.join('", "')}"`;
 }
 
 /** Rejects unknown properties, so that misspelled options are not silently ignored. */
-export function checkOptions(what: string, options: unknown, known: readonly string[]): void {
+export function checkOptions(label: string, options: unknown, knownNames: readonly string[]): void {
   if (typeof options !== "object" || options === null || Array.isArray(options)) {
-    throw new TypeError(`${what} must be an object; received ${describe(options)}`);
+    throw new TypeError(`${label} must be an object; received ${describe(options)}`);
   }
   for (const name of Object.keys(options)) {
-    if (!known.includes(name)) {
-      throw new TypeError(`unknown property "${name}" in ${what}; expected one of ${quoted(known)}`);
+    if (!knownNames.includes(name)) {
+      throw new TypeError(`unknown property "${name}" in ${label}; expected one of ${quoteList(knownNames)}`);
     }
   }
 }

@@ -12,7 +12,7 @@ export function isBytes(value: unknown): value is Uint8Array {
 }
 
 /** Returns the bytes of an `ArrayBuffer` or buffer view without copying, or `undefined` for other values. */
-export function bytesIn(value: unknown): Uint8Array | undefined {
+export function asBytes(value: unknown): Uint8Array | undefined {
   if (isBytes(value)) {
     return value;
   }
@@ -31,7 +31,7 @@ export function isTypeError(value: unknown): boolean {
 }
 
 /** Whether `value` is a plain object rather than a class instance. */
-export function isPlain(value: unknown): value is Record<string, unknown> {
+export function isPlainObject(value: unknown): value is Record<string, unknown> {
   const prototype = typeof value === "object" && value !== null ? Object.getPrototypeOf(value) : undefined;
   return (
     prototype === null ||

@@ -5,14 +5,14 @@ import { graceMs } from "./timeout.ts";
 import { maxTimerMs } from "./timers.ts";
 
 /** An item with a deadline, measured with the monotonic clock in `time.ts`. */
-export interface Due<T> extends LinkedItem<T> {
+export interface DeadlineItem<T> extends LinkedItem<T> {
   readonly deadline: number;
 }
 
 /** Tracks the deadlines of items, each of which belongs to one group. */
-export interface Deadlines<T extends Due<T>> {
+export interface Deadlines<T extends DeadlineItem<T>> {
   /** Creates a group. Items are removed from it when they expire. */
-  group(): LinkedList<T>;
+  createGroup(): LinkedList<T>;
   /** Stops tracking all items, and clears the timer. */
   close(): void;
 }
@@ -31,7 +31,7 @@ interface Timer {
  * When no items remain, the timer is unreferenced instead of cleared. This avoids restarting the timer for every item
  * when items are added one at a time.
  */
-export function createDeadlines<T extends Due<T>>(expire: (item: T) => void): Deadlines<T> {
+export function createDeadlines<T extends DeadlineItem<T>>(expire: (item: T) => void): Deadlines<T> {
   // Empty groups are removed lazily, because deleting and re-adding a group for every item makes V8 rebuild the Set.
   const groups = new Set<LinkedList<T>>();
   // Number of items across all groups.
@@ -39,67 +39,67 @@ export function createDeadlines<T extends Due<T>>(expire: (item: T) => void): De
   let timer: ReturnType<typeof setTimeout> | undefined;
   let timerAt = Number.POSITIVE_INFINITY;
   // When an overdue item was found, and when its grace period ends.
-  let foundAt = 0;
-  let sureAt: number | undefined;
+  let graceStartedAt = 0;
+  let graceEndsAt: number | undefined;
 
-  function schedule(at: number): void {
-    if (at < timerAt) {
-      const from = now();
+  function schedule(dueAt: number): void {
+    if (dueAt < timerAt) {
+      const currentTime = now();
       clearTimeout(timer);
-      timerAt = Math.max(from, at);
-      timer = setTimeout(check, Math.min(maxTimerMs, timerAt - from));
+      timerAt = Math.max(currentTime, dueAt);
+      timer = setTimeout(check, Math.min(maxTimerMs, timerAt - currentTime));
     }
   }
 
   function check(): void {
-    const at = now();
-    const lateMs = at - timerAt;
+    const currentTime = now();
+    const lateMs = currentTime - timerAt;
     timerAt = Number.POSITIVE_INFINITY;
     timer = undefined;
-    const sure = sureAt !== undefined && at >= sureAt;
+    const hasGraceEnded = graceEndsAt !== undefined && currentTime >= graceEndsAt;
     // If the timer for the grace period also fired late, expire only the items that were overdue when the grace period
     // began. Responses for the other items may have arrived but not been read yet.
-    const over = !sure ? Number.NEGATIVE_INFINITY : graceMs(lateMs) > 0 ? foundAt : at;
-    let next = Number.POSITIVE_INFINITY;
-    const due: [LinkedList<T>, T][] = [];
+    const cutoff = !hasGraceEnded ? Number.NEGATIVE_INFINITY : graceMs(lateMs) > 0 ? graceStartedAt : currentTime;
+    let nextDeadline = Number.POSITIVE_INFINITY;
+    const expired: [LinkedList<T>, T][] = [];
     for (const group of groups) {
       if (group.size() === 0) {
         groups.delete(group);
       }
       for (const item of group) {
-        if (item.deadline <= over) {
-          due.push([group, item]);
-        } else if (item.deadline < next) {
-          next = item.deadline;
+        if (item.deadline <= cutoff) {
+          expired.push([group, item]);
+        } else if (item.deadline < nextDeadline) {
+          nextDeadline = item.deadline;
         }
       }
     }
-    for (const [group, item] of due) {
+    for (const [group, item] of expired) {
       // Expiring an earlier item may have removed this one.
       if (group.delete(item)) {
         count--;
         expire(item);
       }
     }
-    if (sure) {
-      sureAt = undefined;
+    if (hasGraceEnded) {
+      graceEndsAt = undefined;
     }
-    if (next <= at && sureAt === undefined) {
-      foundAt = at;
-      sureAt = at + graceMs(lateMs);
+    if (nextDeadline <= currentTime && graceEndsAt === undefined) {
+      graceStartedAt = currentTime;
+      graceEndsAt = currentTime + graceMs(lateMs);
     }
-    hold(count > 0);
+    setRef(count > 0);
     if (count > 0) {
-      schedule(sureAt ?? Math.max(next, at + resolutionMs));
+      schedule(graceEndsAt ?? Math.max(nextDeadline, currentTime + resolutionMs));
     }
   }
 
-  const hold = createEventLoopRef((on) => {
-    const running = timer as Timer | undefined;
-    if (on) {
-      running?.ref?.();
-    } else if (running?.unref) {
-      running.unref();
+  const setRef = createEventLoopRef((isReferenced) => {
+    const activeTimer = timer as Timer | undefined;
+    if (isReferenced) {
+      activeTimer?.ref?.();
+    } else if (activeTimer?.unref) {
+      activeTimer.unref();
     } else {
       close();
     }
@@ -112,13 +112,13 @@ export function createDeadlines<T extends Due<T>>(expire: (item: T) => void): De
     timerAt = Number.POSITIVE_INFINITY;
   }
 
-  function group(): LinkedList<T> {
+  function createGroup(): LinkedList<T> {
     const items = createLinkedList<T>();
     return {
       ...items,
       add(item) {
         if (count++ === 0) {
-          hold(true);
+          setRef(true);
         }
         if (items.size() === 0) {
           groups.add(items);
@@ -131,12 +131,12 @@ export function createDeadlines<T extends Due<T>>(expire: (item: T) => void): De
           return false;
         }
         if (--count === 0) {
-          hold(false);
+          setRef(false);
         }
         return true;
       },
     };
   }
 
-  return { group, close };
+  return { createGroup, close };
 }

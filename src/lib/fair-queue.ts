@@ -9,7 +9,7 @@ export interface FairQueue<T> {
   delete(flow: object, item: T): boolean;
   has(flow: object, item: T): boolean;
   size(): number;
-  all(): T[];
+  toArray(): T[];
 }
 
 /** Number of bytes that a flow may send per turn. */
@@ -49,6 +49,6 @@ export function createFairQueue<T>(): FairQueue<T> {
     },
     has: (flow, item) => flows.get(flow)?.has(item) ?? false,
     size: () => size,
-    all: () => [...flows.values()].flatMap((items) => [...items]),
+    toArray: () => [...flows.values()].flatMap((items) => [...items]),
   };
 }

@@ -1,8 +1,8 @@
 import { clearTimeout, setTimeout } from "./time.ts";
-export interface InTurnOptions<C> {
+export interface HedgeOptions<C> {
   /** Time in milliseconds to wait for a candidate before also trying the next one, unless the candidate fails first. */
-  patienceMs: number;
-  /** Whether a slow candidate is known to be alive. If so, the wait is extended by another `patienceMs`. */
+  hedgeDelayMs: number;
+  /** Whether a slow candidate is known to be alive. If so, the wait is extended by another `hedgeDelayMs`. */
   isBusy?(candidate: C): boolean;
   /** Whether the failure is final, because the other candidates would fail in the same way. */
   isFinal(reason: unknown): boolean;
@@ -13,46 +13,46 @@ export interface InTurnOptions<C> {
  * Rejects immediately if a failure is final (see `isFinal`). If all candidates fail, rejects with an `AggregateError`
  * that lists the failures in candidate order.
  */
-export function inTurn<C, T>(
+export function hedge<C, T>(
   candidates: readonly C[],
   attempt: (candidate: C) => Promise<T>,
-  options: InTurnOptions<C>,
+  options: HedgeOptions<C>,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const failures: unknown[] = [];
-    let next = 0;
-    let failed = 0;
+    let nextIndex = 0;
+    let failureCount = 0;
     let timer: ReturnType<typeof setTimeout> | undefined;
 
-    function losePatience(candidate: C): void {
-      const look = () => (options.isBusy?.(candidate) ? losePatience(candidate) : tryNext());
-      timer = setTimeout(look, options.patienceMs);
+    function scheduleNext(candidate: C): void {
+      const onTimeout = () => (options.isBusy?.(candidate) ? scheduleNext(candidate) : tryNext());
+      timer = setTimeout(onTimeout, options.hedgeDelayMs);
     }
 
     function tryNext(): void {
       clearTimeout(timer);
-      const index = next++;
+      const index = nextIndex++;
       if (index >= candidates.length) {
         return;
       }
       const candidate = candidates[index] as C;
-      if (next < candidates.length) {
-        losePatience(candidate);
+      if (nextIndex < candidates.length) {
+        scheduleNext(candidate);
       }
       attempt(candidate).then(
         (result) => {
           clearTimeout(timer);
-          next = candidates.length;
+          nextIndex = candidates.length;
           resolve(result);
         },
         (reason) => {
           failures[index] = reason;
-          failed++;
+          failureCount++;
           if (options.isFinal(reason)) {
             clearTimeout(timer);
-            next = candidates.length;
+            nextIndex = candidates.length;
             reject(reason);
-          } else if (failed === candidates.length) {
+          } else if (failureCount === candidates.length) {
             reject(new AggregateError(failures, "all attempts failed"));
           } else {
             tryNext();

@@ -9,7 +9,7 @@ export type InFlightOrder = "partition" | "key" | "none";
 /** The state that an {@link InFlightWindow} stores on each item. */
 export interface InFlightItem {
   /** The queue that the item is waiting in. Private to the window. */
-  waitsIn?: Queue<object> | undefined;
+  waitQueue?: Queue<object> | undefined;
 }
 
 export interface InFlightWindowOptions<T> {
@@ -40,13 +40,13 @@ export function createInFlightWindow<T extends InFlightItem>({
 }: InFlightWindowOptions<T>): InFlightWindow<T> {
   const limit = order === "partition" ? 1 : maxInFlight;
   // Maps each key that has a runnable or in-flight item to the items waiting behind that item.
-  const busy = order === "key" ? new Map<string, Queue<T>>() : undefined;
+  const queuesByKey = order === "key" ? new Map<string, Queue<T>>() : undefined;
   const runnable = createQueue<T>();
   let inFlight = 0;
 
-  function wait(item: T, queue: Queue<T>): void {
+  function enqueue(item: T, queue: Queue<T>): void {
     queue.push(item);
-    item.waitsIn = queue;
+    item.waitQueue = queue;
   }
 
   function pump(): void {
@@ -55,52 +55,52 @@ export function createInFlightWindow<T extends InFlightItem>({
       if (item === undefined) {
         return;
       }
-      item.waitsIn = undefined;
+      item.waitQueue = undefined;
       inFlight++;
       start(item);
     }
   }
 
   /** Makes the next item with the same key runnable. */
-  function next(item: T): void {
-    const strand = keyOf(item) ?? "";
-    const follower = busy?.get(strand)?.shift();
-    if (follower === undefined) {
-      busy?.delete(strand);
+  function promoteNext(item: T): void {
+    const key = keyOf(item) ?? "";
+    const successor = queuesByKey?.get(key)?.shift();
+    if (successor === undefined) {
+      queuesByKey?.delete(key);
     } else {
-      wait(follower, runnable);
+      enqueue(successor, runnable);
     }
   }
 
   return {
     add(item) {
-      const strand = keyOf(item) ?? "";
-      const others = busy?.get(strand);
-      if (others) {
-        wait(item, others);
+      const key = keyOf(item) ?? "";
+      const keyQueue = queuesByKey?.get(key);
+      if (keyQueue) {
+        enqueue(item, keyQueue);
         return;
       }
-      busy?.set(strand, createQueue());
-      wait(item, runnable);
+      queuesByKey?.set(key, createQueue());
+      enqueue(item, runnable);
       pump();
     },
     done(item) {
       inFlight--;
-      next(item);
+      promoteNext(item);
       pump();
     },
     remove(item) {
-      const queue = item.waitsIn;
+      const queue = item.waitQueue;
       if (!queue) {
         return false;
       }
-      item.waitsIn = undefined;
+      item.waitQueue = undefined;
       queue.remove(item);
       if (queue === runnable) {
-        next(item);
+        promoteNext(item);
       }
       return true;
     },
-    waiting: () => [runnable, ...(busy?.values() ?? [])].flatMap((queue) => queue.toArray()),
+    waiting: () => [runnable, ...(queuesByKey?.values() ?? [])].flatMap((queue) => queue.toArray()),
   };
 }

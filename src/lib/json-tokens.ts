@@ -32,31 +32,31 @@ export class JsonTokens {
   /** Advances to the next token, and returns its first character, or `""` at the end. */
   next(): string {
     const source = this.#source;
-    let at = this.to;
-    while (at < source.length && isJsonWhitespace(source.charCodeAt(at))) {
-      at++;
+    let position = this.to;
+    while (position < source.length && isJsonWhitespace(source.charCodeAt(position))) {
+      position++;
     }
-    this.from = at;
-    if (at >= source.length) {
+    this.from = position;
+    if (position >= source.length) {
       return "";
     }
-    const first = source.charAt(at++);
+    const first = source.charAt(position++);
     if (first === '"') {
       // A regular expression would overflow the stack on a string with many escapes.
-      while (at < source.length && source.charCodeAt(at) !== quote) {
-        at += source.charCodeAt(at) === backslash ? 2 : 1;
+      while (position < source.length && source.charCodeAt(position) !== quote) {
+        position += source.charCodeAt(position) === backslash ? 2 : 1;
       }
-      at++;
+      position++;
     } else if (first === "{" || first === "[") {
       this.depth++;
     } else if (first === "}" || first === "]") {
       this.depth--;
     } else if (first !== "," && first !== ":") {
-      while (at < source.length && isWordCharacter(source.charCodeAt(at))) {
-        at++;
+      while (position < source.length && isWordCharacter(source.charCodeAt(position))) {
+        position++;
       }
     }
-    this.to = at;
+    this.to = position;
     return first;
   }
 

@@ -1,4 +1,4 @@
-import { classOf, isPlain } from "./cross-realm.ts";
+import { classOf, isPlainObject } from "./cross-realm.ts";
 
 /** Like `JSON.parse`, but its errors do not quote the input, which may be a message payload. */
 export function parseJson(text: string): unknown {
@@ -11,19 +11,19 @@ export function parseJson(text: string): unknown {
 }
 
 /** Serializes `value` as JSON, writing bigints as decimal strings. */
-export function textWithBigints(value: unknown): string | undefined {
+export function stringifyWithBigints(value: unknown): string | undefined {
   return JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? String(inner) : inner));
 }
 
-const awaitBytes = "await its arrayBuffer(), text() or json()";
+const awaitBodyHint = "await its arrayBuffer(), text() or json()";
 
 /** Suggested fixes, by class name, for objects that `JSON.stringify` reduces to `{}`. */
 const fixes: Readonly<Record<string, string>> = {
   Promise: "await it",
   Blob: "await its arrayBuffer() or text()",
   File: "await its arrayBuffer() or text()",
-  Request: awaitBytes,
-  Response: awaitBytes,
+  Request: awaitBodyHint,
+  Response: awaitBodyHint,
   ReadableStream: "await new Response(stream).arrayBuffer()",
   ArrayBuffer: "send bytes without a JSON schema, or encode them as a string",
   DataView: "send bytes without a JSON schema, or encode them as a string",
@@ -32,7 +32,7 @@ const fixes: Readonly<Record<string, string>> = {
 };
 
 /** Returns a hint for the error message if the content of `value` is only available asynchronously. */
-export function whatToAwait(value: unknown): string | undefined {
+export function getAwaitHint(value: unknown): string | undefined {
   const fix = fixes[classOf(value)];
   if (fix?.startsWith("await")) {
     return fix;
@@ -46,28 +46,28 @@ export function whatToAwait(value: unknown): string | undefined {
  * @param path The name of the value, for use in the error message.
  * @param text The result of serializing `value`.
  */
-export function checkNothingEmptied(path: string, value: unknown, text: string): void {
+export function checkNoContentLost(path: string, value: unknown, text: string): void {
   const isStream = Symbol.asyncIterator in Object(value);
-  const found = isStream || text.includes("{}") ? findEmptied(value) : undefined;
+  const found = isStream || text.includes("{}") ? findLostContent(value) : undefined;
   if (found) {
     const kind = classOf(found.value) === "Object" ? found.value.constructor?.name : classOf(found.value);
-    const fix = whatToAwait(found.value) ?? fixes[kind] ?? "convert it to a plain object, or add a toJSON method";
+    const fix = getAwaitHint(found.value) ?? fixes[kind] ?? "convert it to a plain object, or add a toJSON method";
     throw new TypeError(
       `"${[path, ...found.path].join(".")}" (${kind}) would lose its content when serialized as JSON; ${fix}`,
     );
   }
 }
 
-function findEmptied(value: unknown): { value: object; path: string[] } | undefined {
+function findLostContent(value: unknown): { value: object; path: string[] } | undefined {
   if (typeof value !== "object" || value === null || "toJSON" in value || ArrayBuffer.isView(value)) {
     return classOf(value) === "DataView" ? { value: value as object, path: [] } : undefined;
   }
   const keys = Object.keys(value);
-  if (!Array.isArray(value) && !isPlain(value) && hasHiddenContent(value, keys.length)) {
+  if (!Array.isArray(value) && !isPlainObject(value) && hasHiddenContent(value, keys.length)) {
     return { value, path: [] };
   }
   for (const key of keys) {
-    const found = findEmptied(value[key as keyof object]);
+    const found = findLostContent(value[key as keyof object]);
     if (found) {
       return { value: found.value, path: [key, ...found.path] };
     }
@@ -76,12 +76,12 @@ function findEmptied(value: unknown): { value: object; path: string[] } | undefi
 }
 
 /** Checks whether an instance holds data that JSON would omit, such as internal slots or values behind getters. */
-function hasHiddenContent(instance: object, keys: number): boolean {
+function hasHiddenContent(instance: object, keyCount: number): boolean {
   const kind = classOf(instance);
   if (Symbol.asyncIterator in instance || Object.hasOwn(fixes, kind)) {
     return true;
   }
-  if (keys > 0 || ["String", "Number", "Boolean"].includes(kind)) {
+  if (keyCount > 0 || ["String", "Number", "Boolean"].includes(kind)) {
     return false;
   }
   const members = Object.values(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(instance)));

@@ -1,27 +1,27 @@
 import { unlessAborted } from "./abort.ts";
 
-/** Runs calls with the same key sequentially. If `signal` aborts while a call waits, its `work` starts immediately. */
-export type KeyedLock = <T>(key: string, signal: AbortSignal, work: () => Promise<T>) => Promise<T>;
+/** Runs calls with the same key sequentially. If `signal` aborts while a call waits, its `operation` starts immediately. */
+export type KeyedLock = <T>(key: string, signal: AbortSignal, operation: () => Promise<T>) => Promise<T>;
 
 export function createKeyedLock(): KeyedLock {
-  const last = new Map<string, Promise<void>>();
-  return async (key, signal, work) => {
-    const before = last.get(key);
-    let end = () => {};
-    const own = new Promise<void>((resolve) => {
-      end = resolve;
+  const tails = new Map<string, Promise<void>>();
+  return async (key, signal, operation) => {
+    const previous = tails.get(key);
+    let release = () => {};
+    const released = new Promise<void>((resolve) => {
+      release = resolve;
     });
-    const all = before ? before.then(() => own) : own;
-    last.set(key, all);
+    const tail = previous ? previous.then(() => released) : released;
+    tails.set(key, tail);
     try {
-      if (before) {
-        await unlessAborted(before, signal).catch(() => {});
+      if (previous) {
+        await unlessAborted(previous, signal).catch(() => {});
       }
-      return await work();
+      return await operation();
     } finally {
-      end();
-      if (last.get(key) === all) {
-        last.delete(key);
+      release();
+      if (tails.get(key) === tail) {
+        tails.delete(key);
       }
     }
   };

@@ -90,28 +90,34 @@ export function lockstepStream<V>(values: LockstepSource<V>): ReadableStream<V> 
     return nativePipeTo(new WritableStream({ ...sink, write: (value) => write(value).then(onWritten) }), options);
   }
 
-  async function pipeTo(destination: WritableStream<V>, options?: StreamPipeOptions, passed?: () => Promise<void>) {
+  async function pipeTo(
+    destination: WritableStream<V>,
+    options?: StreamPipeOptions,
+    waitForOutput?: () => Promise<void>,
+  ) {
     const writer = destination.getWriter();
     const sink: UnderlyingSink<V> = {
       start: (controller) => void writer.closed.catch((reason) => controller.error(reason)),
       close: () => writer.close(),
       abort: (reason) => writer.abort(reason),
     };
-    await pipeInto((value) => writer.write(value).then(passed), sink, options).finally(() => writer.releaseLock());
+    await pipeInto((value) => writer.write(value).then(waitForOutput), sink, options).finally(() =>
+      writer.releaseLock(),
+    );
   }
 
   /** Pipes through a transform. A value counts as written once it is accepted and all transform output is read. */
   function pipeThrough<R>(pair: ReadableWritablePair<R, V>, options?: StreamPipeOptions): ReadableStream<R> {
     const reader = pair.readable.getReader();
     const canceled = new AbortController();
-    let isAsked = false;
-    let onAsked = () => {};
+    let isReadPending = false;
+    let onRead = () => {};
     let hasEmitted = false;
-    async function passed(): Promise<void> {
+    async function waitForOutput(): Promise<void> {
       // A read that is still pending at the end of the turn shows that the transform has no output left.
       await new Promise<void>(endOfTurn);
-      while (!isAsked) {
-        await unlessAborted(new Promise<void>((resolve) => (onAsked = resolve)), canceled.signal);
+      while (!isReadPending) {
+        await unlessAborted(new Promise<void>((resolve) => (onRead = resolve)), canceled.signal);
         await new Promise<void>(endOfTurn);
       }
       canceled.signal.throwIfAborted();
@@ -122,15 +128,15 @@ export function lockstepStream<V>(values: LockstepSource<V>): ReadableStream<V> 
       hasEmitted = false;
     }
     // A failure also surfaces on the transform's readable side.
-    const piped = pipeTo(pair.writable, options, passed).catch(() => {});
+    const piped = pipeTo(pair.writable, options, waitForOutput).catch(() => {});
     return lockstepStream<R>({
       onReadAhead,
       async next() {
-        isAsked = true;
-        onAsked();
+        isReadPending = true;
+        onRead();
         try {
           const result = await reader.read();
-          isAsked = result.done;
+          isReadPending = result.done;
           hasEmitted ||= !result.done;
           return result as IteratorResult<R>;
         } catch (reason) {

@@ -18,8 +18,8 @@ export function createQueue<T extends object>(): Queue<T> {
   let removed: Set<T> | undefined;
 
   function compact(): void {
-    const gone = head + (removed?.size ?? 0);
-    if (gone > 32 && gone * 2 > items.length) {
+    const unusedSlots = head + (removed?.size ?? 0);
+    if (unusedSlots > 32 && unusedSlots * 2 > items.length) {
       items = items.slice(head);
       if (removed) {
         items = items.filter((item) => !removed?.has(item as T));

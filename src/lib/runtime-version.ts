@@ -9,10 +9,10 @@ export const runtimeVersion: { readonly Deno: string | undefined; readonly Bun: 
 /** Whether the current runtime is `runtime` and is older than `version`. Use it only for workarounds. */
 export function isRuntimeBefore(runtime: keyof typeof runtimeVersion, version: string): boolean {
   const actual = runtimeVersion[runtime];
-  return actual !== undefined && rank(actual) < rank(version);
+  return actual !== undefined && versionToNumber(actual) < versionToNumber(version);
 }
 
-function rank(version: string): number {
+function versionToNumber(version: string): number {
   const [major = 0, minor = 0, patch = 0] = version.split(".").map((part) => Number.parseInt(part, 10));
   return major * 1_000_000 + minor * 1_000 + patch;
 }

@@ -1,27 +1,27 @@
 /** The default length limit for remote text in logs. */
-const maxShown = 4_096;
+const defaultMaxLength = 4_096;
 
 /** Matches characters that can move a terminal's cursor, reverse the text direction, or start a new line. */
 export const controlCharacters: RegExp = /[\p{Cc}\u2028\u2029\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]+/gu;
 
 /** Formats untrusted text as a single line without control characters, truncated after `limit` characters. */
-export function printable(text: string, limit: number = maxShown): string {
-  const rest = text.length - limit;
-  const kept = rest > 0 ? `${text.slice(0, limit)}… (${rest} more characters)` : text;
-  return kept.replace(controlCharacters, " ");
+export function toPrintable(text: string, limit: number = defaultMaxLength): string {
+  const excess = text.length - limit;
+  const truncated = excess > 0 ? `${text.slice(0, limit)}… (${excess} more characters)` : text;
+  return truncated.replace(controlCharacters, " ");
 }
 
 /** Matches `JSON.parse` errors that quote their input. V8 quotes an excerpt, and JavaScriptCore quotes one token. */
-const quotedJson =
+const jsonErrorPattern =
   /(?:Unexpected token '.{1,2}', )?(?:\.\.\.)?".{0,48}"(?:\.\.\.)? is not valid JSON|JSON Parse error: [^;]*/gs;
-const privateKey = /-----BEGIN [A-Z\d ]{0,20}PRIVATE KEY-----.*?(?:-----END [A-Z\d ]{0,20}PRIVATE KEY-----|$)/gs;
+const privateKeyPattern = /-----BEGIN [A-Z\d ]{0,20}PRIVATE KEY-----.*?(?:-----END [A-Z\d ]{0,20}PRIVATE KEY-----|$)/gs;
 
 /** Removes private keys, and the payloads that the runtime's JSON errors quote. */
-export function withoutSecrets(text: string): string {
-  return text.replace(quotedJson, "invalid JSON").replace(privateKey, "[secret]");
+export function redactSecrets(text: string): string {
+  return text.replace(jsonErrorPattern, "invalid JSON").replace(privateKeyPattern, "[secret]");
 }
 
 /** Removes secrets and control characters. Applied to the message of every error and warning. */
-export function safeText(text: string): string {
-  return withoutSecrets(text).replace(controlCharacters, " ");
+export function sanitizeText(text: string): string {
+  return redactSecrets(text).replace(controlCharacters, " ");
 }

@@ -5,8 +5,8 @@
 export interface SendWindow {
   /** Number of bytes that may be in flight. */
   size(): number;
-  /** Records that the peer needed `tookMs` milliseconds to confirm the `bytes` that were in flight. */
-  measured(bytes: number, tookMs: number): void;
+  /** Records that the peer needed `elapsedMs` milliseconds to confirm the `bytes` that were in flight. */
+  recordSample(bytes: number, elapsedMs: number): void;
 }
 
 /** How long bytes may queue on the link, in milliseconds. */
@@ -22,12 +22,12 @@ export function createSendWindow(): SendWindow {
 
   return {
     size: () => size,
-    measured(bytes, tookMs) {
-      roundTripMs = Math.min(roundTripMs, tookMs);
+    recordSample(bytes, elapsedMs) {
+      roundTripMs = Math.min(roundTripMs, elapsedMs);
       const targetMs = roundTripMs + queueMs;
-      const carried = bytes * Math.min(maxGrowth, targetMs / tookMs);
+      const estimatedBytes = bytes * Math.min(maxGrowth, targetMs / elapsedMs);
       // A timely confirmation gives only a lower bound, because the link may have been idle for part of the time.
-      size = Math.max(tookMs > targetMs ? minBytes : size, carried);
+      size = Math.max(elapsedMs > targetMs ? minBytes : size, estimatedBytes);
     },
   };
 }

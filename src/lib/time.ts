@@ -3,10 +3,10 @@
 
 /** The fake clock, if installed. Sinon's fake timers (used by Vitest and Jest) store the real functions on it. */
 const { clock } = globalThis.setTimeout as { clock?: Record<string, unknown> };
-export const real = <K extends keyof typeof globalThis>(name: K): (typeof globalThis)[K] =>
+export const getRealGlobal = <K extends keyof typeof globalThis>(name: K): (typeof globalThis)[K] =>
   (clock?.[`_${name}`] ?? globalThis[name]) as (typeof globalThis)[K];
 
-const performance: Performance = real("performance");
+const performance: Performance = getRealGlobal("performance");
 
 /**
  * A monotonic clock in milliseconds, for durations. Use `Date.now()` only for times that are shared or stored, such as
@@ -14,7 +14,7 @@ const performance: Performance = real("performance");
  */
 export const now: () => number = performance.now.bind(performance);
 
-export const setTimeout: typeof globalThis.setTimeout = real("setTimeout");
-export const clearTimeout: typeof globalThis.clearTimeout = real("clearTimeout");
-export const setInterval: typeof globalThis.setInterval = real("setInterval");
-export const clearInterval: typeof globalThis.clearInterval = real("clearInterval");
+export const setTimeout: typeof globalThis.setTimeout = getRealGlobal("setTimeout");
+export const clearTimeout: typeof globalThis.clearTimeout = getRealGlobal("clearTimeout");
+export const setInterval: typeof globalThis.setInterval = getRealGlobal("setInterval");
+export const clearInterval: typeof globalThis.clearInterval = getRealGlobal("clearInterval");

@@ -3,9 +3,9 @@ import { clearTimeout, now, setTimeout } from "./time.ts";
 import { maxTimerMs } from "./timers.ts";
 
 /** Maximum timer lag, in milliseconds, that is considered normal. */
-const usualMs = 20;
+const normalLagMs = 20;
 /** The maximum grace period. */
-const longestMs = 5_000;
+const maxGraceMs = 5_000;
 
 /**
  * Returns the grace period for a timeout whose timer fired `lateMs` milliseconds late. After a pause (blocking
@@ -14,15 +14,15 @@ const longestMs = 5_000;
  * next event loop turn, after pending input has been read.
  */
 export function graceMs(lateMs: number): number {
-  return lateMs > usualMs ? Math.min(lateMs, longestMs) : 0;
+  return lateMs > normalLagMs ? Math.min(lateMs, maxGraceMs) : 0;
 }
 
-/** Runs `work` after `ms` milliseconds plus the grace period. Returns a function that cancels the timer. */
-export function expireAfter(work: () => void, ms: number): () => void {
+/** Runs `callback` after `ms` milliseconds plus the grace period. Returns a function that cancels the timer. */
+export function expireAfter(callback: () => void, ms: number): () => void {
   const dueAt = now() + ms;
   let timer = setTimeout(
     () => {
-      timer = setTimeout(work, graceMs(now() - dueAt));
+      timer = setTimeout(callback, graceMs(now() - dueAt));
     },
     Math.min(maxTimerMs, ms),
   );
@@ -34,39 +34,39 @@ export interface TimeLimit {
   /** Aborts when the timeout expires, when a signal passed to `timeLimit` aborts, or when `end()` is called. */
   readonly signal: AbortSignal;
   /** Whether the timeout expired before `end()` was called. */
-  isOver(): boolean;
+  isExpired(): boolean;
   /** Clears the timer and aborts any remaining work. Must be called when the operation completes or fails. */
   end(): void;
 }
 
-export function timeLimit(ms: number, ...others: (AbortSignal | undefined)[]): TimeLimit {
-  const own = new AbortController();
-  const abort = () => own.abort();
-  let over = false;
+export function timeLimit(ms: number, ...signals: (AbortSignal | undefined)[]): TimeLimit {
+  const controller = new AbortController();
+  const abort = () => controller.abort();
+  let isExpired = false;
   // Avoid AbortSignal.any, which in Node 24 leaks memory for as long as any of its source signals is alive.
-  const stops = others.map((signal) => onAbort(signal, abort));
-  stops.push(
+  const cleanups = signals.map((signal) => onAbort(signal, abort));
+  cleanups.push(
     expireAfter(() => {
-      over = true;
+      isExpired = true;
       abort();
     }, ms),
   );
   return {
-    signal: own.signal,
-    isOver: () => over,
+    signal: controller.signal,
+    isExpired: () => isExpired,
     end() {
-      for (const stop of stops) {
-        stop?.();
+      for (const cleanup of cleanups) {
+        cleanup?.();
       }
       abort();
     },
   };
 }
 
-/** Waits until `work` settles, for at most `ms` milliseconds. Never rejects. */
-export async function waitFor(work: Promise<unknown>, ms: number): Promise<void> {
+/** Waits until `promise` settles, for at most `ms` milliseconds. Never rejects. */
+export async function waitFor(promise: Promise<unknown>, ms: number): Promise<void> {
   const limit = timeLimit(ms);
-  await unlessAborted(work, limit.signal).catch(() => {});
+  await unlessAborted(promise, limit.signal).catch(() => {});
   limit.end();
 }
 

@@ -18,18 +18,18 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
-/** Runs `work` after `ms` milliseconds, without keeping the process alive. Returns a cancel function. */
-export function delay(work: () => void, ms: number): () => void {
-  const timer = setTimeout(work, ms);
+/** Runs `callback` after `ms` milliseconds, without keeping the process alive. Returns a cancel function. */
+export function delay(callback: () => void, ms: number): () => void {
+  const timer = setTimeout(callback, ms);
   unrefTimer(timer);
   return () => clearTimeout(timer);
 }
 
 /** Like {@link sleep}, but does not keep the process alive. */
 export async function sleepUnref(ms: number, signal: AbortSignal): Promise<void> {
-  const over = new AbortController();
-  const stop = delay(() => over.abort(), ms);
-  await untilAborted(over.signal, signal);
+  const elapsed = new AbortController();
+  const stop = delay(() => elapsed.abort(), ms);
+  await untilAborted(elapsed.signal, signal);
   stop();
 }
 
@@ -48,23 +48,23 @@ export function unrefTimer(timer: number | { unref?(): unknown }): void {
 /** Runs cleanup callbacks periodically, with one shared timer that does not keep the process alive. */
 export interface Sweeper {
   /** Registers a callback that runs on every sweep until it returns `true`. It must not throw. Ignores duplicates. */
-  add(visit: () => boolean): void;
+  add(callback: () => boolean): void;
   /** Stops sweeping, and ignores later calls to `add`. */
   close(): void;
 }
 
-export function createSweeper(everyMs: number): Sweeper {
-  const visits = new Set<() => boolean>();
+export function createSweeper(intervalMs: number): Sweeper {
+  const callbacks = new Set<() => boolean>();
   let timer: ReturnType<typeof setInterval> | undefined;
   let closed = false;
 
   function sweep(): void {
-    for (const visit of visits) {
-      if (visit()) {
-        visits.delete(visit);
+    for (const callback of callbacks) {
+      if (callback()) {
+        callbacks.delete(callback);
       }
     }
-    if (visits.size === 0) {
+    if (callbacks.size === 0) {
       stop();
     }
   }
@@ -75,19 +75,19 @@ export function createSweeper(everyMs: number): Sweeper {
   }
 
   return {
-    add(visit) {
+    add(callback) {
       if (closed) {
         return;
       }
-      visits.add(visit);
+      callbacks.add(callback);
       if (timer === undefined) {
-        timer = setInterval(sweep, everyMs);
+        timer = setInterval(sweep, intervalMs);
         unrefTimer(timer);
       }
     },
     close() {
       closed = true;
-      visits.clear();
+      callbacks.clear();
       stop();
     },
   };

@@ -6,21 +6,21 @@ import { classOf, isError } from "./cross-realm.ts";
  * Returns the result of a callback that must be synchronous. If the callback returned a promise anyway, the promise is
  * marked as handled, because an unhandled rejection would terminate the process.
  */
-export function syncResult<T>(given: T): T {
-  if (typeof given === "object" && classOf(given) === "Promise") {
-    (given as Promise<unknown>).catch(() => {});
+export function syncResult<T>(result: T): T {
+  if (typeof result === "object" && classOf(result) === "Promise") {
+    (result as Promise<unknown>).catch(() => {});
   }
-  return given;
+  return result;
 }
 
-/** Calls a fire-and-forget callback. If it fails, logs the error to the console with the `failure` prefix. */
-export function callAside(callback: () => unknown, failure: string): void {
-  const complain = (error: unknown) => console.error(`danube: ${failure}`, error);
+/** Calls a fire-and-forget callback. If it fails, logs the error to the console with the `errorPrefix` prefix. */
+export function callDetached(callback: () => unknown, errorPrefix: string): void {
+  const logError = (error: unknown) => console.error(`danube: ${errorPrefix}`, error);
   try {
     // An async callback rejects instead of throwing.
-    Promise.resolve(callback()).catch(complain);
+    Promise.resolve(callback()).catch(logError);
   } catch (error) {
-    complain(error);
+    logError(error);
   }
 }
 

@@ -13,7 +13,7 @@ interface Entry<W> {
 export class WarningLog<W extends { code: string; message: string }> {
   /** By code and message, least recently raised first. */
   readonly #entries = new Map<string, Map<string, Entry<W>>>();
-  readonly #listed = new Set<W>();
+  readonly #emitted = new Set<W>();
 
   /**
    * Returns `false` if the warning is still active, or if too many others with its code are.
@@ -26,26 +26,26 @@ export class WarningLog<W extends { code: string; message: string }> {
     this.#entries.set(code, entries);
     const time = now();
     const activeUntil = time + activeMs;
-    const same = entries.get(message);
-    const replaced = same ?? (entries.size < maxPerCode ? undefined : entries.values().next().value);
+    const existing = entries.get(message);
+    const replaced = existing ?? (entries.size < maxPerCode ? undefined : entries.values().next().value);
     if (replaced && time < replaced.activeUntil) {
-      if (same) {
+      if (existing) {
         entries.delete(message);
-        entries.set(message, { warning: same.warning, activeUntil });
+        entries.set(message, { warning: existing.warning, activeUntil });
       }
       return false;
     }
     if (replaced) {
       entries.delete(replaced.warning.message);
-      this.#listed.delete(replaced.warning);
+      this.#emitted.delete(replaced.warning);
     }
     entries.set(message, { warning, activeUntil });
-    this.#listed.add(warning);
+    this.#emitted.add(warning);
     return true;
   }
 
   /** Returns the warnings in the order in which they were emitted. */
   list(): W[] {
-    return [...this.#listed];
+    return [...this.#emitted];
   }
 }

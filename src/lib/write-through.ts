@@ -36,7 +36,7 @@ export async function writeThrough(first: NodeWritable, value: unknown, signal: 
     emitters.add(stage);
     wake();
   }
-  const stops = chain.flatMap((stage) => [
+  const cleanups = chain.flatMap((stage) => [
     // A stream that fails emits "unpipe". An "error" listener would suppress unhandled errors.
     ...["drain", "unpipe", "close"].map((event) => listen(stage, event, () => wake())),
     // A "data" listener would drain a stream that nothing else reads.
@@ -64,8 +64,8 @@ export async function writeThrough(first: NodeWritable, value: unknown, signal: 
       await unlessAborted(changed, signal);
     }
   } finally {
-    for (const stop of stops) {
-      stop();
+    for (const cleanup of cleanups) {
+      cleanup();
     }
   }
 }
@@ -119,11 +119,11 @@ function mayHoldValue(stage: NodeWritable, emitters: ReadonlySet<NodeWritable>):
     return true;
   }
   // A transform that keeps data needs the `flush` or `final` option to emit the rest. Others can only filter.
-  const canKeep = !!stage._flush || Object.hasOwn(stage, "_final");
+  const canBuffer = !!stage._flush || Object.hasOwn(stage, "_final");
   if (!emitters.has(stage)) {
-    return canKeep;
+    return canBuffer;
   }
   // A transform of bytes, such as gzip or a cipher, can emit part of its input and keep the rest.
-  const keepsBytes = canKeep && !stage.writableObjectMode;
-  return keepsBytes || destinationsOf(stage).some((destination) => mayHoldValue(destination, emitters));
+  const buffersBytes = canBuffer && !stage.writableObjectMode;
+  return buffersBytes || destinationsOf(stage).some((destination) => mayHoldValue(destination, emitters));
 }

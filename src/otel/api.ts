@@ -12,7 +12,7 @@ export interface OpenTelemetryApi<Context> {
     /** Returns the active context. */
     active(): Context;
     /** Calls a function with `context` as the active context. */
-    with<T>(context: Context, inside: () => T): T;
+    with<T>(context: Context, callback: () => T): T;
     /** Activates `context` for the rest of the calling function. Available in `@opentelemetry/api` 1.10 or later. */
     attach?(context: Context): unknown;
   };

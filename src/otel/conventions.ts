@@ -11,20 +11,22 @@ export const scope = [
 ] as const;
 
 /** Histogram bucket boundaries for durations, in seconds. */
-export const bounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];
+export const durationBuckets: readonly number[] = [
+  0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10,
+];
 
 /** Histogram bucket boundaries for message ages, in seconds. A backlog can make messages hours old. */
-export const ageBounds: readonly number[] = [0.01, 0.05, 0.25, 1, 5, 15, 60, 300, 900, 3_600, 21_600, 86_400];
+export const ageBuckets: readonly number[] = [0.01, 0.05, 0.25, 1, 5, 15, 60, 300, 900, 3_600, 21_600, 86_400];
 
 /** The topic and subscription of an operation. */
-export interface Place {
+export interface MessagingDestination {
   /** The topic name, without a partition suffix. */
   topic?: string | undefined;
   subscription?: string | undefined;
 }
 
 /** The destination attributes for spans and metrics. */
-export function placeAttributes({ topic, subscription }: Place): Record<string, string> {
+export function destinationAttributes({ topic, subscription }: MessagingDestination): Record<string, string> {
   return {
     "messaging.system": "danube",
     ...(topic !== undefined && { "messaging.destination.name": topic }),
@@ -33,19 +35,19 @@ export function placeAttributes({ topic, subscription }: Place): Record<string, 
 }
 
 // Cached, because there are few brokers and many messages.
-const servers = new Map<string, Record<string, string | number>>();
+const serverAttributeCache = new Map<string, Record<string, string | number>>();
 
 /** The `server.*` attributes for a broker URL. */
 export function serverAttributes(url: string): Record<string, string | number> {
-  let attributes = servers.get(url);
+  let attributes = serverAttributeCache.get(url);
   if (!attributes) {
-    attributes = serverIn(url);
-    servers.set(url, attributes);
+    attributes = parseServerAttributes(url);
+    serverAttributeCache.set(url, attributes);
   }
   return attributes;
 }
 
-function serverIn(url: string): Record<string, string | number> {
+function parseServerAttributes(url: string): Record<string, string | number> {
   if (!URL.canParse(url)) {
     return { "server.address": url };
   }
@@ -67,9 +69,9 @@ export function errorType(reason: unknown): string {
 }
 
 /** The error codes whose messages may quote errors thrown by application code. */
-const quoting: ReadonlySet<string> = new Set(["SCHEMA_REJECTED", "HANDLER_FAILED", "UNSUPPORTED"]);
+const sensitiveCodes: ReadonlySet<string> = new Set(["SCHEMA_REJECTED", "HANDLER_FAILED", "UNSUPPORTED"]);
 
 /** Returns the error message if it is safe to record. Some messages, such as `JSON.parse` errors, quote the payload. */
-export function errorWords(reason: unknown): string | undefined {
-  return isDanubeError(reason) && !quoting.has(reason.code) ? reason.message : undefined;
+export function safeErrorMessage(reason: unknown): string | undefined {
+  return isDanubeError(reason) && !sensitiveCodes.has(reason.code) ? reason.message : undefined;
 }

@@ -14,15 +14,15 @@ interface ContextManager {
  * Makes `context` active for the rest of the calling async function. Requires the SDK's `AsyncLocalStorage` context
  * manager.
  */
-export function enterContext<Context>({ context: contexts }: OpenTelemetryApi<Context>, context: Context): void {
-  if (!canEnterContexts || contexts.active() === context) {
+export function enterContext<Context>({ context: contextApi }: OpenTelemetryApi<Context>, context: Context): void {
+  if (!canEnterContexts || contextApi.active() === context) {
     return;
   }
-  if (contexts.attach) {
-    contexts.attach(context);
+  if (contextApi.attach) {
+    contextApi.attach(context);
   } else {
     // Emulate `attach` for `@opentelemetry/api` 1.9 and earlier. Later versions do not support Node 20.
-    const { _getContextManager } = contexts as { _getContextManager?(): ContextManager };
-    _getContextManager?.call(contexts)._asyncLocalStorage?.enterWith?.(context);
+    const { _getContextManager } = contextApi as { _getContextManager?(): ContextManager };
+    _getContextManager?.call(contextApi)._asyncLocalStorage?.enterWith?.(context);
   }
 }

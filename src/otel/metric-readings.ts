@@ -1,10 +1,10 @@
 import type { Danube } from "../client/danube.ts";
-import { nameAtBroker } from "../cluster/topics/partition-layout.ts";
+import { brokerTopicName } from "../cluster/topics/partition-layout.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
 import { now } from "../lib/time.ts";
-import { placeAttributes } from "./conventions.ts";
-import type { Measurement, Source } from "./sources.ts";
+import { destinationAttributes } from "./conventions.ts";
+import type { Measurement, MetricSource } from "./sources.ts";
 
 /** Counts the pending sends for a topic. */
 export interface Outbox {
@@ -12,11 +12,11 @@ export interface Outbox {
   inFlight: number;
   /** The broker to which the latest message was sent. */
   url?: string;
-  /** Prevents the `ClientReadings` from being garbage-collected while the outbox is in use. */
-  readonly of: ClientReadings;
+  /** Prevents the `ClientMetrics` from being garbage-collected while the outbox is in use. */
+  readonly owner: ClientMetrics;
 }
 
-export class ClientReadings implements Source {
+export class ClientMetrics implements MetricSource {
   readonly #status: Danube["status"];
   readonly #outboxes = new Map<string, Outbox>();
   /** Stalls that have ended. They are reported as 0, because OpenTelemetry treats an unreported value as unchanged. */
@@ -27,7 +27,7 @@ export class ClientReadings implements Source {
   }
 
   outbox(topic: string): Outbox {
-    const outbox = this.#outboxes.get(topic) ?? { queued: 0, inFlight: 0, of: this };
+    const outbox = this.#outboxes.get(topic) ?? { queued: 0, inFlight: 0, owner: this };
     this.#outboxes.set(topic, outbox);
     return outbox;
   }
@@ -36,21 +36,21 @@ export class ClientReadings implements Source {
     const { counters, stalls = [] } = this.#status();
     const { retries, recoveries } = counters;
     const current = stalls.map(({ code, topic, subscription }): Measurement => {
-      const attributes = { ...placeAttributes({ topic, subscription }), "messaging.danube.stall.code": code };
+      const attributes = { ...destinationAttributes({ topic, subscription }), "messaging.danube.stall.code": code };
       this.#pastStalls.set(JSON.stringify(attributes), { name: "stalls", value: 0, attributes });
       return { name: "stalls", value: 1, attributes };
     });
-    const attributes = placeAttributes({});
+    const attributes = destinationAttributes({});
     return [
       { name: "retries", value: retries, attributes },
       { name: "recoveries", value: recoveries, attributes },
       ...current,
       ...this.#pastStalls.values(),
       ...[...this.#outboxes].flatMap(([topic, { queued, inFlight }]): Measurement[] => {
-        const ofTopic = placeAttributes({ topic });
+        const topicAttributes = destinationAttributes({ topic });
         return [
-          { name: "queued", value: queued, attributes: ofTopic },
-          { name: "inFlight", value: inFlight, attributes: ofTopic },
+          { name: "queued", value: queued, attributes: topicAttributes },
+          { name: "inFlight", value: inFlight, attributes: topicAttributes },
         ];
       }),
     ];
@@ -58,11 +58,11 @@ export class ClientReadings implements Source {
 }
 
 /** How long broker URLs are cached. Topics rarely move, and reading the status for each message is too expensive. */
-const trustMs = 1_000;
+const urlCacheTtlMs = 1_000;
 
 const states = ["attached", "standby", "recovering"] as const;
 
-export class SubscriptionReadings implements Source {
+export class SubscriptionMetrics implements MetricSource {
   readonly #status: Subscription["status"];
   /** Number of redeliveries to the application. */
   redelivered = 0;
@@ -77,7 +77,7 @@ export class SubscriptionReadings implements Source {
 
   /** Returns the URL of the broker that delivered the messages, or `undefined` if they came from different brokers. */
   urlOf(messages: readonly Pick<Message, "topic" | "partition">[]): string | undefined {
-    if (now() - this.#urlsReadAt >= trustMs) {
+    if (now() - this.#urlsReadAt >= urlCacheTtlMs) {
       this.#urlsReadAt = now();
       for (const { topic, url } of this.#status().partitions) {
         if (url !== undefined) {
@@ -85,13 +85,13 @@ export class SubscriptionReadings implements Source {
         }
       }
     }
-    const urls = messages.map(({ topic, partition }) => this.#urls.get(nameAtBroker(topic, partition)));
+    const urls = messages.map(({ topic, partition }) => this.#urls.get(brokerTopicName(topic, partition)));
     return urls.every((url) => url === urls[0]) ? urls[0] : undefined;
   }
 
   read(): Measurement[] {
     const { topic, subscription, partitions, ...status } = this.#status();
-    const attributes = placeAttributes({ topic, subscription });
+    const attributes = destinationAttributes({ topic, subscription });
     // The status decreases when messages are recovered, but a counter must not.
     this.#maxMissed = Math.max(this.#maxMissed, status.missed);
     return [

@@ -3,12 +3,12 @@ import type { Telemetry } from "../client/telemetry.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
 import type { OpenTelemetryApi } from "./api.ts";
-import { ClientReadings, SubscriptionReadings } from "./metric-readings.ts";
-import { createOperations, type Operation } from "./operations.ts";
+import { ClientMetrics, SubscriptionMetrics } from "./metric-readings.ts";
+import { createOperationFactory, type Operation } from "./operations.ts";
 import { instrumentProducer } from "./producer.ts";
-import { Sending } from "./send-tracker.ts";
-import { type Source, sourcesOf } from "./sources.ts";
-import { instrumentSubscription, type Process } from "./subscription.ts";
+import { SendTracker } from "./send-tracker.ts";
+import { type MetricSource, sourcesOf } from "./sources.ts";
+import { instrumentSubscription, type ProcessTracer } from "./subscription.ts";
 
 /** The OpenTelemetry integration returned by {@link openTelemetry}. Pass it as the `telemetry` option of `connect`. */
 export interface OpenTelemetry<Context> extends Telemetry {
@@ -42,108 +42,113 @@ export interface OpenTelemetry<Context> extends Telemetry {
  * ```
  */
 export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTelemetry<Context> {
-  const operations = createOperations(api);
+  const createOperation = createOperationFactory(api);
   const sources = sourcesOf(api);
   // Keyed by the attributes object, which is unique to each message.
-  const known = new WeakMap<object, { context: Context; id: string }>();
+  const messageContexts = new WeakMap<object, { context: Context; id: string }>();
 
-  const sentIn = (attributes: Readonly<Record<string, string>>) =>
+  const extractContext = (attributes: Readonly<Record<string, string>>) =>
     api.propagation.extract(api.ROOT_CONTEXT, attributes);
 
-  function processOf(
+  function createProcessTracer(
     { topic, subscription, name }: Pick<Subscription, "topic" | "subscription" | "name">,
-    readings: SubscriptionReadings,
-  ): Process<Context> {
-    const begin = operations({ type: "process", name: "process", topic, subscription });
-    const receive = operations({ type: "receive", name: "receive", topic, subscription });
-    return (given, around, waitedMs) => {
-      const messages = Array.isArray(given) ? (given as readonly Message<unknown>[]) : [given as Message<unknown>];
-      const one = Array.isArray(given) ? undefined : messages[0];
-      const creations = messages.map(({ attributes }) => sentIn(attributes));
+    metrics: SubscriptionMetrics,
+  ): ProcessTracer<Context> {
+    const begin = createOperation({ type: "process", name: "process", topic, subscription });
+    const receive = createOperation({ type: "receive", name: "receive", topic, subscription });
+    return (input, activeContext, waitedMs) => {
+      const messages = Array.isArray(input) ? (input as readonly Message<unknown>[]) : [input as Message<unknown>];
+      const singleMessage = Array.isArray(input) ? undefined : messages[0];
+      const creationContexts = messages.map(({ attributes }) => extractContext(attributes));
       // A single message continues the sender's trace, unless the application processes it inside another span.
-      const isOfSender = one !== undefined && api.trace.getSpanContext(around) === undefined;
-      const about = {
-        url: readings.urlOf(messages),
-        links: creations.map((context) => api.trace.getSpanContext(context)),
-        partition: one?.partition,
-        count: one ? undefined : messages.length,
+      const continuesSenderTrace = singleMessage !== undefined && api.trace.getSpanContext(activeContext) === undefined;
+      const spanOptions = {
+        url: metrics.urlOf(messages),
+        links: creationContexts.map((context) => api.trace.getSpanContext(context)),
+        partition: singleMessage?.partition,
+        count: singleMessage ? undefined : messages.length,
         details: {
           "messaging.client.id": name,
-          ...(one && { "messaging.message.id": one.id, "messaging.message.body.size": one.bytes.length }),
+          ...(singleMessage && {
+            "messaging.message.id": singleMessage.id,
+            "messaging.message.body.size": singleMessage.bytes.length,
+          }),
         },
       };
       if (waitedMs !== undefined) {
-        receive({ ...about, parent: around, agoMs: waitedMs }).end();
+        receive({ ...spanOptions, parent: activeContext, backdateMs: waitedMs }).end();
       }
       // Retries do not count as new deliveries.
       const delivered = messages.filter(({ attempt }) => attempt === 1);
       // The producer's clock may be ahead of the local clock, so clamp each age to 0.
       const ages = delivered.map(({ publishedAt }) => Math.max(0, Date.now() - publishedAt.getTime()) / 1_000);
-      const running = begin({
-        ...about,
+      const operation = begin({
+        ...spanOptions,
         delivered: delivered.length,
         ages,
-        parent: isOfSender ? (creations[0] ?? around) : around,
+        parent: continuesSenderTrace ? (creationContexts[0] ?? activeContext) : activeContext,
       });
       for (const { attributes, attempt, id } of messages) {
-        known.set(attributes, { context: running.context, id });
-        readings.redelivered += attempt > 1 ? 1 : 0;
+        messageContexts.set(attributes, { context: operation.context, id });
+        metrics.redelivered += attempt > 1 ? 1 : 0;
       }
-      return running;
+      return operation;
     };
   }
 
   // Acknowledgement operations, cached by topic and subscription.
-  const settling = new Map<string, Operation<Context>>();
+  const ackOperations = new Map<string, Operation<Context>>();
 
-  function settle(topic: string, subscription: string): Operation<Context> {
+  function getAckOperation(topic: string, subscription: string): Operation<Context> {
     const key = `${topic} ${subscription}`;
-    const begin = settling.get(key) ?? operations({ type: "settle", name: "ack", topic, subscription });
-    settling.set(key, begin);
+    const begin = ackOperations.get(key) ?? createOperation({ type: "settle", name: "ack", topic, subscription });
+    ackOperations.set(key, begin);
     return begin;
   }
 
   function instrument(danube: Danube): Danube {
-    const client = new ClientReadings(danube);
-    const open = new Set<Source>();
+    const clientMetrics = new ClientMetrics(danube);
+    const activeSources = new Set<MetricSource>();
 
     /** Starts reporting a source's metrics. Client metrics start when the first producer or subscription is created. */
-    function begin(source: Source): void {
-      if (!open.has(source)) {
-        open.add(source);
+    function addSource(source: MetricSource): void {
+      if (!activeSources.has(source)) {
+        activeSources.add(source);
         sources.add(source);
       }
     }
 
-    function end(source: Source): void {
-      open.delete(source);
+    function removeSource(source: MetricSource): void {
+      activeSources.delete(source);
       sources.end(source);
     }
 
     async function close(options?: Parameters<Danube["close"]>[0]): Promise<void> {
       await danube.close(options);
-      open.forEach(end);
+      activeSources.forEach(removeSource);
     }
 
     return {
       ...danube,
       createProducer: (async (options: Parameters<Danube["createProducer"]>[0]) => {
         const producer = await danube.createProducer(options);
-        begin(client);
+        addSource(clientMetrics);
         return instrumentProducer(
           producer,
           api,
-          operations,
-          client.outbox(producer.topic),
+          createOperation,
+          clientMetrics.outbox(producer.topic),
           options.deduplicate === true,
         );
       }) as Danube["createProducer"],
       async subscribe(options) {
         const subscription = await danube.subscribe(options);
-        const readings = new SubscriptionReadings(subscription);
-        begin(client);
-        begin(readings);
-        return instrumentSubscription(subscription, api, processOf(subscription, readings), () => end(readings));
+        const metrics = new SubscriptionMetrics(subscription);
+        addSource(clientMetrics);
+        addSource(metrics);
+        return instrumentSubscription(subscription, api, createProcessTracer(subscription, metrics), () =>
+          removeSource(metrics),
+        );
       },
       close,
       [Symbol.asyncDispose]: () => close(),
@@ -152,15 +157,15 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
 
   return {
     instrument,
-    sending: (message) => Sending.of(message)?.onAttempt(message),
+    sending: (message) => SendTracker.of(message)?.onAttempt(message),
     acknowledging({ topic, partition, subscription, url, attributes }) {
-      const { context: parent = sentIn(attributes), id } = known.get(attributes) ?? {};
-      const running = settle(
+      const { context: parent = extractContext(attributes), id } = messageContexts.get(attributes) ?? {};
+      const operation = getAckOperation(
         topic,
         subscription,
       )({ parent, links: [], partition, url, details: id ? { "messaging.message.id": id } : {} });
-      return (error) => running.end({ error });
+      return (error) => operation.end({ error });
     },
-    contextOf: ({ attributes }) => known.get(attributes)?.context ?? sentIn(attributes),
+    contextOf: ({ attributes }) => messageContexts.get(attributes)?.context ?? extractContext(attributes),
   };
 }

@@ -1,17 +1,25 @@
 import { now } from "../lib/time.ts";
 import type { OpenTelemetryApi, SpanContext, Tracer } from "./api.ts";
-import { ageBounds, bounds, errorType, errorWords, placeAttributes, scope, serverAttributes } from "./conventions.ts";
+import {
+  ageBuckets,
+  destinationAttributes,
+  durationBuckets,
+  errorType,
+  safeErrorMessage,
+  scope,
+  serverAttributes,
+} from "./conventions.ts";
 
 /** The numeric values of OpenTelemetry's `SpanKind` and `SpanStatusCode.ERROR`. */
-const kinds = { send: 3, process: 4, settle: 2, receive: 2 } as const;
-const client = 2;
-const failed = 2;
+const spanKinds = { send: 3, process: 4, settle: 2, receive: 2 } as const;
+const clientSpanKind = 2;
+const errorStatusCode = 2;
 
 type Attributes = Record<string, string | number>;
 
 /** The properties that all executions of an operation share. */
 interface OperationOptions {
-  type: keyof typeof kinds;
+  type: keyof typeof spanKinds;
   /** The value of `messaging.operation.name`. */
   name: "send" | "process" | "ack" | "receive";
   topic: string;
@@ -27,7 +35,7 @@ interface BeginOptions<Context> {
   /** The broker URL. Set at the start because samplers see only a span's initial attributes. */
   url?: string | undefined;
   /** Backdates the start of the span by this many milliseconds. */
-  agoMs?: number;
+  backdateMs?: number;
   /** Number of messages in the batch. Not set for a single message. */
   count?: number | undefined;
   /** Number of messages delivered to the application. */
@@ -55,18 +63,18 @@ export interface OperationEnd {
 }
 
 /** An operation in progress. */
-export interface Running<Context> {
+export interface ActiveOperation<Context> {
   readonly context: Context;
   end(end?: OperationEnd): void;
 }
 
 /** Begins an operation. */
-export type Operation<Context> = (options: BeginOptions<Context>) => Running<Context>;
+export type Operation<Context> = (options: BeginOptions<Context>) => ActiveOperation<Context>;
 
 /** Creates an {@link Operation}. Reuse the operation across messages, because it caches the attributes they share. */
-export type Operations<Context> = (options: OperationOptions) => Operation<Context>;
+export type OperationFactory<Context> = (options: OperationOptions) => Operation<Context>;
 
-export function createOperations<Context>(api: OpenTelemetryApi<Context>): Operations<Context> {
+export function createOperationFactory<Context>(api: OpenTelemetryApi<Context>): OperationFactory<Context> {
   let tracer: Tracer | undefined;
   let instruments: ReturnType<typeof createInstruments> | undefined;
 
@@ -76,46 +84,49 @@ export function createOperations<Context>(api: OpenTelemetryApi<Context>): Opera
    */
   function createInstruments() {
     const meter = api.metrics.getMeter(...scope);
-    const duration = (name: string, description: string, boundaries = bounds) =>
+    const createHistogram = (name: string, description: string, boundaries = durationBuckets) =>
       meter.createHistogram(name, { description, unit: "s", advice: { explicitBucketBoundaries: [...boundaries] } });
-    const messages = (name: string, description: string) =>
+    const createCounter = (name: string, description: string) =>
       meter.createCounter(name, { description, unit: "{message}" });
     return {
-      operation: duration("messaging.client.operation.duration", "Duration of producer and consumer operations."),
-      process: duration("messaging.process.duration", "Duration of message processing."),
-      age: duration("messaging.danube.subscription.message.age", "Age of messages at delivery.", ageBounds),
-      sent: messages("messaging.client.sent.messages", "Number of messages that the producer attempted to send."),
-      consumed: messages("messaging.client.consumed.messages", "Number of messages delivered to the application."),
+      operation: createHistogram(
+        "messaging.client.operation.duration",
+        "Duration of producer and consumer operations.",
+      ),
+      process: createHistogram("messaging.process.duration", "Duration of message processing."),
+      age: createHistogram("messaging.danube.subscription.message.age", "Age of messages at delivery.", ageBuckets),
+      sent: createCounter("messaging.client.sent.messages", "Number of messages that the producer attempted to send."),
+      consumed: createCounter("messaging.client.consumed.messages", "Number of messages delivered to the application."),
     };
   }
 
   return ({ type, name, ...where }) => {
     const common: Attributes = {
-      ...placeAttributes(where),
+      ...destinationAttributes(where),
       "messaging.operation.name": name,
       "messaging.operation.type": type,
     };
-    const title = `${name} ${where.topic}`;
+    const spanName = `${name} ${where.topic}`;
     // Attributes are cached by partition, broker and error type. There are few combinations, so the cache stays small.
-    const known = new Map<string, { all: Attributes; own: Attributes }>();
+    const attributeCache = new Map<string, { all: Attributes; specific: Attributes }>();
 
-    /** Returns the cached attributes for a partition, broker and error type. `own` excludes the common attributes. */
+    /** Returns the cached attributes for a partition, broker and error type. `specific` excludes the common attributes. */
     function attributesFor(partition: number | undefined, url?: string, error?: string) {
       const key = `${partition} ${url} ${error}`;
-      let attributes = known.get(key);
+      let attributes = attributeCache.get(key);
       if (!attributes) {
-        const own = {
+        const specific = {
           ...(partition !== undefined && { "messaging.destination.partition.id": String(partition) }),
           ...(url !== undefined && serverAttributes(url)),
           ...(error !== undefined && { "error.type": error }),
         };
-        attributes = { all: { ...common, ...own }, own };
-        known.set(key, attributes);
+        attributes = { all: { ...common, ...specific }, specific };
+        attributeCache.set(key, attributes);
       }
       return attributes;
     }
 
-    function measure(seconds: number, attributes: Attributes, sent: number, delivered: number): void {
+    function recordMetrics(seconds: number, attributes: Attributes, sent: number, delivered: number): void {
       instruments ??= createInstruments();
       instruments[type === "process" ? "process" : "operation"].record(seconds, attributes);
       if (sent > 0) {
@@ -128,40 +139,40 @@ export function createOperations<Context>(api: OpenTelemetryApi<Context>): Opera
 
     return (options) => {
       const { parent, links, partition, count, delivered = 0, ages = [], details, isCreation = true } = options;
-      const { url: likely, agoMs = 0 } = options;
+      const { url: initialUrl, backdateMs = 0 } = options;
       for (const age of ages) {
         instruments ??= createInstruments();
-        instruments.age.record(age, attributesFor(partition, likely).all);
+        instruments.age.record(age, attributesFor(partition, initialUrl).all);
       }
-      const startedAt = now() - agoMs;
-      const attributes = { ...attributesFor(partition, likely).all, ...details };
+      const startedAt = now() - backdateMs;
+      const attributes = { ...attributesFor(partition, initialUrl).all, ...details };
       if (count !== undefined) {
         attributes["messaging.batch.message_count"] = count;
       }
       // Prefer the provider, because `trace.getTracer` drops the schema URL.
       tracer ??= (api.trace.getTracerProvider?.() ?? api.trace).getTracer(...scope);
       const span = tracer.startSpan(
-        title,
+        spanName,
         {
-          kind: isCreation ? kinds[type] : client,
+          kind: isCreation ? spanKinds[type] : clientSpanKind,
           attributes,
-          ...(agoMs > 0 && { startTime: Date.now() - agoMs }),
+          ...(backdateMs > 0 && { startTime: Date.now() - backdateMs }),
           links: links.flatMap((context) => (context ? [{ context }] : [])),
         },
         parent,
       );
       return {
         context: api.trace.setSpan(parent, span),
-        end({ error, url = likely, details: added, isUnsent = false, ...end } = {}) {
-          const { all, own } = attributesFor(end.partition ?? partition, url, error && errorType(error.reason));
-          measure((now() - startedAt) / 1_000, all, type === "send" && !isUnsent ? 1 : 0, delivered);
-          span.setAttributes(own);
-          if (added) {
-            span.setAttributes(added);
+        end({ error, url = initialUrl, details: endDetails, isUnsent = false, ...end } = {}) {
+          const { all, specific } = attributesFor(end.partition ?? partition, url, error && errorType(error.reason));
+          recordMetrics((now() - startedAt) / 1_000, all, type === "send" && !isUnsent ? 1 : 0, delivered);
+          span.setAttributes(specific);
+          if (endDetails) {
+            span.setAttributes(endDetails);
           }
           if (error) {
-            const message = errorWords(error.reason);
-            span.setStatus({ code: failed, ...(message !== undefined && { message }) });
+            const message = safeErrorMessage(error.reason);
+            span.setStatus({ code: errorStatusCode, ...(message !== undefined && { message }) });
           }
           span.end();
         },

@@ -3,44 +3,47 @@ import type { Producer } from "../producer/types.ts";
 import { createWritable } from "../producer/writable.ts";
 import type { OpenTelemetryApi } from "./api.ts";
 import type { Outbox } from "./metric-readings.ts";
-import type { Operations } from "./operations.ts";
-import { Sending } from "./send-tracker.ts";
+import type { OperationFactory } from "./operations.ts";
+import { SendTracker } from "./send-tracker.ts";
 
 /** Wraps a producer to trace each send and propagate its trace context in the message attributes. */
 export function instrumentProducer<T, Context>(
   producer: Producer<T>,
   api: OpenTelemetryApi<Context>,
-  operations: Operations<Context>,
+  createOperation: OperationFactory<Context>,
   outbox: Outbox,
   deduplicates: boolean,
 ): Producer<T> {
   const { topic, name } = producer;
-  const begin = operations({ type: "send", name: "send", topic });
+  const begin = createOperation({ type: "send", name: "send", topic });
   const details = { "messaging.client.id": name };
 
   const send: Producer<T>["send"] = (payload, options) => {
-    const given = attributesOf(options);
-    if (!given) {
+    const userAttributes = attributesOf(options);
+    if (!userAttributes) {
       // Let the producer report the invalid options.
       return producer.send(payload, options);
     }
-    const own = given === none ? undefined : api.trace.getSpanContext(api.propagation.extract(api.ROOT_CONTEXT, given));
+    const existingSpanContext =
+      userAttributes === emptyAttributes
+        ? undefined
+        : api.trace.getSpanContext(api.propagation.extract(api.ROOT_CONTEXT, userAttributes));
     const operation = begin({
       details,
       // The partition is not chosen yet.
       url: producer.partitions > 1 ? undefined : outbox.url,
       parent: api.context.active(),
-      links: [own],
-      isCreation: own === undefined,
+      links: [existingSpanContext],
+      isCreation: existingSpanContext === undefined,
     });
     const carrier: Record<string, string> = {};
-    if (!own) {
+    if (!existingSpanContext) {
       api.propagation.inject(operation.context, carrier);
     }
-    const sending = new Sending(outbox);
-    return producer.send(payload, { ...options, attributes: sending.marked({ ...carrier, ...given }) }).then(
+    const tracker = new SendTracker(outbox);
+    return producer.send(payload, { ...options, attributes: tracker.attachTo({ ...carrier, ...userAttributes }) }).then(
       (id) => {
-        const end = sending.end(undefined, id.partition);
+        const end = tracker.end(undefined, id.partition);
         // Without deduplication, the message ID is based on the offset, which brokers do not return to producers.
         operation.end(
           deduplicates
@@ -50,7 +53,7 @@ export function instrumentProducer<T, Context>(
         return id;
       },
       (reason: unknown) => {
-        operation.end(sending.end({ reason }, undefined));
+        operation.end(tracker.end({ reason }, undefined));
         throw reason;
       },
     );
@@ -70,14 +73,14 @@ export function instrumentProducer<T, Context>(
   };
 }
 
-const none: Readonly<Record<string, string>> = {};
+const emptyAttributes: Readonly<Record<string, string>> = {};
 
 /** Returns the attributes in `options`, or `undefined` if they are invalid. */
 function attributesOf(options: SendOptions | undefined): Readonly<Record<string, string>> | undefined {
   if (options === undefined) {
-    return none;
+    return emptyAttributes;
   }
-  const attributes: unknown = options === null ? null : (options.attributes ?? none);
+  const attributes: unknown = options === null ? null : (options.attributes ?? emptyAttributes);
   return typeof attributes === "object" && attributes !== null && !(Symbol.iterator in attributes)
     ? (attributes as Record<string, string>)
     : undefined;

@@ -3,27 +3,27 @@ import type { SentMessage } from "../producer/hooks.ts";
 import type { Outbox } from "./metric-readings.ts";
 import type { OperationEnd } from "./operations.ts";
 
-/** The key that attaches a `Sending` to a message's attributes. Symbol keys are not sent to brokers. */
-const mark = Symbol("@danube-messaging/client/otel");
+/** The key that attaches a `SendTracker` to a message's attributes. Symbol keys are not sent to brokers. */
+const trackerKey = Symbol("@danube-messaging/client/otel");
 
 /** Tracks one `send` call until it settles. */
-export class Sending {
+export class SendTracker {
   readonly #outbox: Outbox;
   #attempts = 0;
-  #last: SentMessage | undefined;
+  #lastMessage: SentMessage | undefined;
 
   constructor(outbox: Outbox) {
     this.#outbox = outbox;
     outbox.queued++;
   }
 
-  /** Returns the `Sending` attached to a message. */
-  static of({ attributes }: SentMessage): Sending | undefined {
-    return (attributes as { [mark]?: Sending })[mark];
+  /** Returns the `SendTracker` attached to a message. */
+  static of({ attributes }: SentMessage): SendTracker | undefined {
+    return (attributes as { [trackerKey]?: SendTracker })[trackerKey];
   }
 
-  marked(attributes: Readonly<Record<string, string>>): Record<string, string> {
-    return { ...attributes, [mark]: this } as Record<string, string>;
+  attachTo(attributes: Readonly<Record<string, string>>): Record<string, string> {
+    return { ...attributes, [trackerKey]: this } as Record<string, string>;
   }
 
   /** Called for each attempt to send the message to a broker. */
@@ -32,21 +32,21 @@ export class Sending {
       this.#outbox.queued--;
       this.#outbox.inFlight++;
     }
-    this.#last = message;
+    this.#lastMessage = message;
     this.#outbox.url = message.url;
   }
 
   /** Returns the details to record when the send settles. `partition` is set if the message was accepted. */
   end(error: { reason: unknown } | undefined, partition: number | undefined): OperationEnd {
-    this.#outbox[this.#last ? "inFlight" : "queued"]--;
-    const { url, size, partition: asked = partition } = this.#last ?? {};
+    this.#outbox[this.#lastMessage ? "inFlight" : "queued"]--;
+    const { url, size, partition: attemptedPartition = partition } = this.#lastMessage ?? {};
     const resends = this.#attempts - 1;
     const reason = error?.reason;
     const outcome = error ? (isDanubeError(reason) ? reason.outcome : "not-sent") : "acknowledged";
     return {
       error,
       isUnsent: outcome === "not-sent",
-      partition: asked,
+      partition: attemptedPartition,
       url,
       details: {
         ...(size !== undefined && { "messaging.message.body.size": size }),

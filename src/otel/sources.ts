@@ -30,7 +30,7 @@ export interface Measurement {
 }
 
 /** A client or subscription that provides measurements. */
-export interface Source {
+export interface MetricSource {
   read(): Measurement[];
 }
 
@@ -38,58 +38,60 @@ export interface Source {
  * The registry of all metric sources in the application. Measurements with equal attributes are summed, because
  * OpenTelemetry would keep only one of them.
  */
-export interface Sources {
+export interface MetricSources {
   /** Starts collecting measurements from a source. The registry holds only a weak reference to the source. */
-  add(source: Source): void;
+  add(source: MetricSource): void;
   /** Takes a final reading and stops reading the source. */
-  end(source: Source): void;
+  end(source: MetricSource): void;
 }
 
-const programs = new WeakMap<object, Sources>();
+const sourcesByApi = new WeakMap<object, MetricSources>();
 
 /** Returns the sources shared by all clients that use this `api`. */
-export function sourcesOf<Context>(api: OpenTelemetryApi<Context>): Sources {
-  const sources = programs.get(api) ?? createSources(api);
-  programs.set(api, sources);
+export function sourcesOf<Context>(api: OpenTelemetryApi<Context>): MetricSources {
+  const sources = sourcesByApi.get(api) ?? createSources(api);
+  sourcesByApi.set(api, sources);
   return sources;
 }
 
 /** A source and its latest measurements. */
-interface Known {
-  readonly source: WeakRef<Source>;
-  last: Measurement[];
+interface SourceEntry {
+  readonly source: WeakRef<MetricSource>;
+  measurements: Measurement[];
 }
 
-function createSources<Context>({ metrics }: OpenTelemetryApi<Context>): Sources {
-  const open = new Set<Known>();
-  let ended: Measurement[] = [];
+function createSources<Context>({ metrics }: OpenTelemetryApi<Context>): MetricSources {
+  const entries = new Set<SourceEntry>();
+  let finalMeasurements: Measurement[] = [];
   let isObserved = false;
 
   /**
    * Stops reading a source. Keeps its counters and zeroes its gauges, because OpenTelemetry treats unreported values as
    * unchanged.
    */
-  function conclude(known: Known): void {
-    open.delete(known);
-    const final = known.last.map((reading) => (reading.name in counters ? reading : { ...reading, value: 0 }));
-    ended = addUp([...ended, ...final]);
+  function finalize(entry: SourceEntry): void {
+    entries.delete(entry);
+    const final = entry.measurements.map((measurement) =>
+      measurement.name in counters ? measurement : { ...measurement, value: 0 },
+    );
+    finalMeasurements = sumMeasurements([...finalMeasurements, ...final]);
   }
 
   function collect(): Measurement[] {
-    for (const known of open) {
-      const source = known.source.deref();
+    for (const entry of entries) {
+      const source = entry.source.deref();
       if (source) {
-        known.last = source.read();
+        entry.measurements = source.read();
       } else {
-        conclude(known);
+        finalize(entry);
       }
     }
-    return addUp([...ended, ...[...open].flatMap(({ last }) => last)]);
+    return sumMeasurements([...finalMeasurements, ...[...entries].flatMap(({ measurements }) => measurements)]);
   }
 
   return {
     add(source) {
-      open.add({ source: new WeakRef(source), last: [] });
+      entries.add({ source: new WeakRef(source), measurements: [] });
       // Register lazily, because the application may set up OpenTelemetry after it creates a client.
       if (!isObserved) {
         isObserved = true;
@@ -97,10 +99,10 @@ function createSources<Context>({ metrics }: OpenTelemetryApi<Context>): Sources
       }
     },
     end(source) {
-      for (const known of open) {
-        if (known.source.deref() === source) {
-          known.last = source.read();
-          conclude(known);
+      for (const entry of entries) {
+        if (entry.source.deref() === source) {
+          entry.measurements = source.read();
+          finalize(entry);
         }
       }
     },
@@ -125,12 +127,12 @@ function observe(meter: Meter, collect: () => Measurement[]): void {
   );
 }
 
-function addUp(readings: readonly Measurement[]): Measurement[] {
+function sumMeasurements(measurements: readonly Measurement[]): Measurement[] {
   const sums = new Map<string, Measurement>();
-  for (const reading of readings) {
-    const key = JSON.stringify([reading.name, reading.attributes]);
-    const before = sums.get(key);
-    sums.set(key, before ? { ...reading, value: before.value + reading.value } : reading);
+  for (const measurement of measurements) {
+    const key = JSON.stringify([measurement.name, measurement.attributes]);
+    const previous = sums.get(key);
+    sums.set(key, previous ? { ...measurement, value: previous.value + measurement.value } : measurement);
   }
   return [...sums.values()];
 }

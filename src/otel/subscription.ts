@@ -6,29 +6,31 @@ import { type LockstepSource, lockstepStream } from "../lib/lockstep-stream.ts";
 import { now } from "../lib/time.ts";
 import type { OpenTelemetryApi } from "./api.ts";
 import { enterContext } from "./enter-context.ts";
-import type { OperationEnd, Running } from "./operations.ts";
+import type { ActiveOperation, OperationEnd } from "./operations.ts";
 
-/** Starts the processing span for a message or batch. `around` is the application's active context at delivery. */
-export type Process<Context> = (
+/** Starts the processing span for a message or batch. `outerContext` is the application's active context at delivery. */
+export type ProcessTracer<Context> = (
   messages: Message<unknown> | readonly Message<unknown>[],
-  around: Context,
+  outerContext: Context,
   /** How long the application waited to receive the messages, in milliseconds. */
   waitedMs?: number,
-) => Running<Context>;
+) => ActiveOperation<Context>;
 
 /** Wraps a subscription to trace the messages that it delivers. Calls `onClosed` after the subscription closes. */
 export function instrumentSubscription<T, Context>(
   subscription: Subscription<T>,
   api: OpenTelemetryApi<Context>,
-  process: Process<Context>,
+  startProcessSpan: ProcessTracer<Context>,
   onClosed: () => void,
 ): Subscription<T> {
   /** Wraps an iterator to trace each message or batch. Each span ends when the application requests the next value. */
-  function watch<V extends Message<T> | Message<T>[]>(values: AsyncIterableIterator<V>): AsyncIterableIterator<V> {
-    let current: Running<Context> | undefined;
-    let around: Context | undefined;
+  function traceIterator<V extends Message<T> | Message<T>[]>(
+    values: AsyncIterableIterator<V>,
+  ): AsyncIterableIterator<V> {
+    let current: ActiveOperation<Context> | undefined;
+    let outerContext: Context | undefined;
 
-    function over(): void {
+    function endSpan(): void {
       current?.end();
       current = undefined;
     }
@@ -37,13 +39,13 @@ export function instrumentSubscription<T, Context>(
      * Starts the processing span and wraps the iterator result. The result's getters run inside the caller's loop, so
      * they can make the span's context active for the loop body.
      */
-    function given(result: IteratorResult<V>, outside: Context, askedAt: number): IteratorResult<V> {
+    function traceResult(result: IteratorResult<V>, parentContext: Context, requestedAt: number): IteratorResult<V> {
       const { done, value } = result;
-      current = done ? undefined : process(value, outside, now() - askedAt);
-      const context = current?.context ?? outside;
-      const enter = <R>(then: R): R => {
+      current = done ? undefined : startProcessSpan(value, parentContext, now() - requestedAt);
+      const context = current?.context ?? parentContext;
+      const enter = <R>(returnValue: R): R => {
         enterContext(api, context);
-        return then;
+        return returnValue;
       };
       return done
         ? {
@@ -60,40 +62,40 @@ export function instrumentSubscription<T, Context>(
           };
     }
 
-    function leave(): void {
-      over();
-      if (around !== undefined) {
-        enterContext(api, around);
+    function exitLoop(): void {
+      endSpan();
+      if (outerContext !== undefined) {
+        enterContext(api, outerContext);
       }
     }
 
     // These methods are not async, because the subscription inspects the async context of its caller.
-    const watching: AsyncIterableIterator<V> & LockstepSource<V> = {
+    const iterator: AsyncIterableIterator<V> & LockstepSource<V> = {
       onReadAhead: () => (values as LockstepSource<V>).onReadAhead?.(),
       next() {
-        over();
-        around ??= api.context.active();
-        const outside = around;
-        const askedAt = now();
-        return values.next().then((result) => given(result, outside, askedAt));
+        endSpan();
+        outerContext ??= api.context.active();
+        const parentContext = outerContext;
+        const requestedAt = now();
+        return values.next().then((result) => traceResult(result, parentContext, requestedAt));
       },
       return(value) {
-        leave();
+        exitLoop();
         return values.return?.(value) ?? Promise.resolve({ done: true, value: undefined });
       },
       throw(reason) {
-        leave();
+        exitLoop();
         return values.throw?.(reason) ?? Promise.reject(reason);
       },
-      [Symbol.asyncIterator]: () => watching,
+      [Symbol.asyncIterator]: () => iterator,
     };
-    return watching;
+    return iterator;
   }
 
   /** Wraps a handler to trace each attempt. The span ends when the handler settles or times out. */
-  function watchHandler(handler: Handler<T>, hasTimeout: boolean): Handler<T> {
+  function traceHandler(handler: Handler<T>, hasTimeout: boolean): Handler<T> {
     return async (message, context) => {
-      const operation = process(message, api.context.active());
+      const operation = startProcessSpan(message, api.context.active());
       let hasEnded = false;
       const end = (result?: OperationEnd) => {
         if (!hasEnded) {
@@ -118,16 +120,16 @@ export function instrumentSubscription<T, Context>(
     };
   }
 
-  const messages: Subscription<T>["messages"] = (options) => watch(subscription.messages(options));
+  const messages: Subscription<T>["messages"] = (options) => traceIterator(subscription.messages(options));
   const close: Subscription<T>["close"] = (options) => subscription.close(options).then(onClosed);
   return {
     ...subscription,
     messages,
     readable: (options) => lockstepStream(messages(options)),
-    batches: (options) => watch(subscription.batches(options)),
+    batches: (options) => traceIterator(subscription.batches(options)),
     run(handler, options) {
       const hasTimeout = options?.handlerTimeoutMs !== undefined;
-      return subscription.run(typeof handler === "function" ? watchHandler(handler, hasTimeout) : handler, options);
+      return subscription.run(typeof handler === "function" ? traceHandler(handler, hasTimeout) : handler, options);
     },
     close,
     [Symbol.asyncIterator]: () => messages(),

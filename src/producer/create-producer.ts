@@ -1,12 +1,12 @@
 import type { ClientContext } from "../context.ts";
 import { closedError } from "../errors.ts";
 import { createDeadlines } from "../lib/deadlines.ts";
-import { checkRegistered } from "../schema/schema.ts";
-import type { KnownProducers } from "./cache/memory-cache.ts";
+import { checkRegistryProperties } from "../schema/schema.ts";
+import type { ProducerMemoryCache } from "./cache/memory-cache.ts";
 import type { ProducerStateStore } from "./cache/snapshot.ts";
 import type { WatchGrowth } from "./diagnostics/growth-watcher.ts";
-import { SendStalls, type Silences } from "./diagnostics/send-stalls.ts";
-import { createNumbering, createProducerHandle, type ProducerHandle, type ProducerParts } from "./handle.ts";
+import { type SendOutages, SendStalls } from "./diagnostics/send-stalls.ts";
+import { createProducerHandle, createSequenceState, type ProducerHandle, type ProducerParts } from "./handle.ts";
 import type { SendAttemptHook, SubscriptionHooks } from "./hooks.ts";
 import {
   type CloseOptions,
@@ -15,12 +15,12 @@ import {
   resolveProducerOptions,
 } from "./options.ts";
 import type { QueueEntry } from "./pipeline/queue-entry.ts";
-import type { RouteFor } from "./routing.ts";
+import type { RouteProvider } from "./routing.ts";
 import { createAccessControl } from "./setup/access.ts";
 import { createTopic, setUpProducer } from "./setup/initialize.ts";
 import { releaseTopicProducers, resumeTopicProducers, stateOf, type TopicProducers } from "./setup/partition-set.ts";
 import { purposeOf } from "./setup/purpose.ts";
-import { createOpenProducers } from "./tracker.ts";
+import { createProducerTracker } from "./tracker.ts";
 import type { ProducerStatus } from "./types.ts";
 
 /** Creates, tracks and closes the producers of one client. */
@@ -39,35 +39,35 @@ export interface ProducersOptions {
   /** The `cache` option of `connect`. */
   readonly cache: ProducerStateStore | undefined;
   /** Producers set up by earlier requests. Set only in Workers, where each request has a separate client. */
-  readonly known: KnownProducers | undefined;
-  readonly routeFor: RouteFor;
-  readonly silences: Silences;
+  readonly memoryCache: ProducerMemoryCache | undefined;
+  readonly routeFor: RouteProvider;
+  readonly outages: SendOutages;
   readonly watchGrowth: WatchGrowth;
   readonly onSendAttempt: SendAttemptHook | undefined;
 }
 
 export function createProducers(
   client: ClientContext,
-  { cache, known, routeFor, silences, watchGrowth, onSendAttempt }: ProducersOptions,
+  { cache, memoryCache, routeFor, outages, watchGrowth, onSendAttempt }: ProducersOptions,
 ): Producers {
   const deadlines = createDeadlines<QueueEntry>((entry) => entry.listener.expired(entry));
-  const sendStalls = new SendStalls(client.cluster, silences);
+  const sendStalls = new SendStalls(client.cluster, outages);
   const context = { ...client, cache, deadlines, sendStalls, onSendAttempt };
   const acquireAccess = createAccessControl();
   // Workers do not use weak references: finalizers run outside any request, and producers end with their request.
-  const open = createOpenProducers(known === undefined);
+  const tracker = createProducerTracker(memoryCache === undefined);
 
-  async function create<T>(given: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>> {
-    const options = resolveProducerOptions(given, context.options);
+  async function create<T>(userOptions: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>> {
+    const options = resolveProducerOptions(userOptions, context.options);
     // The caller may reuse the object while the producer is being set up.
-    const chosen = {
+    const watchedOptions = {
       topic: options.topic,
       partitions: options.partitions,
-      route: given.route,
-      purpose: purposeOf(given),
+      route: userOptions.route,
+      purpose: purposeOf(userOptions),
     };
     throwIfClosed();
-    checkRegistered(options.schema);
+    checkRegistryProperties(options.schema);
 
     const releaseAccess = acquireAccess(options.topic, options.access);
     const topicProducers = await findOrSetUp(options, hooks).catch((error) => {
@@ -82,23 +82,23 @@ export function createProducers(
       context.cluster.events.warn("ACCESS_NOT_ENFORCED", `${options.topic}: brokers do not enforce exclusive access`);
     }
 
-    if (topicProducers.partitions > 0 && !chosen.route) {
+    if (topicProducers.partitions > 0 && !watchedOptions.route) {
       options.route = routeFor(options.topic);
     }
-    const growth = watchGrowth(chosen, topicProducers);
-    const parts = { options, topicProducers, numbering: createNumbering(), growth };
+    const growth = watchGrowth(watchedOptions, topicProducers);
+    const parts = { options, topicProducers, sequenceState: createSequenceState(), growth };
     const handle = createProducerHandle<T>(context, parts, hooks?.onFirstSend);
-    open.add(handle, releaseAccess);
+    tracker.add(handle, releaseAccess);
     return handle;
   }
 
   async function findOrSetUp(options: ResolvedProducerOptions, hooks?: SubscriptionHooks): Promise<TopicProducers> {
-    const state = options.signal?.aborted ? undefined : known?.find(options);
+    const state = options.signal?.aborted ? undefined : memoryCache?.find(options);
     if (state) {
       return resumeTopicProducers(context, options, state);
     }
-    const topicProducers = await sendStalls.whileCreating(options, () => setUpProducer(context, options, hooks));
-    known?.add(options, stateOf(topicProducers));
+    const topicProducers = await sendStalls.trackCreation(options, () => setUpProducer(context, options, hooks));
+    memoryCache?.add(options, stateOf(topicProducers));
     return topicProducers;
   }
 
@@ -108,7 +108,7 @@ export function createProducers(
     const releaseAccess = acquireAccess(options.topic, options.access);
     const topicProducers = resumeTopicProducers(context, options, stateOf(original));
     const handle = createProducerHandle<T>(context, { ...parts, topicProducers });
-    open.add(handle, releaseAccess);
+    tracker.add(handle, releaseAccess);
     return handle;
   }
 
@@ -122,9 +122,9 @@ export function createProducers(
     create,
     resume,
     createTopic: async (options) => createTopic(context, resolveProducerOptions(options, context.options)),
-    status: () => open.all().map(({ status }) => status()),
+    status: () => tracker.all().map(({ status }) => status()),
     async close(options) {
-      await Promise.all(open.all().map(({ close }) => close(options)));
+      await Promise.all(tracker.all().map(({ close }) => close(options)));
       deadlines.close();
     },
   };

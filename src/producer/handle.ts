@@ -1,13 +1,13 @@
 import { closedError, withOutcome } from "../errors.ts";
-import { jsonable } from "../lib/bigint-json.ts";
+import { makeSerializable } from "../lib/bigint-json.ts";
 import { now } from "../lib/time.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import { type Codec, encode } from "../schema/encode.ts";
-import { givenIdAttribute, sentIdAttribute } from "./deduplication-id.ts";
-import { givenAttributes } from "./diagnostics/forwarded-attributes.ts";
-import { checkGrowth, type GrowthWatch } from "./diagnostics/growth-watcher.ts";
+import { customIdAttribute, generatedIdAttribute } from "./deduplication-id.ts";
+import { resolveAttributes } from "./diagnostics/forwarded-attributes.ts";
+import { checkGrowth, type GrowthWatcher } from "./diagnostics/growth-watcher.ts";
 import { encodedPayloadOf } from "./lazy/encoded-payload.ts";
-import { encodeMessage, type MessageId, NewMessageId } from "./message.ts";
+import { encodeMessage, type MessageId, MessageIdConstructor } from "./message.ts";
 import { encodedSize, type MessageFields, noAttributes, releaseAddress } from "./message-encoder.ts";
 import {
   type CloseOptions,
@@ -16,11 +16,11 @@ import {
   type ResolvedProducerOptions,
   type SendOptions,
 } from "./options.ts";
-import { tooLarge } from "./pipeline/partition-sender.ts";
-import { sendAborted } from "./pipeline/queue-entry.ts";
-import { queueFull } from "./pipeline/queue-limit.ts";
+import { tooLargeError } from "./pipeline/partition-sender.ts";
+import { sendAbortedError } from "./pipeline/queue-entry.ts";
+import { queueFullError } from "./pipeline/queue-limit.ts";
 import { createSendPipeline, type SendContext, type SendPipeline } from "./pipeline/send-pipeline.ts";
-import { type Closing, closeSendQueue, type SendPartition } from "./pipeline/send-queue.ts";
+import { closeSendQueue, type PendingClose, type SendPartition } from "./pipeline/send-queue.ts";
 import type { RoutedMessage } from "./routing.ts";
 import type { TopicProducers } from "./setup/partition-set.ts";
 import type { TopicProducer } from "./setup/registration.ts";
@@ -29,7 +29,7 @@ import type { Producer, ProducerStatus } from "./types.ts";
 import { createWritable } from "./writable.ts";
 
 /** The session ID and sequence counter for message IDs. In a Worker, these are shared across requests. */
-export interface Numbering {
+export interface SequenceState {
   readonly session: string;
   /** The sequence number of the latest message. */
   sequence: number;
@@ -39,8 +39,8 @@ export interface Numbering {
 export interface ProducerParts {
   readonly options: ResolvedProducerOptions;
   readonly topicProducers: TopicProducers;
-  readonly numbering: Numbering;
-  readonly growth: GrowthWatch | undefined;
+  readonly sequenceState: SequenceState;
+  readonly growth: GrowthWatcher | undefined;
 }
 
 /** A producer together with its client-internal members. */
@@ -60,15 +60,15 @@ export function createProducerHandle<T>(
 ): ProducerHandle<T> {
   const { cluster } = context;
   const { maxMessageBytes } = context.options;
-  const { options, numbering, growth } = parts;
+  const { options, sequenceState, growth } = parts;
   const { topic, name, route, sendTimeoutMs, deduplicate } = options;
   const { partitions, all: topicProducers } = parts.topicProducers;
-  const { session } = numbering;
+  const { session } = sequenceState;
   let pipeline: SendPipeline | undefined;
   let listener: (() => void) | undefined;
-  let closed: Closing | undefined;
+  let pendingClose: PendingClose | undefined;
   // Message counts carried over from pipelines that were freed while idle.
-  const past = { acknowledged: 0, failed: 0 };
+  const priorCounts = { acknowledged: 0, failed: 0 };
   let sequenceAtSweep = 0;
 
   function ensurePipeline(): SendPipeline {
@@ -81,17 +81,17 @@ export function createProducerHandle<T>(
 
   /** Frees the pipeline if nothing was sent since the last sweep. Returns whether sweeping can stop. */
   function releaseIfIdle(): boolean {
-    const idle = sequenceAtSweep === numbering.sequence && pipeline?.limit.messages() === 0;
-    sequenceAtSweep = numbering.sequence;
-    if (idle && pipeline && !closed) {
-      past.acknowledged += pipeline.queue.acknowledged();
-      past.failed += pipeline.queue.failed();
+    const idle = sequenceAtSweep === sequenceState.sequence && pipeline?.limit.messages() === 0;
+    sequenceAtSweep = sequenceState.sequence;
+    if (idle && pipeline && !pendingClose) {
+      priorCounts.acknowledged += pipeline.queue.acknowledged();
+      priorCounts.failed += pipeline.queue.failed();
       pipeline = undefined;
       for (const topicProducer of topicProducers) {
         releaseAddress(topicProducer.latest().address);
       }
     }
-    return !pipeline || closed !== undefined;
+    return !pipeline || pendingClose !== undefined;
   }
 
   // Not async, so that a caller awaiting the last send resumes before a caller awaiting `flush()`.
@@ -108,7 +108,7 @@ export function createProducerHandle<T>(
       checkSendOptions(sendOptions);
     }
     const { key, signal, deduplicationId, timeoutMs = sendTimeoutMs } = sendOptions;
-    const attributes = withTaskAttributes(givenAttributes(sendOptions, cluster.events), sendOptions);
+    const attributes = withTaskAttributes(resolveAttributes(sendOptions, cluster.events), sendOptions);
     throwIfClosedOrAborted(signal);
     const partition = partitions === 0 ? undefined : partitionOf({ key, attributes: attributes ?? noAttributes });
     const topicProducer = topicProducers[partition ?? 0] as TopicProducer;
@@ -121,7 +121,7 @@ export function createProducerHandle<T>(
     }
     // `route`, the schema's encoder or a token function may have closed the producer or aborted the signal.
     throwIfClosedOrAborted(signal);
-    const sequence = numbering.sequence + 1;
+    const sequence = sequenceState.sequence + 1;
     const publishTime = Date.now();
     const fields: MessageFields = {
       payloadLength: bytes.length,
@@ -129,8 +129,8 @@ export function createProducerHandle<T>(
         attributes || deduplicate || deduplicationId !== undefined
           ? {
               ...attributes,
-              ...(deduplicate && sentIdAttribute(session, sequence, publishTime)),
-              ...(deduplicationId !== undefined && givenIdAttribute(deduplicationId, topic, publishTime)),
+              ...(deduplicate && generatedIdAttribute(session, sequence, publishTime)),
+              ...(deduplicationId !== undefined && customIdAttribute(deduplicationId, topic, publishTime)),
             }
           : noAttributes,
       key,
@@ -139,16 +139,16 @@ export function createProducerHandle<T>(
     };
     const size = encodedSize(fields, address);
     if (size > maxMessageBytes) {
-      throw tooLarge(size, maxMessageBytes);
+      throw tooLargeError(size, maxMessageBytes);
     }
     const { limit, queue, partitions: destinations, progress } = ensurePipeline();
-    if (!limit.enter(size)) {
-      throw queueFull(topic, limit);
+    if (!limit.tryAcquire(size)) {
+      throw queueFullError(topic, limit);
     }
-    numbering.sequence = sequence;
+    sequenceState.sequence = sequence;
     const message = encodeMessage(fields, bytes, codec, address, size);
     const destination = destinations[partition ?? 0] as SendPartition;
-    const id = new NewMessageId(topic, partition, name, session, sequence);
+    const id = new MessageIdConstructor(topic, partition, name, session, sequence);
     const settled = queue.add(message, queuedAt, timeoutMs, signal, destination, id);
     progress.onSend();
     if (sequence === 1) {
@@ -167,44 +167,44 @@ export function createProducerHandle<T>(
   }
 
   function throwIfClosedOrAborted(signal: AbortSignal | undefined): void {
-    if (closed) {
+    if (pendingClose) {
       throw withOutcome(closedError(`the producer of ${topic}`), "not-sent");
     }
     if (signal?.aborted) {
-      throw sendAborted(signal);
+      throw sendAbortedError(signal);
     }
   }
 
   async function close(closeOptions: CloseOptions = {}): Promise<void> {
     checkCloseOptions(closeOptions);
-    closed ??= beginClose();
+    pendingClose ??= beginClose();
     if (closeOptions.timeoutMs !== undefined) {
-      closed.giveUpAfter(closeOptions.timeoutMs);
+      pendingClose.abandonAfter(closeOptions.timeoutMs);
       for (const { sender } of pipeline?.partitions ?? []) {
         sender.closeWithin(closeOptions.timeoutMs);
       }
     }
-    await closed.done;
+    await pendingClose.done;
   }
 
-  function beginClose(): Closing {
+  function beginClose(): PendingClose {
     // Avoid ensurePipeline(), which would make the sweeper retain a closed producer that never sent anything.
     const { limit, queue, progress } = pipeline ?? createSendPipeline(context, options, topicProducers);
-    const begun = closeSendQueue(topic, queue);
+    const closing = closeSendQueue(topic, queue);
     // Release `ready()` waiters; their next `send` rejects with CLOSED.
-    limit.releaseAll();
-    void begun.done.then(() => {
+    limit.releaseWaiters();
+    void closing.done.then(() => {
       for (const topicProducer of topicProducers) {
-        topicProducer.leave();
+        topicProducer.release();
       }
       progress.close();
       listener?.();
     });
-    return begun;
+    return closing;
   }
 
   function ready(): Promise<void> {
-    if (closed) {
+    if (pendingClose) {
       return Promise.resolve();
     }
     const { limit, progress } = ensurePipeline();
@@ -232,16 +232,16 @@ export function createProducerHandle<T>(
     producer,
     parts,
     status: () =>
-      jsonable({
+      makeSerializable({
         topic,
         name,
         queuedMessages: pipeline?.limit.messages() ?? 0,
         queuedBytes: pipeline?.limit.bytes() ?? 0,
-        acknowledged: BigInt(past.acknowledged + (pipeline?.queue.acknowledged() ?? 0)),
-        failed: BigInt(past.failed + (pipeline?.queue.failed() ?? 0)),
+        acknowledged: BigInt(priorCounts.acknowledged + (pipeline?.queue.acknowledged() ?? 0)),
+        failed: BigInt(priorCounts.failed + (pipeline?.queue.failed() ?? 0)),
         recovering: topicProducers.flatMap((topicProducer) => {
-          const error = topicProducer.trouble();
-          return error ? [{ topic: topicProducer.topic, since: topicProducer.troubledSince(), error }] : [];
+          const error = topicProducer.currentError();
+          return error ? [{ topic: topicProducer.topic, since: topicProducer.unavailableSince(), error }] : [];
         }),
       }),
     onClosed(callback) {
@@ -253,7 +253,7 @@ export function createProducerHandle<T>(
 const noOptions: SendOptions = {};
 
 /** Starts a session, identified by 16 hexadecimal digits. */
-export function createNumbering(): Numbering {
+export function createSequenceState(): SequenceState {
   const bytes = crypto.getRandomValues(new Uint8Array(8));
   return { session: Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(""), sequence: 0 };
 }

@@ -25,7 +25,7 @@ export interface SubscriptionHooks {
   /** Rejects if the `subscriptions` option is not supported. Runs before the topic is created. */
   checkSupport(options: ResolvedProducerOptions, signal: AbortSignal): Promise<void>;
   /** Looks for the subscriptions while the producers are being created. Never rejects. */
-  findOnSeed(options: ResolvedProducerOptions, signal: AbortSignal): Promise<SeedFindings>;
+  findOnSeed(options: ResolvedProducerOptions, signal: AbortSignal): Promise<SeedSubscriptions>;
   /** Creates the missing subscriptions listed in the `subscriptions` option. */
   createMissing(options: ResolvedProducerOptions, topic: ProducedTopic, timeoutMs: number): Promise<FirstSendChecks>;
   /** Called when a producer without the `subscriptions` option has created a reliable topic. */
@@ -40,11 +40,11 @@ export interface ProducedTopic {
   readonly partitions: number;
   /** Names of the topics and partitions that this client has just created. */
   readonly created: ReadonlySet<string>;
-  readonly seed: SeedFindings;
+  readonly seed: SeedSubscriptions;
 }
 
 /** What a seed broker has reported about the subscriptions of a producer. */
-export interface SeedFindings {
+export interface SeedSubscriptions {
   /** The subscriptions that exist. Applies only to a non-partitioned topic. */
   readonly existing: ReadonlySet<string>;
   /** `false` if the broker does not serve the admin API on its client port (Danube 0.16 and earlier). */

@@ -43,17 +43,17 @@ interface EncodedAddress {
 export function encodedSize(fields: MessageFields, address: MessageAddress): number {
   const { id, name, schema } = encodedAddress(address);
   const { payloadLength, attributes, key, sequence, publishTime } = fields;
-  let size = id.length + name.length + schema.length + varintField(sequence) + varintField(publishTime);
+  let size = id.length + name.length + schema.length + varintFieldSize(sequence) + varintFieldSize(publishTime);
   if (payloadLength > 0) {
-    size += 1 + lengthPrefixed(payloadLength);
+    size += 1 + lengthPrefixedSize(payloadLength);
   }
   if (attributes !== noAttributes) {
     for (const attribute of Object.keys(attributes)) {
-      size += 1 + lengthPrefixed(attributeSize(attribute, attributes[attribute] as string));
+      size += 1 + lengthPrefixedSize(attributeSize(attribute, attributes[attribute] as string));
     }
   }
   if (key !== undefined) {
-    size += 1 + lengthPrefixed(utf8Length(key));
+    size += 1 + lengthPrefixedSize(utf8Length(key));
   }
   return size;
 }
@@ -75,55 +75,55 @@ export function writeRequest(
   const { id, name, schema } = encodedAddress(address);
   bytes[0] = 0;
   writeUint32(bytes, 1, requestSize(bytes));
-  let at = prefixBytes;
+  let offset = prefixBytes;
   if (sequence !== 0) {
-    bytes[at++] = 0x08;
-    at = writeVarint(bytes, at, sequence);
+    bytes[offset++] = 0x08;
+    offset = writeVarint(bytes, offset, sequence);
   }
-  bytes.set(id, at);
-  at += id.length;
+  bytes.set(id, offset);
+  offset += id.length;
   if (payload.length > 0) {
-    bytes[at++] = 0x1a;
-    at = writeVarint(bytes, at, payload.length);
-    bytes.set(payload, at);
-    at += payload.length;
+    bytes[offset++] = 0x1a;
+    offset = writeVarint(bytes, offset, payload.length);
+    bytes.set(payload, offset);
+    offset += payload.length;
   }
   if (publishTime !== 0) {
-    bytes[at++] = 0x20;
-    at = writeVarint(bytes, at, publishTime);
+    bytes[offset++] = 0x20;
+    offset = writeVarint(bytes, offset, publishTime);
   }
-  bytes.set(name, at);
-  at += name.length;
+  bytes.set(name, offset);
+  offset += name.length;
   if (attributes !== noAttributes) {
     for (const attribute of Object.keys(attributes)) {
       const value = attributes[attribute] as string;
-      bytes[at++] = 0x3a;
-      at = writeVarint(bytes, at, attributeSize(attribute, value));
-      bytes[at++] = 0x0a;
-      at = writeText(bytes, at, attribute);
-      bytes[at++] = 0x12;
-      at = writeText(bytes, at, value);
+      bytes[offset++] = 0x3a;
+      offset = writeVarint(bytes, offset, attributeSize(attribute, value));
+      bytes[offset++] = 0x0a;
+      offset = writeText(bytes, offset, attribute);
+      bytes[offset++] = 0x12;
+      offset = writeText(bytes, offset, value);
     }
   }
   if (schema.length > 0) {
-    bytes.set(schema, at);
-    at += schema.length;
+    bytes.set(schema, offset);
+    offset += schema.length;
   }
   if (key !== undefined) {
-    bytes[at++] = 0x52;
-    writeText(bytes, at, key);
+    bytes[offset++] = 0x52;
+    writeText(bytes, offset, key);
   }
 }
 
 /** Returns a view of the payload in a request written by {@link writeRequest}. */
-export function payloadIn(
+export function extractPayload(
   request: Uint8Array,
   { payloadLength, sequence }: MessageFields,
   address: MessageAddress,
 ): Uint8Array {
   const start =
-    prefixBytes + varintField(sequence) + encodedAddress(address).id.length + 1 + varintLength(payloadLength);
-  return payloadLength === 0 ? nothing : request.subarray(start, start + payloadLength);
+    prefixBytes + varintFieldSize(sequence) + encodedAddress(address).id.length + 1 + varintLength(payloadLength);
+  return payloadLength === 0 ? emptyBytes : request.subarray(start, start + payloadLength);
 }
 
 /** Returns the {@link encodedSize} of the message in a request. */
@@ -131,7 +131,7 @@ export function requestSize(request: Uint8Array): number {
   return request.length - prefixBytes;
 }
 
-const nothing = new Uint8Array(0);
+const emptyBytes = new Uint8Array(0);
 
 /** Discards the cached encoding of an address. The encoding is rebuilt when the next message is sent. */
 export function releaseAddress(address: MessageAddress): void {
@@ -152,15 +152,15 @@ function encodeAddress({ topic, producerName, producerId, brokerUrl, schema }: M
   };
 }
 
-function varintField(value: number): number {
+function varintFieldSize(value: number): number {
   return value === 0 ? 0 : 1 + varintLength(value);
 }
 
 /** Returns the encoded size of a map entry, which is a nested message whose key and value are always written. */
 function attributeSize(name: string, value: string): number {
-  return 2 + lengthPrefixed(utf8Length(name)) + lengthPrefixed(utf8Length(value));
+  return 2 + lengthPrefixedSize(utf8Length(name)) + lengthPrefixedSize(utf8Length(value));
 }
 
-function lengthPrefixed(length: number): number {
+function lengthPrefixedSize(length: number): number {
   return varintLength(length) + length;
 }

@@ -1,13 +1,13 @@
-import { withDigits } from "../lib/bigint-json.ts";
+import { bigintJsonPrototype } from "../lib/bigint-json.ts";
 import { createBufferPool, type PooledBuffer } from "../lib/buffer-pool.ts";
 import type { Codec } from "../schema/encode.ts";
 import { encode } from "../schema/encode.ts";
 import { prefixBytes } from "../transport/broker-transport.ts";
 import {
   encodedSize,
+  extractPayload,
   type MessageAddress,
   type MessageFields,
-  payloadIn,
   requestSize,
   writeRequest,
 } from "./message-encoder.ts";
@@ -32,16 +32,16 @@ export interface MessageId {
   readonly sequence: bigint;
 }
 
-type Draft = { -readonly [Name in keyof MessageId]: MessageId[Name] };
+type MutableMessageId = { -readonly [Name in keyof MessageId]: MessageId[Name] };
 
 /** Constructs a {@link MessageId}. Uses a constructor function, because setting the prototype afterwards is slow. */
 function Id(
-  this: Draft,
+  this: MutableMessageId,
   topic: string,
   partition: number | undefined,
   producer: string,
   session: string,
-  count: number,
+  sequence: number,
 ) {
   this.topic = topic;
   if (partition !== undefined) {
@@ -49,17 +49,17 @@ function Id(
   }
   this.producer = producer;
   this.session = session;
-  this.sequence = BigInt(count);
+  this.sequence = BigInt(sequence);
 }
-Id.prototype = withDigits;
+Id.prototype = bigintJsonPrototype;
 
-/** Creates a {@link MessageId} with the sequence number `count`. */
-export const NewMessageId = Id as unknown as new (
+/** Creates a {@link MessageId} with the sequence number `sequence`. */
+export const MessageIdConstructor = Id as unknown as new (
   topic: string,
   partition: number | undefined,
   producer: string,
   session: string,
-  count: number,
+  sequence: number,
 ) => MessageId;
 
 /** A queued message in wire format, encoded for one address. `request` holds the client's only copy of the payload. */
@@ -78,7 +78,7 @@ export interface EncodedMessage {
 /** Size of a slab in the buffer pool. Slabs are small, because a single queued message keeps a whole slab in memory. */
 const slabBytes = 4_096;
 /** Maximum size of a pooled request, in bytes. Larger messages get a dedicated buffer. */
-const largestInSlab = slabBytes >> 1;
+const maxPooledBytes = slabBytes >> 1;
 /** Pool of request buffers. It keeps up to 512 KiB of spare slabs, which covers those freed in one event loop turn. */
 const pool = createBufferPool(slabBytes, 128);
 
@@ -91,7 +91,7 @@ export function encodeMessage(
   size: number = encodedSize(fields, address),
 ): EncodedMessage {
   const length = prefixBytes + size;
-  const buffer = length > largestInSlab ? undefined : pool.place(length);
+  const buffer = length > maxPooledBytes ? undefined : pool.allocate(length);
   const request = buffer ? buffer.bytes : new Uint8Array(length);
   writeRequest(request, fields, payload, address);
   return { fields, codec, address, request, buffer };
@@ -105,7 +105,7 @@ export function release({ buffer }: EncodedMessage): void {
 }
 
 /** Whether the message can be sent to `address` without re-encoding. */
-export function isFor(message: EncodedMessage, address: MessageAddress, codec: Codec): boolean {
+export function isEncodedFor(message: EncodedMessage, address: MessageAddress, codec: Codec): boolean {
   return message.address === address && message.codec === codec;
 }
 
@@ -114,22 +114,22 @@ export function isFor(message: EncodedMessage, address: MessageAddress, codec: C
  * Re-encoding is needed because the request contains the broker URL and producer ID, and because a different protocol
  * version may require a different payload encoding.
  */
-export function readdressed(message: EncodedMessage, address: MessageAddress, codec: Codec): EncodedMessage {
-  if (isFor(message, address, codec)) {
+export function readdress(message: EncodedMessage, address: MessageAddress, codec: Codec): EncodedMessage {
+  if (isEncodedFor(message, address, codec)) {
     return message;
   }
   const payload = payloadOf(message);
-  const { fields, codec: before } = message;
-  if (before === codec || before.encode === codec.encode || !before.decode) {
-    return encodeMessage(fields, payload, before, address);
+  const { fields, codec: previousCodec } = message;
+  if (previousCodec === codec || previousCodec.encode === codec.encode || !previousCodec.decode) {
+    return encodeMessage(fields, payload, previousCodec, address);
   }
-  const anew = encode(codec, before.decode(payload) as never);
-  return encodeMessage({ ...fields, payloadLength: anew.length }, anew, codec, address);
+  const reencoded = encode(codec, previousCodec.decode(payload) as never);
+  return encodeMessage({ ...fields, payloadLength: reencoded.length }, reencoded, codec, address);
 }
 
 /** Returns a view of the payload, which must not be modified. */
 export function payloadOf({ fields, address, request }: EncodedMessage): Uint8Array {
-  return payloadIn(request, fields, address);
+  return extractPayload(request, fields, address);
 }
 
 /** Returns the encoded size of the message. The broker's size limit applies to this value. */

@@ -5,7 +5,7 @@ import { checkTopic } from "../cluster/topics/topic-name.ts";
 import {
   checkBoolean,
   checkFunction,
-  checkGiven,
+  checkIfDefined,
   checkInteger,
   checkNonEmptyString,
   checkOneOf,
@@ -23,7 +23,7 @@ import {
   type ReliableDispatch,
 } from "../protocol/dispatch.ts";
 import { subscriptionTypes } from "../protocol/subscription-type.ts";
-import { anything } from "../schema/plain.ts";
+import { defaultSchema } from "../schema/plain.ts";
 import { checkSchema, type Schema } from "../schema/schema.ts";
 import type { Payload } from "./message.ts";
 import { defaultRoute, type Route } from "./routing.ts";
@@ -271,7 +271,7 @@ export function resolveProducerOptions<T>(
   const {
     topic,
     name = "danube-js",
-    schema = anything,
+    schema = defaultSchema,
     partitions,
     grow = false,
     route = defaultRoute(),
@@ -292,7 +292,7 @@ export function resolveProducerOptions<T>(
     signal,
     // `checkOptions` rejects null and undefined below.
   } = options ?? ({} as typeof options);
-  const all = {
+  const withDefaults = {
     topic,
     name,
     schema,
@@ -315,43 +315,43 @@ export function resolveProducerOptions<T>(
     subscriptions,
     admin,
   } satisfies Record<keyof ProducerOptions, unknown>;
-  checkOptions("the options of createProducer()", options, Object.keys(all));
+  checkOptions("the options of createProducer()", options, Object.keys(withDefaults));
   checkTopic(topic);
   checkNonEmptyString("name", name);
   checkSchema(schema);
   if (partitions !== undefined) {
     checkInteger("partitions", partitions, 1, maxPartitions);
   }
-  checkGiven(checkBoolean, { grow, deduplicate });
+  checkIfDefined(checkBoolean, { grow, deduplicate });
   checkFunction("route", route);
   checkOneOf("access", access, ["shared", "exclusive"]);
   checkOneOf("order", order, ["partition", "key", "none"]);
   checkOneOf("resend", resend, ["always", "never"]);
-  checkGiven(checkInteger, { maxInFlight, maxQueuedMessages, maxQueuedBytes, createTimeoutMs, sendTimeoutMs });
+  checkIfDefined(checkInteger, { maxInFlight, maxQueuedMessages, maxQueuedBytes, createTimeoutMs, sendTimeoutMs });
   checkInteger("failoverHoldMs", failoverHoldMs, 0);
-  checkGiven(checkSignal, { signal });
-  checkGiven(checkSubscriptions, { subscriptions });
-  checkGiven(checkAdmin, { admin });
+  checkIfDefined(checkSignal, { signal });
+  checkIfDefined(checkSubscriptions, { subscriptions });
+  checkIfDefined(checkAdmin, { admin });
   if (create) {
     checkOptions('"create"', create, ["intent"]);
   }
-  return { ...all, schema, ...resolveDispatch(options) };
+  return { ...withDefaults, schema, ...resolveDispatch(options) };
 }
 
 /** Determines the dispatch strategy. An intent implies a strategy, and `subscriptions` implies reliable dispatch. */
 function resolveDispatch({
-  dispatch: given,
+  dispatch: requested,
   create,
   subscriptions,
 }: Pick<ProducerOptions, "dispatch" | "create" | "subscriptions">): Pick<
   ResolvedProducerOptions,
   "dispatch" | "retention"
 > {
-  const retention = typeof given === "object" && given?.type === "reliable" ? given : undefined;
+  const retention = typeof requested === "object" && requested?.type === "reliable" ? requested : undefined;
   if (retention) {
     checkOptions('"dispatch"', retention, ["type", "segmentSizeMb", "retention", "retentionSeconds", "chosen"]);
   }
-  let dispatch = retention?.type ?? (given as Dispatch | undefined);
+  let dispatch = retention?.type ?? (requested as Dispatch | undefined);
   if (dispatch !== undefined) {
     checkDispatch(dispatch);
   }

@@ -1,4 +1,4 @@
-import { setNewest } from "../lib/bounded-collections.ts";
+import { setBounded } from "../lib/bounded-collections.ts";
 import { utf8 } from "../lib/bytes.ts";
 
 /** The message fields that are passed to a {@link Route}. */
@@ -16,23 +16,23 @@ export type Route = (message: RoutedMessage, partitions: number) => number;
  * Routes by key hash, like the Rust, Go and Python clients, so that all of them map a key to the same partition.
  * Messages without a key are distributed round-robin.
  */
-export function defaultRoute(firstTurn: number = 0): Route {
-  let turn = firstTurn;
-  return ({ key }, partitions) => (key === undefined ? turn++ % partitions : hashModulo(key, partitions));
+export function defaultRoute(startIndex: number = 0): Route {
+  let nextIndex = startIndex;
+  return ({ key }, partitions) => (key === undefined ? nextIndex++ % partitions : hashModulo(key, partitions));
 }
 
-/** Returns the default route of a partitioned topic. `firstTurn` applies if the topic has no rotation yet. */
-export type RouteFor = (topic: string, firstTurn?: number) => Route;
+/** Returns the default route of a partitioned topic. `startIndex` applies if the topic has no rotation yet. */
+export type RouteProvider = (topic: string, startIndex?: number) => Route;
 
 /** Maximum number of topics whose rotation a client remembers. An evicted rotation restarts at partition 0. */
 const maxRoutes = 10_000;
 
 /** Creates the default routes that a client's producers share, so that they do not all start at partition 0. */
-export function createSharedRoutes(): RouteFor {
+export function createSharedRoutes(): RouteProvider {
   const routes = new Map<string, Route>();
-  return (topic, firstTurn) => {
-    const route = routes.get(topic) ?? defaultRoute(firstTurn);
-    setNewest(routes, topic, route, maxRoutes);
+  return (topic, startIndex) => {
+    const route = routes.get(topic) ?? defaultRoute(startIndex);
+    setBounded(routes, topic, route, maxRoutes);
     return route;
   };
 }

@@ -10,13 +10,13 @@ export function taskId(task: unknown): string {
 
 /** Returns the attributes of a message, including those that carry `ttlMs`, `task` and `parent`. */
 export function withTaskAttributes(
-  given: SendOptions["attributes"],
+  userAttributes: SendOptions["attributes"],
   { ttlMs, task, parent }: SendOptions,
 ): SendOptions["attributes"] {
   if (ttlMs === undefined && task === undefined && parent === undefined) {
-    return given;
+    return userAttributes;
   }
-  const attributes = { ...given };
+  const attributes = { ...userAttributes };
   if (ttlMs !== undefined) {
     checkInteger("ttlMs", ttlMs, 1, Number.MAX_SAFE_INTEGER);
     attributes[attribute.deadline] = String(Date.now() + ttlMs);

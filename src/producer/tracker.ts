@@ -12,7 +12,7 @@ interface OpenProducer {
  * and never close it. The sweeper holds a strong reference to a producer while the producer has pending messages, and
  * for one to two minutes afterwards.
  */
-export interface OpenProducers {
+export interface ProducerTracker {
   /** Adds a producer. `releaseAccess` is called when the producer is closed or garbage-collected. */
   add(handle: ProducerHandle, releaseAccess: () => void): void;
   all(): OpenProducer[];
@@ -29,30 +29,30 @@ type Cleanup = (member?: OpenProducer) => void;
  * Creates the registry of open producers. If `holdWeakly` is `false` or the runtime has no `FinalizationRegistry`, the
  * registry holds strong references to producers until they are closed.
  */
-export function createOpenProducers(holdWeakly: boolean): OpenProducers {
-  const members = new Set<Reference>();
-  const collected = holdWeakly && globalThis.FinalizationRegistry ? new FinalizationRegistry(runCleanup) : undefined;
+export function createProducerTracker(holdWeakly: boolean): ProducerTracker {
+  const references = new Set<Reference>();
+  const finalizers = holdWeakly && globalThis.FinalizationRegistry ? new FinalizationRegistry(runCleanup) : undefined;
   return {
     add({ status, producer: { close }, parts, onClosed }, releaseAccess) {
       const member: OpenProducer = { status, close };
       // Hold exclusive producers strongly, because they must block other producers until they are closed.
-      const isWeak = collected && parts.options.access !== "exclusive";
+      const isWeak = finalizers && parts.options.access !== "exclusive";
       const reference: Reference = isWeak ? new WeakRef(member) : { deref: () => member };
-      const releases = [releaseAccess, ...parts.topicProducers.all.map(({ leave }) => leave)];
-      const cleanup = createCleanup(members, reference, releases);
-      members.add(reference);
+      const releases = [releaseAccess, ...parts.topicProducers.all.map(({ release }) => release)];
+      const cleanup = createCleanup(references, reference, releases);
+      references.add(reference);
       // The cleanup is idempotent, so it is safe to run again when a closed producer is garbage-collected.
-      collected?.register(member, cleanup);
+      finalizers?.register(member, cleanup);
       onClosed(() => cleanup(member));
     },
-    all: () => [...members].flatMap((reference) => reference.deref() ?? []),
+    all: () => [...references].flatMap((reference) => reference.deref() ?? []),
   };
 }
 
 /** Creates a producer's cleanup callback. Defined outside `add`, where a closure would retain the producer. */
-function createCleanup(members: Set<Reference>, reference: Reference, releases: readonly (() => void)[]): Cleanup {
+function createCleanup(references: Set<Reference>, reference: Reference, releases: readonly (() => void)[]): Cleanup {
   return () => {
-    members.delete(reference);
+    references.delete(reference);
     for (const release of releases) {
       release();
     }

@@ -1,7 +1,7 @@
 import type { Generation, ProtocolState } from "../wire/generation.ts";
 import { createDetectingProtocol } from "./detecting-protocol.ts";
 import type { Dialect } from "./dialect.ts";
-import { createOneGeneration } from "./fixed-protocol.ts";
+import { createFixedProtocol } from "./fixed-protocol.ts";
 import type { Protocol } from "./protocol.ts";
 import { reliableOptionsDialect } from "./v0-4.ts";
 import { plainDispatchDialect } from "./v0-5.ts";
@@ -9,7 +9,7 @@ import { type RegistryDialectOptions, registryDialect } from "./v0-6.ts";
 
 interface ProtocolOptions extends RegistryDialectOptions {
   /** The version set by the user, which disables detection. */
-  told: Generation | undefined;
+  fixedGeneration: Generation | undefined;
   /** Lets several clients share the detected version. */
   protocolState?: ProtocolState | undefined;
   attemptTimeoutMs: number;
@@ -27,10 +27,10 @@ function createDialects(options: RegistryDialectOptions): Readonly<Record<Genera
 }
 
 /** Creates a protocol layer that supports all protocol versions. */
-export const everyGeneration: CreateProtocol = (options) => {
-  const { told } = options;
+export const createMultiVersionProtocol: CreateProtocol = (options) => {
+  const { fixedGeneration } = options;
   const dialects = createDialects(options);
-  return told === undefined
+  return fixedGeneration === undefined
     ? createDetectingProtocol({ ...options, dialects })
-    : createOneGeneration(dialects[told], `"protocol" ${told}; omit it to detect the version`);
+    : createFixedProtocol(dialects[fixedGeneration], `"protocol" ${fixedGeneration}; omit it to detect the version`);
 };

@@ -7,7 +7,7 @@ import * as Code from "../wire/code.ts";
 // A workaround for `redelivery-waits-for-publish` and `new-subscription-waits-for-publish`: a subscription of an idle
 // topic may execute no command until the next publish. ReportProgress, ExtendVisibility and CancelTaskTree then hang.
 
-const responseMs = 3_000;
+const responseTimeoutMs = 3_000;
 
 export interface DispatcherCall {
   readonly target: Target;
@@ -19,12 +19,12 @@ export interface DispatcherCall {
  * Runs a subscription command with a short timeout. Resolves with `"blocked"` if the command times out while the broker
  * still responds to other calls.
  */
-export async function unlessBlocked<T>(
+export async function runUnlessBlocked<T>(
   { brokers, attemptTimeoutMs }: Cluster,
   { target, topic, signal }: DispatcherCall,
   call: (options: { timeoutMs: number; signal: AbortSignal }) => Promise<T>,
 ): Promise<T | "blocked"> {
-  const options = { timeoutMs: Math.min(responseMs, attemptTimeoutMs), signal };
+  const options = { timeoutMs: Math.min(responseTimeoutMs, attemptTimeoutMs), signal };
   try {
     return await call(options);
   } catch (reason) {

@@ -1,7 +1,7 @@
 import { topicLookup } from "../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { now } from "../lib/time.ts";
-import { isAnswer } from "../transport/call-failure.ts";
+import { isStatusFailure } from "../transport/call-failure.ts";
 import { type DispatcherCall, isTimeout } from "./blocked-dispatcher.ts";
 import { hasSubscription, noSubscription } from "./subscription-probe.ts";
 
@@ -21,26 +21,26 @@ export async function checkCommandQueue(
   subscription: string,
 ): Promise<CommandQueueState> {
   const limits = { timeoutMs: attemptTimeoutMs, signal };
-  const timeControl = () => responseTime(hasSubscription(brokers, target, topic, noSubscription, limits));
-  const roundTripMs = await responseTime(brokers.unary(target, topicLookup, { topic }, limits));
+  const measureBaseline = () => measureResponseTime(hasSubscription(brokers, target, topic, noSubscription, limits));
+  const roundTripMs = await measureResponseTime(brokers.unary(target, topicLookup, { topic }, limits));
   const timeoutMs = Math.ceil(minWaitMs + 4 * roundTripMs);
-  const beforeMs = await timeControl();
+  const beforeMs = await measureBaseline();
   try {
-    await responseTime(hasSubscription(brokers, target, topic, subscription, { timeoutMs, signal }));
+    await measureResponseTime(hasSubscription(brokers, target, topic, subscription, { timeoutMs, signal }));
     return "responsive";
   } catch (reason) {
     if (!isTimeout(reason) || signal.aborted) {
       throw reason;
     }
   }
-  return Math.max(beforeMs, await timeControl()) < timeoutMs / 3 ? "blocked" : "unknown";
+  return Math.max(beforeMs, await measureBaseline()) < timeoutMs / 3 ? "blocked" : "unknown";
 }
 
 /** Measures a call that has just been sent. An error from the broker counts as a response. */
-async function responseTime(call: Promise<unknown>): Promise<number> {
+async function measureResponseTime(call: Promise<unknown>): Promise<number> {
   const startedAt = now();
   await call.catch((reason) => {
-    if (isTimeout(reason) || !isAnswer(reason)) {
+    if (isTimeout(reason) || !isStatusFailure(reason)) {
       throw reason;
     }
   });

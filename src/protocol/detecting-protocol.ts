@@ -2,12 +2,12 @@ import type { BrokerClient } from "../cluster/connections/broker-client.ts";
 import { type Target, targetKey } from "../cluster/connections/connection-pool.ts";
 import type { EventLog } from "../events.ts";
 import { singleFlight } from "../lib/single-flight.ts";
-import { isAnswer } from "../transport/call-failure.ts";
-import { type Generation, newest, type ProtocolState } from "../wire/generation.ts";
+import { isStatusFailure } from "../transport/call-failure.ts";
+import { type Generation, latestGeneration, type ProtocolState } from "../wire/generation.ts";
 import type { Dialect } from "./dialect.ts";
-import { hasRegistry, isTelling } from "./has-registry.ts";
+import { hasRegistry, isFromBroker } from "./has-registry.ts";
 import type { Protocol } from "./protocol.ts";
-import { isForeign } from "./version-mismatch.ts";
+import { isVersionMismatch } from "./version-mismatch.ts";
 
 export interface DetectingProtocolOptions {
   dialects: Readonly<Record<Generation, Dialect>>;
@@ -20,34 +20,34 @@ export interface DetectingProtocolOptions {
 
 /** Detects the brokers' protocol version, and detects it again when it changes. */
 export function createDetectingProtocol(options: DetectingProtocolOptions): Protocol {
-  const { dialects, protocolState = { generation: newest }, brokers, events, attemptTimeoutMs } = options;
-  const inquiries = singleFlight<string, boolean>();
+  const { dialects, protocolState = { generation: latestGeneration }, brokers, events, attemptTimeoutMs } = options;
+  const shareProbe = singleFlight<string, boolean>();
 
   /**
    * Returns the protocol versions that a broker may use. Versions 0.4 and 0.5 can only be distinguished by trying both.
    */
-  async function possible(target: Target, signal: AbortSignal): Promise<readonly Generation[]> {
-    const current = await inquiries(
+  async function findCandidates(target: Target, signal: AbortSignal): Promise<readonly Generation[]> {
+    const supportsRegistry = await shareProbe(
       targetKey(target),
-      (abandoned) => hasRegistry(brokers, target, { timeoutMs: attemptTimeoutMs, signal: abandoned }),
+      (sharedSignal) => hasRegistry(brokers, target, { timeoutMs: attemptTimeoutMs, signal: sharedSignal }),
       signal,
     );
-    return current ? ["0.6"] : ["0.4", "0.5"];
+    return supportsRegistry ? ["0.6"] : ["0.4", "0.5"];
   }
 
-  function believe(generation: Generation, target: Target): void {
+  function setGeneration(generation: Generation, target: Target): void {
     if (generation !== protocolState.generation) {
       protocolState.generation = generation;
       events.emit({ type: "protocol-found", protocol: generation, url: target.url });
     }
   }
 
-  /** Runs `work` with the assumed protocol version, then with the other candidates. */
-  async function findOut<T>(
+  /** Runs `operation` with the assumed protocol version, then with the other candidates. */
+  async function runWithDetection<T>(
     target: Target,
-    work: (dialect: Dialect) => Promise<T>,
+    operation: (dialect: Dialect) => Promise<T>,
     signal: AbortSignal,
-    proves: boolean,
+    identifiesVersion: boolean,
   ): Promise<T> {
     const tried: Generation[] = [];
     const failures: unknown[] = [];
@@ -55,23 +55,23 @@ export function createDetectingProtocol(options: DetectingProtocolOptions): Prot
     for (let generation: Generation | undefined = protocolState.generation; ; ) {
       tried.push(generation);
       try {
-        const result = await work(dialects[generation]);
-        if (proves) {
-          believe(generation, target);
+        const result = await operation(dialects[generation]);
+        if (identifiesVersion) {
+          setGeneration(generation, target);
         }
         return result;
       } catch (reason) {
-        if (!isForeign(reason)) {
-          if (proves && isAnswer(reason) && isTelling(reason)) {
+        if (!isVersionMismatch(reason)) {
+          if (identifiesVersion && isStatusFailure(reason) && isFromBroker(reason)) {
             // The request failed, but the broker understood it.
-            believe(generation, target);
+            setGeneration(generation, target);
           }
           throw reason;
         }
         failures.push(reason);
       }
       if (tried.includes(protocolState.generation)) {
-        candidates ??= await possible(target, signal);
+        candidates ??= await findCandidates(target, signal);
         generation = candidates.find((candidate) => !tried.includes(candidate));
       } else {
         // A concurrent call has detected another version in the meantime.
@@ -85,7 +85,8 @@ export function createDetectingProtocol(options: DetectingProtocolOptions): Prot
   }
 
   return {
-    speak: (target, work, signal, { proves = true } = {}) => findOut(target, work, signal, proves),
+    withDialect: (target, operation, signal, { proves = true } = {}) =>
+      runWithDetection(target, operation, signal, proves),
     generation: () => protocolState.generation,
   };
 }

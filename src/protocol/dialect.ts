@@ -1,7 +1,7 @@
 import type { SchemaReference } from "../../gen/danube/danube_api_wire.ts";
 import type { CallOptions } from "../cluster/connections/broker-client.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
-import type { Codec, SchemaMark } from "../schema/encode.ts";
+import type { Codec, SchemaTag } from "../schema/encode.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
 import type { Generation } from "../wire/generation.ts";
 
@@ -15,14 +15,14 @@ export interface Retention {
 }
 
 /** The requested settings of a producer. */
-export interface WantedProducer {
+export interface ProducerSettings {
   /** The name of the topic or partition. */
   readonly topic: string;
   readonly name: string;
   readonly access: "shared" | "exclusive";
   readonly dispatch: "reliable" | "non-reliable";
   /** Whether the topic is known to use the requested dispatch mode, in which case detection is skipped. */
-  readonly dispatchIsKnown: boolean;
+  readonly isDispatchKnown: boolean;
   /** The retention settings, or `undefined` for the defaults. */
   readonly retention: Retention | undefined;
   /** Whether the last lookup did not find the topic, in which case creating the producer may create the topic. */
@@ -36,17 +36,17 @@ export interface CreatedProducer {
    * The topic's dispatch mode, which may differ from the requested mode, or `undefined` if the broker does not report
    * it.
    */
-  readonly dispatch: WantedProducer["dispatch"] | undefined;
+  readonly dispatch: ProducerSettings["dispatch"] | undefined;
   readonly codec: Codec;
   /** The schema ID and version to attach to messages, or `undefined` if they carry none. */
-  readonly mark: SchemaMark | undefined;
+  readonly schemaTag: SchemaTag | undefined;
 }
 
 /** Call options with a required signal. */
-export type Limits = CallOptions & { signal: AbortSignal };
+export type AbortableCallOptions = CallOptions & { signal: AbortSignal };
 
 /** The settings and schema of a producer to create. */
-interface ProducerRequest extends WantedProducer {
+interface ProducerRequest extends ProducerSettings {
   readonly schema: Schema<never, unknown> & Codec;
   /** The schema's subject and version in the registry. */
   readonly schemaRef: SchemaReference | undefined;
@@ -66,10 +66,10 @@ export interface TopicSchema {
 export interface Dialect {
   readonly generation: Generation;
   /** Creates a producer on the broker. Rejects with `CallFailure` or `DanubeError`. */
-  createProducer(target: Target, request: ProducerRequest, limits: Limits): Promise<CreatedProducer>;
+  createProducer(target: Target, request: ProducerRequest, limits: AbortableCallOptions): Promise<CreatedProducer>;
   /**
    * Fetches the schema of a non-partitioned topic from the topic's owner. Resolves with `undefined` if the topic has no
    * schema. Defined only for brokers without a registry.
    */
-  topicSchema?(target: Target, topic: string, limits: Limits): Promise<TopicSchema | undefined>;
+  topicSchema?(target: Target, topic: string, limits: AbortableCallOptions): Promise<TopicSchema | undefined>;
 }

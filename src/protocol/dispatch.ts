@@ -85,10 +85,10 @@ export type Intent = "realtime" | "event_stream" | "task_queue" | "audit_log";
  * Returns the dispatch mode that an intent implies. Throws `TypeError` for an unknown intent or a conflicting dispatch
  * mode.
  */
-export function dispatchOfIntent(intent: Intent, given?: Dispatch): Dispatch {
+export function dispatchOfIntent(intent: Intent, requested?: Dispatch): Dispatch {
   checkOneOf("intent", intent, ["realtime", "event_stream", "task_queue", "audit_log"]);
   const dispatch = intent === "realtime" ? "non-reliable" : "reliable";
-  if (given !== undefined && given !== dispatch) {
+  if (requested !== undefined && requested !== dispatch) {
     throw new TypeError(
       `"dispatch" conflicts with intent "${intent}", which creates a ${dispatch} topic; omit "dispatch"`,
     );

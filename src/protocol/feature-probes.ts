@@ -1,10 +1,10 @@
 import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
-import { undecodable } from "../cluster/errors/error-table.ts";
-import { isAnswer } from "../transport/call-failure.ts";
-import { isHttpAnswer } from "../transport/grpc/status.ts";
+import { decodeErrorPattern } from "../cluster/errors/error-table.ts";
+import { isStatusFailure } from "../transport/call-failure.ts";
+import { isHttpFailure } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
-import { extendNothing, subscribeWithNumber } from "../wire/probes.ts";
+import { extendVisibilityProbe, keySharedProbe } from "../wire/probes.ts";
 
 /**
  * Whether the broker supports key-shared subscriptions (Danube 0.12 or later). The feature added no new call, only the
@@ -12,13 +12,13 @@ import { extendNothing, subscribeWithNumber } from "../wire/probes.ts";
  * field cannot decode the request, while an older broker skips the field and rejects the empty topic name. The probe
  * has no side effect in either case. Rejects with `CallFailure` if the probe is inconclusive.
  */
-export async function knowsKeyShared(brokers: BrokerClient, target: Target, options: CallOptions): Promise<boolean> {
+export async function supportsKeyShared(brokers: BrokerClient, target: Target, options: CallOptions): Promise<boolean> {
   try {
-    await brokers.unary(target, subscribeWithNumber, { keyFilters: 1 }, options);
+    await brokers.unary(target, keySharedProbe, { keyFilters: 1 }, options);
     return false;
   } catch (reason) {
-    if (isAnswer(reason) && !isHttpAnswer(reason)) {
-      if (reason.status === Code.Internal && undecodable.test(reason.message)) {
+    if (isStatusFailure(reason) && !isHttpFailure(reason)) {
+      if (reason.status === Code.Internal && decodeErrorPattern.test(reason.message)) {
         return true;
       }
       // The broker may check permissions on the topic first.
@@ -36,16 +36,16 @@ export async function knowsKeyShared(brokers: BrokerClient, target: Target, opti
  * unimplemented. Rejects with `CallFailure` if the probe is inconclusive. Repeat the probe on each new connection,
  * because the broker may have been upgraded or a proxy may route to a different broker.
  */
-export async function knowsExtendVisibility(
+export async function supportsExtendVisibility(
   brokers: BrokerClient,
   target: Target,
   options: CallOptions,
 ): Promise<boolean> {
   try {
-    await brokers.unary(target, extendNothing, {}, options);
+    await brokers.unary(target, extendVisibilityProbe, {}, options);
     return true;
   } catch (reason) {
-    const status = isAnswer(reason) && !isHttpAnswer(reason) && reason.status;
+    const status = isStatusFailure(reason) && !isHttpFailure(reason) && reason.status;
     if (status === Code.InvalidArgument || status === Code.Unimplemented) {
       return status === Code.InvalidArgument;
     }

@@ -7,7 +7,7 @@
 export type Version = `0.${number}` | `0.${number}.${number}`;
 
 /** An inclusive range of versions. If a bound is omitted, the range is unbounded on that side. */
-export interface Range {
+export interface VersionRange {
   readonly from?: Version;
   readonly to?: Version;
 }
@@ -49,7 +49,7 @@ export type Feature =
   | "restartsServe"
   | "cursorTimer";
 
-export const features: Readonly<Record<Feature, Range>> = {
+export const features: Readonly<Record<Feature, VersionRange>> = {
   /** The dispatch field of CreateProducer is a message that includes the retention of a reliable topic. */
   reliableOptions: { to: "0.4" },
   /** CreateProducer carries the schema itself. The topic stores it, and GetSchema returns it. */
@@ -137,11 +137,11 @@ export const features: Readonly<Record<Feature, Range>> = {
 };
 
 /** Whether brokers of `version` have the feature. */
-export function has(version: Version, feature: Feature): boolean {
+export function hasFeature(version: Version, feature: Feature): boolean {
   return isWithin(version, features[feature]);
 }
 
-export function isWithin(version: Version, { from, to }: Range): boolean {
+export function isWithin(version: Version, { from, to }: VersionRange): boolean {
   return (from === undefined || compare(version, from) >= 0) && (to === undefined || compare(version, to) <= 0);
 }
 

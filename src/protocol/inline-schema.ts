@@ -10,14 +10,14 @@ import type { EventLog } from "../events.ts";
 import { unlessAborted } from "../lib/abort.ts";
 import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
-import { sameDefinition } from "../schema/definitions.ts";
+import { isSameDefinition } from "../schema/definitions.ts";
 import type { Codec } from "../schema/encode.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
-import { CallFailure, isAnswer } from "../transport/call-failure.ts";
+import { CallFailure, isStatusFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { Generation } from "../wire/generation.ts";
-import type { Dialect, Limits, TopicSchema, WantedProducer } from "./dialect.ts";
-import { onlyLater } from "./version-mismatch.ts";
+import type { AbortableCallOptions, Dialect, ProducerSettings, TopicSchema } from "./dialect.ts";
+import { requiresNewerProtocol } from "./version-mismatch.ts";
 
 // Danube 0.5 and earlier have no registry. A topic keeps the schema that it was created with (a name, a type and, for
 // JSON, a definition) and reports it to consumers. These brokers never compare schemas, so the client compares them
@@ -29,7 +29,7 @@ export interface InlineDialectOptions {
 }
 
 /** The differences between the protocol versions with inline schemas. */
-export interface InlineGeneration {
+export interface InlineDialectTraits {
   readonly generation: Generation;
   /**
    * Whether concurrent GetSchema calls are safe. If they are not, the client sends them one at a time and only when the
@@ -39,20 +39,29 @@ export interface InlineGeneration {
   /** Whether the broker rejects a producer whose dispatch mode differs from the topic's. */
   readonly comparesDispatch: boolean;
   /** Sends CreateProducer, and returns the producer ID. */
-  create(target: Target, wanted: WantedProducer, schema: InlineSchema, limits: Limits): Promise<bigint>;
+  create(
+    target: Target,
+    settings: ProducerSettings,
+    schema: InlineSchema,
+    limits: AbortableCallOptions,
+  ): Promise<bigint>;
 }
 
 /** The schema name of a topic created by a producer without a schema. */
-const unnamed = "bytes_schema";
+const defaultSchemaName = "bytes_schema";
 
 export function inlineDialect(
   { brokers, events }: InlineDialectOptions,
-  { generation, getSchemaIsSafe, comparesDispatch, create }: InlineGeneration,
+  { generation, getSchemaIsSafe, comparesDispatch, create }: InlineDialectTraits,
 ): Dialect {
   const encoder = new TextEncoder();
-  const oneAtATime = createLine();
+  const runSerially = createSerialQueue();
 
-  async function topicSchema(target: Target, topic: string, limits: Limits): Promise<TopicSchema | undefined> {
+  async function fetchTopicSchema(
+    target: Target,
+    topic: string,
+    limits: AbortableCallOptions,
+  ): Promise<TopicSchema | undefined> {
     try {
       const { schema } = await brokers.unary(target, getInlineSchema, { topic }, limits);
       return schema && fromWire(schema.name, schema.typeSchema, schema.schemaData);
@@ -65,11 +74,11 @@ export function inlineDialect(
   }
 
   /** Emulates how newer brokers treat a producer whose schema differs from the topic's. */
-  function compare(topic: string, wanted: Schema<never, unknown>, is: TopicSchema): void {
-    const { subject = unnamed, definition, exact = false } = wanted;
-    const type = typeNames[wireType(wanted)];
-    if (is.subject === subject && is.type === type) {
-      const differs = definition !== undefined && !sameDefinition(definition, is.definition);
+  function checkSchemaMatch(topic: string, requested: Schema<never, unknown>, actual: TopicSchema): void {
+    const { subject = defaultSchemaName, definition, exact = false } = requested;
+    const type = typeNames[wireType(requested)];
+    if (actual.subject === subject && actual.type === type) {
+      const differs = definition !== undefined && !isSameDefinition(definition, actual.definition);
       if (differs && exact) {
         throw new DanubeError("SCHEMA_MISMATCH", `${topic} has a different definition of schema ${subject}`);
       }
@@ -78,14 +87,14 @@ export function inlineDialect(
       }
       return;
     }
-    if (is.subject === unnamed && is.type === "bytes") {
+    if (actual.subject === defaultSchemaName && actual.type === "bytes") {
       // Danube 0.6 or later binds such a topic to the first schema that a producer uses.
       warn(
         `${topic} was created without a schema, so the broker reports its schema type as "bytes" instead of reporting schema ${subject}`,
       );
       return;
     }
-    const message = `schema mismatch for ${topic}: requested ${subject} (${type}), found ${is.subject} (${is.type})`;
+    const message = `schema mismatch for ${topic}: requested ${subject} (${type}), found ${actual.subject} (${actual.type})`;
     throw new DanubeError("SCHEMA_MISMATCH", message);
   }
 
@@ -96,15 +105,15 @@ export function inlineDialect(
   return {
     generation,
     topicSchema: (target, topic, limits) => {
-      const ask = () => topicSchema(target, topic, limits);
-      return getSchemaIsSafe ? ask() : oneAtATime(ask, limits.signal);
+      const query = () => fetchTopicSchema(target, topic, limits);
+      return getSchemaIsSafe ? query() : runSerially(query, limits.signal);
     },
     async createProducer(target, { schema, ...wanted }, limits) {
-      const { subject = unnamed, beforeRegistry, definition } = schema;
-      refuseVersions(schema);
+      const { subject = defaultSchemaName, beforeRegistry, definition } = schema;
+      rejectSchemaVersions(schema);
       const typeSchema = wireType(schema);
       const schemaData = encoder.encode(definition ?? (typeSchema === InlineType.JSON ? "{}" : ""));
-      const unknown = typeSchema === InlineType.Bytes && (schema.type ?? "bytes") !== "bytes";
+      const isUnsupportedType = typeSchema === InlineType.Bytes && (schema.type ?? "bytes") !== "bytes";
       const codec: Codec = beforeRegistry
         ? {
             subject,
@@ -113,13 +122,13 @@ export function inlineDialect(
           }
         : schema;
       if (getSchemaIsSafe && schema.subject !== undefined && !wanted.isNew) {
-        const is = await topicSchema(target, wanted.topic, limits);
-        if (is) {
-          compare(wanted.topic, schema, is);
+        const actual = await fetchTopicSchema(target, wanted.topic, limits);
+        if (actual) {
+          checkSchemaMatch(wanted.topic, schema, actual);
         }
       }
       const producerId = await create(target, wanted, { name: subject, typeSchema, schemaData }, limits);
-      if (unknown) {
+      if (isUnsupportedType) {
         warn(
           `Danube 0.5 and earlier do not support ${schema.type} schemas; the broker reports the type of schema ${subject} as "bytes"`,
         );
@@ -128,17 +137,17 @@ export function inlineDialect(
         producerId,
         dispatch: comparesDispatch || wanted.isNew ? wanted.dispatch : undefined,
         codec,
-        mark: undefined,
+        schemaTag: undefined,
       };
     },
   };
 }
 
-function refuseVersions({ subject, version }: Schema<never, unknown>): void {
-  const first = typeof version === "object" ? version.min : version;
-  if (typeof first === "number" && first > 1) {
-    const message = `cannot use version ${first} of ${subject}: schema versions require Danube 0.6 or later`;
-    throw new DanubeError("UNSUPPORTED", message, { cause: onlyLater });
+function rejectSchemaVersions({ subject, version }: Schema<never, unknown>): void {
+  const minVersion = typeof version === "object" ? version.min : version;
+  if (typeof minVersion === "number" && minVersion > 1) {
+    const message = `cannot use version ${minVersion} of ${subject}: schema versions require Danube 0.6 or later`;
+    throw new DanubeError("UNSUPPORTED", message, { cause: requiresNewerProtocol });
   }
 }
 
@@ -161,14 +170,14 @@ function fromWire(subject: string, type: number, data: Uint8Array): TopicSchema 
 }
 
 /** How long the broker may still be busy with a call that got no response. */
-const afterSilenceMs = 5_000;
+const cooldownMs = 5_000;
 
 /** Runs calls one at a time. */
-function createLine() {
-  let last: Promise<unknown> = Promise.resolve();
+function createSerialQueue() {
+  let tail: Promise<unknown> = Promise.resolve();
   let busyUntil = 0;
 
-  async function begin<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  async function run<T>(operation: () => Promise<T>, signal: AbortSignal): Promise<T> {
     // Wait at the start of the next call, so that no timer runs while the queue is empty.
     const busyMs = busyUntil - now();
     if (busyMs > 0) {
@@ -176,16 +185,16 @@ function createLine() {
     }
     signal.throwIfAborted();
     try {
-      return await work();
+      return await operation();
     } catch (reason) {
-      busyUntil = isAnswer(reason) ? 0 : now() + afterSilenceMs;
+      busyUntil = isStatusFailure(reason) ? 0 : now() + cooldownMs;
       throw reason;
     }
   }
 
-  return async <T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> => {
-    const mine = last.then(() => begin(work, signal));
-    last = mine.catch(() => {});
-    return unlessAborted(mine, signal);
+  return async <T>(operation: () => Promise<T>, signal: AbortSignal): Promise<T> => {
+    const result = tail.then(() => run(operation, signal));
+    tail = result.catch(() => {});
+    return unlessAborted(result, signal);
   };
 }

@@ -1,7 +1,7 @@
 import { createProducer, DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_api_wire.ts";
 import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
-import { isAnswer } from "../transport/call-failure.ts";
+import { isStatusFailure } from "../transport/call-failure.ts";
 
 /** A subject name that never exists in a schema registry. */
 const subject = "danube-js: no schema";
@@ -33,6 +33,6 @@ export async function isNonReliable(
     await brokers.unary(target, createProducer, request, options);
     return false;
   } catch (reason) {
-    return isAnswer(reason) && /dispatch strategy does not match/i.test(reason.message);
+    return isStatusFailure(reason) && /dispatch strategy does not match/i.test(reason.message);
   }
 }

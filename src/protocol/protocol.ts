@@ -5,14 +5,14 @@ import type { Dialect } from "./dialect.ts";
 /** Selects the protocol version for calls to brokers. */
 export interface Protocol {
   /**
-   * Runs `work` against `target` with the assumed protocol version. If the broker does not understand that version,
-   * detects the correct version and retries. `work` may therefore run several times, but only the last run can take
+   * Runs `operation` against `target` with the assumed protocol version. If the broker does not understand that version,
+   * detects the correct version and retries. `operation` may therefore run several times, but only the last run can take
    * effect. Set `proves` to `false` for calls other than CreateProducer, because their success does not identify the
    * version.
    */
-  speak<T>(
+  withDialect<T>(
     target: Target,
-    work: (dialect: Dialect) => Promise<T>,
+    operation: (dialect: Dialect) => Promise<T>,
     signal: AbortSignal,
     options?: { proves?: boolean },
   ): Promise<T>;

@@ -11,7 +11,7 @@ export const defaultRetention: Retention = {
 };
 
 /** Warns that Danube 0.5 or later ignores the options of `reliable()`. */
-export function warnOfRetention(retention: Retention | undefined, events: EventLog): void {
+export function warnIfRetentionIgnored(retention: Retention | undefined, events: EventLog): void {
   if (retention?.chosen) {
     const message =
       "Danube 0.5 or later ignores the options of reliable(); configure storage.local_retention on the broker (wal_cloud.wal.retention in 0.8 and earlier)";

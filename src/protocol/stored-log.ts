@@ -5,10 +5,10 @@
 import { getTopicTimeRange, type PeekedMessage, peekMessages } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { DanubeError } from "../errors.ts";
 import { sleep } from "../lib/timers.ts";
-import type { Ask } from "../wire/rpc.ts";
+import type { RpcInvoker } from "../wire/rpc.ts";
 
 const maxAttempts = 4;
-const retryMs = 100;
+const retryDelayMs = 100;
 
 /** The offsets and publish times of the oldest and newest message of a topic or partition. */
 export interface StoredRange {
@@ -24,9 +24,9 @@ export interface StoredRange {
   lastAt: number | undefined;
 }
 
-export async function storedRangeOf(ask: Ask, name: string): Promise<StoredRange> {
+export async function fetchStoredRange(query: RpcInvoker, name: string): Promise<StoredRange> {
   for (let attempt = 1; ; attempt++) {
-    const { hasMessages, minOffset, maxOffset, ...times } = await ask(getTopicTimeRange, { name });
+    const { hasMessages, minOffset, maxOffset, ...times } = await query(getTopicTimeRange, { name });
     const range: StoredRange = {
       end: hasMessages || maxOffset > 0n ? Number(maxOffset) + 1 : 0,
       first: Number(minOffset),
@@ -39,25 +39,25 @@ export async function storedRangeOf(ask: Ask, name: string): Promise<StoredRange
       return range;
     }
     if (range.firstAt === undefined) {
-      await sleep(retryMs * attempt);
+      await sleep(retryDelayMs * attempt);
     }
   }
 }
 
 /** Reads between one and `count` messages. The log must have a message at `offset` or later. */
-export async function readStored(
-  ask: Ask,
+export async function readStoredMessages(
+  query: RpcInvoker,
   topic: string,
   offset: number,
   count: number,
 ): Promise<[PeekedMessage, ...PeekedMessage[]]> {
   for (let attempt = 1; attempt <= maxAttempts; attempt++) {
-    const { messages } = await ask(peekMessages, { topic, startOffset: BigInt(offset), count });
+    const { messages } = await query(peekMessages, { topic, startOffset: BigInt(offset), count });
     const [first, ...rest] = messages;
     if (first) {
       return [first, ...rest];
     }
-    await sleep(retryMs * attempt);
+    await sleep(retryDelayMs * attempt);
   }
   const message = `the broker could not read ${topic} at offset ${offset} in time; its storage may be slow`;
   throw new DanubeError("UNAVAILABLE", message, { retryable: false });

@@ -1,13 +1,13 @@
 // The process remembers handled messages and checkpoints by topic and subscription name. Deleting a subscription or
 // moving its cursor starts a new epoch. State from earlier epochs no longer applies and is eventually evicted.
 
-import { setNewest } from "../lib/bounded-collections.ts";
+import { setBounded } from "../lib/bounded-collections.ts";
 
 /** Maximum number of tracked subscriptions. An eviction starts a new epoch, which at worst causes duplicates. */
 const maxSubscriptions = 16_384;
 /** Epochs by topic and subscription, ordered from least to most recently used. */
 const epochs = new Map<string, number>();
-let latest = 0;
+let latestEpoch = 0;
 
 /**
  * Returns a number that identifies the subscription until {@link forgetSubscription} is called. `topic` must not
@@ -15,8 +15,8 @@ let latest = 0;
  */
 export function epochOf(topic: string, subscription: string): number {
   const key = `${topic} ${subscription}`;
-  const epoch = epochs.get(key) ?? ++latest;
-  setNewest(epochs, key, epoch, maxSubscriptions);
+  const epoch = epochs.get(key) ?? ++latestEpoch;
+  setBounded(epochs, key, epoch, maxSubscriptions);
   return epoch;
 }
 

@@ -3,8 +3,8 @@ import type { BrokerClient, CallOptions } from "../cluster/connections/broker-cl
 import type { Target } from "../cluster/connections/connection-pool.ts";
 import { onAbort } from "../lib/abort.ts";
 import { sleep } from "../lib/timers.ts";
-import { isAnswer } from "../transport/call-failure.ts";
-import { isHttpAnswer } from "../transport/grpc/status.ts";
+import { isStatusFailure } from "../transport/call-failure.ts";
+import { isHttpFailure } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
 
 // No call reports whether a subscription is loaded, so these functions nack a nonexistent message. The broker queues
@@ -16,7 +16,7 @@ const noOffset = 2n ** 64n - 1n;
 /** A name that no subscription has. */
 export const noSubscription = "danube-js: no subscription";
 /** How long a Nack may take before the broker's responsiveness is checked. */
-const responseMs = 500;
+const nackWaitMs = 500;
 
 /**
  * Whether the owner has loaded the subscription. A subscription stays loaded from its first consumer until the topic is
@@ -35,7 +35,7 @@ export async function hasSubscription(
     await brokers.unary(target, nack, { msgId, subscriptionName }, options);
     return true;
   } catch (reason) {
-    if (isAnswer(reason) && !isHttpAnswer(reason)) {
+    if (isStatusFailure(reason) && !isHttpFailure(reason)) {
       if (reason.status === Code.Unimplemented) {
         return undefined;
       }
@@ -59,29 +59,29 @@ export async function probeSubscription(
   subscription: string,
   { timeoutMs, signal }: CallOptions,
 ): Promise<boolean | "blocked" | undefined> {
-  const ended = new AbortController();
-  const stopListening = onAbort(signal, () => ended.abort());
-  const options = { timeoutMs, signal: ended.signal };
-  const waitMs = Math.min(responseMs, timeoutMs / 2);
+  const controller = new AbortController();
+  const stopListening = onAbort(signal, () => controller.abort());
+  const options = { timeoutMs, signal: controller.signal };
+  const waitMs = Math.min(nackWaitMs, timeoutMs / 2);
 
-  async function overtake(): Promise<"blocked"> {
-    await sleep(waitMs, ended.signal);
+  async function detectBlocked(): Promise<"blocked"> {
+    await sleep(waitMs, controller.signal);
     await brokers.unary(target, topicLookup, { topic }, options).catch((reason) => {
-      if (!isAnswer(reason) || reason.status !== Code.NotFound) {
+      if (!isStatusFailure(reason) || reason.status !== Code.NotFound) {
         throw reason;
       }
     });
     // After a network delay, both responses arrive at about the same time, in either order.
-    await sleep(waitMs / 2, ended.signal);
-    ended.signal.throwIfAborted();
+    await sleep(waitMs / 2, controller.signal);
+    controller.signal.throwIfAborted();
     return "blocked";
   }
 
   try {
-    return await Promise.race([hasSubscription(brokers, target, topic, subscription, options), overtake()]);
+    return await Promise.race([hasSubscription(brokers, target, topic, subscription, options), detectBlocked()]);
   } finally {
     stopListening?.();
-    ended.abort();
+    controller.abort();
   }
 }
 

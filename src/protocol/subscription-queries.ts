@@ -1,14 +1,18 @@
 import { explainConsumerStall, listSubscriptions } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
-import { isAnswer } from "../transport/call-failure.ts";
+import { isStatusFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
-import type { Ask } from "../wire/rpc.ts";
-import { storedRangeOf } from "./stored-log.ts";
+import type { RpcInvoker } from "../wire/rpc.ts";
+import { fetchStoredRange } from "./stored-log.ts";
 import { hasConsumers, toDiagnosis } from "./topic-admin.ts";
 
 /** Statuses that mean the broker does not implement a query, or the client lacks the ManageTopic permission. */
-const untold: readonly (number | undefined)[] = [Code.Unimplemented, Code.PermissionDenied, Code.Unauthenticated];
+const unsupportedStatuses: readonly (number | undefined)[] = [
+  Code.Unimplemented,
+  Code.PermissionDenied,
+  Code.Unauthenticated,
+];
 
 /**
  * Whether a consumer of the subscription has an open stream. Use this on Danube 0.17 or later, where HealthCheck
@@ -22,7 +26,9 @@ export async function hasConnectedConsumer(
   subscription: string,
   options: CallOptions,
 ): Promise<boolean | undefined> {
-  const response = await unlessUntold(brokers.unary(target, explainConsumerStall, { topic, subscription }, options));
+  const response = await ignoreUnsupported(
+    brokers.unary(target, explainConsumerStall, { topic, subscription }, options),
+  );
   return response && hasConsumers(toDiagnosis(response, subscription));
 }
 
@@ -30,16 +36,16 @@ export async function hasConnectedConsumer(
  * Fetches the topic's next offset and the subscription's backlog from the topic's owner. Resolves with `undefined` if
  * the broker does not report them. Rejects with `CallFailure` if no broker responds.
  */
-export async function positionOf(
+export async function fetchPosition(
   brokers: BrokerClient,
   target: Target,
   topic: string,
   subscription: string,
   options: CallOptions,
 ): Promise<{ end: number; backlog: number | undefined } | undefined> {
-  const ask: Ask = (rpc, request) => brokers.unary(target, rpc, request, options);
-  const responses = await unlessUntold(
-    Promise.all([storedRangeOf(ask, topic), ask(explainConsumerStall, { topic, subscription })]),
+  const query: RpcInvoker = (rpc, request) => brokers.unary(target, rpc, request, options);
+  const responses = await ignoreUnsupported(
+    Promise.all([fetchStoredRange(query, topic), query(explainConsumerStall, { topic, subscription })]),
   );
   if (!responses) {
     return undefined;
@@ -53,17 +59,17 @@ export async function positionOf(
  * Lists the subscriptions of a topic or partition. `target` can be any broker that runs Danube 0.17 or later. Resolves
  * with `undefined` if the broker does not report subscriptions. Rejects with `CallFailure` if no broker responds.
  */
-export async function subscriptionsOf(
+export async function fetchSubscriptions(
   brokers: BrokerClient,
   target: Target,
   name: string,
   options: CallOptions,
 ): Promise<string[] | undefined> {
-  return (await unlessUntold(brokers.unary(target, listSubscriptions, { name }, options)))?.subscriptions;
+  return (await ignoreUnsupported(brokers.unary(target, listSubscriptions, { name }, options)))?.subscriptions;
 }
 
-function unlessUntold<T>(call: Promise<T>): Promise<T | undefined> {
+function ignoreUnsupported<T>(call: Promise<T>): Promise<T | undefined> {
   return call.catch((reason) =>
-    isAnswer(reason) && untold.includes(reason.status) ? undefined : Promise.reject(reason),
+    isStatusFailure(reason) && unsupportedStatuses.includes(reason.status) ? undefined : Promise.reject(reason),
   );
 }

@@ -27,7 +27,7 @@ export const wireTypes: Readonly<Record<SubscriptionType, WireType>> = {
 };
 
 /** Whether one consumer gets all messages. */
-export function getsAll(type: SubscriptionType): boolean {
+export function isSingleConsumer(type: SubscriptionType): boolean {
   return type === "exclusive" || type === "failover";
 }
 

@@ -4,8 +4,8 @@ import {
   getSubscriptionFailurePolicy,
   listSubscriptions,
 } from "../../gen/danube_admin/danube_admin_wire.ts";
-import type { Ask } from "../wire/rpc.ts";
-import { storedRangeOf } from "./stored-log.ts";
+import type { RpcInvoker } from "../wire/rpc.ts";
+import { fetchStoredRange } from "./stored-log.ts";
 
 // Interprets responses of the admin API, which Danube 0.17 and later serve on the client port.
 
@@ -26,10 +26,14 @@ export interface SubscriptionRecord {
   readonly isListed: boolean | undefined;
 }
 
-export async function recordOf(ask: Ask, topic: string, subscription: string): Promise<SubscriptionRecord> {
+export async function fetchSubscriptionRecord(
+  query: RpcInvoker,
+  topic: string,
+  subscription: string,
+): Promise<SubscriptionRecord> {
   const [{ subscriptions }, { failurePolicy }] = await Promise.all([
-    ask(listSubscriptions, { name: topic }),
-    ask(getSubscriptionFailurePolicy, { topic, subscription }),
+    query(listSubscriptions, { name: topic }),
+    query(getSubscriptionFailurePolicy, { topic, subscription }),
   ]);
   return { hasPolicy: failurePolicy !== undefined, isListed: isListed(subscriptions, subscription) };
 }
@@ -38,10 +42,10 @@ export async function recordOf(ask: Ask, topic: string, subscription: string): P
  * Whether the owner has stored a cursor for a listed subscription. Without a cursor, the broker counts the whole log as
  * backlog. Always resolves with `false` for an empty log.
  */
-export async function hasStoredCursor(ask: Ask, topic: string, subscription: string): Promise<boolean> {
+export async function hasStoredCursor(query: RpcInvoker, topic: string, subscription: string): Promise<boolean> {
   // Read the end offset first, so that a message published between the two calls does not look acknowledged.
-  const { end } = await storedRangeOf(ask, topic);
-  const { backlog } = await ask(explainConsumerStall, { topic, subscription });
+  const { end } = await fetchStoredRange(query, topic);
+  const { backlog } = await query(explainConsumerStall, { topic, subscription });
   return backlog < end;
 }
 

@@ -2,7 +2,7 @@ import { DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_ap
 import { createProducer as createInlineProducer } from "../../gen/danube_0_5/danube_api_wire.ts";
 import type { Dialect } from "./dialect.ts";
 import { type InlineDialectOptions, inlineDialect } from "./inline-schema.ts";
-import { warnOfRetention } from "./retention.ts";
+import { warnIfRetentionIgnored } from "./retention.ts";
 
 /** Protocol 0.5: CreateProducer carries the schema, and retention is part of the broker configuration. */
 export function plainDispatchDialect(options: InlineDialectOptions): Dialect {
@@ -20,7 +20,7 @@ export function plainDispatchDialect(options: InlineDialectOptions): Dialect {
         dispatchStrategy: dispatch === "reliable" ? DispatchStrategy.Reliable : DispatchStrategy.NonReliable,
       };
       const { producerId } = await brokers.unary(target, createInlineProducer, request, limits);
-      warnOfRetention(retention, events);
+      warnIfRetentionIgnored(retention, events);
       return producerId;
     },
   });

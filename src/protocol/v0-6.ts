@@ -3,11 +3,11 @@ import type { BrokerClient } from "../cluster/connections/broker-client.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
 import type { EventLog } from "../events.ts";
 import { now } from "../lib/time.ts";
-import { isAnswer } from "../transport/call-failure.ts";
+import { isStatusFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
-import type { Dialect, Limits } from "./dialect.ts";
-import { knowsExtendVisibility } from "./feature-probes.ts";
-import { warnOfRetention } from "./retention.ts";
+import type { AbortableCallOptions, Dialect } from "./dialect.ts";
+import { supportsExtendVisibility } from "./feature-probes.ts";
+import { warnIfRetentionIgnored } from "./retention.ts";
 
 export interface RegistryDialectOptions {
   brokers: BrokerClient;
@@ -16,12 +16,12 @@ export interface RegistryDialectOptions {
 
 /** Protocol 0.6 or later: schemas are registry subjects, and retention is part of the broker configuration. */
 export function registryDialect({ brokers, events }: RegistryDialectOptions): Dialect {
-  const isStrict = createStrictness(brokers);
+  const isStrict = createStrictDispatchProbe(brokers);
   return {
     generation: "0.6",
-    async createProducer(target, wanted, limits) {
-      const { topic, name, access, dispatch, retention, dispatchIsKnown, schema, schemaRef } = wanted;
-      const ask = (isReliable: boolean) => {
+    async createProducer(target, settings, limits) {
+      const { topic, name, access, dispatch, retention, isDispatchKnown, schema, schemaRef } = settings;
+      const requestProducer = (isReliable: boolean) => {
         const request = {
           producerName: name,
           topicName: topic,
@@ -33,19 +33,27 @@ export function registryDialect({ brokers, events }: RegistryDialectOptions): Di
       };
       const wantsReliable = dispatch === "reliable";
       // Probe the broker concurrently with CreateProducer, so that the probe does not delay the first send.
-      const isTold = wantsReliable || dispatchIsKnown || isStrict(target, { ...limits, mayCreateTopic: false });
-      const { producerId } = await ask(wantsReliable);
-      warnOfRetention(retention, events);
+      const isDispatchConfirmed =
+        wantsReliable || isDispatchKnown || isStrict(target, { ...limits, mayCreateTopic: false });
+      const { producerId } = await requestProducer(wantsReliable);
+      warnIfRetentionIgnored(retention, events);
       // The topic exists by now, so this call cannot create it.
-      const other = (await isTold) ? undefined : await ask(true).catch(unlessRefused);
-      return { producerId, dispatch: other ? "reliable" : dispatch, codec: schema, mark: schema.mark };
+      const reliableProducer = (await isDispatchConfirmed)
+        ? undefined
+        : await requestProducer(true).catch(ignoreDispatchMismatch);
+      return {
+        producerId,
+        dispatch: reliableProducer ? "reliable" : dispatch,
+        codec: schema,
+        schemaTag: schema.schemaTag,
+      };
     },
   };
 }
 
 /** Ignores the error for a dispatch mismatch. */
-function unlessRefused(reason: unknown): undefined {
-  if (!isAnswer(reason) || reason.status !== Code.FailedPrecondition) {
+function ignoreDispatchMismatch(reason: unknown): undefined {
+  if (!isStatusFailure(reason) || reason.status !== Code.FailedPrecondition) {
     throw reason;
   }
 }
@@ -54,24 +62,24 @@ function unlessRefused(reason: unknown): undefined {
  * Whether the broker rejects a non-reliable producer on a reliable topic, as Danube 0.16 and earlier do. On such a
  * broker, creating a producer reveals the topic's dispatch mode without another call.
  */
-type IsStrict = (target: Target, limits: Limits) => Promise<boolean>;
+type StrictDispatchProbe = (target: Target, limits: AbortableCallOptions) => Promise<boolean>;
 
 /**
  * How long a probe result is cached. The result expires because the broker may be upgraded or a proxy may route to a
  * different broker.
  */
-const trustMs = 60_000;
+const probeTtlMs = 60_000;
 
-/** Creates an {@link IsStrict} check that probes each broker at most once a minute. */
-function createStrictness(brokers: BrokerClient): IsStrict {
-  const known = new WeakMap<Target, { readonly until: number; readonly answer: Promise<boolean> }>();
+/** Creates an {@link StrictDispatchProbe} check that probes each broker at most once a minute. */
+function createStrictDispatchProbe(brokers: BrokerClient): StrictDispatchProbe {
+  const cache = new WeakMap<Target, { readonly expiresAt: number; readonly result: Promise<boolean> }>();
   return (target, limits) => {
-    let last = known.get(target);
-    if (!last || last.until < now()) {
-      const isLater = knowsExtendVisibility(brokers, target, limits).catch(() => true);
-      last = { until: now() + trustMs, answer: isLater.then((yes) => !yes) };
-      known.set(target, last);
+    let entry = cache.get(target);
+    if (!entry || entry.expiresAt < now()) {
+      const isNewerBroker = supportsExtendVisibility(brokers, target, limits).catch(() => true);
+      entry = { expiresAt: now() + probeTtlMs, result: isNewerBroker.then((isNewer) => !isNewer) };
+      cache.set(target, entry);
     }
-    return last.answer;
+    return entry.result;
   };
 }

@@ -1,29 +1,33 @@
-import { undecodable } from "../cluster/errors/error-table.ts";
+import { decodeErrorPattern } from "../cluster/errors/error-table.ts";
 import { isDanubeError } from "../errors.ts";
-import { CallFailure, isAnswer } from "../transport/call-failure.ts";
+import { CallFailure, isStatusFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 
 /**
  * Matches the errors that Danube 0.5 and earlier return when they can decode a newer request but a required field is
  * missing.
  */
-const incomplete = /without specifying the schema|dispatch strategy is missing/i;
+const missingFieldPattern = /without specifying the schema|dispatch strategy is missing/i;
 
 /** The `cause` of an error that a later protocol version would avoid. It triggers version detection. */
-export const onlyLater = "requires a later protocol version";
+export const requiresNewerProtocol = "requires a later protocol version";
 
 /** Whether a call failed because the broker uses, or the call requires, a different protocol version. */
-export function isForeign(reason: unknown): boolean {
+export function isVersionMismatch(reason: unknown): boolean {
   const failure = isDanubeError(reason) ? reason.cause : reason;
-  return failure === onlyLater || isUnread(reason) || (failure instanceof CallFailure && isUnknownCall(failure));
+  return (
+    failure === requiresNewerProtocol ||
+    isUndecodableRequest(reason) ||
+    (failure instanceof CallFailure && isUnknownCall(failure))
+  );
 }
 
 /** Whether the broker could not read the request. */
-function isUnread(reason: unknown): boolean {
+function isUndecodableRequest(reason: unknown): boolean {
   return (
-    isAnswer(reason) &&
-    ((reason.status === Code.Internal && undecodable.test(reason.message)) ||
-      (reason.status === Code.InvalidArgument && incomplete.test(reason.message)))
+    isStatusFailure(reason) &&
+    ((reason.status === Code.Internal && decodeErrorPattern.test(reason.message)) ||
+      (reason.status === Code.InvalidArgument && missingFieldPattern.test(reason.message)))
   );
 }
 
@@ -32,5 +36,5 @@ function isUnread(reason: unknown): boolean {
  * from a broker.
  */
 export function isUnknownCall(failure: CallFailure): boolean {
-  return isAnswer(failure) && failure.status === Code.Unimplemented;
+  return isStatusFailure(failure) && failure.status === Code.Unimplemented;
 }

@@ -5,12 +5,12 @@ import type { CheckOptions, Compatibility, DefinitionOptions, RegisterOptions, V
 
 // Argument validation for registry calls, done before any I/O.
 
-function checkDefinition(options: DefinitionOptions, more: readonly string[]): void {
-  checkOptions("the options", options, ["type", "definition", ...more]);
+function checkDefinition(options: DefinitionOptions, extraKeys: readonly string[]): void {
+  checkOptions("the options", options, ["type", "definition", ...extraKeys]);
   checkOneOf("type", options.type, schemaTypes);
   const { type, definition } = options;
-  const named = type === "avro" || type === "json_schema" || type === "protobuf";
-  if (named && (definition === undefined || definition === "")) {
+  const needsDefinition = type === "avro" || type === "json_schema" || type === "protobuf";
+  if (needsDefinition && (definition === undefined || definition === "")) {
     throw optionError("definition", `is required for type "${type}"`);
   }
   if (definition !== undefined && (typeof definition !== "object" || definition === null)) {
@@ -53,8 +53,8 @@ export function checkSchemaId(schemaId: unknown): asserts schemaId is bigint {
   }
 }
 
-export function checkValidationOptions(options: ValidationOptions, more: readonly string[] = []): void {
-  checkOptions("the options", options, ["policy", "payloadValidation", ...more]);
+export function checkValidationOptions(options: ValidationOptions, extraKeys: readonly string[] = []): void {
+  checkOptions("the options", options, ["policy", "payloadValidation", ...extraKeys]);
   checkOneOf("policy", options.policy, ["none", "warn", "enforce"]);
   if (options.payloadValidation !== undefined) {
     checkBoolean("payloadValidation", options.payloadValidation);

@@ -1,9 +1,9 @@
 import * as rpc from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { withinTime } from "../cluster/errors/operation-timeout.ts";
+import { runWithTimeout } from "../cluster/errors/operation-timeout.ts";
 import { checkTopic } from "../cluster/topics/topic-name.ts";
 import { closedError } from "../errors.ts";
-import { jsonable } from "../lib/bigint-json.ts";
+import { makeSerializable } from "../lib/bigint-json.ts";
 import { checkInteger } from "../lib/check.ts";
 import type { Protocol } from "../protocol/protocol.ts";
 import { checkSubject, maxVersion, type SchemaType } from "../schema/schema.ts";
@@ -37,12 +37,12 @@ export function createSchemas(context: SchemasContext): Schemas {
   const topics = createTopicSchemas(cluster, registry, protocol);
   const writes = createRegistryWrites(registry);
 
-  /** Runs `work` until the call times out or the client closes. */
-  async function inTime<T>(name: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  /** Runs `operation` until the call times out or the client closes. */
+  async function inTime<T>(name: string, operation: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (closing.aborted) {
       throw closedError("the client");
     }
-    return withinTime(cluster, { name, timeoutMs, closing }, work);
+    return runWithTimeout(cluster, { name, timeoutMs, closing }, operation);
   }
 
   return {
@@ -54,7 +54,7 @@ export function createSchemas(context: SchemasContext): Schemas {
       const registration = await inTime(`register ${subject}`, (signal) =>
         writes.register(subject, { type, definition }, { description, createdBy, tags }, signal),
       );
-      resolver.changed(subject);
+      resolver.invalidate(subject);
       return registration;
     },
     async get(schemaId, version) {
@@ -94,13 +94,13 @@ export function createSchemas(context: SchemasContext): Schemas {
       await inTime(`set compatibility of ${subject}`, (signal) =>
         writes.setCompatibility(subject, compatibilityMode, signal),
       );
-      resolver.changed(subject);
+      resolver.invalidate(subject);
     },
     async delete(subject, version) {
       checkSubject(subject);
       checkInteger("version", version, 1, maxVersion);
       await inTime(`delete version ${version} of ${subject}`, (signal) => writes.delete(subject, version, signal));
-      resolver.changed(subject);
+      resolver.invalidate(subject);
     },
     async subjects() {
       const { subjects } = await inTime("list subjects", (signal) =>
@@ -109,7 +109,7 @@ export function createSchemas(context: SchemasContext): Schemas {
       // Brokers return subjects in arbitrary order.
       const sorted = [...subjects].sort((a, b) => (a.subject < b.subject ? -1 : 1));
       return sorted.map(({ subject, schemaId, schemaType, latestVersion, compatibilityMode, tags }) =>
-        jsonable({
+        makeSerializable({
           subject,
           schemaId,
           type: schemaType as SchemaType,
@@ -128,7 +128,7 @@ export function createSchemas(context: SchemasContext): Schemas {
     async validationPolicy(topic, options) {
       checkTopic(topic);
       checkValidationOptions(options);
-      await inTime(`set validation policy of ${topic}`, (signal) => topics.validate(topic, options, signal));
+      await inTime(`set validation policy of ${topic}`, (signal) => topics.setValidation(topic, options, signal));
     },
     async ofTopic(topic) {
       checkTopic(topic);

@@ -1,12 +1,12 @@
 import type { Schema } from "../schema/schema.ts";
 import type { RegisteredSchema } from "./schemas.ts";
 
-type Compared = Pick<Schema<never, unknown>, "compare" | "definition">;
+type ComparableSchema = Pick<Schema<never, unknown>, "compare" | "definition">;
 
-const few = (all: readonly string[]) =>
-  all.slice(0, 3).join("; ") + (all.length > 3 ? `; and ${all.length - 3} more` : "");
+const summarize = (items: readonly string[]) =>
+  items.slice(0, 3).join("; ") + (items.length > 3 ? `; and ${items.length - 3} more` : "");
 
-function faultsOf({ compare }: Compared, reader = "", writer = ""): string[] | undefined {
+function findIncompatibilities({ compare }: ComparableSchema, reader = "", writer = ""): string[] | undefined {
   try {
     return compare?.(reader, writer);
   } catch {
@@ -15,37 +15,42 @@ function faultsOf({ compare }: Compared, reader = "", writer = ""): string[] | u
   }
 }
 
-function placesOf(a: unknown, b: unknown, path: string): string[] {
+function findDifferingPaths(a: unknown, b: unknown, path: string): string[] {
   if (typeof a !== "object" || typeof b !== "object" || !a || !b) {
     return a === b ? [] : [path || "/"];
   }
-  return Object.keys({ ...a, ...b }).flatMap((key) => placesOf(Object(a)[key], Object(b)[key], `${path}/${key}`));
+  return Object.keys({ ...a, ...b }).flatMap((key) =>
+    findDifferingPaths(Object(a)[key], Object(b)[key], `${path}/${key}`),
+  );
 }
 
 /** Describes how a definition differs from the latest version, and whether that version's consumers are affected. */
-export function difference(schema: Compared, { version, definition }: RegisteredSchema): string {
-  const faults = faultsOf(schema, definition, schema.definition);
-  const verdict = !faults
+export function describeDifference(schema: ComparableSchema, { version, definition }: RegisteredSchema): string {
+  const incompatibilities = findIncompatibilities(schema, definition, schema.definition);
+  const impact = !incompatibilities
     ? "run `danube schema check` to check compatibility"
-    : faults.length > 0
-      ? `consumers of that version may fail to read these messages (${few(faults)})`
+    : incompatibilities.length > 0
+      ? `consumers of that version may fail to read these messages (${summarize(incompatibilities)})`
       : "consumers of that version can read these messages";
   try {
-    return `It differs from version ${version} at ${few(placesOf(JSON.parse(definition), JSON.parse(schema.definition ?? ""), ""))}: ${verdict}`;
+    return `It differs from version ${version} at ${summarize(findDifferingPaths(JSON.parse(definition), JSON.parse(schema.definition ?? ""), ""))}: ${impact}`;
   } catch {
     // Protobuf definitions are not JSON.
-    return `It differs from version ${version}: ${verdict}`;
+    return `It differs from version ${version}: ${impact}`;
   }
 }
 
 /** Describes how a new version violates the subject's compatibility mode. Brokers detect only a few violations. */
-export function breakage(schema: Compared, { version, definition, compatibility }: RegisteredSchema): string {
-  const told = (mode: string, who: string, reader?: string, writer?: string) =>
-    (([mode, "full"].includes(compatibility) && faultsOf(schema, reader, writer)) || []).map(
-      (fault) => `${who} version ${version}: ${fault}`,
+export function describeBreakingChanges(
+  schema: ComparableSchema,
+  { version, definition, compatibility }: RegisteredSchema,
+): string {
+  const listViolations = (mode: string, label: string, reader?: string, writer?: string) =>
+    (([mode, "full"].includes(compatibility) && findIncompatibilities(schema, reader, writer)) || []).map(
+      (incompatibility) => `${label} version ${version}: ${incompatibility}`,
     );
-  return few([
-    ...told("backward", "messages of", schema.definition, definition),
-    ...told("forward", "consumers with", definition, schema.definition),
+  return summarize([
+    ...listViolations("backward", "messages of", schema.definition, definition),
+    ...listViolations("forward", "consumers with", definition, schema.definition),
   ]);
 }

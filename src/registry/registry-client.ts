@@ -1,6 +1,6 @@
 import type { SchemaReference } from "../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { judge } from "../cluster/errors/error-table.ts";
+import { classify } from "../cluster/errors/error-table.ts";
 import { createRegistry, type Registry } from "./registry.ts";
 import { createSchemaResolver, type SchemaResolver } from "./resolve.ts";
 
@@ -29,9 +29,9 @@ export function createRegistryClient(cluster: Cluster): RegistryClient {
     resolver,
     async createProducer(reference, topic, isNew, create) {
       const attempt = () =>
-        create(unmistakable(reference)).catch((reason) => {
-          if (judge("CreateProducer", reason, topic).error.code === "SCHEMA_NOT_FOUND") {
-            resolver.changed(reference.subject);
+        create(disambiguateReference(reference)).catch((reason) => {
+          if (classify("CreateProducer", reason, topic).error.code === "SCHEMA_NOT_FOUND") {
+            resolver.invalidate(reference.subject);
           }
           throw reason;
         });
@@ -47,6 +47,6 @@ export function createRegistryClient(cluster: Cluster): RegistryClient {
  * subject for the name of a bytes schema. Danube 0.5 expects bytes in the field that now holds the pinned version.
  * Danube 0.6 or later is unaffected, because the last field of a oneof wins.
  */
-function unmistakable(reference: SchemaReference): SchemaReference {
+function disambiguateReference(reference: SchemaReference): SchemaReference {
   return { pinnedVersion: 1, ...reference };
 }

@@ -5,10 +5,10 @@ import { withDetails } from "../lib/error-details.ts";
 import { singleFlight } from "../lib/single-flight.ts";
 import { now } from "../lib/time.ts";
 import { type Sweeper, sleep } from "../lib/timers.ts";
-import { earlierDefinitions, sameDefinition } from "../schema/definitions.ts";
+import { isSameDefinition, legacyDefinitions } from "../schema/definitions.ts";
 import { fingerprintOf } from "../schema/fingerprint.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
-import { breakage, difference } from "./evolution-warnings.ts";
+import { describeBreakingChanges, describeDifference } from "./evolution-warnings.ts";
 import type { Registry } from "./registry.ts";
 import type { RegisteredSchema, Registration } from "./schemas.ts";
 
@@ -32,61 +32,61 @@ export interface SchemaResolver {
    */
   prefetch(subject: string, signal: AbortSignal): void;
   /** Invalidates the cached versions of a subject. */
-  changed(subject: string): void;
+  invalidate(subject: string): void;
 }
 
 /** How long the latest version of a subject is cached, in milliseconds. */
-const trustMs = 1_000;
+const cacheTtlMs = 1_000;
 
 /** Maximum number of attempts to register a definition, in case concurrent registrations overwrite it. */
-const maxEvolutions = 8;
+const maxRegisterAttempts = 8;
 
 /** Maximum number of attempts to look up a subject that was just registered. */
-const maxLooks = 20;
+const maxLookupAttempts = 20;
 
 /** The default author of a registered version. */
 export const defaultCreatedBy = "danube-js";
 
-type Found = Pick<RegisteredSchema, "schemaId" | "version">;
+type VersionId = Pick<RegisteredSchema, "schemaId" | "version">;
 /** The fields of a version that ListVersions provides. */
-type ListedVersion = Found & Pick<RegisteredSchema, "fingerprint">;
-type Named = Schema<never, unknown> & { readonly subject: string };
+type ListedVersion = VersionId & Pick<RegisteredSchema, "fingerprint">;
+type NamedSchema = Schema<never, unknown> & { readonly subject: string };
 
 export function createSchemaResolver(registry: Registry, events: EventLog, sweeper: Sweeper): SchemaResolver {
-  const flights = singleFlight<string, ResolvedSchema>();
+  const resolveCalls = singleFlight<string, ResolvedSchema>();
   const latestCalls = singleFlight<string, RegisteredSchema>();
-  const newest = new Map<string, { schema: RegisteredSchema; at: number }>();
+  const latestCache = new Map<string, { schema: RegisteredSchema; fetchedAt: number }>();
   // Versions are immutable, so a list is valid while the latest version stays the same. The sweeper clears both caches.
-  const lists = new Map<string, { newest: number; versions: readonly ListedVersion[] }>();
+  const versionsCache = new Map<string, { latestVersion: number; versions: readonly ListedVersion[] }>();
   // Counts this client's registry writes. A lookup that started before a write is not cached or shared with later
   // callers.
-  let changes = 0;
+  let writeCount = 0;
 
-  function changed(subject: string): void {
-    changes++;
-    newest.delete(subject);
-    lists.delete(subject);
+  function invalidate(subject: string): void {
+    writeCount++;
+    latestCache.delete(subject);
+    versionsCache.delete(subject);
   }
 
   function sweep(): boolean {
-    newest.clear();
-    lists.clear();
+    latestCache.clear();
+    versionsCache.clear();
     return true;
   }
 
-  async function latest(subject: string, signal: AbortSignal): Promise<RegisteredSchema> {
-    const known = newest.get(subject);
-    if (known && now() - known.at < trustMs) {
-      return known.schema;
+  async function getLatest(subject: string, signal: AbortSignal): Promise<RegisteredSchema> {
+    const cached = latestCache.get(subject);
+    if (cached && now() - cached.fetchedAt < cacheTtlMs) {
+      return cached.schema;
     }
-    const before = changes;
+    const writeCountAtStart = writeCount;
     const schema = await latestCalls(
-      `${before} ${subject}`,
-      (abandoned) => registry.latest(subject, abandoned),
+      `${writeCountAtStart} ${subject}`,
+      (sharedSignal) => registry.latest(subject, sharedSignal),
       signal,
     );
-    if (before === changes) {
-      newest.set(subject, { schema, at: now() });
+    if (writeCountAtStart === writeCount) {
+      latestCache.set(subject, { schema, fetchedAt: now() });
       sweeper.add(sweep);
     }
     return schema;
@@ -95,58 +95,58 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
   /**
    * Lists the versions of a subject, newest first. Requires permission on this subject only, not on the whole cluster.
    */
-  async function listed(
+  async function listVersions(
     { subject, version }: RegisteredSchema,
     signal: AbortSignal,
   ): Promise<readonly ListedVersion[]> {
-    const known = lists.get(subject);
-    if (known?.newest === version) {
-      return known.versions;
+    const cached = versionsCache.get(subject);
+    if (cached?.latestVersion === version) {
+      return cached.versions;
     }
-    const before = changes;
+    const writeCountAtStart = writeCount;
     const versions = [...(await registry.versions(subject, signal))].reverse();
-    if (before === changes) {
-      lists.set(subject, { newest: version, versions });
+    if (writeCountAtStart === writeCount) {
+      versionsCache.set(subject, { latestVersion: version, versions });
       sweeper.add(sweep);
     }
     return versions;
   }
 
-  async function versionOf(newestOf: RegisteredSchema, version: number, signal: AbortSignal): Promise<ListedVersion> {
-    if (version === newestOf.version) {
-      return newestOf;
+  async function getVersion(latest: RegisteredSchema, version: number, signal: AbortSignal): Promise<ListedVersion> {
+    if (version === latest.version) {
+      return latest;
     }
-    const found = (await listed(newestOf, signal)).find((one) => one.version === version);
-    if (!found) {
-      throw notFound(`version ${version} of ${newestOf.subject} not found; the latest is ${newestOf.version}`);
+    const match = (await listVersions(latest, signal)).find((candidate) => candidate.version === version);
+    if (!match) {
+      throw notFoundError(`version ${version} of ${latest.subject} not found; the latest is ${latest.version}`);
     }
-    return found;
+    return match;
   }
 
   /** Returns the first of `versions` that is equivalent to the schema. */
-  async function sameAs(
-    schema: Named,
+  async function findEquivalent(
+    schema: NamedSchema,
     versions: readonly ListedVersion[],
     signal: AbortSignal,
   ): Promise<ListedVersion | undefined> {
     const { type = "bytes", definition = "" } = schema;
-    const earlier = schema.isSame && earlierDefinitions.get(schema.isSame);
+    const earlier = schema.isSame && legacyDefinitions.get(schema.isSame);
     const fingerprints = [await fingerprintOf(type, definition), earlier && (await fingerprintOf(type, earlier))];
-    const found = versions.find(({ fingerprint }) => fingerprints.includes(fingerprint));
-    if (found) {
-      return found;
+    const match = versions.find(({ fingerprint }) => fingerprints.includes(fingerprint));
+    if (match) {
+      return match;
     }
     // Definitions with different fingerprints may still be equivalent. Fetching the definitions requires a cluster-wide
     // schema permission. Without that permission, only the fingerprints are compared.
-    for (const one of versions) {
+    for (const candidate of versions) {
       try {
-        const { definition: registered } = await registry.get(one.schemaId, one.version, signal);
+        const { definition: registered } = await registry.get(candidate.schemaId, candidate.version, signal);
         if (isSame(schema, registered)) {
-          return one;
+          return candidate;
         }
       } catch (error) {
         // Skip deleted versions.
-        unlessCode("SCHEMA_NOT_FOUND", "PERMISSION_DENIED", "UNSUPPORTED")(error);
+        ignoreCodes("SCHEMA_NOT_FOUND", "PERMISSION_DENIED", "UNSUPPORTED")(error);
         if ((error as DanubeError).code !== "SCHEMA_NOT_FOUND") {
           break;
         }
@@ -155,11 +155,11 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     return undefined;
   }
 
-  async function register(schema: Named, signal: AbortSignal): Promise<Registration> {
+  async function register(schema: NamedSchema, signal: AbortSignal): Promise<Registration> {
     const { subject, type = "bytes", definition = emptyDefinitions[type] ?? "" } = schema;
-    const notes = { description: "", createdBy: defaultCreatedBy, tags: [] };
-    const registration = await registry.register(subject, { type, definition }, notes, signal);
-    changed(subject);
+    const metadata = { description: "", createdBy: defaultCreatedBy, tags: [] };
+    const registration = await registry.register(subject, { type, definition }, metadata, signal);
+    invalidate(subject);
     return registration;
   }
 
@@ -167,16 +167,16 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
    * Registers the definition as a new version and verifies that it was stored, because brokers lose one of two
    * concurrent registrations.
    */
-  async function evolve(schema: Named, signal: AbortSignal): Promise<Found> {
+  async function evolve(schema: NamedSchema, signal: AbortSignal): Promise<VersionId> {
     for (let attempt = 1; ; attempt++) {
       const registration = await register(schema, signal);
-      if (!registration.isNewVersion || schema.definition === undefined || attempt === maxEvolutions) {
+      if (!registration.isNewVersion || schema.definition === undefined || attempt === maxRegisterAttempts) {
         return registration;
       }
       // A new version takes a moment to propagate, so a version that is not listed yet is not treated as lost.
       const versions = await registry.versions(schema.subject, signal);
-      const kept = versions.find(({ version }) => version === registration.version);
-      if (!kept || kept.fingerprint === registration.fingerprint) {
+      const stored = versions.find(({ version }) => version === registration.version);
+      if (!stored || stored.fingerprint === registration.fingerprint) {
         return registration;
       }
       await sleep(Math.random() * 50 * attempt, signal);
@@ -184,141 +184,146 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
   }
 
   /** Returns the subject's latest version, registering the schema if the subject does not exist. */
-  async function existing(schema: Named, signal: AbortSignal): Promise<RegisteredSchema> {
+  async function getOrRegister(schema: NamedSchema, signal: AbortSignal): Promise<RegisteredSchema> {
     try {
-      return await latest(schema.subject, signal);
+      return await getLatest(schema.subject, signal);
     } catch (error) {
       // Registering a new subject can only produce version 1.
-      const wanted = typeof schema.version === "object" ? schema.version.min : schema.version;
-      if (schema.register === false || (typeof wanted === "number" && wanted > 1)) {
+      const minVersion = typeof schema.version === "object" ? schema.version.min : schema.version;
+      if (schema.register === false || (typeof minVersion === "number" && minVersion > 1)) {
         throw error;
       }
-      unlessCode("SCHEMA_NOT_FOUND")(error);
+      ignoreCodes("SCHEMA_NOT_FOUND")(error);
     }
     // Another client may have just created the subject with an incompatible definition.
-    await register(schema, signal).catch(unlessCode("SCHEMA_INCOMPATIBLE"));
+    await register(schema, signal).catch(ignoreCodes("SCHEMA_INCOMPATIBLE"));
     // Look up the subject again. Each concurrent registration receives a schema ID, but the broker keeps only one.
-    return latestSoon(schema.subject, signal);
+    return pollLatest(schema.subject, signal);
   }
 
   /**
    * Polls for the latest version of a new subject. Before Danube 0.8, a new subject becomes visible only after a delay.
    */
-  async function latestSoon(subject: string, signal: AbortSignal): Promise<RegisteredSchema> {
-    for (let attempt = 1; attempt < maxLooks; attempt++) {
-      const found = await latest(subject, signal).catch(unlessCode("SCHEMA_NOT_FOUND"));
-      if (found) {
-        return found;
+  async function pollLatest(subject: string, signal: AbortSignal): Promise<RegisteredSchema> {
+    for (let attempt = 1; attempt < maxLookupAttempts; attempt++) {
+      const latest = await getLatest(subject, signal).catch(ignoreCodes("SCHEMA_NOT_FOUND"));
+      if (latest) {
+        return latest;
       }
       await sleep(10 * attempt, signal);
     }
-    return latest(subject, signal);
+    return getLatest(subject, signal);
   }
 
-  async function find(schema: Named, signal: AbortSignal): Promise<Found> {
-    const { subject, version, definition, register: registers } = schema;
-    let newestOf = await existing(schema, signal);
-    checkType(schema, newestOf);
-    if (registers === "evolve" && definition !== undefined) {
+  async function selectVersion(schema: NamedSchema, signal: AbortSignal): Promise<VersionId> {
+    const { subject, version, definition, register: registerMode } = schema;
+    let latest = await getOrRegister(schema, signal);
+    checkType(schema, latest);
+    if (registerMode === "evolve" && definition !== undefined) {
       // Brokers would register an equivalent but differently written definition as a new version.
-      const registered = (schema.isSame && (await findOwn(schema, newestOf, signal))) ?? (await evolve(schema, signal));
-      const broken = registered.version > newestOf.version && breakage(schema, newestOf);
-      if (broken) {
+      const registered =
+        (schema.isSame && (await findMatchingVersion(schema, latest, signal))) ?? (await evolve(schema, signal));
+      const breakingChanges = registered.version > latest.version && describeBreakingChanges(schema, latest);
+      if (breakingChanges) {
         events.warn(
           "SCHEMA_BREAKS",
-          `the broker accepted version ${registered.version} of ${subject} although it is incompatible: ${broken}`,
+          `the broker accepted version ${registered.version} of ${subject} although it is incompatible: ${breakingChanges}`,
         );
       }
       if (version === undefined) {
         return registered;
       }
-      newestOf = await latest(subject, signal);
+      latest = await getLatest(subject, signal);
     }
     if (version === undefined && definition !== undefined) {
-      return ownVersion(schema, newestOf, signal);
+      return selectMatchingOrLatest(schema, latest, signal);
     }
-    if (typeof version === "object" && newestOf.version < version.min) {
-      throw notFound(`version ${version.min} or later of ${subject} not found; the latest is ${newestOf.version}`);
+    if (typeof version === "object" && latest.version < version.min) {
+      throw notFoundError(`version ${version.min} or later of ${subject} not found; the latest is ${latest.version}`);
     }
-    const found = typeof version === "number" ? await versionOf(newestOf, version, signal) : newestOf;
-    if (schema.exact && definition !== undefined && !(await isOwn(schema, newestOf, found, signal))) {
-      throw new DanubeError("SCHEMA_MISMATCH", `version ${found.version} of ${subject} has a different definition`);
+    const selected = typeof version === "number" ? await getVersion(latest, version, signal) : latest;
+    if (schema.exact && definition !== undefined && !(await matchesVersion(schema, latest, selected, signal))) {
+      throw new DanubeError("SCHEMA_MISMATCH", `version ${selected.version} of ${subject} has a different definition`);
     }
-    return found;
+    return selected;
   }
 
-  async function isOwn(
-    schema: Named,
-    newestOf: RegisteredSchema,
-    found: ListedVersion,
+  async function matchesVersion(
+    schema: NamedSchema,
+    latest: RegisteredSchema,
+    candidate: ListedVersion,
     signal: AbortSignal,
   ): Promise<boolean> {
-    return found === newestOf
-      ? isSame(schema, newestOf.definition)
-      : (await sameAs(schema, [found], signal)) !== undefined;
+    return candidate === latest
+      ? isSame(schema, latest.definition)
+      : (await findEquivalent(schema, [candidate], signal)) !== undefined;
   }
 
   /** Returns the newest version that is equivalent to the schema. */
-  async function findOwn(
-    schema: Named,
-    newestOf: RegisteredSchema,
+  async function findMatchingVersion(
+    schema: NamedSchema,
+    latest: RegisteredSchema,
     signal: AbortSignal,
   ): Promise<ListedVersion | undefined> {
-    if (await isOwn(schema, newestOf, newestOf, signal)) {
-      return newestOf;
+    if (await matchesVersion(schema, latest, latest, signal)) {
+      return latest;
     }
-    const older = (await listed(newestOf, signal)).filter(({ version }) => version < newestOf.version);
-    return sameAs(schema, older, signal);
+    const older = (await listVersions(latest, signal)).filter(({ version }) => version < latest.version);
+    return findEquivalent(schema, older, signal);
   }
 
-  async function ownVersion(schema: Named, newestOf: RegisteredSchema, signal: AbortSignal): Promise<ListedVersion> {
+  async function selectMatchingOrLatest(
+    schema: NamedSchema,
+    latest: RegisteredSchema,
+    signal: AbortSignal,
+  ): Promise<ListedVersion> {
     const { subject } = schema;
-    const own = await findOwn(schema, newestOf, signal);
-    if (own) {
-      return own;
+    const match = await findMatchingVersion(schema, latest, signal);
+    if (match) {
+      return match;
     }
-    const message = `the definition does not match any registered version of ${subject}; to add it as a new version, set "register" to "evolve". ${difference(schema, newestOf)}`;
+    const message = `the definition does not match any registered version of ${subject}; to add it as a new version, set "register" to "evolve". ${describeDifference(schema, latest)}`;
     const details = { options: ["register"] };
     if (schema.exact) {
       throw withDetails(new DanubeError("SCHEMA_MISMATCH", message), details);
     }
     events.warn("SCHEMA_DIFFERS", message, details);
-    return newestOf;
+    return latest;
   }
 
-  async function resolve(schema: Named, signal: AbortSignal): Promise<ResolvedSchema> {
-    const { schemaId, version } = await find(schema, signal);
-    return { schemaId, version, reference: referenceTo(schema, version) };
+  async function resolve(schema: NamedSchema, signal: AbortSignal): Promise<ResolvedSchema> {
+    const { schemaId, version } = await selectVersion(schema, signal);
+    return { schemaId, version, reference: createReference(schema, version) };
   }
 
-  const isNamed = (schema: Schema<never, unknown>): schema is Named => schema.subject !== undefined;
+  const isNamed = (schema: Schema<never, unknown>): schema is NamedSchema => schema.subject !== undefined;
 
   return {
     async resolve(schema, signal) {
       if (!isNamed(schema)) {
         return undefined;
       }
-      const { subject, type, definition, version, register: registers, exact } = schema;
-      const key = JSON.stringify([changes, subject, type, definition, version, registers, exact]);
-      const resolving = flights(key, (abandoned) => resolve(schema, abandoned), signal);
+      const { subject, type, definition, version, register: registerMode, exact } = schema;
+      const key = JSON.stringify([writeCount, subject, type, definition, version, registerMode, exact]);
+      const resolving = resolveCalls(key, (sharedSignal) => resolve(schema, sharedSignal), signal);
       // On abort, report the error that was being retried.
       return resolving.catch((reason) => {
-        throw (signal.aborted && registry.trouble(subject)) || reason;
+        throw (signal.aborted && registry.lastError(subject)) || reason;
       });
     },
-    prefetch: (subject, signal) => void latest(subject, signal).catch(() => {}),
-    changed,
+    prefetch: (subject, signal) => void getLatest(subject, signal).catch(() => {}),
+    invalidate,
   };
 }
 
 /** Definitions that accept any value. They are registered for a new subject if the schema has no definition. */
 const emptyDefinitions: Partial<Record<SchemaType, string>> = { json_schema: "{}" };
 
-function isSame(schema: Named, registered: string): boolean {
-  return schema.isSame?.(registered) || sameDefinition(registered, schema.definition ?? "");
+function isSame(schema: NamedSchema, registered: string): boolean {
+  return schema.isSame?.(registered) || isSameDefinition(registered, schema.definition ?? "");
 }
 
-function checkType({ subject, type = "bytes" }: Named, registered: RegisteredSchema): void {
+function checkType({ subject, type = "bytes" }: NamedSchema, registered: RegisteredSchema): void {
   if (registered.type !== type) {
     throw new DanubeError(
       "SCHEMA_MISMATCH",
@@ -331,21 +336,21 @@ function checkType({ subject, type = "bytes" }: Named, registered: RegisteredSch
  * Builds the schema reference for CreateProducer. The broker acts only on the subject; the version fields are
  * informational.
  */
-function referenceTo({ subject, version }: Named, found: number): SchemaReference {
-  const latest = version === undefined || version === "latest";
-  return latest
+function createReference({ subject, version }: NamedSchema, resolvedVersion: number): SchemaReference {
+  const useLatest = version === undefined || version === "latest";
+  return useLatest
     ? { subject, useLatest: true }
     : typeof version === "number"
-      ? { subject, pinnedVersion: found }
+      ? { subject, pinnedVersion: resolvedVersion }
       : { subject, minVersion: version.min };
 }
 
-function notFound(message: string): DanubeError {
+function notFoundError(message: string): DanubeError {
   return new DanubeError("SCHEMA_NOT_FOUND", message);
 }
 
 /** Returns a handler that ignores errors with one of these codes and rethrows all others. */
-function unlessCode(...codes: DanubeErrorCode[]): (error: unknown) => undefined {
+function ignoreCodes(...codes: DanubeErrorCode[]): (error: unknown) => undefined {
   return (error) => {
     if (!isDanubeError(error) || !codes.includes(error.code)) {
       throw error;

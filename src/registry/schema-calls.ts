@@ -1,6 +1,6 @@
 import type { Schemas } from "./schemas.ts";
 
-const calls: Readonly<Record<keyof Schemas, true>> = {
+const methods: Readonly<Record<keyof Schemas, true>> = {
   register: true,
   get: true,
   latest: true,
@@ -17,8 +17,8 @@ const calls: Readonly<Record<keyof Schemas, true>> = {
 
 export type SchemasMethod = (...args: never[]) => Promise<unknown>;
 
-/** Builds a `danube.schemas` object, using `call` to create each method from its name. */
-export function schemasBy(call: (name: keyof Schemas) => SchemasMethod): Schemas {
-  const names = Object.keys(calls) as (keyof Schemas)[];
-  return Object.fromEntries(names.map((name) => [name, call(name)])) as unknown as Schemas;
+/** Builds a `danube.schemas` object, using `createMethod` to create each method from its name. */
+export function buildSchemas(createMethod: (name: keyof Schemas) => SchemasMethod): Schemas {
+  const names = Object.keys(methods) as (keyof Schemas)[];
+  return Object.fromEntries(names.map((name) => [name, createMethod(name)])) as unknown as Schemas;
 }

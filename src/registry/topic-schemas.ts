@@ -5,15 +5,15 @@ import {
 } from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
-import { atOwner } from "../cluster/routing/owner-retry.ts";
-import { findShape } from "../cluster/topics/find-layout.ts";
+import { retryOnOwner } from "../cluster/routing/owner-retry.ts";
+import { findLayout } from "../cluster/topics/find-layout.ts";
 import { partitionName } from "../cluster/topics/partition-layout.ts";
 import { topicNotFound } from "../errors.ts";
-import { jsonable } from "../lib/bigint-json.ts";
-import type { Limits, TopicSchema } from "../protocol/dialect.ts";
+import { makeSerializable } from "../lib/bigint-json.ts";
+import type { AbortableCallOptions, TopicSchema } from "../protocol/dialect.ts";
 import type { Protocol } from "../protocol/protocol.ts";
 import type { RpcMethod } from "../wire/rpc.ts";
-import { judgeRegistry, type TopicSchemaCall } from "./errors.ts";
+import { classifyRegistryError, type TopicSchemaCall } from "./errors.ts";
 import type { Registry } from "./registry.ts";
 import type { TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "./schemas.ts";
 
@@ -23,7 +23,7 @@ import type { TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "./s
  */
 export interface TopicSchemas {
   configure(topic: string, options: ValidationOptions & { subject: string }, signal: AbortSignal): Promise<void>;
-  validate(topic: string, options: ValidationOptions, signal: AbortSignal): Promise<void>;
+  setValidation(topic: string, options: ValidationOptions, signal: AbortSignal): Promise<void>;
   /** Returns a topic's schema settings. For a partitioned topic, returns the settings of the first partition. */
   config(topic: string, signal: AbortSignal): Promise<TopicSchemaConfig>;
   schemaOf(topic: string, signal: AbortSignal): Promise<TopicSchema | undefined>;
@@ -32,22 +32,26 @@ export interface TopicSchemas {
 export function createTopicSchemas(cluster: Cluster, registry: Registry, protocol: Protocol): TopicSchemas {
   const { brokers, attemptTimeoutMs: timeoutMs } = cluster;
 
-  function ask<T>(
+  function requestFromOwner<T>(
     name: TopicSchemaCall,
     topic: string,
     call: (target: Target) => Promise<T>,
     signal: AbortSignal,
   ): Promise<T> {
-    return atOwner(cluster, {
+    return retryOnOwner(cluster, {
       topic,
       signal,
       call: ({ target }) => call(target),
-      judge: (reason, owner) => judgeRegistry(owner ? name : "TopicLookup", reason, topic),
+      classify: (reason, owner) => classifyRegistryError(owner ? name : "TopicLookup", reason, topic),
     });
   }
 
   /** Reads the schema of a topic from a broker that has a registry. */
-  async function registered(target: Target, topicName: string, limits: Limits): Promise<TopicSchema | undefined> {
+  async function getRegisteredSchema(
+    target: Target,
+    topicName: string,
+    limits: AbortableCallOptions,
+  ): Promise<TopicSchema | undefined> {
     const { schemaSubject } = await brokers.unary(target, getTopicSchemaConfig, { topicName }, limits);
     if (schemaSubject === "") {
       return undefined;
@@ -63,61 +67,68 @@ export function createTopicSchemas(cluster: Cluster, registry: Registry, protoco
     signal: AbortSignal,
   ): Promise<O> {
     const call = (target: Target) => brokers.unary(target, rpc, request, { timeoutMs, signal });
-    return ask(rpc.name as TopicSchemaCall, topicName, call, signal);
+    return requestFromOwner(rpc.name as TopicSchemaCall, topicName, call, signal);
   }
 
   /** Returns the topic name, or the partition names of a partitioned topic. */
-  async function namesOf(topic: string, signal: AbortSignal): Promise<string[]> {
-    const shape = await findShape(cluster, topic, signal);
-    if (shape.kind === "none") {
+  async function resolveTopicNames(topic: string, signal: AbortSignal): Promise<string[]> {
+    const layout = await findLayout(cluster, topic, signal);
+    if (layout.kind === "none") {
       throw topicNotFound(topic);
     }
-    return shape.kind === "plain"
+    return layout.kind === "plain"
       ? [topic]
-      : Array.from({ length: shape.partitions }, (_, i) => partitionName(topic, i));
+      : Array.from({ length: layout.partitions }, (_, i) => partitionName(topic, i));
   }
 
-  const words = ({ policy, payloadValidation = false }: ValidationOptions) => ({
+  const toValidationFields = ({ policy, payloadValidation = false }: ValidationOptions) => ({
     validationPolicy: policy,
     enablePayloadValidation: payloadValidation,
   });
 
   return {
     async configure(topic, options, signal) {
-      const request = { schemaSubject: options.subject, ...words(options) };
-      const names = await namesOf(topic, signal);
+      const request = { schemaSubject: options.subject, ...toValidationFields(options) };
+      const names = await resolveTopicNames(topic, signal);
       // Check the subject first to fail fast. A "not found" error from the topic's owner would be retried, because a
       // new subject may still be propagating.
       await registry.latest(options.subject, signal);
       const rpc = configureTopicSchema;
       await Promise.all(names.map((topicName) => callOwner(rpc, topicName, { topicName, ...request }, signal)));
     },
-    async validate(topic, options, signal) {
-      const names = await namesOf(topic, signal);
+    async setValidation(topic, options, signal) {
+      const names = await resolveTopicNames(topic, signal);
       const rpc = updateTopicValidationPolicy;
-      await Promise.all(names.map((topicName) => callOwner(rpc, topicName, { topicName, ...words(options) }, signal)));
+      await Promise.all(
+        names.map((topicName) => callOwner(rpc, topicName, { topicName, ...toValidationFields(options) }, signal)),
+      );
     },
     async schemaOf(topic, signal) {
-      const [topicName = topic] = await namesOf(topic, signal);
+      const [topicName = topic] = await resolveTopicNames(topic, signal);
       const limits = { timeoutMs, signal };
       const call = (target: Target) =>
-        protocol.speak(target, ({ topicSchema = registered }) => topicSchema(target, topicName, limits), signal, {
-          proves: false,
-        });
-      return ask("GetTopicSchemaConfig", topicName, call, signal);
+        protocol.withDialect(
+          target,
+          ({ topicSchema = getRegisteredSchema }) => topicSchema(target, topicName, limits),
+          signal,
+          {
+            proves: false,
+          },
+        );
+      return requestFromOwner("GetTopicSchemaConfig", topicName, call, signal);
     },
     async config(topic, signal) {
-      const [topicName = topic] = await namesOf(topic, signal);
-      const answer = await callOwner(getTopicSchemaConfig, topicName, { topicName }, signal);
-      const subject = answer.schemaSubject || undefined;
+      const [topicName = topic] = await resolveTopicNames(topic, signal);
+      const response = await callOwner(getTopicSchemaConfig, topicName, { topicName }, signal);
+      const subject = response.schemaSubject || undefined;
       // Brokers 0.15.1 and earlier fail to look up the schema ID, and return 0.
-      const known = answer.schemaId !== 0n || subject === undefined;
-      const schemaId = known ? answer.schemaId : (await registry.latest(subject, signal)).schemaId;
-      return jsonable({
+      const hasSchemaId = response.schemaId !== 0n || subject === undefined;
+      const schemaId = hasSchemaId ? response.schemaId : (await registry.latest(subject, signal)).schemaId;
+      return makeSerializable({
         subject,
         schemaId: subject === undefined ? undefined : schemaId,
-        policy: answer.validationPolicy as ValidationPolicy,
-        payloadValidation: answer.enablePayloadValidation,
+        policy: response.validationPolicy as ValidationPolicy,
+        payloadValidation: response.enablePayloadValidation,
       });
     },
   };

@@ -1,16 +1,16 @@
 import { cancelTaskTree } from "../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { withinTime } from "../cluster/errors/operation-timeout.ts";
-import { askOwner, type NewFeature } from "../cluster/routing/admin-query.ts";
-import { findShape } from "../cluster/topics/find-layout.ts";
-import { namesAtBrokers } from "../cluster/topics/partition-layout.ts";
+import { runWithTimeout } from "../cluster/errors/operation-timeout.ts";
+import { type FeatureRequirement, queryOwner } from "../cluster/routing/admin-query.ts";
+import { findLayout } from "../cluster/topics/find-layout.ts";
+import { brokerTopicNames } from "../cluster/topics/partition-layout.ts";
 import { checkTopic } from "../cluster/topics/topic-name.ts";
 import type { ClientContext } from "../context.ts";
 import { DanubeError } from "../errors.ts";
 import { checkOptions } from "../lib/check.ts";
 import { taskId } from "../producer/task-attributes.ts";
-import { unlessBlocked } from "../protocol/blocked-dispatcher.ts";
-import { noteCancelled } from "../protocol/canceled-tasks.ts";
+import { runUnlessBlocked } from "../protocol/blocked-dispatcher.ts";
+import { recordCanceled } from "../protocol/canceled-tasks.ts";
 
 /** Options for `cancel`. */
 export interface CancelOptions {
@@ -20,10 +20,10 @@ export interface CancelOptions {
   task: string;
 }
 
-const feature: NewFeature = {
+const feature: FeatureRequirement = {
   name: "cancel()",
   permission: "Consume",
-  instead: 'alternatively, set "ttlMs" to limit how long messages stay queued',
+  alternative: 'alternatively, set "ttlMs" to limit how long messages stay queued',
 };
 
 /** See `Danube.cancel`. Resolves with the ID of the task. */
@@ -40,18 +40,18 @@ export async function cancel(
   for (const topic of topics) {
     checkTopic(topic);
   }
-  await withinTime(cluster, { name: feature.name, timeoutMs: defaults.sendTimeoutMs, closing }, async (signal) => {
-    const all = topics.map(async (name) => {
-      const shape = await findShape(cluster, name, signal);
-      if (shape.kind === "none") {
+  await runWithTimeout(cluster, { name: feature.name, timeoutMs: defaults.sendTimeoutMs, closing }, async (signal) => {
+    const cancellations = topics.map(async (name) => {
+      const layout = await findLayout(cluster, name, signal);
+      if (layout.kind === "none") {
         throw new DanubeError("TOPIC_NOT_FOUND", `topic ${name} not found`);
       }
-      const parts = namesAtBrokers(name, shape.kind === "plain" ? 0 : shape.partitions);
-      await Promise.all(parts.map((topic) => cancelAt(cluster, topic, task, signal)));
+      const partitionNames = brokerTopicNames(name, layout.kind === "plain" ? 0 : layout.partitions);
+      await Promise.all(partitionNames.map((topic) => cancelInPartition(cluster, topic, task, signal)));
     });
     // A failure on one topic must not prevent cancellation on the others.
-    await Promise.allSettled(all);
-    await Promise.all(all);
+    await Promise.allSettled(cancellations);
+    await Promise.all(cancellations);
   });
   return task;
 }
@@ -60,11 +60,11 @@ export async function cancel(
  * Cancels a task in one topic or partition. The broker records the cancellation first, so queued messages are skipped
  * even if a subscription is blocked.
  */
-async function cancelAt(cluster: Cluster, topic: string, task: string, signal: AbortSignal): Promise<void> {
-  noteCancelled(topic, task);
-  const response = await askOwner(cluster, feature, topic, signal, (ask, target) =>
-    unlessBlocked(cluster, { target, topic, signal }, ({ timeoutMs }) =>
-      ask(cancelTaskTree, { topicName: topic, rootMsgId: task }, timeoutMs),
+async function cancelInPartition(cluster: Cluster, topic: string, task: string, signal: AbortSignal): Promise<void> {
+  recordCanceled(topic, task);
+  const response = await queryOwner(cluster, feature, topic, signal, (query, target) =>
+    runUnlessBlocked(cluster, { target, topic, signal }, ({ timeoutMs }) =>
+      query(cancelTaskTree, { topicName: topic, rootMsgId: task }, timeoutMs),
     ),
   );
   if (response === "blocked") {

@@ -1,13 +1,13 @@
-import { withinTime } from "../cluster/errors/operation-timeout.ts";
-import { findShape } from "../cluster/topics/find-layout.ts";
+import { runWithTimeout } from "../cluster/errors/operation-timeout.ts";
+import { findLayout } from "../cluster/topics/find-layout.ts";
 import { checkTopic } from "../cluster/topics/topic-name.ts";
 import { checkDecoder } from "../consumer/decoding/payload-decoder.ts";
-import { bytesOf } from "../consumer/jobs/payload.ts";
+import { encodeContents } from "../consumer/jobs/payload.ts";
 import type { Subscribe } from "../consumer/subscription.ts";
 import type { ClientContext } from "../context.ts";
 import { closedError } from "../errors.ts";
 import { checkNonEmptyString, checkOptions } from "../lib/check.ts";
-import { forPurpose } from "../producer/setup/purpose.ts";
+import { withPurpose } from "../producer/setup/purpose.ts";
 import type { CreateProducer, Producer } from "../producer/types.ts";
 import { prepare } from "../schema/encode.ts";
 import type { Schema } from "../schema/schema.ts";
@@ -15,24 +15,27 @@ import { ReplyInbox } from "./reply-inbox.ts";
 import { type RequestRoute, request } from "./request.ts";
 import type { Requester, RequesterOptions } from "./types.ts";
 
-const anyValue: Schema<unknown, unknown> = { subject: undefined, encode: (value) => bytesOf("request", value) };
+const defaultSchema: Schema<unknown, unknown> = {
+  subject: undefined,
+  encode: (value) => encodeContents("request", value),
+};
 
 /**
  * Chooses the reply topic. Clusters look up topic owners by substring, so the names of the request topic and the reply
  * topic must not contain each other.
  */
-function replyTopicOf({ topic, replyTopic }: Pick<RequesterOptions, "topic" | "replyTopic">): string {
-  const usual = ["_replies", "0-replies"].map((name) => `/${topic.split("/")[1]}/${name}`);
-  const found = (replyTopic === undefined ? usual : [replyTopic]).find((name) => {
+function chooseReplyTopic({ topic, replyTopic }: Pick<RequesterOptions, "topic" | "replyTopic">): string {
+  const defaultTopics = ["_replies", "0-replies"].map((name) => `/${topic.split("/")[1]}/${name}`);
+  const selected = (replyTopic === undefined ? defaultTopics : [replyTopic]).find((name) => {
     checkTopic(name);
     return !name.includes(topic) && !topic.includes(name);
   });
-  if (!found) {
+  if (!selected) {
     throw new TypeError(
       `"replyTopic" must not contain or be a substring of ${topic}: a cluster may confuse the topics`,
     );
   }
-  return found;
+  return selected;
 }
 
 /** The requesters of one client. */
@@ -55,17 +58,17 @@ export function createRequesters(
 ): Requesters {
   const { cluster, closing } = client;
   const inboxes = new Map<string, ReplyInbox>();
-  const open = new Set<() => Promise<void>>();
+  const closeCallbacks = new Set<() => Promise<void>>();
   let inboxesClosed: Promise<unknown> = Promise.resolve();
-  let ownName: string | undefined;
+  let defaultSubscription: string | undefined;
   let isClosing = false;
 
-  async function producerOf<T>(topic: string, schema: Schema<T, unknown>): Promise<Producer<T>> {
+  async function createRequestProducer<T>(topic: string, schema: Schema<T, unknown>): Promise<Producer<T>> {
     const limits = { name: `createRequester for ${topic}`, timeoutMs: client.options.createTimeoutMs, closing };
-    const { kind } = await withinTime(cluster, limits, (signal) => findShape(cluster, topic, signal));
+    const { kind } = await runWithTimeout(cluster, limits, (signal) => findLayout(cluster, topic, signal));
     const dispatch = kind === "none" ? "reliable" : undefined;
     // With `deduplicate`, a resent request keeps its ID, so the service can discard the duplicate.
-    return createProducer({ topic, schema, order: "none", dispatch, deduplicate: true, ...forPurpose("requests") });
+    return createProducer({ topic, schema, order: "none", dispatch, deduplicate: true, ...withPurpose("requests") });
   }
 
   async function createRequester<T, R>(options: RequesterOptions<T, R>): Promise<Requester<T, R>> {
@@ -76,37 +79,37 @@ export function createRequesters(
       "replyTopic",
       "replySubscription",
     ]);
-    ownName ??= `requester-${crypto.randomUUID()}`;
-    const { topic, schema = anyValue, replySchema, replySubscription = ownName } = options;
+    defaultSubscription ??= `requester-${crypto.randomUUID()}`;
+    const { topic, schema = defaultSchema, replySchema, replySubscription = defaultSubscription } = options;
     checkTopic(topic);
     checkNonEmptyString("replySubscription", replySubscription);
-    const replyTopic = replyTopicOf(options);
+    const replyTopic = chooseReplyTopic(options);
     if (replySchema !== undefined) {
       checkDecoder(replySchema, "replySchema");
       await prepare(replySchema);
     }
-    const producer = await producerOf<T>(topic, schema);
+    const producer = await createRequestProducer<T>(topic, schema);
     const key = `${replyTopic} ${replySubscription}`;
     const inboxOptions = {
       topic: replyTopic,
       subscription: replySubscription,
-      isNamed: replySubscription !== ownName,
+      hasCustomName: replySubscription !== defaultSubscription,
       hasCustomTopic: options.replyTopic !== undefined,
-      before: inboxesClosed,
+      previousClosed: inboxesClosed,
     };
     const inbox = inboxes.get(key) ?? new ReplyInbox(cluster, subscribe, inboxOptions);
     inboxes.set(key, inbox);
-    inbox.users++;
+    inbox.refCount++;
     const closed = new AbortController();
 
     async function close(): Promise<void> {
-      if (!closed.signal.aborted && --inbox.users === 0) {
+      if (!closed.signal.aborted && --inbox.refCount === 0) {
         inboxes.delete(key);
         inboxesClosed = inboxesClosed.then(() => inbox.close());
       }
       closed.abort();
       await Promise.all([producer.close({ timeoutMs: 0 }), inboxesClosed]);
-      open.delete(close);
+      closeCallbacks.delete(close);
     }
 
     try {
@@ -118,11 +121,11 @@ export function createRequesters(
       await close();
       throw error;
     }
-    open.add(close);
-    const warned = replySchema?.warning?.(replySchema as Schema<never, R>, (code, text) =>
+    closeCallbacks.add(close);
+    const schemaWithWarnings = replySchema?.warning?.(replySchema as Schema<never, R>, (code, text) =>
       cluster.events.warn(code, `a reply from ${topic} ${text}`),
     );
-    const { decode } = warned ?? replySchema ?? {};
+    const { decode } = schemaWithWarnings ?? replySchema ?? {};
     const route = {
       producer,
       inbox,
@@ -132,7 +135,11 @@ export function createRequesters(
       decode,
       closed: closed.signal,
     } as RequestRoute<T, R>;
-    return { request: (payload, given) => request(route, payload, given), close, [Symbol.asyncDispose]: close };
+    return {
+      request: (payload, requestOptions) => request(route, payload, requestOptions),
+      close,
+      [Symbol.asyncDispose]: close,
+    };
   }
 
   return {
@@ -144,7 +151,7 @@ export function createRequesters(
     },
     close() {
       isClosing = true;
-      return open.size > 0 ? Promise.all([...open].map((close) => close())) : undefined;
+      return closeCallbacks.size > 0 ? Promise.all([...closeCallbacks].map((close) => close())) : undefined;
     },
   };
 }

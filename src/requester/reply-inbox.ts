@@ -15,8 +15,8 @@ interface PendingRequest {
   readonly topic: string;
   /** The task IDs that `cancel` matches against. */
   readonly tasks: readonly string[];
-  answer(reply: Message): void;
-  fail(error: unknown): void;
+  resolve(reply: Message): void;
+  reject(error: unknown): void;
 }
 
 interface InboxOptions {
@@ -26,11 +26,11 @@ interface InboxOptions {
    * Whether the application chose the subscription name. If it did, the inbox does not create extra subscriptions to
    * skip a backlog.
    */
-  readonly isNamed: boolean;
+  readonly hasCustomName: boolean;
   /** Whether the application has set `replyTopic`. */
   readonly hasCustomTopic: boolean;
   /** Settles when a previous inbox with the same name has closed and deleted its subscription. */
-  readonly before: Promise<unknown>;
+  readonly previousClosed: Promise<unknown>;
 }
 
 /** A subscription to the reply topic. */
@@ -44,7 +44,7 @@ interface ReplyReader {
 /** A client's subscription to a reply topic, and its pending requests by correlation ID. */
 export class ReplyInbox {
   /** Number of requesters that use this inbox. */
-  users = 0;
+  refCount = 0;
   /** Number of replies received that matched no pending request of this client. */
   foreignReplies = 0;
   readonly opened: Promise<Subscription>;
@@ -62,7 +62,7 @@ export class ReplyInbox {
   #maySkip: boolean;
   #failure: unknown;
   /** Why the subscription was last replaced after a failover. */
-  #stranded: DanubeError | undefined;
+  #strandedError: DanubeError | undefined;
   /** When that replacement opened. */
   #replacedAt = 0;
 
@@ -70,8 +70,8 @@ export class ReplyInbox {
     this.#cluster = cluster;
     this.#subscribe = subscribe;
     this.#options = options;
-    this.#maySkip = !options.isNamed;
-    this.#current = this.#read(options.before.then(() => this.#open(options.subscription)));
+    this.#maySkip = !options.hasCustomName;
+    this.#current = this.#startReader(options.previousClosed.then(() => this.#open(options.subscription)));
     this.opened = this.#current.opened;
   }
 
@@ -90,18 +90,18 @@ export class ReplyInbox {
   }
 
   /** Passes replies to their requests. */
-  #read(opened: Promise<Subscription>): ReplyReader {
+  #startReader(opened: Promise<Subscription>): ReplyReader {
     const reader: ReplyReader = { opened, lag: new ReplyLag() };
-    const take = (reply: Message) => {
+    const handleReply = (reply: Message) => {
       const request = this.#pending.get(reply.attributes[attribute.correlation] ?? "");
       reader.lag.onReply(reply.publishedAt, request !== undefined);
       this.foreignReplies += request ? 0 : 1;
-      request?.answer(reply);
+      request?.resolve(reply);
     };
     opened
       .then((subscription) => {
         reader.subscription = subscription;
-        return subscription.run(take);
+        return subscription.run(handleReply);
       })
       .catch((error) => this.#onFailure(reader, error));
     return reader;
@@ -115,13 +115,13 @@ export class ReplyInbox {
     if (detailsOf(error).isStranded && !this.#closing.signal.aborted) {
       // The subscription's pending acknowledgements target a broker that has failed, so do not wait for them.
       reader.opened.then(({ close }) => close({ timeoutMs: 0 })).catch(() => {});
-      this.#stranded = error as DanubeError;
-      this.#current = this.#read(this.#open().finally(() => (this.#replacedAt = now())));
+      this.#strandedError = error as DanubeError;
+      this.#current = this.#startReader(this.#open().finally(() => (this.#replacedAt = now())));
       return;
     }
     this.#failure = error;
     for (const request of this.#pending.values()) {
-      request.fail(error);
+      request.reject(error);
     }
   }
 
@@ -134,8 +134,8 @@ export class ReplyInbox {
       this.#onBehind();
     }
     this.#pending.set(id, request);
-    const turn = this.#slots.acquire(request.topic, id);
-    return this.#skipping ? Promise.all([turn, this.#skipping]) : turn;
+    const slotReady = this.#slots.acquire(request.topic, id);
+    return this.#skipping ? Promise.all([slotReady, this.#skipping]) : slotReady;
   }
 
   delete(id: string): void {
@@ -152,7 +152,7 @@ export class ReplyInbox {
     for (const request of this.#pending.values()) {
       if (request.tasks.includes(task)) {
         const message = `the request to ${request.topic} was cancelled because its task was cancelled`;
-        request.fail(new DanubeError("CANCELED", message));
+        request.reject(new DanubeError("CANCELED", message));
       }
     }
   }
@@ -160,25 +160,29 @@ export class ReplyInbox {
   /** Returns the reason why replies cannot arrive now, if there is one. */
   outage(): DanubeError | undefined {
     const { subscription } = this.#current;
-    return subscription ? subscription.status().partitions.find(({ error }) => error)?.error : this.#stranded;
+    return subscription ? subscription.status().partitions.find(({ error }) => error)?.error : this.#strandedError;
   }
 
   /** Returns the reason why the subscription was replaced after `time`, which skips the earlier replies. */
   replacedAfter(time: number): DanubeError | undefined {
-    return this.#replacedAt > time ? this.#stranded : undefined;
+    return this.#replacedAt > time ? this.#strandedError : undefined;
   }
 
   /**
    * Whether replies for other clients may have delayed or displaced this client's replies.
    *
-   * @param before The value of `foreignReplies` when the request started.
+   * @param initialForeignReplies The value of `foreignReplies` when the request started.
    */
-  isCrowded(before: number): boolean {
-    return this.#current.lag.isBehind() || this.#previous !== undefined || this.foreignReplies - before >= maxBacklog;
+  isCongested(initialForeignReplies: number): boolean {
+    return (
+      this.#current.lag.isBehind() ||
+      this.#previous !== undefined ||
+      this.foreignReplies - initialForeignReplies >= maxBacklog
+    );
   }
 
   /** Returns the fix for a crowded reply topic. */
-  crowdingAdvice(): string {
+  congestionAdvice(): string {
     return this.#options.hasCustomTopic
       ? "do not share this reply topic between clients"
       : 'set a dedicated "replyTopic"';
@@ -186,7 +190,7 @@ export class ReplyInbox {
 
   #onBehind(): void {
     const problem = `this client is lagging on reply topic ${this.#options.topic} because it also receives replies for other clients`;
-    this.#cluster.events.warn("REPLIES_BEHIND", `${problem}; ${this.crowdingAdvice()}`);
+    this.#cluster.events.warn("REPLIES_BEHIND", `${problem}; ${this.congestionAdvice()}`);
     if (this.#maySkip && !this.#previous && !this.#skipping) {
       this.#skipping = this.#skipBacklog().finally(() => (this.#skipping = undefined));
     }
@@ -194,7 +198,7 @@ export class ReplyInbox {
 
   /** Skips the backlog by switching to a new subscription, which starts at the end of the topic. */
   async #skipBacklog(): Promise<void> {
-    const earlier = [...this.#pending.keys()];
+    const pendingIds = [...this.#pending.keys()];
     const opening = this.#open();
     try {
       await opening;
@@ -202,8 +206,8 @@ export class ReplyInbox {
       this.#maySkip = false;
       return;
     }
-    this.#previous = { reader: this.#current, requests: new Set(earlier.filter((id) => this.#pending.has(id))) };
-    this.#current = this.#read(opening);
+    this.#previous = { reader: this.#current, requests: new Set(pendingIds.filter((id) => this.#pending.has(id))) };
+    this.#current = this.#startReader(opening);
     this.#removePreviousIfUnused();
   }
 
@@ -252,11 +256,11 @@ class ReplyLag {
   #lagMs = 0;
   #readAt = 0;
 
-  onReply(publishedAt: Date, isOwn: boolean): void {
+  onReply(publishedAt: Date, isExpected: boolean): void {
     const ageMs = Date.now() - publishedAt.getTime();
     this.#baselineMs = Math.min(this.#baselineMs, ageMs);
     this.#lagMs = ageMs - this.#baselineMs;
-    this.#streak = isOwn ? 0 : this.#streak + 1;
+    this.#streak = isExpected ? 0 : this.#streak + 1;
     this.#readAt = now();
   }
 

@@ -3,13 +3,13 @@
 // reserve capacity for requests to other services.
 
 /**
- * Concurrency tiers. A request may start if, in any tier, its topic has fewer than `ofTopic` requests in flight and all
+ * Concurrency tiers. A request may start if, in any tier, its topic has fewer than `perTopic` requests in flight and all
  * topics together have fewer than `total`.
  */
 const tiers = [
-  { ofTopic: 200, total: 200 },
-  { ofTopic: 50, total: 250 },
-  { ofTopic: 5, total: Number.POSITIVE_INFINITY },
+  { perTopic: 200, total: 200 },
+  { perTopic: 50, total: 250 },
+  { perTopic: 5, total: Number.POSITIVE_INFINITY },
 ] as const;
 
 interface TopicSlots {
@@ -27,7 +27,7 @@ export class RequestSlots {
   acquire(topic: string, id: string): Promise<void> | undefined {
     const slots = this.#topics.get(topic) ?? { inFlight: new Set<string>(), waiting: new Map<string, () => void>() };
     this.#topics.set(topic, slots);
-    if (!this.#hasRoom(slots)) {
+    if (!this.#hasCapacity(slots)) {
       return new Promise((start) => slots.waiting.set(id, start));
     }
     this.#occupy(slots, id);
@@ -44,22 +44,22 @@ export class RequestSlots {
     if (slots.inFlight.size + slots.waiting.size === 0) {
       this.#topics.delete(topic);
     }
-    const waiting = [...this.#topics.values()].filter((one) => one.waiting.size > 0);
+    const waiting = [...this.#topics.values()].filter((topicSlots) => topicSlots.waiting.size > 0);
     // Serve the topic with the fewest in-flight requests first.
-    for (const one of waiting.sort((a, b) => a.inFlight.size - b.inFlight.size)) {
-      for (const [next, start] of one.waiting) {
-        if (!this.#hasRoom(one)) {
+    for (const topicSlots of waiting.sort((a, b) => a.inFlight.size - b.inFlight.size)) {
+      for (const [nextId, start] of topicSlots.waiting) {
+        if (!this.#hasCapacity(topicSlots)) {
           break;
         }
-        one.waiting.delete(next);
-        this.#occupy(one, next);
+        topicSlots.waiting.delete(nextId);
+        this.#occupy(topicSlots, nextId);
         start();
       }
     }
   }
 
-  #hasRoom({ inFlight }: TopicSlots): boolean {
-    return tiers.some(({ ofTopic, total }) => inFlight.size < ofTopic && this.#total < total);
+  #hasCapacity({ inFlight }: TopicSlots): boolean {
+    return tiers.some(({ perTopic, total }) => inFlight.size < perTopic && this.#total < total);
   }
 
   #occupy({ inFlight }: TopicSlots, id: string): void {

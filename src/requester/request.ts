@@ -1,4 +1,4 @@
-import { tokenTimeout } from "../cluster/auth/token-failure.ts";
+import { tokenTimeoutError } from "../cluster/auth/token-failure.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Message } from "../consumer/message.ts";
 import { closedError, DanubeError } from "../errors.ts";
@@ -8,7 +8,7 @@ import { checkOptions } from "../lib/check.ts";
 import { now } from "../lib/time.ts";
 import { expireAfter } from "../lib/timeout.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import { givenAttributes } from "../producer/diagnostics/forwarded-attributes.ts";
+import { resolveAttributes } from "../producer/diagnostics/forwarded-attributes.ts";
 import { checkSendOptions, type SendOptions } from "../producer/options.ts";
 import { withTaskAttributes } from "../producer/task-attributes.ts";
 import type { Producer } from "../producer/types.ts";
@@ -54,7 +54,7 @@ export async function request<T, R>(
   const startedAt = now();
   const deadline = Date.now() + timeoutMs;
   const attributes = {
-    ...(options.attributes && inherited(options, events)),
+    ...(options.attributes && filterAttributes(options, events)),
     ...withTaskAttributes(undefined, options),
     [attribute.correlation]: id,
     [attribute.replyTo]: replyTopic,
@@ -62,64 +62,68 @@ export async function request<T, R>(
     [attribute.acceptsError]: "1",
   };
   const foreignReplies = inbox.foreignReplies;
-  const stops: ((() => void) | undefined)[] = [];
-  let isOver = false;
+  const cleanups: ((() => void) | undefined)[] = [];
+  let isSettled = false;
   let stage: "waiting" | "sending" | "published" = "waiting";
 
-  async function send(turn: Promise<unknown> | undefined): Promise<void> {
-    if (turn) {
-      await turn;
+  async function send(slotReady: Promise<unknown> | undefined): Promise<void> {
+    if (slotReady) {
+      await slotReady;
     }
-    if (isOver) {
+    if (isSettled) {
       return;
     }
     stage = "sending";
-    const leftMs = Math.max(1, deadline - Date.now());
-    await producer.send(payload, { attributes, controlAttributes: "keep", key, signal, timeoutMs: leftMs });
+    const remainingMs = Math.max(1, deadline - Date.now());
+    await producer.send(payload, { attributes, controlAttributes: "keep", key, signal, timeoutMs: remainingMs });
     stage = "published";
   }
 
-  function timedOut(): DanubeError {
-    const what = `no reply from ${topic} within ${timeoutMs} ms`;
+  function createTimeoutError(): DanubeError {
+    const summary = `no reply from ${topic} within ${timeoutMs} ms`;
     const tokenFailure = route.tokenOutage()?.error;
     if (tokenFailure && stage !== "published") {
-      return tokenTimeout(what, tokenFailure);
+      return tokenTimeoutError(summary, tokenFailure);
     }
     const reasons = {
       waiting: "the request was still queued behind other requests",
       sending: "no broker acknowledged the request",
-      published: inbox.isCrowded(foreignReplies)
-        ? `the request was published, but its reply may be queued behind replies for other clients in ${replyTopic}; ${inbox.crowdingAdvice()}`
+      published: inbox.isCongested(foreignReplies)
+        ? `the request was published, but its reply may be queued behind replies for other clients in ${replyTopic}; ${inbox.congestionAdvice()}`
         : "the request was published; check that a consumer is running and calls message.reply()",
     };
     const cause = inbox.outage();
     if (cause) {
       const progress = stage === "published" ? "the request was published, but" : `${reasons[stage]}, and`;
       const problem = `this client is not receiving from the reply topic ${replyTopic}: ${cause.message}`;
-      return new DanubeError("TIMEOUT", `${what}: ${progress} ${problem}`, { cause });
+      return new DanubeError("TIMEOUT", `${summary}: ${progress} ${problem}`, { cause });
     }
     const replacement = stage === "published" && inbox.replacedAfter(startedAt);
     if (replacement) {
       const problem = `its reply may have been lost in a failover of the reply topic ${replyTopic}`;
-      return new DanubeError("TIMEOUT", `${what}: the request was published, but ${problem}`, { cause: replacement });
+      return new DanubeError("TIMEOUT", `${summary}: the request was published, but ${problem}`, {
+        cause: replacement,
+      });
     }
-    return new DanubeError("TIMEOUT", `${what}: ${reasons[stage]}`);
+    return new DanubeError("TIMEOUT", `${summary}: ${reasons[stage]}`);
   }
 
   try {
-    const reply = await new Promise<Message>((answer, fail) => {
-      stops.push(
-        onAbort(closed, () => fail(closedError(`the requester of ${topic}`))),
-        onAbort(signal, () => fail(new DanubeError("CANCELED", "the request was aborted", { cause: signal?.reason }))),
-        expireAfter(() => fail(timedOut()), timeoutMs),
+    const reply = await new Promise<Message>((resolve, reject) => {
+      cleanups.push(
+        onAbort(closed, () => reject(closedError(`the requester of ${topic}`))),
+        onAbort(signal, () =>
+          reject(new DanubeError("CANCELED", "the request was aborted", { cause: signal?.reason })),
+        ),
+        expireAfter(() => reject(createTimeoutError()), timeoutMs),
       );
-      send(inbox.add(id, { topic, tasks: tasksOf(attributes), answer, fail })).catch(fail);
+      send(inbox.add(id, { topic, tasks: tasksOf(attributes), resolve, reject })).catch(reject);
     });
-    return replyOf(route, reply);
+    return decodeReply(route, reply);
   } finally {
-    isOver = true;
-    for (const stop of stops) {
-      stop?.();
+    isSettled = true;
+    for (const cleanup of cleanups) {
+      cleanup?.();
     }
     inbox.delete(id);
   }
@@ -129,12 +133,12 @@ export async function request<T, R>(
  * Filters the caller's attributes. A request sets its own deadline and reply address, so only a forwarded task
  * attribute triggers a warning.
  */
-function inherited(options: RequestOptions, events: EventLog): SendOptions["attributes"] {
+function filterAttributes(options: RequestOptions, events: EventLog): SendOptions["attributes"] {
   const { [attribute.deadline]: _, [attribute.replyTo]: __, ...attributes } = options.attributes ?? {};
-  return givenAttributes({ ...options, attributes }, events);
+  return resolveAttributes({ ...options, attributes }, events);
 }
 
-function replyOf<T, R>(
+function decodeReply<T, R>(
   { producer: { topic }, decode }: RequestRoute<T, R>,
   { attributes, bytes, text, json }: Message,
 ): Reply<R> {

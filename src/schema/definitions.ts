@@ -7,23 +7,23 @@ const decoder = /* @__PURE__ */ new TextDecoder();
  * Extracts the registered definition from the internal record that a broker returns. Returns `""` for schema types that
  * have no definition. A response that is not such a record is returned unchanged.
  */
-export function unwrapDefinition(answer: Uint8Array): string {
-  const text = decoder.decode(answer);
-  const parsed = parse(text);
+export function unwrapDefinition(response: Uint8Array): string {
+  const text = decoder.decode(response);
+  const parsed = tryParseJson(text);
   if (parsed === "Bytes" || parsed === "String" || parsed === "Number") {
     return "";
   }
-  const record = recordIn(parsed);
+  const record = extractRawDefinition(parsed);
   return record === undefined ? text : record;
 }
 
-function recordIn(parsed: unknown): string | undefined {
+function extractRawDefinition(parsed: unknown): string | undefined {
   if (typeof parsed !== "object" || parsed === null) {
     return undefined;
   }
-  const [[kind, record] = [], ...others] = Object.entries(parsed) as [string, unknown][];
+  const [[kind, record] = [], ...rest] = Object.entries(parsed) as [string, unknown][];
   const field = kind === "Avro" || kind === "JsonSchema" ? "raw_schema" : kind === "Protobuf" ? "raw_proto" : undefined;
-  if (field === undefined || others.length > 0 || typeof record !== "object" || record === null) {
+  if (field === undefined || rest.length > 0 || typeof record !== "object" || record === null) {
     return undefined;
   }
   const raw = (record as Record<string, unknown>)[field];
@@ -34,35 +34,35 @@ function recordIn(parsed: unknown): string | undefined {
  * For an `isSame` function, the equivalent definition that earlier releases registered. A client that may not read
  * definitions finds that version by its fingerprint.
  */
-export const earlierDefinitions: WeakMap<object, string> = /* @__PURE__ */ new WeakMap();
+export const legacyDefinitions: WeakMap<object, string> = /* @__PURE__ */ new WeakMap();
 
 /** Whether two definitions are equal. For JSON, whitespace and member order are ignored. */
-export function sameDefinition(a: string, b: string): boolean {
-  return a === b || canonical(a) === canonical(b);
+export function isSameDefinition(a: string, b: string): boolean {
+  return a === b || canonicalize(a) === canonicalize(b);
 }
 
-function canonical(definition: string): string {
-  const parsed = parse(definition);
+function canonicalize(definition: string): string {
+  const parsed = tryParseJson(definition);
   try {
-    return parsed === undefined ? definition : JSON.stringify(sorted(parsed));
+    return parsed === undefined ? definition : JSON.stringify(sortKeys(parsed));
   } catch {
     // The nesting overflowed the stack.
     return definition;
   }
 }
 
-function sorted(value: unknown): unknown {
+function sortKeys(value: unknown): unknown {
   if (typeof value !== "object" || value === null) {
     return value;
   }
   if (Array.isArray(value)) {
-    return value.map(sorted);
+    return value.map(sortKeys);
   }
   const entries = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
-  return Object.fromEntries(entries.map(([name, inner]) => [name, sorted(inner)]));
+  return Object.fromEntries(entries.map(([name, member]) => [name, sortKeys(member)]));
 }
 
-function parse(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

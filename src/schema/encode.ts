@@ -1,7 +1,7 @@
 import { DanubeError, isDanubeError } from "../errors.ts";
-import { bytesIn, isTypeError } from "../lib/cross-realm.ts";
+import { asBytes, isTypeError } from "../lib/cross-realm.ts";
 import { errorMessage, errorText, syncResult } from "../lib/user-callbacks.ts";
-import { isStackOverflow, stackLimit } from "./limits.ts";
+import { isStackOverflow, stackLimitMessage } from "./limits.ts";
 import type { Schema } from "./schema.ts";
 
 /** Encodes the values passed to `send`. */
@@ -10,11 +10,11 @@ export type Codec<T = never> = Pick<Schema<T, unknown>, "subject" | "encode" | "
    * The schema ID and version to attach to messages that are already encoded. The schema may belong to a subject other
    * than the topic's.
    */
-  readonly mark?: SchemaMark | undefined;
+  readonly schemaTag?: SchemaTag | undefined;
 };
 
 /** The schema ID and version that messages carry. */
-export interface SchemaMark {
+export interface SchemaTag {
   readonly schemaId: bigint;
   readonly version: number;
 }
@@ -26,9 +26,9 @@ export interface SchemaMark {
 export const snapshots: WeakMap<Codec["encode"], (value: unknown) => unknown> = /* @__PURE__ */ new WeakMap();
 
 /** Creates the error for a value that failed client-side validation and was therefore not sent. */
-export function rejected(subject: string | undefined, why: string, cause?: unknown): DanubeError {
-  const what = subject === undefined ? "the schema" : `schema ${subject}`;
-  return new DanubeError("SCHEMA_REJECTED", `the message does not match ${what}: ${why}`, {
+export function schemaRejectedError(subject: string | undefined, reason: string, cause?: unknown): DanubeError {
+  const schemaLabel = subject === undefined ? "the schema" : `schema ${subject}`;
+  return new DanubeError("SCHEMA_REJECTED", `the message does not match ${schemaLabel}: ${reason}`, {
     cause,
     outcome: "not-sent",
   });
@@ -39,7 +39,7 @@ export async function prepare(schema: Pick<Schema<never, unknown>, "prepare">): 
   try {
     await schema.prepare?.();
   } catch (cause) {
-    throw isTold(cause)
+    throw shouldRethrow(cause)
       ? cause
       : new DanubeError("UNSUPPORTED", `the schema could not be prepared: ${errorText(cause)}`, { cause });
   }
@@ -50,15 +50,15 @@ export function encode<T>(schema: Codec<T>, payload: T): Uint8Array {
   let bytes: Uint8Array | undefined;
   try {
     const encoded = schema.encode(payload);
-    bytes = bytesIn(encoded);
+    bytes = asBytes(encoded);
     if (!bytes) {
       syncResult(encoded);
     }
   } catch (cause) {
     if (isStackOverflow(cause)) {
-      throw rejected(schema.subject, stackLimit);
+      throw schemaRejectedError(schema.subject, stackLimitMessage);
     }
-    throw isTold(cause) ? cause : rejected(schema.subject, errorMessage(cause), cause);
+    throw shouldRethrow(cause) ? cause : schemaRejectedError(schema.subject, errorMessage(cause), cause);
   }
   if (!bytes) {
     throw new TypeError(`"schema.encode" must return a Uint8Array`);
@@ -67,6 +67,6 @@ export function encode<T>(schema: Codec<T>, payload: T): Uint8Array {
 }
 
 /** Whether an error is rethrown as is, instead of being wrapped in a `DanubeError`. */
-function isTold(error: unknown): boolean {
+function shouldRethrow(error: unknown): boolean {
   return isDanubeError(error) || isTypeError(error);
 }

@@ -4,23 +4,23 @@ import { replaceNumbers } from "../lib/json-tokens.ts";
 // the same format as brokers.
 
 /** Prefix that marks a string as the source text of a number. It is a Unicode noncharacter. */
-const mark = "\uffff";
+const numberPrefix = "\uffff";
 
-/** Parses JSON, representing numbers with {@link numeral}. Throws for invalid JSON. */
+/** Parses JSON, representing numbers with {@link rawNumber}. Throws for invalid JSON. */
 export function readExact(text: string): unknown {
   JSON.parse(text);
-  return JSON.parse(replaceNumbers(text, (number) => `"${numeral(number)}"`));
+  return JSON.parse(replaceNumbers(text, (number) => `"${rawNumber(number)}"`));
 }
 
 /** Represents a number by its source text. */
-export function numeral(text: string): string {
-  return mark + text;
+export function rawNumber(text: string): string {
+  return numberPrefix + text;
 }
 
-/** Returns the value of a {@link numeral} that holds a non-negative integer, or NaN for any other input. */
+/** Returns the value of a {@link rawNumber} that holds a non-negative integer, or NaN for any other input. */
 export function integerOf(value: unknown): number {
   const text = String(value);
-  return text.startsWith(mark) && /^.\d+$/.test(text) ? Number(text.slice(1)) : Number.NaN;
+  return text.startsWith(numberPrefix) && /^.\d+$/.test(text) ? Number(text.slice(1)) : Number.NaN;
 }
 
 /**
@@ -31,15 +31,17 @@ export function writeExact(value: unknown): string {
     return `[${value.map(writeExact).join(",")}]`;
   }
   if (typeof value === "object" && value !== null) {
-    const members = Object.entries(value).map(([name, inner]) => ({ name, inner, place: placeOf(name) }));
-    members.sort((a, b) => (a.place < b.place ? -1 : 1));
+    const members = Object.entries(value).map(([name, inner]) => ({ name, inner, sortKey: sortKeyOf(name) }));
+    members.sort((a, b) => (a.sortKey < b.sortKey ? -1 : 1));
     return `{${members.map(({ name, inner }) => `${JSON.stringify(name)}:${writeExact(inner)}`).join(",")}}`;
   }
-  return typeof value === "string" && value.startsWith(mark) ? writeNumber(value.slice(1)) : JSON.stringify(value);
+  return typeof value === "string" && value.startsWith(numberPrefix)
+    ? writeNumber(value.slice(1))
+    : JSON.stringify(value);
 }
 
 /** A sort key that follows UTF-8 order: surrogates come after all other characters. */
-function placeOf(name: string): string {
+function sortKeyOf(name: string): string {
   return name.replace(/[\ud800-\udfff]/g, "\uffff$&");
 }
 

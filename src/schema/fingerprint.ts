@@ -1,4 +1,4 @@
-import { avroForm } from "./avro/canonical-form.ts";
+import { normalizeAvro } from "./avro/canonical-form.ts";
 import { readExact, writeExact } from "./exact-json.ts";
 import type { SchemaType } from "./schema.ts";
 
@@ -13,7 +13,7 @@ export async function fingerprintOf(type: SchemaType, definition: string): Promi
   // Browsers have no `crypto.subtle` on pages served without TLS.
   const { subtle } = crypto as { subtle?: SubtleCrypto };
   try {
-    const text = new TextEncoder().encode(fingerprinted(type, definition));
+    const text = new TextEncoder().encode(toCanonicalText(type, definition));
     const digest = subtle && new Uint8Array(await subtle.digest("SHA-256", text));
     return digest && `sha256:${Array.from(digest, (byte) => byte.toString(16).padStart(2, "0")).join("")}`;
   } catch {
@@ -22,10 +22,10 @@ export async function fingerprintOf(type: SchemaType, definition: string): Promi
 }
 
 /** The canonical text that brokers hash. Throws for an invalid definition. */
-export function fingerprinted(type: SchemaType, definition: string): string {
+export function toCanonicalText(type: SchemaType, definition: string): string {
   if (type === "protobuf") {
     return definition;
   }
   const schema = readExact(definition);
-  return writeExact(type === "avro" ? avroForm(schema, undefined) : schema);
+  return writeExact(type === "avro" ? normalizeAvro(schema, undefined) : schema);
 }

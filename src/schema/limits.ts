@@ -9,12 +9,12 @@ export const maxDepth = 500;
 /** Thrown when a message exceeds a limit. Unlike a type mismatch, this error stops the search for a union branch. */
 export class LimitError extends Error {}
 
-export function tooDeep(): LimitError {
+export function depthLimitError(): LimitError {
   return new LimitError(`nesting exceeds the limit of ${maxDepth} levels`);
 }
 
 /** The error message for a stack overflow. The depth at which it occurs varies by library and runtime. */
-export const stackLimit: string = "nesting exceeds the limit of the call stack";
+export const stackLimitMessage: string = "nesting exceeds the limit of the call stack";
 
 export function isStackOverflow(error: unknown): boolean {
   return isError(error) && /^(Maximum call stack size exceeded|too much recursion)/.test(String(error.message));
@@ -24,18 +24,18 @@ export function isStackOverflow(error: unknown): boolean {
 export class Budget {
   readonly #limit: number;
   readonly #unit: string;
-  #left: number;
+  #remaining: number;
 
   constructor(limit: number, unit: string) {
     this.#limit = limit;
     this.#unit = unit;
-    this.#left = limit;
+    this.#remaining = limit;
   }
 
   /** Deducts `amount`. Throws a {@link LimitError} once the budget is exhausted, and on every later call. */
   spend(amount: number): void {
-    this.#left -= amount;
-    if (this.#left < 0 && !this.toleratesExcess()) {
+    this.#remaining -= amount;
+    if (this.#remaining < 0 && !this.toleratesExcess()) {
       throw new LimitError(`the message exceeds the limit of ${this.#limit} ${this.#unit} allowed for its size`);
     }
   }
@@ -73,7 +73,7 @@ class ValidationBudget extends Budget {
  * no bytes, so the message size alone does not limit the number of values. The unit is one number; values that are
  * allocated cost more (see avro/value-cost.ts).
  */
-export function valueBudget(bytes: number): Budget {
+export function createValueBudget(bytes: number): Budget {
   return new Budget(Math.min(1_000_000 + 256 * bytes, 32_000_000), "decoded values");
 }
 
@@ -81,11 +81,11 @@ export function valueBudget(bytes: number): Budget {
  * Creates the step budget for validating a JSON payload of the given size. A budget is needed because a recursive union
  * can multiply the number of steps at every nesting level.
  */
-export function validationBudget(bytes: number): Budget {
+export function createValidationBudget(bytes: number): Budget {
   return new ValidationBudget(Math.min(50_000 + 32 * bytes, 5_000_000), "validation steps");
 }
 
 /** Creates a small budget for a validation that only produces a warning. Such a validation must not delay delivery. */
-export function warningBudget(): Budget {
+export function createWarningBudget(): Budget {
   return new Budget(5_000, "validation steps");
 }

@@ -15,7 +15,7 @@ export class LongNumber {
   }
 }
 
-const longDigits = /\d[\d.]{15}|\d[eE]\+?\d\d/;
+const longNumberPattern = /\d[\d.]{15}|\d[eE]\+?\d\d/;
 /**
  * Maximum length of a number that is parsed exactly. No integer or decimal type has more digits, and parsing a bigint
  * takes superlinear time.
@@ -29,26 +29,26 @@ let marker: string | undefined;
  */
 export function parseExact(text: string, convert: (text: string) => unknown = Number): unknown {
   const rounded = parseJson(text);
-  if (!longDigits.test(text)) {
+  if (!longNumberPattern.test(text)) {
     return rounded;
   }
   marker ??= crypto.randomUUID();
   const prefix = marker;
   const marked = replaceNumbers(text, (number) =>
-    number.length <= maxLength && longDigits.test(number) ? `"${prefix}${number}"` : undefined,
+    number.length <= maxLength && longNumberPattern.test(number) ? `"${prefix}${number}"` : undefined,
   );
   const revive = (_: string, value: unknown) => {
     if (typeof value !== "string" || !value.startsWith(prefix)) {
       return value;
     }
     const token = value.slice(prefix.length);
-    return /^-?\d+$/.test(token) ? shortest(BigInt(token)) : convert(token);
+    return /^-?\d+$/.test(token) ? toNumberIfSafe(BigInt(token)) : convert(token);
   };
   return marked.length > text.length ? JSON.parse(marked, revive) : rounded;
 }
 
 /** Converts a bigint to a number if it is a safe integer. */
-export function shortest(value: bigint): number | bigint {
+export function toNumberIfSafe(value: bigint): number | bigint {
   const number = Number(value);
   return Number.isSafeInteger(number) ? number : value;
 }

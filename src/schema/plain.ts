@@ -1,7 +1,7 @@
 import { utf8 } from "../lib/bytes.ts";
 import { checkString, kindOf } from "../lib/check.ts";
-import { bytesIn } from "../lib/cross-realm.ts";
-import { whatToAwait } from "../lib/json.ts";
+import { asBytes } from "../lib/cross-realm.ts";
+import { getAwaitHint } from "../lib/json.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions } from "./schema.ts";
 
 // Schemas without a definition, which the broker identifies by their type alone.
@@ -30,8 +30,8 @@ export function bytes(subject?: string, options: SchemaOptions = {}): Schema<Bin
     subject,
     type: "bytes",
     ...options,
-    encode: checked,
-    decode: copyOf,
+    encode: requireBytes,
+    decode: copyBytes,
   };
 }
 
@@ -84,12 +84,12 @@ export function int64(subject: string, options: SchemaOptions = {}): Schema<bigi
     subject,
     type: "number",
     ...options,
-    encode: (value) => eightBytes((view) => view.setBigInt64(0, toInt64(value))),
-    decode: (data) => viewOfEight(data).getBigInt64(0),
+    encode: (value) => encode64Bit((view) => view.setBigInt64(0, toInt64(value))),
+    decode: (data) => to64BitView(data).getBigInt64(0),
     beforeRegistry: {
       type: "Int64",
       encode: (value) => utf8.encode(String(toInt64(value))),
-      decode: (data) => toInt64(fromDigits(decoder.decode(data))),
+      decode: (data) => toInt64(parseInteger(decoder.decode(data))),
     },
   };
 }
@@ -116,70 +116,70 @@ export function double(subject: string, options: SchemaOptions = {}): Schema<num
       if (typeof value !== "number") {
         throw new TypeError(`"payload" must be a number, not ${kindOf(value)}`);
       }
-      return eightBytes((view) => view.setFloat64(0, value));
+      return encode64Bit((view) => view.setFloat64(0, value));
     },
-    decode: (data) => viewOfEight(data).getFloat64(0),
+    decode: (data) => to64BitView(data).getFloat64(0),
   };
 }
 
 /** The default schema of a producer. Accepts binary data or a string, and encodes strings as UTF-8. */
-export const anything: Schema<BinaryData | string, Uint8Array> = {
+export const defaultSchema: Schema<BinaryData | string, Uint8Array> = {
   subject: undefined,
   encode: (payload) => {
     if (typeof payload === "string") {
       checkString("payload", payload);
       return utf8.encode(payload);
     }
-    return checked(payload);
+    return requireBytes(payload);
   },
-  decode: copyOf,
+  decode: copyBytes,
 };
 
 /** Returns the bytes without copying them; the producer makes its own copy. */
-function checked(data: BinaryData): Uint8Array {
-  const found = bytesIn(data);
-  if (!found) {
-    const fix = whatToAwait(data) ?? "use JSON.stringify() or set schema: json(subject)";
+function requireBytes(data: BinaryData): Uint8Array {
+  const view = asBytes(data);
+  if (!view) {
+    const fix = getAwaitHint(data) ?? "use JSON.stringify() or set schema: json(subject)";
     throw new TypeError(
       `"payload" must be a Uint8Array, an ArrayBuffer or (without a schema) a string, not ${kindOf(data)}; ${fix}`,
     );
   }
-  return found;
+  return view;
 }
 
 /** Copies the bytes. `Buffer.prototype.slice` would return a view. */
-function copyOf(data: Uint8Array): Uint8Array {
-  return new Uint8Array(checked(data));
+function copyBytes(data: Uint8Array): Uint8Array {
+  return new Uint8Array(requireBytes(data));
 }
 
-const smallest = -0x8000_0000_0000_0000n;
-const largest = 0x7fff_ffff_ffff_ffffn;
+const minInt64 = -0x8000_0000_0000_0000n;
+const maxInt64 = 0x7fff_ffff_ffff_ffffn;
 
 function toInt64(value: bigint | number): bigint {
   if (typeof value !== "bigint" && !Number.isSafeInteger(value)) {
     throw new TypeError(`"payload" must be a bigint or a safe integer, not ${kindOf(value)}`);
   }
-  const whole = BigInt(value);
-  if (whole < smallest || whole > largest) {
+  const integer = BigInt(value);
+  if (integer < minInt64 || integer > maxInt64) {
     throw new TypeError(`"payload" must be within the range of a signed 64-bit integer`);
   }
-  return whole;
+  return integer;
 }
 
-function fromDigits(text: string): bigint {
+function parseInteger(text: string): bigint {
   if (!/^[+-]?\d+$/.test(text)) {
     throw new TypeError("expected an integer in decimal digits");
   }
   return BigInt(text);
 }
 
-function eightBytes(write: (view: DataView) => void): Uint8Array {
+function encode64Bit(write: (view: DataView) => void): Uint8Array {
   const data = new Uint8Array(8);
   write(new DataView(data.buffer));
   return data;
 }
 
-function viewOfEight(data: Uint8Array): DataView {
+function to64BitView(data: Uint8Array): DataView {
   if (data.length !== 8) {
     throw new TypeError(`expected 8 bytes for a number, received ${data.length}`);
   }

@@ -2,7 +2,7 @@ import type { WarningEvent } from "../events.ts";
 import {
   checkBoolean,
   checkFunction,
-  checkGiven,
+  checkIfDefined,
   checkInteger,
   checkNonEmptyString,
   checkOneOf,
@@ -120,13 +120,13 @@ export interface Schema<T, Decoded = T> {
   readonly warning?:
     | ((
         schema: Schema<never, unknown>,
-        hears: (code: WarningEvent["code"], message: string) => void,
+        onWarning: (code: WarningEvent["code"], message: string) => void,
       ) => Schema<never, unknown>)
     | undefined;
 }
 
 /** Receives the code and message of a warning. */
-export type Warn = Parameters<NonNullable<Schema<never, unknown>["warning"]>>[1];
+export type WarningListener = Parameters<NonNullable<Schema<never, unknown>["warning"]>>[1];
 
 /** The schema type and encoding to use with Danube 0.5 and earlier. Those brokers have no schema registry. */
 export interface SchemaBeforeRegistry<T, Decoded = T> {
@@ -140,10 +140,14 @@ export interface SchemaBeforeRegistry<T, Decoded = T> {
 
 const optionNames = ["version", "register"] as const satisfies (keyof SchemaOptions)[];
 
-/** Validates the arguments common to all built-in schemas. `ownNames` lists the schema's other options. */
-export function checkSchemaArguments(subject: unknown, options: SchemaOptions, ownNames: readonly string[] = []): void {
+/** Validates the arguments common to all built-in schemas. `extraOptionNames` lists the schema's other options. */
+export function checkSchemaArguments(
+  subject: unknown,
+  options: SchemaOptions,
+  extraOptionNames: readonly string[] = [],
+): void {
   checkSubject(subject);
-  checkOptions("the options of the schema", options, [...ownNames, ...optionNames]);
+  checkOptions("the options of the schema", options, [...extraOptionNames, ...optionNames]);
   checkVersion(options.version);
   checkRegister(options.register);
 }
@@ -189,11 +193,11 @@ export function checkSchema(schema: unknown): asserts schema is Schema<unknown, 
   if (typeof encode !== "function" || !("subject" in (schema as object))) {
     throw optionError("schema", `must be a built-in schema or an object with a "subject" and an "encode" function`);
   }
-  checkGiven(checkFunction, { "schema.decode": decode, "schema.prepare": prepare });
+  checkIfDefined(checkFunction, { "schema.decode": decode, "schema.prepare": prepare });
 }
 
 /** Validates the schema properties that are sent to the broker or its registry. Throws `TypeError`. */
-export function checkRegistered(schema: Schema<never, unknown>): void {
+export function checkRegistryProperties(schema: Schema<never, unknown>): void {
   const { subject, type, definition, version, register, exact, beforeRegistry } = schema;
   if (subject !== undefined) {
     checkSubject(subject);

@@ -1,13 +1,13 @@
 import { checkOneOf, describe } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
-import { isWithin, type Range, type Version } from "../protocol/features.ts";
+import { isWithin, type Version, type VersionRange } from "../protocol/features.ts";
 import type { BrokerFault, BrokerOptions } from "./types.ts";
 
 /**
  * The Danube versions affected by each bug. If it is not known whether a version is affected, the range includes that
  * version.
  */
-export const faultRanges: Readonly<Record<BrokerFault, Range>> = {
+export const faultRanges: Readonly<Record<BrokerFault, VersionRange>> = {
   "unread-stream-blocks-topic": { to: "0.15" },
   "unread-stream-blocks-subscription": { from: "0.16" },
   "sixth-delivery-stops-subscription": {},
@@ -33,7 +33,7 @@ export const faultRanges: Readonly<Record<BrokerFault, Range>> = {
 };
 
 /** Bugs that are part of the protocol, and are therefore enabled by the `generation` option. */
-const ofGeneration: readonly BrokerFault[] = [
+const protocolFaults: readonly BrokerFault[] = [
   "ack-timeout-is-fixed",
   "replay-goes-to-first-stream",
   "subscribe-counts-as-connected",
@@ -42,8 +42,8 @@ const ofGeneration: readonly BrokerFault[] = [
  * Bugs that must be enabled by name. Passing a version as the `faults` option does not enable them, because users'
  * tests rely on their absence or because they depend on the storage backend.
  */
-const byNameOnly: readonly BrokerFault[] = [
-  ...ofGeneration,
+const optInFaults: readonly BrokerFault[] = [
+  ...protocolFaults,
   "key-shared-name-expires",
   "key-shared-loses-messages",
   "cold-reads-give-up",
@@ -52,26 +52,29 @@ const byNameOnly: readonly BrokerFault[] = [
   "canceled-creation-orphans-topic",
 ];
 
-const names = Object.keys(faultRanges) as readonly BrokerFault[];
+const faultNames = Object.keys(faultRanges) as readonly BrokerFault[];
 
 /** The versions that the `faults` option accepts. */
 export const faultyVersions: readonly (Version & BrokerOptions["faults"])[] = ["0.15.1", "0.17", "0.19"];
 
 export function resolveFaults(faults: BrokerOptions["faults"], generation: Version): ReadonlySet<BrokerFault> {
-  return new Set([...askedFor(faults), ...ofGeneration.filter((name) => isWithin(generation, faultRanges[name]))]);
+  return new Set([
+    ...parseFaultsOption(faults),
+    ...protocolFaults.filter((name) => isWithin(generation, faultRanges[name])),
+  ]);
 }
 
-function askedFor(faults: BrokerOptions["faults"] = []): readonly BrokerFault[] {
-  const version = faultyVersions.find((one) => one === faults);
+function parseFaultsOption(faults: BrokerOptions["faults"] = []): readonly BrokerFault[] {
+  const version = faultyVersions.find((candidate) => candidate === faults);
   if (version) {
-    return names.filter((name) => isWithin(version, faultRanges[name]) && !byNameOnly.includes(name));
+    return faultNames.filter((name) => isWithin(version, faultRanges[name]) && !optInFaults.includes(name));
   }
   if (!Array.isArray(faults)) {
-    const versions = faultyVersions.map((one) => `"${one}"`).join(", ");
+    const versions = faultyVersions.map((candidate) => `"${candidate}"`).join(", ");
     throw optionError("faults", `must be one of ${versions} or an array of fault names; received ${describe(faults)}`);
   }
   for (const fault of faults) {
-    checkOneOf("faults", fault, names);
+    checkOneOf("faults", fault, faultNames);
   }
   return faults;
 }

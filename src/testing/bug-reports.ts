@@ -1,9 +1,9 @@
 // What the emulated bugs have done. The simulation uses this to tell the brokers' losses and stalls from the client's.
-import type { Stored } from "./consumers/stored-message.ts";
+import type { LogEntry } from "./consumers/stored-message.ts";
 import type { BrokerFault } from "./types.ts";
 
 /** Messages that the brokers will not deliver to a subscription. */
-export interface Loss {
+export interface MessageLoss {
   /** The bug, or `"deletion"` if a client deleted the subscription. */
   readonly cause: BrokerFault | "deletion";
   /** For a deletion, the bug that was stalling the subscription, if any. */
@@ -12,7 +12,7 @@ export interface Loss {
   readonly topic: string;
   readonly subscription: string;
   /** Returns the messages. A cursor that is past the end of the log also skips messages that are published later. */
-  messages(): readonly Stored[];
+  messages(): readonly LogEntry[];
 }
 
 /** A subscription or topic that a bug is stalling at the moment. */

@@ -1,26 +1,26 @@
 import type { Version } from "../protocol/features.ts";
-import type { Loss } from "./bug-reports.ts";
-import type { Dispatch } from "./consumers/subscription.ts";
-import type { AcceptedCredentials } from "./credentials.ts";
-import type { Failures } from "./errors.ts";
+import type { MessageLoss } from "./bug-reports.ts";
+import type { DispatchSettings } from "./consumers/subscription.ts";
+import type { Authenticator } from "./credentials.ts";
+import type { BrokerErrors } from "./errors.ts";
 import type { ClusterMetadata, TopicRecord } from "./metadata.ts";
-import type { TopicNames } from "./topic-names.ts";
+import type { TopicNameResolver } from "./topic-names.ts";
 import type { BrokerOptions, PublishOptions } from "./types.ts";
 
 /** The state and services shared by the brokers of a cluster. */
-export interface Shared {
+export interface ClusterContext {
   readonly metadata: ClusterMetadata;
   readonly options: BrokerOptions;
   readonly standalone: boolean;
   /** The Danube version to emulate. */
   readonly version: Version;
-  readonly failures: Failures;
-  readonly topicNames: TopicNames;
-  readonly credentials: AcceptedCredentials;
-  readonly dispatch: Dispatch;
+  readonly errors: BrokerErrors;
+  readonly resolveTopicName: TopicNameResolver;
+  readonly authenticator: Authenticator;
+  readonly dispatch: DispatchSettings;
   /** Assigns a new topic to the standalone broker, or to the broker that the cluster leader would choose. */
-  serve(record: TopicRecord): void;
-  readonly onLoss: ((loss: Loss) => void) | undefined;
+  assignTopic(record: TopicRecord): void;
+  readonly onLoss: ((loss: MessageLoss) => void) | undefined;
   /** Publishes a message without a producer. Resolves when the message is accepted. */
   publish(topic: string, payload: Uint8Array, options: PublishOptions): Promise<void>;
 }

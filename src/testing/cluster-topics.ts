@@ -16,13 +16,13 @@ export interface ClusterTopics {
   /** Returns the names of a topic's partitions, or the topic's name if it is not partitioned. */
   names(topic: string): string[];
   /** Waits until a broker serves the topic. */
-  served(name: string): Promise<ServedTopic>;
+  waitUntilServed(name: string): Promise<ServedTopic>;
 }
 
 /**
  * Maximum time to wait for a broker to serve a topic. This is long enough for a failover with the default `failoverMs`.
  */
-const longestWaitMs = 10_000;
+const maxWaitMs = 10_000;
 
 export function createClusterTopics(
   metadata: ClusterMetadata,
@@ -32,20 +32,20 @@ export function createClusterTopics(
     names(topic) {
       const names = metadata.topics.has(topic)
         ? [topic]
-        : metadata.namesFrom(`${topic}-part-`).filter((name) => /^\d+$/.test(name.slice(topic.length + 6)));
+        : metadata.namesWithPrefix(`${topic}-part-`).filter((name) => /^\d+$/.test(name.slice(topic.length + 6)));
       if (names.length === 0) {
         throw new RangeError(`topic ${topic} not found; create it with createTopic()`);
       }
       return names.sort((a, b) => a.length - b.length || (a < b ? -1 : 1));
     },
-    async served(name) {
+    async waitUntilServed(name) {
       const record = metadata.topics.get(name) as TopicRecord;
       for (const startedAt = now(); ; ) {
-        const found = find(record);
-        if (found) {
-          return found;
+        const served = find(record);
+        if (served) {
+          return served;
         }
-        if (now() - startedAt > longestWaitMs) {
+        if (now() - startedAt > maxWaitMs) {
           throw new DanubeError("UNAVAILABLE", `no broker is serving topic ${name}`);
         }
         await sleep(5);

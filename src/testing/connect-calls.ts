@@ -1,14 +1,17 @@
 import { Code, ConnectError, type ConnectRouter, createConnectRouter, createContextValues } from "@connectrpc/connect";
 import type { UniversalServerResponse } from "@connectrpc/connect/protocol";
 import { toFields, toHeaders } from "../transport/grpc/header-fields.ts";
-import { type Exchange, headerOf, mostBodyBytes, type RequestHandler } from "./http2/exchange.ts";
+import { type Exchange, headerOf, maxBodyBytes, type RequestHandler } from "./http2/exchange.ts";
 import { exchangeKey } from "./middleware.ts";
 
-/** Handles RPCs with Connect. `missing` is called with the name of any RPC that has no handler. */
-export function connectCalls(routes: (router: ConnectRouter) => void, missing: (call: string) => void): RequestHandler {
+/** Handles RPCs with Connect. `onUnimplemented` is called with the name of any RPC that has no handler. */
+export function createConnectHandler(
+  routes: (router: ConnectRouter) => void,
+  onUnimplemented: (call: string) => void,
+): RequestHandler {
   const router = createConnectRouter({
     // This limit exceeds the broker's, so that an oversized message is rejected by the broker instead of by Connect.
-    readMaxBytes: mostBodyBytes,
+    readMaxBytes: maxBodyBytes,
     // Real brokers support only uncompressed gRPC.
     acceptCompression: [],
     connect: false,
@@ -21,20 +24,20 @@ export function connectCalls(routes: (router: ConnectRouter) => void, missing: (
     const { path, fields, body } = exchange;
     const handler = handlers.get(path);
     if (!handler) {
-      missing(path.slice(path.lastIndexOf("/") + 1));
+      onUnimplemented(path.slice(path.lastIndexOf("/") + 1));
       // Like tonic, send UNIMPLEMENTED without a message.
       exchange.respond([":status", "200", "content-type", "application/grpc", "grpc-status", "12"], true);
       return;
     }
-    const gone = new AbortController();
-    exchange.onGone = () => gone.abort(new ConnectError("the client disconnected", Code.Aborted));
+    const controller = new AbortController();
+    exchange.onAbort = () => controller.abort(new ConnectError("the client disconnected", Code.Aborted));
     const request = {
       httpVersion: "2.0",
       method: headerOf(exchange, ":method") as string,
       url: `http://broker${path}`,
       header: toHeaders(fields),
-      body: inOnePiece(body),
-      signal: gone.signal,
+      body: toAsyncIterable(body),
+      signal: controller.signal,
       contextValues: createContextValues().set(exchangeKey, exchange),
     };
     handler(request)
@@ -47,7 +50,7 @@ export function connectCalls(routes: (router: ConnectRouter) => void, missing: (
   };
 }
 
-async function* inOnePiece(body: Uint8Array): AsyncGenerator<Uint8Array> {
+async function* toAsyncIterable(body: Uint8Array): AsyncGenerator<Uint8Array> {
   yield body;
 }
 

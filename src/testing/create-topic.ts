@@ -1,40 +1,44 @@
 import { Schema_TypeSchema as Type } from "../../gen/danube_0_4/danube_api_pb.ts";
 import { checkInteger, checkOneOf, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
-import { has } from "../protocol/features.ts";
-import type { Shared } from "./cluster-context.ts";
-import { type IntentSettings, intentNames, intentOf } from "./intents.ts";
+import { hasFeature } from "../protocol/features.ts";
+import type { ClusterContext } from "./cluster-context.ts";
+import { type IntentSettings, intentNames, resolveIntent } from "./intents.ts";
 import type { TopicRecord } from "./metadata.ts";
-import { newTopic } from "./new-topic.ts";
+import { createTopicRecord } from "./new-topic.ts";
 import type { NewTopicOptions } from "./types.ts";
 
 /** Adds a topic, or its partitions, to the cluster metadata for `EmbeddedBroker.createTopic()`. */
-export function createTopic(shared: Shared, topic: string, options: NewTopicOptions = {}): TopicRecord[] {
-  const { metadata, version } = shared;
+export function createTopic(
+  clusterContext: ClusterContext,
+  topic: string,
+  options: NewTopicOptions = {},
+): TopicRecord[] {
+  const { metadata, version } = clusterContext;
   checkOptions("the options of createTopic()", options, ["dispatch", "partitions", "intent"]);
   const { partitions } = options;
   if (options.intent !== undefined) {
     checkOneOf("intent", options.intent, intentNames);
-    if (!has(version, "intents")) {
+    if (!hasFeature(version, "intents")) {
       throw optionError("intent", `requires Danube 0.17 or later; the emulated version is ${version}`);
     }
     if (options.dispatch !== undefined) {
       throw optionError("intent", 'cannot be combined with "dispatch"; specify only one', "dispatch");
     }
   }
-  const intent = options.intent && intentOf(options.intent);
+  const intent = options.intent && resolveIntent(options.intent);
   const { dispatch = intent?.reliable === false ? "non-reliable" : "reliable" } = options;
   checkOneOf("dispatch", dispatch, ["reliable", "non-reliable"]);
   if (partitions !== undefined) {
     checkInteger("partitions", partitions, 1);
   }
-  checkFullName(shared, topic);
+  checkFullName(clusterContext, topic);
   const names = partitions === undefined ? [topic] : partitionsOf(topic, partitions);
   return names.map((name) => {
     if (metadata.topics.has(name)) {
       throw new RangeError(`topic ${name} already exists`);
     }
-    return addTopic(shared, name, dispatch === "reliable", intent);
+    return addTopic(clusterContext, name, dispatch === "reliable", intent);
   });
 }
 
@@ -43,27 +47,32 @@ export function partitionsOf(topic: string, count: number): string[] {
 }
 
 /** Throws unless the topic name is fully qualified, as the admin API requires. */
-export function checkFullName({ topicNames, failures }: Shared, topic: string): void {
-  if (topicNames(topic) !== topic) {
-    throw failures.invalidName(topic);
+export function checkFullName({ resolveTopicName, errors }: ClusterContext, topic: string): void {
+  if (resolveTopicName(topic) !== topic) {
+    throw errors.invalidName(topic);
   }
 }
 
 /** Adds a topic to the cluster metadata without creating a producer. */
-export function addTopic(shared: Shared, topic: string, reliable: boolean, intent?: IntentSettings): TopicRecord {
-  const asked = {
+export function addTopic(
+  clusterContext: ClusterContext,
+  topic: string,
+  reliable: boolean,
+  intent?: IntentSettings,
+): TopicRecord {
+  const request = {
     requestId: 0n,
     name: "test",
     topic,
     exclusive: false,
     dispatch: { reliable },
     // Brokers that store a schema with each topic require a schema for a new topic.
-    schema: has(shared.version, "inlineSchema")
+    schema: hasFeature(clusterContext.version, "inlineSchema")
       ? { name: "", type: Type.Bytes, definition: new Uint8Array() }
       : undefined,
     subject: undefined,
   };
-  const record = newTopic(shared, asked, intent);
-  shared.metadata.topics.set(topic, record);
+  const record = createTopicRecord(clusterContext, request, intent);
+  clusterContext.metadata.topics.set(topic, record);
   return record;
 }

@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { has, type Version } from "../protocol/features.ts";
-import type { Failures } from "./errors.ts";
+import { hasFeature, type Version } from "../protocol/features.ts";
+import type { BrokerErrors } from "./errors.ts";
 import type { BrokerOptions } from "./types.ts";
 
 /**
@@ -8,43 +8,41 @@ import type { BrokerOptions } from "./types.ts";
  * they reject the `Bearer` prefix that their own clients send. Real brokers that implement the API key exchange reject
  * every key, but the embedded broker accepts the keys in the `apiKeys` option.
  */
-export interface AcceptedCredentials {
+export interface Authenticator {
   /** Throws unless the `authorization` header is valid. */
   check(authorization: string | undefined): void;
   /** Exchanges an API key for a new token. */
   exchange(apiKey: string): string;
 }
 
-export function createAcceptedCredentials(
-  options: BrokerOptions,
-  version: Version,
-  failures: Failures,
-): AcceptedCredentials {
+export function createAuthenticator(options: BrokerOptions, version: Version, errors: BrokerErrors): Authenticator {
   const { tokens, apiKeys = [] } = options;
-  const everybody = tokens === undefined && options.apiKeys === undefined;
-  const alone = has(version, "tokenAlone");
-  const header = (token: string) => (alone ? token : `Bearer ${token}`);
-  const good = new Set(tokens?.map(header));
-  const missing = alone ? "Authorization token is missing" : "Authentication credentials are missing";
+  const isAuthDisabled = tokens === undefined && options.apiKeys === undefined;
+  const usesBareToken = hasFeature(version, "tokenAlone");
+  const toHeader = (token: string) => (usesBareToken ? token : `Bearer ${token}`);
+  const validHeaders = new Set(tokens?.map(toHeader));
+  const missingCredentialsMessage = usesBareToken
+    ? "Authorization token is missing"
+    : "Authentication credentials are missing";
 
   return {
     check(authorization) {
-      if (everybody) {
+      if (isAuthDisabled) {
         return;
       }
       if (authorization === undefined) {
-        throw new ConnectError(missing, Code.Unauthenticated);
+        throw new ConnectError(missingCredentialsMessage, Code.Unauthenticated);
       }
-      if (!good.has(authorization)) {
+      if (!validHeaders.has(authorization)) {
         throw new ConnectError("Invalid token", Code.Unauthenticated);
       }
     },
     exchange(apiKey) {
       if (!apiKeys.includes(apiKey)) {
-        throw failures.of("Invalid API key", Code.InvalidArgument);
+        throw errors.create("Invalid API key", Code.InvalidArgument);
       }
       const token = crypto.randomUUID();
-      good.add(header(token));
+      validHeaders.add(toHeader(token));
       return token;
     },
   };

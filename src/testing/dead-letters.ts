@@ -4,9 +4,9 @@ import {
   SubscriptionPoisonPolicy as Poison,
   SubscriptionFailurePolicySchema,
 } from "../../gen/danube_admin/danube_admin_pb.ts";
-import { defaultPolicy, type KnownPolicy, knownPolicy } from "./admin/failure-policy.ts";
-import type { Shared } from "./cluster-context.ts";
-import type { Stored } from "./consumers/stored-message.ts";
+import { defaultPolicy, type ResolvedPolicy, resolvePolicy } from "./admin/failure-policy.ts";
+import type { ClusterContext } from "./cluster-context.ts";
+import type { LogEntry } from "./consumers/stored-message.ts";
 import { addTopic } from "./create-topic.ts";
 import type { TopicRecord } from "./metadata.ts";
 
@@ -15,14 +15,14 @@ import type { TopicRecord } from "./metadata.ts";
  * `false` if that topic cannot be created or is non-reliable. As on real brokers, the routing key is not preserved.
  */
 export function publishDeadLetter(
-  shared: Shared,
+  clusterContext: ClusterContext,
   subscription: string,
   topic: string,
-  { offset, message }: Stored,
+  { offset, message }: LogEntry,
   deliveries: number,
   reason: string | undefined,
 ): boolean {
-  if (!topicFor(shared, topic)?.reliable) {
+  if (!findOrCreateTopic(clusterContext, topic)?.reliable) {
     return false;
   }
   const attributes = {
@@ -36,15 +36,15 @@ export function publishDeadLetter(
     "x-delivery-attempt": String(deliveries),
     ...(reason !== undefined && { "x-failure-reason": reason }),
   };
-  void shared.publish(topic, message.payload, { attributes });
+  void clusterContext.publish(topic, message.payload, { attributes });
   return true;
 }
 
-function topicFor(shared: Shared, topic: string): TopicRecord | undefined {
-  const { metadata, options } = shared;
+function findOrCreateTopic(clusterContext: ClusterContext, topic: string): TopicRecord | undefined {
+  const { metadata, options } = clusterContext;
   if (!metadata.topics.has(topic) && options.autoCreateTopics !== false) {
     try {
-      shared.serve(addTopic(shared, topic, true));
+      clusterContext.assignTopic(addTopic(clusterContext, topic, true));
     } catch {
       // The namespace may be missing, or the name invalid. Real brokers retry indefinitely.
     }
@@ -53,21 +53,25 @@ function topicFor(shared: Shared, topic: string): TopicRecord | undefined {
 }
 
 /** Returns the default failure policy of a new subscription, derived from the topic's intent if it has one. */
-export function usualPolicy(shared: Shared, { name, intent }: TopicRecord, subscription: string): KnownPolicy {
-  const { redelivery } = shared.dispatch;
-  const usual = defaultPolicy(redelivery);
+export function defaultPolicyForTopic(
+  clusterContext: ClusterContext,
+  { name, intent }: TopicRecord,
+  subscription: string,
+): ResolvedPolicy {
+  const { redelivery } = clusterContext.dispatch;
+  const defaults = defaultPolicy(redelivery);
   if (!intent) {
-    return usual;
+    return defaults;
   }
   // Scale the delays with the ack timeout, which a test may have shortened.
   const factor = redelivery.ackTimeoutMs / 30_000;
   const policy = create(SubscriptionFailurePolicySchema, {
-    ...usual.policy,
-    maxRedeliveryCount: intent.redeliveries,
+    ...defaults.policy,
+    maxRedeliveryCount: intent.maxRedeliveries,
     baseRedeliveryDelayMs: BigInt(Math.round(factor * intent.firstDelayMs)),
     backoffStrategy: Backoff.Exponential,
     ...(intent.hasDeadLetters && { poisonPolicy: Poison.DeadLetter, deadLetterTopic: `${name}-dlq` }),
   });
-  const known = knownPolicy(policy, redelivery, publishDeadLetter.bind(undefined, shared, subscription));
-  return { policy, redelivery: { ...known.redelivery, stops: !intent.hasDeadLetters } };
+  const resolved = resolvePolicy(policy, redelivery, publishDeadLetter.bind(undefined, clusterContext, subscription));
+  return { policy, redelivery: { ...resolved.redelivery, blocksWhenExhausted: !intent.hasDeadLetters } };
 }

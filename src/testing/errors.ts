@@ -1,21 +1,21 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { Code, ConnectError, encodeBinaryHeader } from "@connectrpc/connect";
 import { ErrorMessageSchema, ErrorType } from "../../gen/danube_0_4/danube_api_pb.ts";
-import { has, type Version } from "../protocol/features.ts";
+import { hasFeature, type Version } from "../protocol/features.ts";
 
 /** Creates broker errors. Older brokers repeat the status message in a trailer, together with an error type. */
-export interface Failures {
-  of(message: string, code: Code, kind?: ErrorType): ConnectError;
+export interface BrokerErrors {
+  create(message: string, code: Code, kind?: ErrorType): ConnectError;
   invalidName(topic: string): ConnectError;
   topicNotFound(message: string): ConnectError;
 }
 
-export function createFailures(version: Version): Failures {
-  const inTrailer = has(version, "errorTrailer");
+export function createBrokerErrors(version: Version): BrokerErrors {
+  const hasErrorTrailer = hasFeature(version, "errorTrailer");
 
-  function of(message: string, code: Code, kind: ErrorType = ErrorType.UNKNOWN_ERROR): ConnectError {
+  function createError(message: string, code: Code, kind: ErrorType = ErrorType.UNKNOWN_ERROR): ConnectError {
     const error = new ConnectError(message, code);
-    if (inTrailer) {
+    if (hasErrorTrailer) {
       const bytes = toBinary(
         ErrorMessageSchema,
         create(ErrorMessageSchema, { errorType: kind, errorMessage: message }),
@@ -26,14 +26,14 @@ export function createFailures(version: Version): Failures {
   }
 
   return {
-    of,
+    create: createError,
     invalidName: (topic) =>
-      of(
+      createError(
         `The topic: ${topic} has an invalid format, should be: /namespace_name/topic_name`,
         Code.InvalidArgument,
         ErrorType.INVALID_TOPIC_NAME,
       ),
     topicNotFound: (message) =>
-      of(message, inTrailer ? Code.InvalidArgument : Code.NotFound, ErrorType.TOPIC_NOT_FOUND),
+      createError(message, hasErrorTrailer ? Code.InvalidArgument : Code.NotFound, ErrorType.TOPIC_NOT_FOUND),
   };
 }

@@ -5,10 +5,15 @@ import type { Exchange } from "./http2/exchange.ts";
 import type { Fault, Rpc } from "./types.ts";
 
 /** Pending injected faults and RPC call counters. */
-export interface Faults {
+export interface FaultInjector {
   add(fault: Fault): () => void;
-  /** Runs `work`, applying the first pending fault that matches the call. */
-  around<T>(rpc: Rpc, broker: number, exchange: Pick<Exchange, "cut">, work: () => T | Promise<T>): Promise<T>;
+  /** Runs `handler`, applying the first pending fault that matches the call. */
+  intercept<T>(
+    rpc: Rpc,
+    broker: number,
+    exchange: Pick<Exchange, "dropConnection">,
+    handler: () => T | Promise<T>,
+  ): Promise<T>;
   /** Counts a call that has no handler. */
   count(call: string, broker: number): void;
   calls(rpc: Rpc, broker?: number): number;
@@ -16,17 +21,17 @@ export interface Faults {
   end(): void;
 }
 
-export function createFaults(): Faults {
-  const waiting = new Set<{ fault: Fault; left: number }>();
+export function createFaultInjector(): FaultInjector {
+  const pending = new Set<{ fault: Fault; remaining: number }>();
   const counts = new Map<string, number>();
-  const ended = new AbortController();
+  const closeController = new AbortController();
 
-  function take(rpc: Rpc, broker: number): Fault | undefined {
-    for (const entry of waiting) {
+  function takeFault(rpc: Rpc, broker: number): Fault | undefined {
+    for (const entry of pending) {
       const { fault } = entry;
       if (fault.rpc === rpc && (fault.broker === undefined || fault.broker === broker)) {
-        if (--entry.left === 0) {
-          waiting.delete(entry);
+        if (--entry.remaining === 0) {
+          pending.delete(entry);
         }
         return fault;
       }
@@ -43,24 +48,24 @@ export function createFaults(): Faults {
     count,
     add(fault) {
       checkOptions("the options of fault()", fault, ["rpc", "broker", "times", "delayMs", "code", "message", "drop"]);
-      const entry = { fault, left: fault.times ?? 1 };
-      waiting.add(entry);
-      return () => waiting.delete(entry);
+      const entry = { fault, remaining: fault.times ?? 1 };
+      pending.add(entry);
+      return () => pending.delete(entry);
     },
-    async around(rpc, broker, exchange, work) {
+    async intercept(rpc, broker, exchange, handler) {
       count(rpc, broker);
-      const fault = take(rpc, broker);
+      const fault = takeFault(rpc, broker);
       if (fault?.delayMs !== undefined) {
-        await sleep(fault.delayMs, ended.signal);
+        await sleep(fault.delayMs, closeController.signal);
       }
       if (fault?.code !== undefined) {
         throw new ConnectError(fault.message ?? "injected fault", fault.code);
       }
       if (fault?.drop === "request") {
-        return cutOff(exchange);
+        return dropConnection(exchange);
       }
-      const result = await work();
-      return fault?.drop === "response" ? cutOff(exchange) : result;
+      const result = await handler();
+      return fault?.drop === "response" ? dropConnection(exchange) : result;
     },
     calls(rpc, broker) {
       let sum = 0;
@@ -70,12 +75,12 @@ export function createFaults(): Faults {
       }
       return sum;
     },
-    end: () => ended.abort(),
+    end: () => closeController.abort(),
   };
 }
 
 /** Drops the connection. Throws, because no client is left to receive a response. */
-function cutOff(exchange: Pick<Exchange, "cut">): never {
-  exchange.cut();
+function dropConnection(exchange: Pick<Exchange, "dropConnection">): never {
+  exchange.dropConnection();
   throw new ConnectError("injected connection loss", Code.Aborted);
 }

@@ -1,5 +1,5 @@
 import { checkOneOf } from "../lib/check.ts";
-import { has, type Version } from "../protocol/features.ts";
+import { hasFeature, type Version } from "../protocol/features.ts";
 
 /** A Danube version that the embedded broker can emulate. Each value covers all releases that use the same protocol. */
 export type BrokerGeneration = "0.4" | "0.5" | "0.6" | "0.7" | "0.15" | "0.17" | "0.19";
@@ -24,5 +24,5 @@ export function versionOf(generation: BrokerGeneration = "0.15"): Version {
 
 /** Whether brokers of a generation serve the admin API on a separate port. */
 export function hasAdminPort(generation?: BrokerGeneration): boolean {
-  return !has(versionOf(generation), "adminWithClients");
+  return !hasFeature(versionOf(generation), "adminWithClients");
 }

@@ -7,8 +7,8 @@ import { type Exchange, headerOf } from "./http2/exchange.ts";
 const maxMessageBytes = 4_194_304;
 
 /** Decodes the single message of a request. Throws tonic's error if the message is missing or invalid. */
-export function messageOf<T>(exchange: Exchange, decode: (bytes: Uint8Array) => T): T {
-  const bytes = bytesOf(exchange);
+export function decodeRequest<T>(exchange: Exchange, decode: (bytes: Uint8Array) => T): T {
+  const bytes = readMessageBytes(exchange);
   try {
     return decode(bytes);
   } catch (error) {
@@ -16,7 +16,7 @@ export function messageOf<T>(exchange: Exchange, decode: (bytes: Uint8Array) => 
   }
 }
 
-function bytesOf(exchange: Exchange): Uint8Array {
+function readMessageBytes(exchange: Exchange): Uint8Array {
   const { body } = exchange;
   const encoding = headerOf(exchange, "grpc-encoding") ?? "identity";
   if (encoding !== "identity") {
@@ -26,8 +26,8 @@ function bytesOf(exchange: Exchange): Uint8Array {
     throw new ConnectError("Missing request message.", Code.Internal);
   }
   if (body[0] !== 0) {
-    const why = "received message with compressed-flag but no grpc-encoding was specified";
-    throw new ConnectError(`protocol error: ${why}`, Code.Internal);
+    const reason = "received message with compressed-flag but no grpc-encoding was specified";
+    throw new ConnectError(`protocol error: ${reason}`, Code.Internal);
   }
   const length = readUint32(body, 1);
   if (length > maxMessageBytes) {

@@ -9,7 +9,7 @@ export interface TopicInlineSchema {
   readonly definition: Uint8Array;
 }
 
-const names: Partial<Record<Type, NonNullable<TopicState["schema"]>["type"]>> = {
+const typeNames: Partial<Record<Type, NonNullable<TopicState["schema"]>["type"]>> = {
   [Type.Bytes]: "bytes",
   [Type.String]: "string",
   [Type.Int64]: "int64",
@@ -17,13 +17,13 @@ const names: Partial<Record<Type, NonNullable<TopicState["schema"]>["type"]>> = 
 };
 
 /** Returns the schema if its type is known. Otherwise emulates the panic of a real broker. */
-export function known(schema: TopicInlineSchema): TopicInlineSchema {
-  return schema.type in names ? schema : panic("Invalid type schema");
+export function requireKnownType(schema: TopicInlineSchema): TopicInlineSchema {
+  return schema.type in typeNames ? schema : panic("Invalid type schema");
 }
 
 const decoder = new TextDecoder();
 
 /** Converts a schema to the form that `topics()` returns. */
-export function schemaState({ name, type, definition }: TopicInlineSchema): TopicState["schema"] {
-  return { name, type: names[type] as "bytes", definition: decoder.decode(definition) };
+export function toSchemaState({ name, type, definition }: TopicInlineSchema): TopicState["schema"] {
+  return { name, type: typeNames[type] as "bytes", definition: decoder.decode(definition) };
 }

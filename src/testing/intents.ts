@@ -7,7 +7,7 @@ type IntentName = NonNullable<NewTopicOptions["intent"]>;
 export interface IntentSettings {
   readonly reliable: boolean;
   /** Maximum number of redeliveries of a failed message. */
-  readonly redeliveries: number;
+  readonly maxRedeliveries: number;
   /** Delay before the first redelivery. The delay doubles with each further redelivery. */
   readonly firstDelayMs: number;
   /**
@@ -19,28 +19,28 @@ export interface IntentSettings {
 const intents: Readonly<Record<IntentName, IntentSettings & { aliases: string }>> = {
   realtime: {
     reliable: false,
-    redeliveries: 0,
+    maxRedeliveries: 0,
     firstDelayMs: 0,
     hasDeadLetters: false,
     aliases: "telemetry_firehose firehose telemetry ephemeral",
   },
   event_stream: {
     reliable: true,
-    redeliveries: 3,
+    maxRedeliveries: 3,
     firstDelayMs: 500,
     hasDeadLetters: true,
     aliases: "agent_event_mesh event_mesh events lakehouse_feed lakehouse custom",
   },
   task_queue: {
     reliable: true,
-    redeliveries: 5,
+    maxRedeliveries: 5,
     firstDelayMs: 1_000,
     hasDeadLetters: true,
     aliases: "agent_task_queue tasks work_queue",
   },
   audit_log: {
     reliable: true,
-    redeliveries: 10,
+    maxRedeliveries: 10,
     firstDelayMs: 500,
     hasDeadLetters: false,
     aliases: "tool_invocation_log tool_log audit state_log",
@@ -50,15 +50,17 @@ const intents: Readonly<Record<IntentName, IntentSettings & { aliases: string }>
 export const intentNames = Object.keys(intents) as readonly IntentName[];
 
 /** Resolves an intent name or alias. Throws the real broker's error for an unknown name. */
-export function intentOf(given: string): IntentSettings | undefined {
-  const wanted = given.trim().toLowerCase().replaceAll("-", "_");
-  if (wanted === "") {
+export function resolveIntent(input: string): IntentSettings | undefined {
+  const normalized = input.trim().toLowerCase().replaceAll("-", "_");
+  if (normalized === "") {
     return undefined;
   }
-  const name = intentNames.find((one) => one === wanted || intents[one].aliases.split(" ").includes(wanted));
+  const name = intentNames.find(
+    (candidate) => candidate === normalized || intents[candidate].aliases.split(" ").includes(normalized),
+  );
   if (name === undefined) {
-    const why = `unknown stream intent '${wanted}' (expected: ${intentNames.join(", ")})`;
-    throw new ConnectError(`invalid stream intent: ${why}`, Code.InvalidArgument);
+    const reason = `unknown stream intent '${normalized}' (expected: ${intentNames.join(", ")})`;
+    throw new ConnectError(`invalid stream intent: ${reason}`, Code.InvalidArgument);
   }
   return intents[name];
 }

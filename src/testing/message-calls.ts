@@ -8,66 +8,70 @@ import {
   healthCheck,
   sendMessage,
 } from "../../gen/danube/danube_api_wire.ts";
-import { has, type Version } from "../protocol/features.ts";
+import { hasFeature, type Version } from "../protocol/features.ts";
 import { receiveMessages } from "../wire/delivered-message.ts";
 import type { Broker } from "./broker.ts";
-import type { Shared } from "./cluster-context.ts";
-import { messageFinder, queueCommand } from "./consumers/acknowledged-message.ts";
-import { deliveries } from "./consumers/deliveries.ts";
-import { messageOf } from "./grpc-request.ts";
-import { answer, ofGrpc, refuse } from "./grpc-response.ts";
+import type { ClusterContext } from "./cluster-context.ts";
+import { createMessageFinder, queueCommand } from "./consumers/acknowledged-message.ts";
+import { createReceiveHandler } from "./consumers/deliveries.ts";
+import { decodeRequest } from "./grpc-request.ts";
+import { requireGrpc, sendError, sendResponse } from "./grpc-response.ts";
 import type { Exchange, RequestHandler } from "./http2/exchange.ts";
-import type { Around } from "./middleware.ts";
+import type { RpcInterceptor } from "./middleware.ts";
 import type { Rpc } from "./types.ts";
 
-export interface MessageCallsOptions {
+export interface FastPathOptions {
   broker: Broker;
-  shared: Shared;
-  around: Around;
+  clusterContext: ClusterContext;
+  intercept: RpcInterceptor;
 }
 
 /**
  * Creates the handlers for the most frequent RPCs, keyed by path. These handlers bypass Connect, whose overhead would
  * dominate the cost of a message, and of an idle consumer.
  */
-export function messageCalls({ broker, shared, around }: MessageCallsOptions): ReadonlyMap<string, RequestHandler> {
-  const readMessage = messageReader(shared.version);
-  const findMessage = messageFinder(broker, shared);
-  const healthOfKnown = !shared.dispatch.faults.has("subscribe-counts-as-connected");
+export function createFastPathHandlers({
+  broker,
+  clusterContext,
+  intercept,
+}: FastPathOptions): ReadonlyMap<string, RequestHandler> {
+  const dropUnsupportedFields = createFieldFilter(clusterContext.version);
+  const findMessage = createMessageFinder(broker, clusterContext);
+  const inactiveIsHealthy = !clusterContext.dispatch.faults.has("subscribe-counts-as-connected");
 
   /** `handle` resolves with the encoded response. */
   function unary(rpc: Rpc, handle: (exchange: Exchange) => Promise<Uint8Array>): RequestHandler {
-    return ofGrpc((exchange) => {
-      around(rpc, exchange, () => handle(exchange)).then(
-        (response) => answer(exchange, response),
-        (reason) => refuse(exchange, reason),
+    return requireGrpc((exchange) => {
+      intercept(rpc, exchange, () => handle(exchange)).then(
+        (response) => sendResponse(exchange, response),
+        (reason) => sendError(exchange, reason),
       );
     });
   }
 
   async function handleSend(exchange: Exchange): Promise<Uint8Array> {
-    const message = messageOf(exchange, (bytes) => readMessage(fromBinary(StreamMessageSchema, bytes)));
+    const message = decodeRequest(exchange, (bytes) => dropUnsupportedFields(fromBinary(StreamMessageSchema, bytes)));
     await broker.publish(message);
     return sendMessage.output.encode({ requestId: message.requestId });
   }
 
   async function handleAck(exchange: Exchange): Promise<Uint8Array> {
-    const request = messageOf(exchange, ack.input.decode);
-    const found = findMessage(request, "acknowledging message");
-    const canceled = () => new Promise<void>((resolve) => (exchange.onGone = resolve));
-    await queueCommand(found, shared, () => found.subscription.ack(found.offset), canceled);
+    const request = decodeRequest(exchange, ack.input.decode);
+    const target = findMessage(request, "acknowledging message");
+    const whenCanceled = () => new Promise<void>((resolve) => (exchange.onAbort = resolve));
+    await queueCommand(target, clusterContext, () => target.subscription.ack(target.offset), whenCanceled);
     return ack.output.encode({ requestId: request.requestId });
   }
 
   async function handleHealthCheck(exchange: Exchange): Promise<Uint8Array> {
-    const { client, id } = messageOf(exchange, healthCheck.input.decode);
+    const { client, id } = decodeRequest(exchange, healthCheck.input.decode);
     if (client !== ClientType.Producer && client !== ClientType.Consumer) {
-      throw shared.failures.of("Invalid client type", Code.InvalidArgument);
+      throw clusterContext.errors.create("Invalid client type", Code.InvalidArgument);
     }
-    await broker.lockOf(id)?.exclusiveReleased();
+    await broker.lockOf(id)?.waitForExclusiveRelease();
     const consumer = broker.findConsumer(id)?.consumer;
     const isKnown =
-      client === ClientType.Producer ? broker.knowsProducer(id) : consumer && (healthOfKnown || consumer.isActive());
+      client === ClientType.Producer ? broker.hasProducer(id) : consumer && (inactiveIsHealthy || consumer.isActive());
     return healthCheck.output.encode({ status: isKnown ? ClientStatus.OK : ClientStatus.CLOSE });
   }
 
@@ -75,19 +79,22 @@ export function messageCalls({ broker, shared, around }: MessageCallsOptions): R
     [sendMessage.path, unary("SendMessage", handleSend)],
     [ack.path, unary("Ack", handleAck)],
     [healthCheck.path, unary("HealthCheck", handleHealthCheck)],
-    [receiveMessages.path, ofGrpc(deliveries(broker, shared.version, shared.dispatch.faults, around))],
+    [
+      receiveMessages.path,
+      requireGrpc(createReceiveHandler(broker, clusterContext.version, clusterContext.dispatch.faults, intercept)),
+    ],
   ]);
 }
 
 /** Returns a function that drops the message fields introduced after `version`. */
-function messageReader(version: Version): (message: StreamMessage) => StreamMessage {
-  const registry = has(version, "registry");
-  const routingKey = has(version, "routingKey");
+function createFieldFilter(version: Version): (message: StreamMessage) => StreamMessage {
+  const hasRegistry = hasFeature(version, "registry");
+  const hasRoutingKey = hasFeature(version, "routingKey");
   return (message) => {
-    if (!routingKey) {
+    if (!hasRoutingKey) {
       delete message.routingKey;
     }
-    if (!registry) {
+    if (!hasRegistry) {
       delete message.schemaId;
       delete message.schemaVersion;
     }

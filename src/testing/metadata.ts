@@ -1,13 +1,13 @@
-import type { KnownPolicy } from "./admin/failure-policy.ts";
-import type { Stored } from "./consumers/stored-message.ts";
+import type { ResolvedPolicy } from "./admin/failure-policy.ts";
+import type { LogEntry } from "./consumers/stored-message.ts";
 import type { TopicInlineSchema } from "./inline-schema.ts";
 import type { IntentSettings } from "./intents.ts";
 import { createSchemaStore, type SchemaStore } from "./schema/store.ts";
 import type { AcceptedMessage, TopicRetention } from "./types.ts";
 
 /** The state of a reliable topic that survives an unload: its messages and subscription cursors. */
-export interface Log {
-  messages: Stored[];
+export interface TopicLog {
+  messages: LogEntry[];
   cursors: Map<string, bigint>;
   /** Base64 checkpoints of unacknowledged messages, by subscription and offset. */
   checkpoints: Map<string, Map<bigint, string>>;
@@ -24,13 +24,13 @@ export interface TopicRecord {
   /** Index of the broker that the topic is assigned to. */
   owner: number | undefined;
   /** The topic's log. Set only while no broker has the topic loaded. */
-  log: Log | undefined;
-  readonly accepted: AcceptedMessage[];
+  log: TopicLog | undefined;
+  readonly acceptedMessages: AcceptedMessage[];
   /**
    * Failure policies by subscription name. Includes explicit policies, and the default policy of each other
    * subscription of a reliable topic that has had a consumer.
    */
-  readonly policies: Map<string, KnownPolicy>;
+  readonly policies: Map<string, ResolvedPolicy>;
   /**
    * The subscription cursors that are persisted in the cluster metadata. They lag behind the cursors in the log, but
    * survive if the log is lost.
@@ -42,14 +42,14 @@ export interface TopicRecord {
    */
   readonly storedCheckpoints: Set<string>;
   /** The existing subscriptions that have had a consumer or a cursor at some point. */
-  readonly consumed: Set<string>;
+  readonly usedSubscriptions: Set<string>;
 }
 
 /** The metadata shared by all brokers of a cluster. Real brokers replicate it with Raft. */
 export interface ClusterMetadata {
   readonly topics: Map<string, TopicRecord>;
   /** Topics that were deleted but are still served, because the deletion was sent to the wrong broker. */
-  readonly forgotten: Set<TopicRecord>;
+  readonly orphanedTopics: Set<TopicRecord>;
   readonly namespaces: Set<string>;
   readonly schemas: SchemaStore;
   /**
@@ -58,7 +58,7 @@ export interface ClusterMetadata {
    */
   findBroker(topic: string): number | undefined;
   /** Returns the sorted names of all topics that start with `topic`. */
-  namesFrom(topic: string): string[];
+  namesWithPrefix(topic: string): string[];
   /**
    * Returns the partition names that real brokers report: `topic` itself if it exists, or otherwise all topics whose
    * names start with `topic`.
@@ -68,26 +68,26 @@ export interface ClusterMetadata {
 
 export function createMetadata(namespaces: readonly string[]): ClusterMetadata {
   const topics = new Map<string, TopicRecord>();
-  const forgotten = new Set<TopicRecord>();
-  const namesFrom = (topic: string) => [...topics.keys()].filter((name) => name.startsWith(topic)).sort();
+  const orphanedTopics = new Set<TopicRecord>();
+  const namesWithPrefix = (topic: string) => [...topics.keys()].filter((name) => name.startsWith(topic)).sort();
   return {
     topics,
-    forgotten,
+    orphanedTopics,
     namespaces: new Set(["default", "system", ...namespaces]),
     schemas: createSchemaStore(),
     findBroker(topic) {
       // Like the real broker, pick the first assignment (by broker, then by name) whose path contains the name.
       // A topic whose name is a prefix of another can therefore resolve to the other topic's broker.
       let first: TopicRecord | undefined;
-      for (const record of forgotten.size > 0 ? [...topics.values(), ...forgotten] : topics.values()) {
+      for (const record of orphanedTopics.size > 0 ? [...topics.values(), ...orphanedTopics] : topics.values()) {
         if (record.owner !== undefined && record.name.includes(topic) && (!first || isBefore(record, first))) {
           first = record;
         }
       }
       return first?.owner;
     },
-    namesFrom,
-    partitionsOf: (topic) => (topics.has(topic) ? [topic] : namesFrom(topic)),
+    namesWithPrefix,
+    partitionsOf: (topic) => (topics.has(topic) ? [topic] : namesWithPrefix(topic)),
   };
 }
 

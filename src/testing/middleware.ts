@@ -1,40 +1,49 @@
 import { Code, ConnectError, type ContextKey, createContextKey, type HandlerContext } from "@connectrpc/connect";
-import type { AcceptedCredentials } from "./credentials.ts";
-import type { Faults } from "./fault-injector.ts";
+import type { Authenticator } from "./credentials.ts";
+import type { FaultInjector } from "./fault-injector.ts";
 import { type Exchange, headerOf } from "./http2/exchange.ts";
 import { isPanic } from "./panic.ts";
 import type { Rpc } from "./types.ts";
 
 /** Wraps every RPC with authentication, fault injection and call counting. */
-export type Around = <T>(rpc: Rpc, call: Exchange | HandlerContext, work: () => T | Promise<T>) => Promise<T>;
+export type RpcInterceptor = <T>(
+  rpc: Rpc,
+  call: Exchange | HandlerContext,
+  handler: () => T | Promise<T>,
+) => Promise<T>;
 
 /** Context key for the HTTP/2 exchange of an RPC that Connect handles. */
 export const exchangeKey: ContextKey<Exchange | undefined> = createContextKey<Exchange | undefined>(undefined);
 
-export interface AroundOptions {
+export interface RpcInterceptorOptions {
   /** Index of the broker. */
   index: number;
-  faults: Faults;
-  credentials: AcceptedCredentials;
+  faults: FaultInjector;
+  authenticator: Authenticator;
   /** Number of times the broker has been killed. */
-  deaths(): number;
+  killCount(): number;
 }
 
-export function createAround({ index, faults, credentials, deaths }: AroundOptions): Around {
-  return (rpc, call, work) => {
+export function createRpcInterceptor({
+  index,
+  faults,
+  authenticator,
+  killCount,
+}: RpcInterceptorOptions): RpcInterceptor {
+  return (rpc, call, handler) => {
     const exchange = "values" in call ? (call.values.get(exchangeKey) as Exchange) : call;
-    const before = deaths();
-    return faults.around(rpc, index, exchange, () => {
-      if (deaths() > before) {
+    const initialKillCount = killCount();
+    return faults.intercept(rpc, index, exchange, () => {
+      if (killCount() > initialKillCount) {
         // Abort calls that were in flight when the broker was killed. Otherwise, the killed broker could load a topic
         // that is being reassigned.
         throw new ConnectError("the broker was killed", Code.Aborted);
       }
       // Clients call Authenticate to obtain a token, so that RPC cannot require a token.
       if (rpc !== "Authenticate") {
-        credentials.check(headerOf(exchange, "authorization"));
+        authenticator.check(headerOf(exchange, "authorization"));
       }
-      return answered(exchange, work);
+      return runHandler(exchange, handler);
     });
   };
 }
@@ -43,9 +52,9 @@ export function createAround({ index, faults, credentials, deaths }: AroundOptio
  * Runs an RPC handler. If the handler throws an emulated panic, the stream is reset and the connection stays open, as
  * on real brokers.
  */
-async function answered<T>(exchange: Exchange, work: () => T | Promise<T>): Promise<T> {
+async function runHandler<T>(exchange: Exchange, handler: () => T | Promise<T>): Promise<T> {
   try {
-    return await work();
+    return await handler();
   } catch (error) {
     if (!isPanic(error)) {
       throw error;

@@ -1,26 +1,26 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { has } from "../protocol/features.ts";
-import type { Shared } from "./cluster-context.ts";
-import { known } from "./inline-schema.ts";
+import { hasFeature } from "../protocol/features.ts";
+import type { ClusterContext } from "./cluster-context.ts";
+import { requireKnownType } from "./inline-schema.ts";
 import type { IntentSettings } from "./intents.ts";
 import { type ClusterMetadata, namespaceOf, type TopicRecord } from "./metadata.ts";
 import type { RequestedProducer } from "./producer-request.ts";
 
 /** Builds the record of a topic that a producer creates. Throws if a real broker would reject the creation. */
-export function newTopic(
-  { metadata, version, failures }: Shared,
-  wanted: RequestedProducer,
+export function createTopicRecord(
+  { metadata, version, errors }: ClusterContext,
+  request: RequestedProducer,
   intent?: IntentSettings,
 ): TopicRecord {
-  const { topic: name, schema, dispatch } = wanted;
-  if (has(version, "inlineSchema") && !schema) {
-    throw failures.of("Unable to create a topic without specifying the Schema", Code.InvalidArgument);
+  const { topic: name, schema, dispatch } = request;
+  if (hasFeature(version, "inlineSchema") && !schema) {
+    throw errors.create("Unable to create a topic without specifying the Schema", Code.InvalidArgument);
   }
   if (dispatch === "missing") {
-    throw failures.of("Dispatch strategy is missing", Code.InvalidArgument);
+    throw errors.create("Dispatch strategy is missing", Code.InvalidArgument);
   }
   if (dispatch === "unknown") {
-    throw failures.of("Unable to create a topic with the specified dispatch strategy", Code.InvalidArgument);
+    throw errors.create("Unable to create a topic with the specified dispatch strategy", Code.InvalidArgument);
   }
   const namespace = namespaceOf(name);
   if (!metadata.namespaces.has(namespace)) {
@@ -29,29 +29,29 @@ export function newTopic(
       Code.Unavailable,
     );
   }
-  if (has(version, "shapeCompared")) {
-    refuseClash(name, metadata);
+  if (hasFeature(version, "shapeCompared")) {
+    checkNameConflict(name, metadata);
   }
   return {
     name,
     reliable: dispatch.reliable,
-    schema: schema && known(schema),
+    schema: schema && requireKnownType(schema),
     retention: dispatch.retention,
     intent,
     owner: undefined,
     log: undefined,
-    accepted: [],
+    acceptedMessages: [],
     policies: new Map(),
     storedCursors: new Map(),
     storedCheckpoints: new Set(),
-    consumed: new Set(),
+    usedSubscriptions: new Set(),
   };
 }
 
-function refuseClash(name: string, metadata: ClusterMetadata): void {
-  const part = name.lastIndexOf("-part-");
-  if (part >= 0) {
-    const base = name.slice(0, part);
+function checkNameConflict(name: string, metadata: ClusterMetadata): void {
+  const suffixIndex = name.lastIndexOf("-part-");
+  if (suffixIndex >= 0) {
+    const base = name.slice(0, suffixIndex);
     if (metadata.topics.has(base)) {
       throw new ConnectError(
         `Cannot create partitioned topic '${name}': a non-partitioned topic '${base}' already exists. Delete the non-partitioned topic first.`,
@@ -61,7 +61,7 @@ function refuseClash(name: string, metadata: ClusterMetadata): void {
     return;
   }
   // Any topic whose name starts with `name` counts as a partition.
-  const partitions = metadata.namesFrom(name);
+  const partitions = metadata.namesWithPrefix(name);
   if (partitions.length > 0) {
     throw new ConnectError(
       `Cannot create topic '${name}': partitioned topics with this base name already exist (found ${partitions.length} partitions). Delete the partitioned topics first.`,

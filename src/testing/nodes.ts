@@ -1,5 +1,5 @@
 import { sleep } from "../lib/timers.ts";
-import { has } from "../protocol/features.ts";
+import { hasFeature } from "../protocol/features.ts";
 import type { Broker } from "./broker.ts";
 import type { ServedTopic } from "./cluster-topics.ts";
 import type { RequestHandler } from "./http2/exchange.ts";
@@ -11,21 +11,21 @@ import type { Server } from "./server.ts";
 const drainMs = 20;
 
 /** A broker together with its servers and lifecycle state. */
-export interface Node {
+export interface BrokerNode {
   readonly broker: Broker;
   readonly server: Server;
   /** The admin server, if the admin API has a separate port. */
   readonly admin: Server | undefined;
   readonly handler: RequestHandler;
-  deaths: number;
+  killCount: number;
   /** Aborted when the broker is killed, and then replaced. */
   lifetime: AbortController;
   cancelFailover: (() => void) | undefined;
 }
 
 /** The brokers of a cluster: their failures, and the assignment of topics to them. */
-export class Nodes {
-  readonly all: Node[] = [];
+export class BrokerNodes {
+  readonly all: BrokerNode[] = [];
   /** Indexes of the drained brokers, which are not assigned any topics. */
   readonly drained: Set<number> = new Set();
   readonly #metadata: ClusterMetadata;
@@ -36,7 +36,7 @@ export class Nodes {
     this.#options = options;
   }
 
-  at(index: number): Node {
+  at(index: number): BrokerNode {
     const node = this.all[index];
     if (!node) {
       throw new RangeError(`broker index ${index} is out of range: expected 0 to ${this.all.length - 1}`);
@@ -45,29 +45,29 @@ export class Nodes {
   }
 
   /** The brokers that are neither killed nor suspended. */
-  running(): Node[] {
+  running(): BrokerNode[] {
     return this.all.filter(({ server }) => server.isRunning());
   }
 
   /** Assigns a new topic to the standalone broker, or to the broker that the cluster leader would choose. */
-  serve(record: TopicRecord): void {
+  assignTopic(record: TopicRecord): void {
     if (this.#options.standalone) {
       this.at(0).broker.load(record);
     } else {
-      this.#assign(record, this.#leastLoaded());
+      this.#assign(record, this.#findLeastLoaded());
     }
   }
 
   /** Finds a running broker that has the topic loaded. If several brokers have it loaded, prefers the topic's owner. */
-  servedTopic({ name, owner }: TopicRecord): ServedTopic | undefined {
-    const holders = this.running().filter(({ broker }) => broker.loaded.has(name));
+  findServedTopic({ name, owner }: TopicRecord): ServedTopic | undefined {
+    const holders = this.running().filter(({ broker }) => broker.loadedTopics.has(name));
     const { broker } = holders.find((node) => node.broker.index === owner) ?? holders[0] ?? {};
-    const topic = broker?.loaded.get(name);
+    const topic = broker?.loadedTopics.get(name);
     return broker && topic && !topic.draining ? { topic, broker: broker.index } : undefined;
   }
 
-  async move(record: TopicRecord, next: number | undefined): Promise<void> {
-    for (const topic of this.all.flatMap(({ broker }) => broker.loaded.get(record.name) ?? [])) {
+  async move(record: TopicRecord, nextOwner: number | undefined): Promise<void> {
+    for (const topic of this.all.flatMap(({ broker }) => broker.loadedTopics.get(record.name) ?? [])) {
       topic.draining = true;
     }
     await sleep(drainMs);
@@ -76,19 +76,19 @@ export class Nodes {
     for (const { broker } of this.all) {
       broker.unload(record.name);
     }
-    this.#assign(record, next);
+    this.#assign(record, nextOwner);
   }
 
   /** Moves a reliable topic to another broker. A non-reliable topic is left without an owner. */
   unload(record: TopicRecord): Promise<void> {
-    return this.move(record, record.reliable ? (this.#leastLoaded(record.owner) ?? record.owner) : undefined);
+    return this.move(record, record.reliable ? (this.#findLeastLoaded(record.owner) ?? record.owner) : undefined);
   }
 
   /** Unloads a topic from every broker that serves it, without assigning another owner. */
   remove(record: TopicRecord): void {
     record.owner = undefined;
     for (const { broker } of this.all) {
-      if (broker.loaded.get(record.name)?.record === record) {
+      if (broker.loadedTopics.get(record.name)?.record === record) {
         broker.unload(record.name);
       }
     }
@@ -96,7 +96,7 @@ export class Nodes {
 
   async kill(index: number): Promise<void> {
     const node = this.at(index);
-    node.deaths++;
+    node.killCount++;
     node.lifetime.abort();
     node.lifetime = new AbortController();
     await Promise.all([node.server.stop(), node.admin?.stop()]);
@@ -106,14 +106,14 @@ export class Nodes {
 
   async restart(index: number): Promise<void> {
     const node = this.at(index);
-    if (node.server.listening()) {
+    if (node.server.isListening()) {
       await this.kill(index);
     }
     node.cancelFailover?.();
     await Promise.all([node.server.start(), node.admin?.start()]);
     const { standalone, version } = this.#options;
     for (const record of this.#metadata.topics.values()) {
-      if (record.owner === index || (standalone && has(version, "restartsServe"))) {
+      if (record.owner === index || (standalone && hasFeature(version, "restartsServe"))) {
         node.broker.load(record);
       }
     }
@@ -130,7 +130,7 @@ export class Nodes {
 
   resume(index: number): void {
     const node = this.at(index);
-    if (node.server.listening()) {
+    if (node.server.isListening()) {
       node.cancelFailover?.();
       node.server.resume();
       node.admin?.resume();
@@ -142,36 +142,36 @@ export class Nodes {
     }
   }
 
-  #scheduleFailover(node: Node): void {
+  #scheduleFailover(node: BrokerNode): void {
     const { standalone, failoverMs, dispatch } = this.#options;
     const { index } = node.broker;
     if (standalone) {
       return;
     }
     node.cancelFailover?.();
-    node.cancelFailover = dispatch.timers.after(failoverMs, () => {
+    node.cancelFailover = dispatch.timers.schedule(failoverMs, () => {
       // A suspended broker still has its topics loaded.
       unloadAbruptly(node.broker);
       for (const record of this.#metadata.topics.values()) {
         if (record.owner === index) {
-          this.#assign(record, this.#leastLoaded(index) ?? index);
+          this.#assign(record, this.#findLeastLoaded(index) ?? index);
         }
       }
     });
   }
 
   /** Returns the index of the running broker with the fewest topics. */
-  #leastLoaded(except?: number): number | undefined {
+  #findLeastLoaded(excludedIndex?: number): number | undefined {
     const records = [...this.#metadata.topics.values()];
     return this.running()
       .map(({ broker: { index } }) => ({ index, topics: records.filter(({ owner }) => owner === index).length }))
-      .filter(({ index }) => index !== except && !this.drained.has(index))
+      .filter(({ index }) => index !== excludedIndex && !this.drained.has(index))
       .sort((a, b) => a.topics - b.topics)[0]?.index;
   }
 
   #assign(record: TopicRecord, index: number | undefined): void {
     record.owner = index;
-    this.#options.dispatch.timers.after(this.#options.loadMs, () => {
+    this.#options.dispatch.timers.schedule(this.#options.loadMs, () => {
       const node = record.owner === undefined ? undefined : this.all[record.owner];
       if (node?.server.isRunning()) {
         node.broker.load(record);
@@ -181,7 +181,7 @@ export class Nodes {
 }
 
 function unloadAbruptly(broker: Broker): void {
-  for (const name of [...broker.loaded.keys()]) {
+  for (const name of [...broker.loadedTopics.keys()]) {
     broker.unload(name, "killed");
   }
 }

@@ -1,6 +1,6 @@
 import type { ConnectOptions } from "../client/options.ts";
 import { nodeTransports } from "../transport/tables/node.ts";
-import { openReaderOver, type Reader, type Reading } from "./reader.ts";
+import { openReaderWithTransports, type Reader, type Reading } from "./reader.ts";
 
 /**
  * Subscribes to an existing topic and returns a reader for newly published messages. Works with both the embedded
@@ -17,6 +17,6 @@ import { openReaderOver, type Reader, type Reading } from "./reader.ts";
  * reader.close();
  * ```
  */
-export function openReader(options: ConnectOptions | string, topic: string, reading?: Reading): Promise<Reader> {
-  return openReaderOver(nodeTransports, options, topic, reading);
+export function openReader(options: ConnectOptions | string, topic: string, readerOptions?: Reading): Promise<Reader> {
+  return openReaderWithTransports(nodeTransports, options, topic, readerOptions);
 }

@@ -1,11 +1,11 @@
-import { isUnspecified, typedUrl } from "../cluster/routing/broker-url.ts";
+import { isUnspecified, normalizeUserUrl } from "../cluster/routing/broker-url.ts";
 import { checkInteger, checkNonEmptyString, checkOneOf, checkOptions, describe } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import { isRuntimeBefore, runtimeVersion } from "../lib/runtime-version.ts";
-import { has, type Version } from "../protocol/features.ts";
+import { hasFeature, type Version } from "../protocol/features.ts";
 import { resolveFaults } from "./broker-faults.ts";
-import { createRedelivery } from "./consumers/redelivery.ts";
-import type { Dispatch } from "./consumers/subscription.ts";
+import { createRedeliverySettings } from "./consumers/redelivery.ts";
+import type { DispatchSettings } from "./consumers/subscription.ts";
 import { hasAdminPort, versionOf } from "./generations.ts";
 import { createTimers } from "./timers.ts";
 import type { BrokerOptions, WebOptions } from "./types.ts";
@@ -36,7 +36,7 @@ export interface ClusterOptions {
   readonly web: WebOptions | undefined;
   readonly failoverMs: number;
   readonly loadMs: number;
-  readonly dispatch: Dispatch;
+  readonly dispatch: DispatchSettings;
 }
 
 export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
@@ -50,17 +50,17 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
   const { maxUnackedMessages = 10, redeliveryMs = 30_000 } = options;
   checkInteger("maxUnackedMessages", maxUnackedMessages, 1, 10_000);
   checkInteger("redeliveryMs", redeliveryMs, 1);
-  const canBeAlone = has(version, "standalone");
-  const { mode = canBeAlone && count === 1 ? "standalone" : "cluster" } = options;
+  const supportsStandalone = hasFeature(version, "standalone");
+  const { mode = supportsStandalone && count === 1 ? "standalone" : "cluster" } = options;
   checkOneOf("mode", mode, ["standalone", "cluster"]);
-  if (mode === "standalone" && !canBeAlone) {
+  if (mode === "standalone" && !supportsStandalone) {
     throw optionError("mode", `must be "cluster": Danube ${version} does not support standalone mode`);
   }
-  if (options.apiKeys && !has(version, "apiKeys")) {
+  if (options.apiKeys && !hasFeature(version, "apiKeys")) {
     throw optionError("apiKeys", `requires Danube 0.10 or earlier; use "tokens" with Danube ${version}`, "tokens");
   }
   for (const name of ["proxy", "connectUrl", "web"] as const) {
-    if (options[name] && has(version, "bareAddress")) {
+    if (options[name] && hasFeature(version, "bareAddress")) {
       throw optionError(name, `requires Danube 0.7.3 or later: Danube ${version} cannot advertise a proxy`);
     }
   }
@@ -71,7 +71,7 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
       "connectUrl",
     );
   }
-  const urlHost = reachable(inUrls("host", host));
+  const urlHost = toReachableHost(formatUrlHost("host", host));
   const { advertisedHost, connectUrl } = options;
   return {
     version,
@@ -81,16 +81,16 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
     adminPort: options.adminPort ?? (hasAdminPort(options.generation) ? 0 : undefined),
     host: host.replace(/^\[(.*)\]$/, "$1"),
     urlHost,
-    advertisedHost: advertisedHost === undefined ? urlHost : inUrls("advertisedHost", advertisedHost),
+    advertisedHost: advertisedHost === undefined ? urlHost : formatUrlHost("advertisedHost", advertisedHost),
     // Real brokers also prepend `http://`, even if the proxy uses TLS.
     connectUrl: connectUrl && !connectUrl.includes("://") ? `http://${connectUrl}` : connectUrl,
     web: resolveWebOptions(options.web),
     failoverMs,
     loadMs,
     dispatch: {
-      hasTasks: has(version, "tasks"),
+      hasTasks: hasFeature(version, "tasks"),
       maxUnacked: maxUnackedMessages,
-      redelivery: createRedelivery(redeliveryMs),
+      redelivery: createRedeliverySettings(redeliveryMs),
       faults: resolveFaults(options.faults, version),
       timers: createTimers(),
     },
@@ -98,18 +98,18 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
 }
 
 /** Formats a host for use in a URL, with brackets around an IPv6 address. */
-function inUrls(name: string, host: string): string {
+function formatUrlHost(name: string, host: string): string {
   checkNonEmptyString(name, host);
-  const isBare = host.includes(":") && !host.startsWith("[");
+  const needsBrackets = host.includes(":") && !host.startsWith("[");
   try {
-    return new URL(typedUrl(`http://${isBare ? `[${host}]` : host}:1`, false)).hostname;
+    return new URL(normalizeUserUrl(`http://${needsBrackets ? `[${host}]` : host}:1`, false)).hostname;
   } catch {
     throw optionError(name, `must be a host name or an IP address; received ${describe(host)}`);
   }
 }
 
 /** Replaces a wildcard address with the loopback address. */
-function reachable(host: string): string {
+function toReachableHost(host: string): string {
   return !isUnspecified(`http://${host}`) ? host : host === "0.0.0.0" ? "127.0.0.1" : "[::1]";
 }
 
@@ -134,12 +134,12 @@ function resolveWebOptions(web: BrokerOptions["web"]): WebOptions | undefined {
 }
 
 /** Returns the origin as browsers send it: in lowercase, without a default port or a trailing slash. */
-function normalizeOrigin(given: string): string {
-  const url = URL.canParse(given) ? new URL(given) : undefined;
+function normalizeOrigin(origin: string): string {
+  const url = URL.canParse(origin) ? new URL(origin) : undefined;
   if (!url || url.href !== `${url.origin}/` || url.hostname.includes("*")) {
     throw optionError(
       "web.origins",
-      `must contain origins such as "https://app.example.com"; received ${describe(given)}`,
+      `must contain origins such as "https://app.example.com"; received ${describe(origin)}`,
     );
   }
   return url.origin;

@@ -2,8 +2,8 @@ import { createServer, type Server } from "node:net";
 import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
 
-const patienceMs = 10_000;
-const tries = 20;
+const rebindTimeoutMs = 10_000;
+const maxAttempts = 20;
 
 /**
  * The range from which free ports are selected. It lies below the ephemeral ports, which start at 32,768 on Linux and
@@ -19,11 +19,11 @@ interface Claim {
 }
 
 let claim: Promise<Claim> | undefined;
-let holders = 0;
+let refCount = 0;
 
 /** Returns the next port in this process's part of the range. The port may already be in use. */
 export async function nextPort(): Promise<number> {
-  claim ??= claimPart();
+  claim ??= claimPortBlock();
   return (await claim).next();
 }
 
@@ -33,25 +33,25 @@ export async function nextPort(): Promise<number> {
  */
 export function retainPorts(): () => Promise<void> {
   let isHeld = true;
-  holders++;
+  refCount++;
   return async () => {
     if (!isHeld) {
       return;
     }
     isHeld = false;
-    if (--holders === 0) {
-      const ending = claim;
+    if (--refCount === 0) {
+      const releasedClaim = claim;
       claim = undefined;
-      await (await ending)?.release();
+      await (await releasedClaim)?.release();
     }
   };
 }
 
-async function claimPart(): Promise<Claim> {
+async function claimPortBlock(): Promise<Claim> {
   const { first, parts, partSize } = range;
-  const any = randomBelow(parts);
+  const firstBlock = randomBelow(parts);
   for (let i = 0; i < parts; i++) {
-    const start = first + partSize * ((any + i) % parts);
+    const start = first + partSize * ((firstBlock + i) % parts);
     const marker = await listenAsMarker(start);
     if (marker) {
       // Start at a random port, because clients of the process that last claimed this part may still be reconnecting.
@@ -79,8 +79,8 @@ function listenAsMarker(port: number): Promise<Server | undefined> {
 }
 
 /** Listens on a free port. */
-export async function listenAnywhere<T>(listen: (port: number) => Promise<T>): Promise<T> {
-  for (let tried = 0; tried < tries; tried++) {
+export async function listenOnFreePort<T>(listen: (port: number) => Promise<T>): Promise<T> {
+  for (let attempt = 0; attempt < maxAttempts; attempt++) {
     try {
       return await listen(await nextPort());
     } catch (error) {
@@ -94,13 +94,13 @@ export async function listenAnywhere<T>(listen: (port: number) => Promise<T>): P
 }
 
 /** Listens on a previously released port. Retries for up to 10 s if another process is using the port. */
-export async function listenAgain<T>(listen: () => Promise<T>): Promise<T> {
-  const until = now() + patienceMs;
+export async function listenWithRetry<T>(listen: () => Promise<T>): Promise<T> {
+  const deadline = now() + rebindTimeoutMs;
   for (;;) {
     try {
       return await listen();
     } catch (error) {
-      if (codeOf(error) !== "EADDRINUSE" || now() >= until) {
+      if (codeOf(error) !== "EADDRINUSE" || now() >= deadline) {
         throw error;
       }
       await sleep(100);

@@ -1,8 +1,8 @@
 import { DispatchStrategy, ProducerAccessMode, ProducerRequestSchema } from "../../gen/danube/danube_api_pb.ts";
 import * as v04 from "../../gen/danube_0_4/danube_api_pb.ts";
 import * as v05 from "../../gen/danube_0_5/danube_api_pb.ts";
-import { has, type Version } from "../protocol/features.ts";
-import { known, type TopicInlineSchema } from "./inline-schema.ts";
+import { hasFeature, type Version } from "../protocol/features.ts";
+import { requireKnownType, type TopicInlineSchema } from "./inline-schema.ts";
 import { decode } from "./prost.ts";
 import type { TopicRetention } from "./types.ts";
 
@@ -13,14 +13,14 @@ export interface RequestedProducer {
   readonly topic: string;
   readonly exclusive: boolean;
   /** The requested dispatch strategy, or `"missing"` or `"unknown"` if the request has no valid one. */
-  readonly dispatch: WantedDispatch | "missing" | "unknown";
+  readonly dispatch: RequestedDispatch | "missing" | "unknown";
   /** The inline schema to store with a new topic. */
   readonly schema: TopicInlineSchema | undefined;
   /** The subject of a schema in the registry. */
   readonly subject: string | undefined;
 }
 
-interface WantedDispatch {
+interface RequestedDispatch {
   readonly reliable: boolean;
   readonly retention?: TopicRetention | undefined;
 }
@@ -29,68 +29,68 @@ interface WantedDispatch {
  * Returns a function that decodes CreateProducer requests like a broker of the given version, with the same decoding
  * errors.
  */
-export function producerRequestReader(version: Version): (bytes: Uint8Array) => RequestedProducer {
-  if (has(version, "reliableOptions")) {
-    return withReliableOptions;
+export function createProducerRequestDecoder(version: Version): (bytes: Uint8Array) => RequestedProducer {
+  if (hasFeature(version, "reliableOptions")) {
+    return decodeWithReliableOptions;
   }
-  return has(version, "inlineSchema") ? withInlineSchema : withSubject;
+  return hasFeature(version, "inlineSchema") ? decodeWithInlineSchema : decodeWithSubject;
 }
 
-function withReliableOptions(bytes: Uint8Array): RequestedProducer {
+function decodeWithReliableOptions(bytes: Uint8Array): RequestedProducer {
   const request = decode(v04.ProducerRequestSchema, bytes);
   const { schema, dispatchStrategy } = request;
   return {
-    ...common(request),
+    ...readCommonFields(request),
     dispatch: dispatchStrategy ? toDispatch(dispatchStrategy) : "missing",
     schema: schema && { name: schema.name, type: schema.typeSchema, definition: schema.schemaData },
     subject: undefined,
   };
 }
 
-function withInlineSchema(bytes: Uint8Array): RequestedProducer {
+function decodeWithInlineSchema(bytes: Uint8Array): RequestedProducer {
   const request = decode(v05.ProducerRequestSchema, bytes);
   const { schema, dispatchStrategy = DispatchStrategy.NonReliable } = request;
   const definition = schema?.schemaData ?? new Uint8Array();
   return {
-    ...common(request),
-    dispatch: byNumber(dispatchStrategy),
+    ...readCommonFields(request),
+    dispatch: dispatchFromEnum(dispatchStrategy),
     // These brokers validate the schema type immediately, in order to log it. Earlier versions validate it only when
     // they create a topic.
-    schema: schema && known({ name: schema.name, type: schema.typeSchema, definition }),
+    schema: schema && requireKnownType({ name: schema.name, type: schema.typeSchema, definition }),
     subject: undefined,
   };
 }
 
-function withSubject(bytes: Uint8Array): RequestedProducer {
+function decodeWithSubject(bytes: Uint8Array): RequestedProducer {
   const request = decode(ProducerRequestSchema, bytes);
   return {
-    ...common(request),
-    dispatch: byNumber(request.dispatchStrategy ?? DispatchStrategy.NonReliable),
+    ...readCommonFields(request),
+    dispatch: dispatchFromEnum(request.dispatchStrategy ?? DispatchStrategy.NonReliable),
     schema: undefined,
     subject: request.schemaRef?.subject,
   };
 }
 
 /** The fields that all protocol versions share. */
-interface Common {
+interface CommonFields {
   requestId: bigint;
   producerName: string;
   topicName: string;
   producerAccessMode: number;
 }
 
-function common({ requestId, producerName, topicName, producerAccessMode }: Common) {
+function readCommonFields({ requestId, producerName, topicName, producerAccessMode }: CommonFields) {
   const exclusive = producerAccessMode === ProducerAccessMode.Exclusive;
   return { requestId, name: producerName, topic: topicName, exclusive };
 }
 
-function byNumber(strategy: number): WantedDispatch | "missing" {
+function dispatchFromEnum(strategy: number): RequestedDispatch | "missing" {
   const isKnown = (Object.values(DispatchStrategy) as readonly number[]).includes(strategy);
   return isKnown ? { reliable: strategy === DispatchStrategy.Reliable } : "missing";
 }
 
-function toDispatch({ strategy, reliableOptions }: v04.TopicDispatchStrategy): WantedDispatch | "unknown" {
-  if (byNumber(strategy) === "missing") {
+function toDispatch({ strategy, reliableOptions }: v04.TopicDispatchStrategy): RequestedDispatch | "unknown" {
+  if (dispatchFromEnum(strategy) === "missing") {
     return "unknown";
   }
   // If the reliable strategy is requested without options, the broker silently uses non-reliable dispatch.

@@ -5,22 +5,22 @@ import { Code, ConnectError } from "@connectrpc/connect";
 // Real brokers decode messages with prost, which rejects a field with the wrong wire type and skips unknown fields.
 // protobuf-es does not check wire types, so this module checks them before decoding.
 
-interface DecodeFault {
+interface DecodeProblem {
   /** The path to the invalid field, innermost first. */
   path: string;
-  what: string;
+  message: string;
 }
 
 /** Decodes a message like a real broker, and throws the same error if the message is invalid. */
 export function decode<Desc extends DescMessage>(schema: Desc, bytes: Uint8Array): MessageShape<Desc> {
-  const fault = firstFault(schema, bytes);
-  if (fault) {
-    throw new ConnectError(`failed to decode Protobuf message: ${fault.path}${fault.what}`, Code.Internal);
+  const problem = findFirstProblem(schema, bytes);
+  if (problem) {
+    throw new ConnectError(`failed to decode Protobuf message: ${problem.path}${problem.message}`, Code.Internal);
   }
   return fromBinary(schema, bytes);
 }
 
-function firstFault(schema: DescMessage, bytes: Uint8Array): DecodeFault | undefined {
+function findFirstProblem(schema: DescMessage, bytes: Uint8Array): DecodeProblem | undefined {
   const reader = new BinaryReader(bytes);
   while (reader.pos < reader.len) {
     const [number, actual] = reader.tag();
@@ -29,15 +29,15 @@ function firstFault(schema: DescMessage, bytes: Uint8Array): DecodeFault | undef
     // For a field in a oneof, prost reports the name of the oneof instead of the field name.
     const path = `${schema.name}.${field?.oneof?.name ?? field?.name}: `;
     if (actual !== expected) {
-      return { path, what: `invalid wire type: ${nameOf(actual)} (expected ${nameOf(expected)})` };
+      return { path, message: `invalid wire type: ${nameOf(actual)} (expected ${nameOf(expected)})` };
     }
     if (field?.fieldKind !== "message") {
       reader.skip(actual, number);
       continue;
     }
-    const inner = firstFault(field.message, reader.bytes());
-    if (inner) {
-      return { path: inner.path + path, what: inner.what };
+    const nested = findFirstProblem(field.message, reader.bytes());
+    if (nested) {
+      return { path: nested.path + path, message: nested.message };
     }
   }
   return undefined;
@@ -47,11 +47,11 @@ function firstFault(schema: DescMessage, bytes: Uint8Array): DecodeFault | undef
  * Returns a field's expected wire type. Requests have no repeated or floating-point fields, so those are not covered.
  */
 function wireTypeOf(field: DescField): WireType {
-  const isText = field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES;
-  return isText || field.fieldKind === "message" ? WireType.LengthDelimited : WireType.Varint;
+  const isStringOrBytes = field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES;
+  return isStringOrBytes || field.fieldKind === "message" ? WireType.LengthDelimited : WireType.Varint;
 }
 
-const names: Partial<Record<WireType, string>> = {
+const wireTypeNames: Partial<Record<WireType, string>> = {
   [WireType.Varint]: "Varint",
   [WireType.Bit64]: "SixtyFourBit",
   [WireType.LengthDelimited]: "LengthDelimited",
@@ -61,5 +61,5 @@ const names: Partial<Record<WireType, string>> = {
 };
 
 function nameOf(type: WireType): string {
-  return names[type] ?? String(type);
+  return wireTypeNames[type] ?? String(type);
 }

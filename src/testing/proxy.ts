@@ -1,4 +1,4 @@
-import { grpcHead } from "./grpc-response.ts";
+import { grpcHeaders } from "./grpc-response.ts";
 import { headerOf, type RequestHandler } from "./http2/exchange.ts";
 import { createHttp2Server, type Server } from "./server.ts";
 
@@ -20,7 +20,7 @@ export function createProxy({ host, tls, route }: ProxyOptions): { server: Serve
       broker(exchange);
       return;
     }
-    exchange.respond([...grpcHead, "grpc-status", "14", "grpc-message", brokerUnreachable], true);
+    exchange.respond([...grpcHeaders, "grpc-status", "14", "grpc-message", brokerUnreachable], true);
   };
   return { server: createHttp2Server({ host, port: 0, tls, handler }) };
 }

@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { type StreamMessage, StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
 import { utf8 } from "../lib/bytes.ts";
 import { checkOptions, checkString } from "../lib/check.ts";
-import { bytesIn } from "../lib/cross-realm.ts";
+import { asBytes } from "../lib/cross-realm.ts";
 import { defaultRoute, type Route } from "../producer/routing.ts";
 import type { BinaryData } from "../schema/plain.ts";
 import type { ClusterTopics } from "./cluster-topics.ts";
@@ -22,7 +22,7 @@ export function createPublish(
   return async (topic, payload, options = {}) => {
     checkOptions("the options of publish()", options, optionNames);
     const { key, attributes = {}, producer = "test", schemaId, schemaVersion } = options;
-    const bytes = bytesIn(payload);
+    const bytes = asBytes(payload);
     if (!bytes) {
       checkString("payload", payload);
     }
@@ -41,7 +41,7 @@ export function createPublish(
       ...(schemaId !== undefined && { schemaId }),
       ...(schemaVersion !== undefined && { schemaVersion }),
     });
-    const served = await topics.served(name);
+    const served = await topics.waitUntilServed(name);
     await served.topic.publish(message, served.broker);
   };
 }

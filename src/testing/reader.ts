@@ -1,7 +1,7 @@
 import { type ConnectOptions, resolveOptions } from "../client/options.ts";
 import { createCluster } from "../cluster/cluster.ts";
-import { withinTime } from "../cluster/errors/operation-timeout.ts";
-import { findShape } from "../cluster/topics/find-layout.ts";
+import { runWithTimeout } from "../cluster/errors/operation-timeout.ts";
+import { findLayout } from "../cluster/topics/find-layout.ts";
 import { createPartitionConsumer } from "../consumer/partition/partition-consumer.ts";
 import { DanubeError, isDanubeError, topicNotFound } from "../errors.ts";
 import { checkOptions } from "../lib/check.ts";
@@ -10,10 +10,10 @@ import { clearTimeout, setTimeout } from "../lib/time.ts";
 import { waitFor } from "../lib/timeout.ts";
 import { selectTransport, type TransportTable } from "../transport/select-transport.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
-import { messageInJson } from "./message-json.ts";
+import { withMessageToJson } from "./message-json.ts";
 
 /** Timeout for each step of closing a reader: flushing the acknowledgements and ending the stream. */
-const closeMs = 1_000;
+const closeTimeoutMs = 1_000;
 
 /** A message received by a {@link Reader}. */
 export interface ReadMessage {
@@ -68,14 +68,14 @@ export interface Reading {
 }
 
 /** Implements `openReader` with the given runtime's transports. */
-export async function openReaderOver(
+export async function openReaderWithTransports(
   transports: TransportTable,
   options: ConnectOptions | string,
   topic: string,
-  reading: Reading = {},
+  readerOptions: Reading = {},
 ): Promise<Reader> {
-  checkOptions("the options of openReader()", reading, ["subscription", "consumer"]);
-  const { subscription = "reader", consumer = "reader" } = reading;
+  checkOptions("the options of openReader()", readerOptions, ["subscription", "consumer"]);
+  const { subscription = "reader", consumer = "reader" } = readerOptions;
   const resolved = resolveOptions(options);
   const cluster = createCluster(resolved, selectTransport(resolved, transports));
   const inbox = createInbox(topic);
@@ -93,8 +93,8 @@ export async function openReaderOver(
       onDelivery(delivery) {
         // Messages that arrive after close() stay unacknowledged, for the next reader.
         if (!closed) {
-          inbox.put(toRead(delivery.message));
-          delivery.source.handled(delivery);
+          inbox.put(toReadMessage(delivery.message));
+          delivery.source.markHandled(delivery);
         }
       },
       onEvent: (event) => event.type === "failed" && inbox.end(event.error),
@@ -103,8 +103,8 @@ export async function openReaderOver(
 
   async function end(): Promise<void> {
     // Brokers ignore acknowledgements that arrive after the stream has ended.
-    await waitFor(partition.flush(), closeMs);
-    await waitFor(partition.close(), closeMs);
+    await waitFor(partition.flush(), closeTimeoutMs);
+    await waitFor(partition.close(), closeTimeoutMs);
     cluster.close();
   }
 
@@ -121,8 +121,8 @@ export async function openReaderOver(
     closing: new AbortController().signal,
   };
   try {
-    await withinTime(cluster, limits, async (signal) => {
-      const { kind } = await findShape(cluster, topic, signal);
+    await runWithTimeout(cluster, limits, async (signal) => {
+      const { kind } = await findLayout(cluster, topic, signal);
       if (kind === "none") {
         throw topicNotFound(topic);
       }
@@ -139,12 +139,12 @@ export async function openReaderOver(
 /** Buffers received messages and pending `take()` calls. */
 function createInbox(topic: string) {
   const messages: ReadMessage[] = [];
-  const waiting: { count: number; resolve(taken: ReadMessage[]): void }[] = [];
-  let broken: DanubeError | undefined;
+  const waiters: { count: number; resolve(batch: ReadMessage[]): void }[] = [];
+  let failure: DanubeError | undefined;
 
-  function hand(): void {
-    for (let first = waiting[0]; first && messages.length >= first.count; first = waiting[0]) {
-      waiting.shift();
+  function resolveWaiters(): void {
+    for (let first = waiters[0]; first && messages.length >= first.count; first = waiters[0]) {
+      waiters.shift();
       first.resolve(messages.splice(0, first.count));
     }
   }
@@ -152,28 +152,28 @@ function createInbox(topic: string) {
   return {
     put(message: ReadMessage): void {
       messages.push(message);
-      hand();
+      resolveWaiters();
     },
     end(error: DanubeError): void {
-      broken = error;
+      failure = error;
     },
     take(count: number, timeoutMs = 10_000): Promise<ReadMessage[]> {
       return new Promise((resolve, reject) => {
-        const wanted = {
+        const waiter = {
           count,
-          resolve(taken: ReadMessage[]) {
+          resolve(batch: ReadMessage[]) {
             clearTimeout(timer);
-            resolve(taken);
+            resolve(batch);
           },
         };
         const timer = setTimeout(() => {
-          waiting.splice(waiting.indexOf(wanted), 1);
-          const why = broken ? `: ${broken.message}` : "";
-          const message = `take() timed out after ${timeoutMs} ms with ${messages.length} of ${count} messages received from ${topic}${why}`;
-          reject(new DanubeError("TIMEOUT", message, { cause: broken }));
+          waiters.splice(waiters.indexOf(waiter), 1);
+          const detail = failure ? `: ${failure.message}` : "";
+          const message = `take() timed out after ${timeoutMs} ms with ${messages.length} of ${count} messages received from ${topic}${detail}`;
+          reject(new DanubeError("TIMEOUT", message, { cause: failure }));
         }, timeoutMs);
-        waiting.push(wanted);
-        hand();
+        waiters.push(waiter);
+        resolveWaiters();
       });
     },
   };
@@ -181,9 +181,9 @@ function createInbox(topic: string) {
 
 const decoder = new TextDecoder();
 
-function toRead(message: DeliveredMessage): ReadMessage {
+function toReadMessage(message: DeliveredMessage): ReadMessage {
   const { payload, attributes, routingKey, producerName, publishTime, msgId, schemaId, schemaVersion } = message;
-  return messageInJson({
+  return withMessageToJson({
     payload: payload.slice(),
     text: decoder.decode(payload),
     attributes,

@@ -2,16 +2,16 @@ import type { Buffer } from "node:buffer";
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { delay } from "../lib/timers.ts";
-import { grpcHead, grpcOk } from "./grpc-response.ts";
+import { grpcHeaders, grpcOkTrailers } from "./grpc-response.ts";
 import { createServerConnection } from "./http2/connection.ts";
 import type { RequestHandler } from "./http2/exchange.ts";
-import { listenAgain, listenAnywhere } from "./ports.ts";
+import { listenOnFreePort, listenWithRetry } from "./ports.ts";
 
 /** An HTTP/2 server that can be stopped abruptly and restarted on the same address. */
 export interface Server {
   /** Returns the port that the server listens on. It stays the same across restarts. */
   port(): number;
-  listening(): boolean;
+  isListening(): boolean;
   /** Whether the server is listening and not suspended. */
   isRunning(): boolean;
   start(): Promise<void>;
@@ -37,9 +37,9 @@ const lingerMs = 1_000;
 
 export function createHttp2Server({ host, port, tls, handler }: ServerOptions): Server {
   let server: NetServer | undefined;
-  let listensOn = port;
-  let hadPort = false;
-  let wanted = false;
+  let boundPort = port;
+  let hasListened = false;
+  let shouldListen = false;
   let isSuspended = false;
   const sockets = new Set<Socket>();
 
@@ -49,26 +49,26 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
     let cancelLinger: (() => void) | undefined;
     const connection = createServerConnection({
       write: (bytes) => !socket.writable || socket.write(bytes),
-      isTaken: () => socket.writableLength === 0,
+      isFlushed: () => socket.writableLength === 0,
       end() {
         socket.end();
         if (!socket.destroyed) {
           cancelLinger ??= delay(() => socket.destroy(), lingerMs);
         }
       },
-      cut: () => socket.destroy(),
+      destroy: () => socket.destroy(),
       handler,
-      usual: [grpcHead, grpcOk],
+      commonHeaders: [grpcHeaders, grpcOkTrailers],
     });
     // Convert to a plain Uint8Array, so that payloads do not expose Buffer methods.
     socket.on("data", ({ buffer, byteOffset, length }: Buffer) =>
       connection.receive(new Uint8Array(buffer, byteOffset, length)),
     );
-    socket.on("drain", connection.drained);
+    socket.on("drain", connection.onDrain);
     socket.on("close", () => {
       sockets.delete(socket);
       cancelLinger?.();
-      connection.ended();
+      connection.onClose();
     });
     // An abrupt client disconnect is not worth reporting.
     socket.on("error", () => {});
@@ -77,7 +77,7 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
     }
   }
 
-  function make(): NetServer {
+  function createNetServer(): NetServer {
     if (!tls) {
       return createServer(serve);
     }
@@ -87,27 +87,27 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
     return createTlsServer(ca ? { ...options, ca, requestCert: true, rejectUnauthorized: true } : options, serve);
   }
 
-  function listen(at: number): Promise<NetServer> {
-    const made = make();
+  function listen(listenPort: number): Promise<NetServer> {
+    const netServer = createNetServer();
     return new Promise((resolve, reject) => {
-      made.once("error", reject);
-      made.listen(at, host, () => {
-        made.off("error", reject);
-        resolve(made);
+      netServer.once("error", reject);
+      netServer.listen(listenPort, host, () => {
+        netServer.off("error", reject);
+        resolve(netServer);
       });
     });
   }
 
   function startListening(): Promise<NetServer> {
-    if (hadPort) {
-      return listenAgain(() => listen(listensOn));
+    if (hasListened) {
+      return listenWithRetry(() => listen(boundPort));
     }
-    return port === 0 ? listenAnywhere(listen) : listen(port);
+    return port === 0 ? listenOnFreePort(listen) : listen(port);
   }
 
   return {
-    port: () => listensOn,
-    listening: () => server !== undefined,
+    port: () => boundPort,
+    isListening: () => server !== undefined,
     isRunning: () => server !== undefined && !isSuspended,
     suspend() {
       isSuspended = true;
@@ -122,22 +122,22 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
       }
     },
     async start() {
-      wanted = true;
-      const made = await startListening();
-      if (!wanted) {
+      shouldListen = true;
+      const netServer = await startListening();
+      if (!shouldListen) {
         // stop() was called while waiting for the port.
-        made.close();
+        netServer.close();
         return;
       }
-      hadPort = true;
-      listensOn = (made.address() as AddressInfo).port;
-      server = made;
+      hasListened = true;
+      boundPort = (netServer.address() as AddressInfo).port;
+      server = netServer;
     },
     async stop() {
       // Do not wait for the callback of close(): Deno before 2.7 miscounts connections and may never call it.
       server?.close();
       server = undefined;
-      wanted = false;
+      shouldListen = false;
       isSuspended = false;
       const closed = [...sockets].map((socket) => new Promise((resolve) => socket.once("close", resolve).destroy()));
       await Promise.all(closed);

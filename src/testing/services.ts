@@ -8,72 +8,75 @@ import {
 } from "../../gen/danube/danube_api_pb.ts";
 import { AuthService, ErrorType, Discovery as LegacyDiscovery } from "../../gen/danube_0_4/danube_api_pb.ts";
 import { sleep } from "../lib/timers.ts";
-import { type Feature, has, type Version } from "../protocol/features.ts";
+import { type Feature, hasFeature, type Version } from "../protocol/features.ts";
 import { type AccessRecords, registerSecurityAdmin } from "./admin/access.ts";
 import { registerBrokerAdmin, registerNamespaceAdmin } from "./admin/brokers.ts";
 import type { AdminServiceOptions } from "./admin/cluster.ts";
 import { registerTopicAdmin } from "./admin/topics.ts";
 import type { Broker } from "./broker.ts";
-import type { Shared } from "./cluster-context.ts";
-import type { Around } from "./middleware.ts";
-import { producerRequestReader } from "./producer-request.ts";
+import type { ClusterContext } from "./cluster-context.ts";
+import type { RpcInterceptor } from "./middleware.ts";
+import { createProducerRequestDecoder } from "./producer-request.ts";
 import type { BrokerFault } from "./types.ts";
 
 /** How long a real broker takes to write the metadata of a new topic. */
 const creationMs = 10;
 
 /** The addresses that a broker advertises to clients. */
-export interface Advertised {
+export interface AdvertisedAddresses {
   connectUrl: string;
   brokerUrl: string;
   /** The `host:port` address that the broker listens on. */
-  listening: string;
+  listenAddress: string;
 }
 
 export interface ServicesOptions {
   broker: Broker;
-  shared: Shared;
-  advertised(index: number): Advertised;
+  clusterContext: ClusterContext;
+  addressesOf(index: number): AdvertisedAddresses;
   proxy: boolean;
-  around: Around;
+  intercept: RpcInterceptor;
 }
 
 /** Registers a broker's discovery and CreateProducer RPCs. */
 export function registerServices(
   router: ConnectRouter,
-  { broker, shared, advertised, proxy, around }: ServicesOptions,
+  { broker, clusterContext, addressesOf, proxy, intercept }: ServicesOptions,
 ): void {
-  const { metadata, version, failures, topicNames } = shared;
-  const readProducerRequest = producerRequestReader(version);
+  const { metadata, version, errors, resolveTopicName } = clusterContext;
+  const decodeProducerRequest = createProducerRequestDecoder(version);
 
-  function address(index: number, here: boolean): { connectUrl: string; brokerUrl?: string; proxy?: boolean } {
-    const { connectUrl, brokerUrl, listening } = advertised(index);
-    if (has(version, "bareAddress")) {
+  function getLookupAddress(
+    index: number,
+    isLocal: boolean,
+  ): { connectUrl: string; brokerUrl?: string; proxy?: boolean } {
+    const { connectUrl, brokerUrl, listenAddress } = addressesOf(index);
+    if (hasFeature(version, "bareAddress")) {
       // If the broker serves the topic itself, it returns its listen address instead of its advertised address.
-      return { connectUrl: here ? listening : brokerUrl };
+      return { connectUrl: isLocal ? listenAddress : brokerUrl };
     }
     return { connectUrl, brokerUrl, proxy };
   }
 
   router.service(Discovery, {
-    topicLookup: ({ requestId, topic: given }, context) =>
-      around("TopicLookup", context, () => {
-        const topic = topicNames(given);
-        const here = broker.loaded.has(topic);
-        const index = here ? broker.index : metadata.findBroker(topic);
+    topicLookup: ({ requestId, topic: requestedName }, context) =>
+      intercept("TopicLookup", context, () => {
+        const topic = resolveTopicName(requestedName);
+        const isLocal = broker.loadedTopics.has(topic);
+        const index = isLocal ? broker.index : metadata.findBroker(topic);
         if (index === undefined) {
-          throw failures.topicNotFound(`Unable to find the requested topic: ${topic}`);
+          throw errors.topicNotFound(`Unable to find the requested topic: ${topic}`);
         }
         return {
           requestId,
-          responseType: here ? LookupType.Connect : LookupType.Redirect,
-          ...address(index, here),
+          responseType: isLocal ? LookupType.Connect : LookupType.Redirect,
+          ...getLookupAddress(index, isLocal),
         };
       }),
     topicPartitions: ({ requestId, topic }, context) =>
-      around("TopicPartitions", context, () => ({
+      intercept("TopicPartitions", context, () => ({
         requestId,
-        partitions: metadata.partitionsOf(topicNames(topic)),
+        partitions: metadata.partitionsOf(resolveTopicName(topic)),
       })),
   });
 
@@ -81,20 +84,20 @@ export function registerServices(
   // An `Empty` message preserves the raw bytes as unknown fields, so that each emulated version can use its own
   // decoder.
   router.rpc({ ...createProducer, input: EmptySchema }, (request, context) =>
-    around("CreateProducer", context, async () => {
-      const wanted = readProducerRequest(toBinary(EmptySchema, request));
+    intercept("CreateProducer", context, async () => {
+      const producerRequest = decodeProducerRequest(toBinary(EmptySchema, request));
       if (
-        shared.dispatch.faults.has("canceled-creation-orphans-topic") &&
-        !metadata.topics.has(topicNames(wanted.topic))
+        clusterContext.dispatch.faults.has("canceled-creation-orphans-topic") &&
+        !metadata.topics.has(resolveTopicName(producerRequest.topic))
       ) {
         await sleep(creationMs, context.signal);
         if (context.signal.aborted) {
-          broker.createWithoutOwner(wanted);
+          broker.createWithoutOwner(producerRequest);
           context.signal.throwIfAborted();
         }
       }
-      const producerId = broker.createProducer(wanted);
-      return { requestId: wanted.requestId, producerId, producerName: wanted.name };
+      const producerId = broker.createProducer(producerRequest);
+      return { requestId: producerRequest.requestId, producerId, producerName: producerRequest.name };
     }),
   );
 }
@@ -102,22 +105,22 @@ export function registerServices(
 /** Registers the RPCs that only older brokers have. */
 export function registerLegacyServices(
   router: ConnectRouter,
-  { shared, around }: { shared: Shared; around: Around },
+  { clusterContext, intercept }: { clusterContext: ClusterContext; intercept: RpcInterceptor },
 ): void {
-  const { metadata, failures, credentials, topicNames } = shared;
+  const { metadata, errors, authenticator, resolveTopicName } = clusterContext;
 
   router.rpc(AuthService.method.authenticate, ({ apiKey }, context) =>
-    around("Authenticate", context, () => ({ token: credentials.exchange(apiKey) })),
+    intercept("Authenticate", context, () => ({ token: authenticator.exchange(apiKey) })),
   );
 
   router.rpc(LegacyDiscovery.method.getSchema, ({ requestId, topic }, context) =>
-    around("GetSchema", context, () => {
+    intercept("GetSchema", context, () => {
       // Real brokers assume that all partitions share a schema, and that any topic whose name starts with the requested
       // name is a partition.
-      const [first] = metadata.partitionsOf(topicNames(topic));
+      const [first] = metadata.partitionsOf(resolveTopicName(topic));
       if (first === undefined) {
         const message = `Unable to find the requested topic: ${topic}`;
-        throw failures.of(message, Code.NotFound, ErrorType.TOPIC_NOT_FOUND);
+        throw errors.create(message, Code.NotFound, ErrorType.TOPIC_NOT_FOUND);
       }
       const schema = metadata.topics.get(first)?.schema;
       if (!schema) {
@@ -130,7 +133,7 @@ export function registerLegacyServices(
 }
 
 /** Path prefixes of RPCs, each paired with the feature that a broker needs in order to serve those RPCs. */
-const calls: readonly (readonly [feature: Feature, path: string])[] = [
+const featureGatedPaths: readonly (readonly [feature: Feature, path: string])[] = [
   ["inlineSchema", "/danube.Discovery/GetSchema"],
   ["apiKeys", "/danube.AuthService/"],
   ["registry", "/danube_schema.SchemaRegistry/"],
@@ -146,12 +149,16 @@ const calls: readonly (readonly [feature: Feature, path: string])[] = [
 ];
 
 /** Removes from the router the RPCs that the given Danube version does not implement. */
-export function removeMissing({ handlers }: ConnectRouter, version: Version, faults: ReadonlySet<BrokerFault>): void {
-  const missing = calls.filter(
-    ([feature]) => !has(version, feature) || (feature === "leases" && faults.has("ack-timeout-is-fixed")),
+export function removeUnsupportedRpcs(
+  { handlers }: ConnectRouter,
+  version: Version,
+  faults: ReadonlySet<BrokerFault>,
+): void {
+  const unsupported = featureGatedPaths.filter(
+    ([feature]) => !hasFeature(version, feature) || (feature === "leases" && faults.has("ack-timeout-is-fixed")),
   );
-  const present = handlers.filter(({ requestPath }) => !missing.some(([, path]) => requestPath.startsWith(path)));
-  handlers.splice(0, handlers.length, ...present);
+  const supported = handlers.filter(({ requestPath }) => !unsupported.some(([, path]) => requestPath.startsWith(path)));
+  handlers.splice(0, handlers.length, ...supported);
 }
 
 /**

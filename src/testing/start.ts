@@ -1,24 +1,24 @@
 import type { ConnectRouter } from "@connectrpc/connect";
-import { createAcknowledged } from "./ack-waiter.ts";
+import { createAckWaiter } from "./ack-waiter.ts";
 import type { AccessRecords } from "./admin/access.ts";
 import type { AdminCluster } from "./admin/cluster.ts";
 import { type Broker, createBroker } from "./broker.ts";
-import type { BugStall, Loss } from "./bug-reports.ts";
-import type { Shared } from "./cluster-context.ts";
+import type { BugStall, MessageLoss } from "./bug-reports.ts";
+import type { ClusterContext } from "./cluster-context.ts";
 import { createClusterTopics } from "./cluster-topics.ts";
-import { connectCalls } from "./connect-calls.ts";
+import { createConnectHandler } from "./connect-calls.ts";
 import { registerConsumerService } from "./consumers/service.ts";
 import { createTopic } from "./create-topic.ts";
-import { createAcceptedCredentials } from "./credentials.ts";
-import { createFailures } from "./errors.ts";
-import { createFaults } from "./fault-injector.ts";
+import { createAuthenticator } from "./credentials.ts";
+import { createBrokerErrors } from "./errors.ts";
+import { createFaultInjector } from "./fault-injector.ts";
 import type { RequestHandler } from "./http2/exchange.ts";
-import { schemaState } from "./inline-schema.ts";
-import { messageCalls } from "./message-calls.ts";
-import { messageInJson } from "./message-json.ts";
+import { toSchemaState } from "./inline-schema.ts";
+import { createFastPathHandlers } from "./message-calls.ts";
+import { withMessageToJson } from "./message-json.ts";
 import { createMetadata, type TopicRecord } from "./metadata.ts";
-import { createAround } from "./middleware.ts";
-import { type Node, Nodes } from "./nodes.ts";
+import { createRpcInterceptor } from "./middleware.ts";
+import { type BrokerNode, BrokerNodes } from "./nodes.ts";
 import { resolveBrokerOptions } from "./options.ts";
 import { retainPorts } from "./ports.ts";
 import { createProxy } from "./proxy.ts";
@@ -26,15 +26,15 @@ import { createPublish } from "./publish.ts";
 import { registerSchemaService } from "./schema/service.ts";
 import { createHttp2Server } from "./server.ts";
 import {
-  type Advertised,
+  type AdvertisedAddresses,
   registerAdminServices,
   registerLegacyServices,
   registerServices,
-  removeMissing,
+  removeUnsupportedRpcs,
 } from "./services.ts";
 import { watchTimers } from "./timers.ts";
-import { maxAccepted } from "./topic.ts";
-import { createTopicNames } from "./topic-names.ts";
+import { maxAcceptedMessages } from "./topic.ts";
+import { createTopicNameResolver } from "./topic-names.ts";
 import type { BrokerOptions, SuspendableBroker, TopicState } from "./types.ts";
 import type { WebServer } from "./web/server.ts";
 
@@ -63,31 +63,31 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Suspenda
 /** Like {@link startBroker}, but also reports the losses and stalls that the emulated bugs cause. */
 export async function startObservedBroker(
   options: BrokerOptions,
-  onLoss?: (loss: Loss) => void,
+  onLoss?: (loss: MessageLoss) => void,
 ): Promise<{ broker: SuspendableBroker; stalls(): BugStall[] }> {
   const cluster = resolveBrokerOptions(options);
   const { version, count, standalone, port, adminPort, host, urlHost, advertisedHost, connectUrl } = cluster;
   const scheme = options.tls ? "https" : "http";
   const metadata = createMetadata(options.namespaces ?? []);
-  const faults = createFaults();
+  const faults = createFaultInjector();
   const access: AccessRecords = { roles: new Map(), bindings: new Map() };
   const releasePorts = retainPorts();
   const stopWatching = watchTimers();
-  const nodes = new Nodes(metadata, cluster);
-  const failures = createFailures(version);
-  const credentials = createAcceptedCredentials(options, version, failures);
+  const nodes = new BrokerNodes(metadata, cluster);
+  const errors = createBrokerErrors(version);
+  const authenticator = createAuthenticator(options, version, errors);
   const { dispatch } = cluster;
   const { timers } = dispatch;
-  const shared: Shared = {
+  const clusterContext: ClusterContext = {
     metadata,
     options,
     standalone,
     version,
-    failures,
-    topicNames: createTopicNames(version, failures),
-    credentials,
+    errors,
+    resolveTopicName: createTopicNameResolver(version, errors),
+    authenticator,
     dispatch,
-    serve: (record) => nodes.serve(record),
+    assignTopic: (record) => nodes.assignTopic(record),
     onLoss,
     publish: (topic, payload, options) => publish(topic, payload, options),
   };
@@ -97,20 +97,20 @@ export async function startObservedBroker(
     ? createProxy({ host, tls: options.tls, route: (name) => routeTo(name)?.handler })
     : undefined;
   const behindProxy = options.proxy === true || connectUrl !== undefined;
-  const advertised = (i: number): Advertised => {
+  const addressesOf = (i: number): AdvertisedAddresses => {
     const brokerUrl = proxy ? `http://broker-${i}.danube:6650` : urlOf(i);
     return {
       brokerUrl,
       connectUrl: proxy ? `${scheme}://${advertisedHost}:${proxy.server.port()}` : (connectUrl ?? brokerUrl),
-      listening: `${host.includes(":") ? `[${host}]` : host}:${nodes.at(i).server.port()}`,
+      listenAddress: `${host.includes(":") ? `[${host}]` : host}:${nodes.at(i).server.port()}`,
     };
   };
 
-  function routeTo(name: string | undefined): Node | undefined {
-    const alive = nodes.all.filter((node) => node.server.listening());
+  function routeTo(name: string | undefined): BrokerNode | undefined {
+    const liveNodes = nodes.all.filter((node) => node.server.isListening());
     return name === undefined
-      ? alive[Math.floor(Math.random() * alive.length)]
-      : alive.find(({ broker }) => advertised(broker.index).brokerUrl === name);
+      ? liveNodes[Math.floor(Math.random() * liveNodes.length)]
+      : liveNodes.find(({ broker }) => addressesOf(broker.index).brokerUrl === name);
   }
 
   function recordOf(topic: string): TopicRecord {
@@ -121,7 +121,7 @@ export async function startObservedBroker(
     return record;
   }
 
-  const topics = createClusterTopics(metadata, (record) => nodes.servedTopic(record));
+  const topics = createClusterTopics(metadata, (record) => nodes.findServedTopic(record));
   const publish = createPublish(topics);
   const adminUrlOf = (i: number) => `${scheme}://${urlHost}:${(nodes.at(i).admin ?? nodes.at(i).server).port()}`;
   const adminCluster: AdminCluster = {
@@ -133,22 +133,27 @@ export async function startObservedBroker(
   };
 
   for (let index = 0; index < count; index++) {
-    const broker = createBroker(index, shared);
-    const around = createAround({ index, faults, credentials, deaths: () => nodes.at(index).deaths });
-    const answering = (routes: (router: ConnectRouter) => void) =>
-      connectCalls(routes, (call) => faults.count(call, index));
-    const administered = (router: ConnectRouter) =>
-      registerAdminServices(router, { broker, shared, cluster: adminCluster, around }, access);
-    const others = answering((router) => {
-      registerServices(router, { broker, shared, advertised, proxy: behindProxy, around });
-      registerConsumerService(router, { broker, shared, around });
-      registerSchemaService(router, { broker, shared, around });
-      registerLegacyServices(router, { shared, around });
-      administered(router);
-      removeMissing(router, version, shared.dispatch.faults);
+    const broker = createBroker(index, clusterContext);
+    const intercept = createRpcInterceptor({
+      index,
+      faults,
+      authenticator,
+      killCount: () => nodes.at(index).killCount,
     });
-    const ofMessages = messageCalls({ broker, shared, around });
-    const handler: RequestHandler = (exchange) => (ofMessages.get(exchange.path) ?? others)(exchange);
+    const createHandler = (routes: (router: ConnectRouter) => void) =>
+      createConnectHandler(routes, (call) => faults.count(call, index));
+    const registerAdmin = (router: ConnectRouter) =>
+      registerAdminServices(router, { broker, clusterContext, cluster: adminCluster, intercept }, access);
+    const connectHandler = createHandler((router) => {
+      registerServices(router, { broker, clusterContext, addressesOf, proxy: behindProxy, intercept });
+      registerConsumerService(router, { broker, clusterContext, intercept });
+      registerSchemaService(router, { broker, clusterContext, intercept });
+      registerLegacyServices(router, { clusterContext, intercept });
+      registerAdmin(router);
+      removeUnsupportedRpcs(router, version, clusterContext.dispatch.faults);
+    });
+    const fastPathHandlers = createFastPathHandlers({ broker, clusterContext, intercept });
+    const handler: RequestHandler = (exchange) => (fastPathHandlers.get(exchange.path) ?? connectHandler)(exchange);
     const server = createHttp2Server({ host, port: port === 0 ? 0 : port + index, tls: options.tls, handler });
     const admin =
       adminPort === undefined
@@ -158,14 +163,14 @@ export async function startObservedBroker(
             port: adminPort === 0 ? 0 : adminPort + index,
             // The admin port does not require client certificates.
             tls: options.tls && { cert: options.tls.cert, key: options.tls.key },
-            handler: answering(administered),
+            handler: createHandler(registerAdmin),
           });
     nodes.all.push({
       broker,
       server,
       admin,
       handler,
-      deaths: 0,
+      killCount: 0,
       lifetime: new AbortController(),
       cancelFailover: undefined,
     });
@@ -192,7 +197,7 @@ export async function startObservedBroker(
     const { startWebServer } = await import("./web/server.ts");
     const route = (name: string | undefined) => {
       const node = routeTo(name);
-      return node && { handler: node.handler, killed: node.lifetime.signal };
+      return node && { handler: node.handler, killSignal: node.lifetime.signal };
     };
     return startWebServer({ ...cluster.web, host, tls: options.tls, route });
   }
@@ -212,20 +217,23 @@ export async function startObservedBroker(
   const broker: SuspendableBroker = {
     adminUrl: adminUrlOf(0),
     webUrl: web && `${scheme}://${urlHost}:${web.port}`,
-    urls: proxy ? [advertised(0).connectUrl] : nodes.all.map(({ server }) => `${scheme}://${urlHost}:${server.port()}`),
-    messages: (topic) => metadata.topics.get(topic)?.accepted.slice(-maxAccepted).map(messageInJson) ?? [],
+    urls: proxy
+      ? [addressesOf(0).connectUrl]
+      : nodes.all.map(({ server }) => `${scheme}://${urlHost}:${server.port()}`),
+    messages: (topic) =>
+      metadata.topics.get(topic)?.acceptedMessages.slice(-maxAcceptedMessages).map(withMessageToJson) ?? [],
     topics: () => {
       const brokers = nodes.all.map(({ broker }) => broker);
-      return [...metadata.topics.values()].map((record) => topicState(record, brokers));
+      return [...metadata.topics.values()].map((record) => toTopicState(record, brokers));
     },
     async createTopic(topic, options) {
-      for (const record of createTopic(shared, topic, options)) {
-        shared.serve(record);
-        await topics.served(record.name);
+      for (const record of createTopic(clusterContext, topic, options)) {
+        clusterContext.assignTopic(record);
+        await topics.waitUntilServed(record.name);
       }
     },
     publish,
-    acknowledged: createAcknowledged(topics),
+    acknowledged: createAckWaiter(topics),
     calls: (rpc, broker) => faults.calls(rpc, broker),
     kill: (i) => nodes.kill(i),
     restart: (i) => nodes.restart(i),
@@ -237,23 +245,24 @@ export async function startObservedBroker(
     close,
     [Symbol.asyncDispose]: close,
   };
-  const stalls = () => nodes.all.flatMap(({ broker }) => [...broker.loaded.values()].flatMap((one) => one.stalls()));
+  const stalls = () =>
+    nodes.all.flatMap(({ broker }) => [...broker.loadedTopics.values()].flatMap((topic) => topic.stalls()));
   return { broker, stalls };
 }
 
 /** Builds the entry that `topics()` returns for a topic. */
-function topicState(record: TopicRecord, brokers: readonly Broker[]): TopicState {
+function toTopicState(record: TopicRecord, brokers: readonly Broker[]): TopicState {
   const { name: topic, reliable, schema, retention, owner } = record;
-  const holders = brokers.filter(({ loaded }) => loaded.has(topic));
+  const holders = brokers.filter(({ loadedTopics }) => loadedTopics.has(topic));
   return {
     topic,
     dispatch: reliable ? "reliable" : "non-reliable",
-    ...(schema && { schema: schemaState(schema) }),
+    ...(schema && { schema: toSchemaState(schema) }),
     ...(retention && { retention }),
     owner,
     servedBy: holders.map(({ index }) => index),
-    producers: holders.flatMap(({ index, loaded }) =>
-      [...(loaded.get(topic)?.producers.values() ?? [])].map(({ name, exclusive }) => ({
+    producers: holders.flatMap(({ index, loadedTopics }) =>
+      [...(loadedTopics.get(topic)?.producers.values() ?? [])].map(({ name, exclusive }) => ({
         name,
         access: exclusive ? ("exclusive" as const) : ("shared" as const),
         broker: index,

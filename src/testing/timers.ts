@@ -7,10 +7,10 @@ import { delay, unrefTimer } from "../lib/timers.ts";
  */
 export interface Timers {
   /**
-   * Runs `work` after `ms` milliseconds, unless the cluster is closed by then. Returns a function that cancels the
+   * Runs `callback` after `ms` milliseconds, unless the cluster is closed by then. Returns a function that cancels the
    * timer.
    */
-  after(ms: number, work: () => void): () => void;
+  schedule(ms: number, callback: () => void): () => void;
   close(): void;
 }
 
@@ -19,13 +19,13 @@ export function createTimers(): Timers {
   let closed = false;
 
   return {
-    after(ms, work) {
+    schedule(ms, callback) {
       if (closed) {
         return () => {};
       }
       const clear = delay(() => {
         pending.delete(cancel);
-        work();
+        callback();
       }, ms);
       function cancel(): void {
         pending.delete(cancel);
@@ -43,8 +43,8 @@ export function createTimers(): Timers {
   };
 }
 
-const everyMs = 500;
-let told = false;
+const checkIntervalMs = 500;
+let hasWarned = false;
 
 /**
  * Warns if `setImmediate` is faked. The client and the brokers always use the real timers, but connections on Deno and
@@ -56,13 +56,13 @@ export function watchTimers(): () => void {
     return () => {};
   }
   const timer = setInterval(() => {
-    if (!told && "clock" in Object(Reflect.get(globalThis, "setImmediate"))) {
-      told = true;
+    if (!hasWarned && "clock" in Object(Reflect.get(globalThis, "setImmediate"))) {
+      hasWarned = true;
       console.warn(
         `danube: setImmediate is faked, which stalls connections on ${runtime}; fake only specific timers, for example vi.useFakeTimers({ toFake: ["setTimeout", "setInterval", "Date"] })`,
       );
     }
-  }, everyMs);
+  }, checkIntervalMs);
   // This timer must not keep the process alive if a test forgets to close its broker.
   unrefTimer(timer);
   return () => clearInterval(timer);

@@ -1,31 +1,31 @@
-import { has, type Version } from "../protocol/features.ts";
-import type { Failures } from "./errors.ts";
+import { hasFeature, type Version } from "../protocol/features.ts";
+import type { BrokerErrors } from "./errors.ts";
 
 /** Resolves a requested topic name to its full form. Throws the real broker's error for an invalid name. */
-export type TopicNames = (given: string) => string;
+export type TopicNameResolver = (input: string) => string;
 
-const word = /^[\p{Alphabetic}\p{N}_-]*$/u;
-const dottedWord = /^(?!\.{1,2}$)[\p{Alphabetic}\p{N}_.-]+$/u;
+const segmentPattern = /^[\p{Alphabetic}\p{N}_-]*$/u;
+const dottedSegmentPattern = /^(?!\.{1,2}$)[\p{Alphabetic}\p{N}_.-]+$/u;
 
-export function createTopicNames(version: Version, failures: Failures): TopicNames {
-  const fullName = has(version, "topicPaths") ? completed : ofThreeParts;
-  return (given) => {
-    const name = fullName(given);
+export function createTopicNameResolver(version: Version, errors: BrokerErrors): TopicNameResolver {
+  const resolve = hasFeature(version, "topicPaths") ? qualifyName : validateThreePartName;
+  return (input) => {
+    const name = resolve(input);
     if (name === undefined) {
-      throw failures.invalidName(given);
+      throw errors.invalidName(input);
     }
     return name;
   };
 }
 
 /** Returns the name if it has three slash-separated parts with valid characters. Parts may be empty. */
-function ofThreeParts(given: string): string | undefined {
-  const parts = given.split("/");
-  return parts.length === 3 && parts.every((part) => word.test(part)) ? given : undefined;
+function validateThreePartName(input: string): string | undefined {
+  const parts = input.split("/");
+  return parts.length === 3 && parts.every((part) => segmentPattern.test(part)) ? input : undefined;
 }
 
-function completed(given: string): string | undefined {
-  const parts = given.trim().replace(/^\//, "").split("/");
+function qualifyName(input: string): string | undefined {
+  const parts = input.trim().replace(/^\//, "").split("/");
   const path = parts.length === 1 ? ["default", ...parts] : parts;
-  return path.every((part) => dottedWord.test(part)) ? `/${path.join("/")}` : undefined;
+  return path.every((part) => dottedSegmentPattern.test(part)) ? `/${path.join("/")}` : undefined;
 }

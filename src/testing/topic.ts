@@ -2,19 +2,19 @@ import type {
   StreamMessage,
   ConsumerRequest_SubscriptionType as SubscriptionType,
 } from "../../gen/danube/danube_api_pb.ts";
-import type { BugStall, Loss } from "./bug-reports.ts";
-import type { Shared } from "./cluster-context.ts";
-import { nonReliableSubscription } from "./consumers/non-reliable.ts";
-import { reliableSubscription } from "./consumers/reliable.ts";
-import { createSkipped } from "./consumers/skipped-messages.ts";
-import type { Stored } from "./consumers/stored-message.ts";
-import type { KnownConsumer, Subscription } from "./consumers/subscription.ts";
-import { usualPolicy } from "./dead-letters.ts";
-import type { Log, TopicRecord } from "./metadata.ts";
+import type { BugStall, MessageLoss } from "./bug-reports.ts";
+import type { ClusterContext } from "./cluster-context.ts";
+import { createNonReliableSubscription } from "./consumers/non-reliable.ts";
+import { createReliableSubscription } from "./consumers/reliable.ts";
+import { createSkipFilter } from "./consumers/skipped-messages.ts";
+import type { LogEntry } from "./consumers/stored-message.ts";
+import type { ConsumerEntry, Subscription } from "./consumers/subscription.ts";
+import { defaultPolicyForTopic } from "./dead-letters.ts";
+import type { TopicLog, TopicRecord } from "./metadata.ts";
 import { createTopicSchema, type StoredTopicSchema } from "./schema/topic-schema.ts";
 
 /** A registered producer. It stays registered until the topic is unloaded. */
-export interface KnownProducer {
+export interface ProducerEntry {
   readonly id: bigint;
   readonly name: string;
   readonly exclusive: boolean;
@@ -23,7 +23,7 @@ export interface KnownProducer {
 /** The runtime state of a topic that a broker has loaded. */
 export interface Topic {
   readonly record: TopicRecord;
-  readonly producers: Map<bigint, KnownProducer>;
+  readonly producers: Map<bigint, ProducerEntry>;
   readonly subscriptions: Map<string, Subscription>;
   readonly lock: SubscriptionsLock;
   readonly schema: StoredTopicSchema;
@@ -39,49 +39,55 @@ export interface Topic {
   /** Deletes a subscription. */
   unsubscribe(name: string): void;
   /** The messages of a reliable topic, by offset. */
-  readonly log: readonly Stored[];
+  readonly log: readonly LogEntry[];
   /** Sets a subscription's cursor and removes its consumers. */
   seek(name: string, offset: bigint): void;
   /** Cancels a task in all subscriptions. Returns the number of in-flight messages that were evicted. */
   cancelTask(id: string): Promise<number>;
   /** Returns a subscription's unacknowledged messages, even if no consumer has joined it since the topic was loaded. */
-  missing(subscription: string): Stored[] | undefined;
-  findConsumer(id: bigint): KnownConsumer | undefined;
+  unackedMessages(subscription: string): LogEntry[] | undefined;
+  findConsumer(id: bigint): ConsumerEntry | undefined;
   stalls(): BugStall[];
   /** Closes the subscriptions and saves the log in the topic's record. A killed broker does not persist its cursors. */
-  unload(how?: "killed"): void;
+  unload(cause?: "killed"): void;
 }
 
 /** Maximum number of messages that `messages()` returns per topic. Up to twice as many messages are kept in memory. */
-export const maxAccepted = 100_000;
+export const maxAcceptedMessages = 100_000;
 const decoder = new TextDecoder();
 
-export function loadTopic(record: TopicRecord, shared: Shared): Topic {
-  const { metadata, dispatch } = shared;
+export function loadTopic(record: TopicRecord, clusterContext: ClusterContext): Topic {
+  const { metadata, dispatch } = clusterContext;
   // If two brokers load the same topic (see ClusterMetadata.findBroker), the second broker starts with an empty log.
-  const log: Log = record.log ?? { messages: [], cursors: new Map(), checkpoints: new Map() };
+  const log: TopicLog = record.log ?? { messages: [], cursors: new Map(), checkpoints: new Map() };
   record.log = undefined;
-  const cursorsOf = () => (dispatch.faults.has("cursor-is-stored-late") ? record.storedCursors : log.cursors);
+  const getCursors = () => (dispatch.faults.has("cursor-is-stored-late") ? record.storedCursors : log.cursors);
   const subscriptions = new Map<string, Subscription>();
   const lock = new SubscriptionsLock();
-  const skipped = dispatch.hasTasks ? createSkipped() : undefined;
+  const skipFilter = dispatch.hasTasks ? createSkipFilter() : undefined;
 
   function checkpointsOf(subscription: string): Map<bigint, string> {
-    const known = log.checkpoints.get(subscription) ?? new Map();
-    log.checkpoints.set(subscription, known);
-    return known;
+    const checkpoints = log.checkpoints.get(subscription) ?? new Map();
+    log.checkpoints.set(subscription, checkpoints);
+    return checkpoints;
   }
 
-  function missing(name: string): Stored[] | undefined {
-    const cursor = cursorsOf().get(name);
+  function unackedMessages(name: string): LogEntry[] | undefined {
+    const cursor = getCursors().get(name);
     return (
-      subscriptions.get(name)?.missing() ?? (cursor === undefined ? undefined : log.messages.slice(Number(cursor)))
+      subscriptions.get(name)?.unackedMessages() ??
+      (cursor === undefined ? undefined : log.messages.slice(Number(cursor)))
     );
   }
 
-  function reportLoss(cause: Loss["cause"], subscription: string, from: number, to: number): void {
+  function reportLoss(cause: MessageLoss["cause"], subscription: string, from: number, to: number): void {
     if (from < to) {
-      shared.onLoss?.({ cause, topic: record.name, subscription, messages: () => log.messages.slice(from, to) });
+      clusterContext.onLoss?.({
+        cause,
+        topic: record.name,
+        subscription,
+        messages: () => log.messages.slice(from, to),
+      });
     }
   }
 
@@ -93,48 +99,48 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
     schema: createTopicSchema(record.name, metadata.schemas),
     draining: false,
     publish(message, broker) {
-      const stored: Stored = { offset: record.reliable ? BigInt(log.messages.length) : 0n, message };
+      const entry: LogEntry = { offset: record.reliable ? BigInt(log.messages.length) : 0n, message };
       if (record.reliable) {
-        log.messages.push(stored);
+        log.messages.push(entry);
       }
-      note(record, message, broker);
-      const noticed = [...subscriptions.values()].map((subscription) => subscription.publish(stored));
-      return noticed.length > 0 ? Promise.all([...noticed, lock.exclusiveReleased()]) : undefined;
+      recordAccepted(record, message, broker);
+      const dispatches = [...subscriptions.values()].map((subscription) => subscription.publish(entry));
+      return dispatches.length > 0 ? Promise.all([...dispatches, lock.waitForExclusiveRelease()]) : undefined;
     },
     subscribe(name, type) {
-      const stored = cursorsOf().get(name);
+      const storedCursor = getCursors().get(name);
       // A new subscription starts at the next message. An existing one resumes at its cursor.
-      const start = stored ?? BigInt(log.messages.length);
-      if (record.consumed.has(name)) {
+      const start = storedCursor ?? BigInt(log.messages.length);
+      if (record.usedSubscriptions.has(name)) {
         reportLoss("cursor-is-stored-late", name, Number(log.cursors.get(name) ?? 0), Number(start));
       }
-      const known = record.policies.get(name) ?? usualPolicy(shared, record, name);
+      const policy = record.policies.get(name) ?? defaultPolicyForTopic(clusterContext, record, name);
       if (record.reliable) {
-        record.policies.set(name, known);
+        record.policies.set(name, policy);
       }
-      record.consumed.add(name);
+      record.usedSubscriptions.add(name);
       const subscription = record.reliable
-        ? reliableSubscription({
+        ? createReliableSubscription({
             name,
             type,
             log: log.messages,
             start,
-            isResumed: stored !== undefined,
+            isResumed: storedCursor !== undefined,
             ...dispatch,
-            redelivery: known.redelivery,
+            redelivery: policy.redelivery,
             checkpoints: checkpointsOf(name),
-            skipped,
+            skipFilter,
             storeCursor: (cursor) => record.storedCursors.set(name, cursor),
             onLoss: (bug, from, to) => reportLoss(bug, name, from, to),
           })
-        : nonReliableSubscription(name, type, dispatch);
+        : createNonReliableSubscription(name, type, dispatch);
       subscriptions.set(name, subscription);
       return subscription;
     },
     unsubscribe(name) {
-      const backlog = missing(name) ?? [];
+      const backlog = unackedMessages(name) ?? [];
       const stalledBy = subscriptions.get(name)?.stalledBy();
-      shared.onLoss?.({
+      clusterContext.onLoss?.({
         cause: "deletion",
         stalledBy,
         topic: record.name,
@@ -147,7 +153,7 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
       record.storedCursors.delete(name);
       log.checkpoints.delete(name);
       record.policies.delete(name);
-      record.consumed.delete(name);
+      record.usedSubscriptions.delete(name);
     },
     log: log.messages,
     seek(name, offset) {
@@ -156,19 +162,19 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
       log.cursors.set(name, offset);
       record.storedCursors.set(name, offset);
       log.checkpoints.delete(name);
-      record.consumed.add(name);
+      record.usedSubscriptions.add(name);
     },
     async cancelTask(id) {
-      skipped?.cancel(id);
+      skipFilter?.cancel(id);
       // Subscriptions are processed sequentially, so a subscription that is stalled until the next publish delays the
       // others.
       let count = 0;
       for (const subscription of [...subscriptions.values()]) {
-        count += await subscription.skip();
+        count += await subscription.evictSkipped();
       }
       return count;
     },
-    missing,
+    unackedMessages,
     stalls() {
       const stalls: BugStall[] = [];
       for (const subscription of subscriptions.values()) {
@@ -191,10 +197,10 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
       }
       return undefined;
     },
-    unload(how) {
+    unload(cause) {
       for (const { name, cursor, close } of subscriptions.values()) {
         log.cursors.set(name, cursor());
-        if (how !== "killed") {
+        if (cause !== "killed") {
           record.storedCursors.set(name, cursor());
           if (log.checkpoints.get(name)?.size) {
             record.storedCheckpoints.add(name);
@@ -202,12 +208,12 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
         }
         close();
       }
-      if (how === "killed") {
+      if (cause === "killed") {
         // Real brokers persist checkpoints only on a clean unload.
         log.checkpoints.clear();
       }
-      if (how === "killed" && dispatch.faults.has("killed-broker-loses-log")) {
-        for (const name of record.consumed) {
+      if (cause === "killed" && dispatch.faults.has("killed-broker-loses-log")) {
+        for (const name of record.usedSubscriptions) {
           reportLoss("killed-broker-loses-log", name, Number(log.cursors.get(name) ?? 0), log.messages.length);
         }
       } else {
@@ -217,9 +223,9 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
   };
 }
 
-function note(record: TopicRecord, message: StreamMessage, broker: number): void {
+function recordAccepted(record: TopicRecord, message: StreamMessage, broker: number): void {
   const { payload, attributes, routingKey, producerName, requestId, publishTime, schemaId, schemaVersion } = message;
-  record.accepted.push({
+  record.acceptedMessages.push({
     topic: record.name,
     payload,
     // Decoded lazily, because most messages are never inspected.
@@ -237,8 +243,8 @@ function note(record: TopicRecord, message: StreamMessage, broker: number): void
   });
   // Trim in bulk, because removing one element from the front of the array costs as much as removing half of its
   // elements.
-  if (record.accepted.length >= 2 * maxAccepted) {
-    record.accepted.splice(0, maxAccepted);
+  if (record.acceptedMessages.length >= 2 * maxAcceptedMessages) {
+    record.acceptedMessages.splice(0, maxAcceptedMessages);
   }
 }
 
@@ -249,14 +255,14 @@ class SubscriptionsLock {
 
   /** Delays Subscribe calls until `call` has settled. */
   holdShared<T>(call: Promise<T>): Promise<T> {
-    return holding(this.#readers, call);
+    return holdUntilSettled(this.#readers, call);
   }
 
   /**
    * Delays all calls that involve the topic's subscriptions until `call` has settled or its client has canceled it.
    */
   holdExclusive<T>(call: Promise<T>, canceled: Promise<unknown>): Promise<T> {
-    void holding(this.#writers, Promise.race([Promise.allSettled([call]), canceled]));
+    void holdUntilSettled(this.#writers, Promise.race([Promise.allSettled([call]), canceled]));
     return call;
   }
 
@@ -265,17 +271,17 @@ class SubscriptionsLock {
   }
 
   /** Resolves when the current shared holders have released the lock. */
-  sharedReleased(): Promise<unknown> {
+  waitForSharedRelease(): Promise<unknown> {
     return Promise.allSettled(this.#readers);
   }
 
   /** Resolves when the lock has no exclusive holder. Returns `undefined` if it has none now, to save a microtask. */
-  exclusiveReleased(): Promise<unknown> | undefined {
-    return this.isHeldExclusively() ? Promise.all(this.#writers).then(() => this.exclusiveReleased()) : undefined;
+  waitForExclusiveRelease(): Promise<unknown> | undefined {
+    return this.isHeldExclusively() ? Promise.all(this.#writers).then(() => this.waitForExclusiveRelease()) : undefined;
   }
 }
 
-function holding<T>(holders: Set<Promise<unknown>>, call: Promise<T>): Promise<T> {
+function holdUntilSettled<T>(holders: Set<Promise<unknown>>, call: Promise<T>): Promise<T> {
   const held = call.finally(() => holders.delete(held));
   holders.add(held);
   return held;

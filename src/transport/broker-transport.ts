@@ -20,7 +20,7 @@ export type Metadata = Iterable<[name: string, value: string]>;
 export interface UnaryRequest {
   rpc: RpcMethod;
   /**
-   * The encoded message, including its five-byte gRPC prefix. The caller may reuse the buffer after `onAnswer` is
+   * The encoded message, including its five-byte gRPC prefix. The caller may reuse the buffer after `onResponse` is
    * called.
    */
   request: Uint8Array;
@@ -41,7 +41,7 @@ export interface UnaryRequest {
 /** Receives the result of a call exactly once, possibly synchronously. Its methods must not throw. */
 export interface UnaryListener {
   /** Called with the encoded response message, including its prefix. */
-  onAnswer(answer: Uint8Array): void;
+  onResponse(response: Uint8Array): void;
   /** Called if the call fails. */
   onFailure(failure: CallFailure): void;
   /** Called when a call that was queued is sent. Only transports without `silentMs` need to report this. */
@@ -89,7 +89,7 @@ export interface MessageStream extends Cancelable {
    * Releases flow-control credit after the reader has consumed `bytes` bytes of the messages passed to `onMessage`. The
    * broker can send about 1 MiB, or one larger message, ahead of the reader.
    */
-  taken(bytes: number): void;
+  release(bytes: number): void;
 }
 
 /** A transport to one broker. It uses callbacks, because the overhead of promises would dominate the cost of a call. */
@@ -107,11 +107,11 @@ export interface BrokerTransport {
   /** Whether the link is making progress with a backlog. Implemented by transports that pace their calls. */
   isTransferring?(): boolean;
   /**
-   * Runs `work` once the data that the broker has already sent has arrived, or has stopped arriving. A call whose
-   * `timeoutMs` has expired waits for this, because its response may be queued behind that data. May run `work`
+   * Runs `callback` once the data that the broker has already sent has arrived, or has stopped arriving. A call whose
+   * `timeoutMs` has expired waits for this, because its response may be queued behind that data. May run `callback`
    * synchronously. Returns a function that cancels the wait.
    */
-  afterIncoming?(timeoutMs: number, work: () => void): () => void;
+  afterIncoming?(timeoutMs: number, callback: () => void): () => void;
   /** Closes the connection and fails all calls on it. */
   close(): void;
 }

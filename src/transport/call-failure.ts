@@ -85,11 +85,11 @@ export class CallFailure extends Error {
 }
 
 /** Checks whether `reason` is a gRPC error status, as opposed to a client or network failure. */
-export function isAnswer(reason: unknown): reason is CallFailure {
+export function isStatusFailure(reason: unknown): reason is CallFailure {
   return reason instanceof CallFailure && reason.kind === "status";
 }
 
 /** Returns a copy of `failure` with a different message and cause, and without its metadata. */
-export function reworded(failure: CallFailure, message: string, cause: unknown): CallFailure {
+export function copyWithMessage(failure: CallFailure, message: string, cause: unknown): CallFailure {
   return withDetails(new CallFailure(failure.kind, message, { status: failure.status, cause }), detailsOf(failure));
 }

@@ -13,15 +13,15 @@ export function isForbidden(text: string): boolean {
   return /Requires net access|ERR_ACCESS_DENIED/.test(text);
 }
 
-/** Joins the messages in a chain of causes, without duplicates. `wordsOf` returns the message of one cause. */
-export function chainText(reason: unknown, wordsOf: (cause: unknown) => string = messageOf): string {
+/** Joins the messages in a chain of causes, without duplicates. `getMessage` returns the message of one cause. */
+export function joinCauseMessages(reason: unknown, getMessage: (cause: unknown) => string = messageOf): string {
   const texts: string[] = [];
   findCause(reason, (cause) => {
-    const plain = wordsOf(cause).trim();
+    const message = getMessage(cause).trim();
     const code = (cause as { code?: unknown }).code;
-    const full = typeof code === "string" && !plain.includes(code) ? `${plain} ${code}`.trim() : plain;
-    if (full !== "" && !texts.some((known) => known.includes(full))) {
-      texts.push(full);
+    const messageWithCode = typeof code === "string" && !message.includes(code) ? `${message} ${code}`.trim() : message;
+    if (messageWithCode !== "" && !texts.some((text) => text.includes(messageWithCode))) {
+      texts.push(messageWithCode);
     }
     return false;
   });
@@ -32,11 +32,11 @@ export function messageOf(cause: unknown): string {
   return isError(cause) ? cause.message : "";
 }
 
-/** Returns the first error in the chain of causes for which the predicate `is` returns `true`. */
-export function findCause(reason: unknown, is: (cause: unknown) => boolean): unknown {
+/** Returns the first error in the chain of causes for which the predicate `predicate` returns `true`. */
+export function findCause(reason: unknown, predicate: (cause: unknown) => boolean): unknown {
   const seen = new Set<unknown>();
   for (let cause = reason; cause !== null && typeof cause === "object" && !seen.has(cause); ) {
-    if (is(cause)) {
+    if (predicate(cause)) {
       return cause;
     }
     seen.add(cause);
@@ -50,9 +50,9 @@ export function isConnectError(error: unknown): boolean {
   return isError(error) && error.name === "ConnectError";
 }
 
-/** Like {@link chainText}, but strips the decorations that Connect and OpenSSL add to messages. */
-export function plainWords(reason: unknown): string {
-  return chainText(reason, (cause) => {
+/** Like {@link joinCauseMessages}, but strips the decorations that Connect and OpenSSL add to messages. */
+export function formatCauses(reason: unknown): string {
+  return joinCauseMessages(reason, (cause) => {
     // Connect prefixes `message` with the code.
     const { rawMessage } = cause as { rawMessage?: unknown };
     const text = typeof rawMessage === "string" ? rawMessage : messageOf(cause);

@@ -11,39 +11,39 @@ import { CallFailure } from "./call-failure.ts";
 import type { BrokerTransportOptions } from "./transport-options.ts";
 
 /** Loads a transport on its first call, so that clients that use a different transport do not pay for the import. */
-export function lazily(
+export function lazyTransport(
   load: (url: string, options: BrokerTransportOptions) => Promise<CreateStreamingTransport>,
 ): CreateStreamingTransport {
   return (url, options) => {
     let loading: Promise<StreamingTransport> | undefined;
-    let made: StreamingTransport | undefined;
+    let instance: StreamingTransport | undefined;
     let closed = false;
 
-    async function make(): Promise<StreamingTransport> {
+    async function instantiate(): Promise<StreamingTransport> {
       try {
         const create = await load(url, options).catch((cause: unknown) => {
           throw loadFailure(url, cause);
         });
-        made = create(url, options);
+        instance = create(url, options);
       } catch (reason) {
         // The next call tries again.
         loading = undefined;
         throw reason;
       }
       if (closed) {
-        end(made);
+        closeQuietly(instance);
       }
-      return made;
+      return instance;
     }
 
-    function loaded(): Promise<StreamingTransport> {
-      loading ??= make();
+    function getTransport(): Promise<StreamingTransport> {
+      loading ??= instantiate();
       return loading;
     }
 
     /** Starts a call as soon as the transport has loaded. */
-    function begin<C extends Cancelable>(
-      make: (transport: StreamingTransport) => C,
+    function startCall<C extends Cancelable>(
+      start: (transport: StreamingTransport) => C,
       listener: Pick<UnaryListener, "onFailure">,
     ): Cancelable & { running: C | undefined } {
       let canceled = false;
@@ -54,10 +54,10 @@ export function lazily(
           call.running?.cancel();
         },
       };
-      loaded()
+      getTransport()
         .then((transport) => {
           if (!canceled) {
-            call.running = make(transport);
+            call.running = start(transport);
           }
         })
         // Also catches errors thrown for invalid metadata.
@@ -66,15 +66,15 @@ export function lazily(
     }
 
     return {
-      unary: (call, listener) => begin((transport) => transport.unary(call, listener), listener),
+      unary: (call, listener) => startCall((transport) => transport.unary(call, listener), listener),
       stream(call, listener) {
-        const stream = begin<MessageStream>((transport) => transport.stream(call, listener), listener);
-        return { cancel: stream.cancel, taken: (bytes) => stream.running?.taken(bytes) };
+        const stream = startCall<MessageStream>((transport) => transport.stream(call, listener), listener);
+        return { cancel: stream.cancel, release: (bytes) => stream.running?.release(bytes) };
       },
       close() {
         closed = true;
         // A custom transport may close asynchronously or fail, so the caller inspects the result.
-        return made?.close();
+        return instance?.close();
       },
     };
   };
@@ -94,7 +94,7 @@ function loadFailure(url: string, cause: unknown): CallFailure {
 }
 
 /** Closes a transport that finished loading after `close()`. */
-function end(transport: BrokerTransport): void {
+function closeQuietly(transport: BrokerTransport): void {
   try {
     syncResult(transport.close() as unknown);
   } catch {

@@ -21,21 +21,22 @@ interface PacedCall {
  * window until its response arrives. Once `isCurrent` returns `false`, queued calls are refused, which moves them to
  * the next connection.
  */
-export function pacedByResponses(transport: BrokerTransport, url: string, isCurrent: () => boolean): BrokerTransport {
+export function withResponsePacing(transport: BrokerTransport, url: string, isCurrent: () => boolean): BrokerTransport {
   const window = createSendWindow();
   const queue = createFairQueue<PacedCall>();
-  const callsOf = new WeakMap<object, number>();
-  let calls = 0;
-  let bytes = 0;
+  const callsByPartition = new WeakMap<object, number>();
+  let callsInFlight = 0;
+  let bytesInFlight = 0;
   let extraBytes = 0;
-  let wasAnswered = true;
+  let lastCallResponded = true;
   let isPumping = false;
   let isClosed = false;
 
-  const fits = (call: PacedCall) => calls === 0 || bytes + call.bytes <= window.size();
+  const fits = (call: PacedCall) => callsInFlight === 0 || bytesInFlight + call.bytes <= window.size();
   // A hung partition can fill the window, so a partition with nothing in flight may use a second window.
-  const fitsExtra = (call: PacedCall) => !callsOf.get(call.partition) && extraBytes + call.bytes <= window.size();
-  const isTransferring = () => wasAnswered && bytes >= window.size() / 2;
+  const fitsExtra = (call: PacedCall) =>
+    !callsByPartition.get(call.partition) && extraBytes + call.bytes <= window.size();
+  const isTransferring = () => lastCallResponded && bytesInFlight >= window.size() / 2;
 
   /** Sends the calls that fit. `partition` may have just become idle. */
   function pump(partition?: object): void {
@@ -63,18 +64,18 @@ export function pacedByResponses(transport: BrokerTransport, url: string, isCurr
     isPumping = false;
   }
 
-  function count(call: PacedCall, sign: 1 | -1): void {
-    calls += sign;
-    bytes += sign * call.bytes;
+  function updateCounters(call: PacedCall, sign: 1 | -1): void {
+    callsInFlight += sign;
+    bytesInFlight += sign * call.bytes;
     extraBytes += call.isExtra ? sign * call.bytes : 0;
-    callsOf.set(call.partition, (callsOf.get(call.partition) ?? 0) + sign);
+    callsByPartition.set(call.partition, (callsByPartition.get(call.partition) ?? 0) + sign);
   }
 
-  function end(call: PacedCall, isAnswered: boolean): void {
+  function end(call: PacedCall, hasResponded: boolean): void {
     if (call.state === "sent") {
       call.state = "ended";
-      wasAnswered = isAnswered;
-      count(call, -1);
+      lastCallResponded = hasResponded;
+      updateCounters(call, -1);
     }
   }
 
@@ -82,15 +83,15 @@ export function pacedByResponses(transport: BrokerTransport, url: string, isCurr
     const { request, partition, listener } = call;
     queue.delete(partition, call);
     call.state = "sent";
-    count(call, 1);
+    updateCounters(call, 1);
     // Concurrent requests share the link, so a small one can overtake most of a large one.
-    const carried = Math.min(bytes, calls * call.bytes);
+    const transferredBytes = Math.min(bytesInFlight, callsInFlight * call.bytes);
     const sentAt = now();
     // Both report before they send the next call, because the result may retire the connection.
-    const onAnswer = (answer: Uint8Array) => {
-      window.measured(carried, now() - sentAt);
+    const onResponse = (response: Uint8Array) => {
+      window.recordSample(transferredBytes, now() - sentAt);
       end(call, true);
-      listener.onAnswer(answer);
+      listener.onResponse(response);
       pump(partition);
     };
     const onFailure = (failure: CallFailure) => {
@@ -100,7 +101,7 @@ export function pacedByResponses(transport: BrokerTransport, url: string, isCurr
     };
     listener.onStart?.();
     try {
-      call.running = transport.unary(request, { onAnswer, onFailure });
+      call.running = transport.unary(request, { onResponse, onFailure });
     } catch (reason) {
       onFailure(reason as CallFailure);
     }
@@ -120,7 +121,7 @@ export function pacedByResponses(transport: BrokerTransport, url: string, isCurr
         nextMicrotask(() => pump(partition));
       },
       isUnsent: () => call.state === "queued",
-      isDelayed: () => call.state === "queued" && wasAnswered,
+      isDelayed: () => call.state === "queued" && lastCallResponded,
     };
   }
 

@@ -31,12 +31,12 @@ export type TransportFactory = (url: string, options: TransportOptions) => Trans
 export interface BuiltInTransport {
   readonly create: CreateTransport;
   /** The variant that supports interceptors. Omitted if the entry point has none. */
-  readonly intercepted?: CreateTransport;
+  readonly createIntercepted?: CreateTransport;
   /**
    * A function that validates the dial options and throws a `TypeError` if they are invalid. If the transport does not
    * support TLS and proxy settings, this is instead a string that explains why.
    */
-  readonly dials: ((options: DialOptions) => void) | string;
+  readonly checkDialOptions: ((options: DialOptions) => void) | string;
 }
 
 /**
@@ -62,32 +62,32 @@ export function selectTransport(options: TransportChoice, table: TransportTable)
     if (typeof adapt === "string") {
       throw new TypeError(`"transport" cannot be a function in this entry point: ${adapt}`);
     }
-    refuse({ proxy }, "a custom transport opens its own connections");
+    rejectDialOptions({ proxy }, "a custom transport opens its own connections");
     return adapt(transport, options);
   }
-  const own = table[transport];
-  if (typeof own === "string") {
-    throw new TypeError(`"transport" cannot be "${transport}" in this environment: ${own}`);
+  const builtIn = table[transport];
+  if (typeof builtIn === "string") {
+    throw new TypeError(`"transport" cannot be "${transport}" in this environment: ${builtIn}`);
   }
-  if (typeof own.dials === "string") {
-    refuse(options, own.dials);
+  if (typeof builtIn.checkDialOptions === "string") {
+    rejectDialOptions(options, builtIn.checkDialOptions);
   } else {
-    own.dials(options);
+    builtIn.checkDialOptions(options);
   }
   if (interceptors.length === 0) {
-    return own.create;
+    return builtIn.create;
   }
-  if (!own.intercepted) {
+  if (!builtIn.createIntercepted) {
     throw new TypeError(`"interceptors" is not supported in this entry point: ${adapt}`);
   }
-  return own.intercepted;
+  return builtIn.createIntercepted;
 }
 
-function refuse({ tls, proxy }: DialOptions, why: string): void {
+function rejectDialOptions({ tls, proxy }: DialOptions, reason: string): void {
   const settings = Object.entries(tls ?? {}).map(([name, value]) => [`tls.${name}`, value]);
   for (const [name, value] of [["proxy", proxy], ["tls", typeof tls === "function" || undefined], ...settings]) {
     if (value !== undefined) {
-      throw new TypeError(`"${name}" is not supported by this transport: ${why}`);
+      throw new TypeError(`"${name}" is not supported by this transport: ${reason}`);
     }
   }
 }

@@ -42,9 +42,9 @@ export interface DialOptions {
   /** URL of the HTTP proxy for all connections. */
   proxy?: string | undefined;
   /** Timeout in milliseconds for the proxy's response and for function-valued TLS settings. Default: 5,000. */
-  patienceMs?: number | undefined;
+  dialTimeoutMs?: number | undefined;
   /** Called repeatedly while a broker with pending calls is unresponsive. */
-  onDoubt?: (() => void) | undefined;
+  onUnresponsive?: (() => void) | undefined;
   /** Called whenever a broker advertises its limit of concurrent streams per connection. */
   onMaxStreams?: ((count: number) => void) | undefined;
 }

@@ -13,34 +13,34 @@ export function varintLength(value: number): number {
 
 /** Writes a safe integer as a varint. Returns the offset after the last byte written. */
 export function writeVarint(bytes: Uint8Array, start: number, value: number): number {
-  let at = start;
+  let offset = start;
   let rest = value;
   // Bitwise operators are much faster, but work only on 32-bit values.
   while (rest > 0x7f_ff_ff_ff) {
-    bytes[at++] = (rest % 0x80) | 0x80;
+    bytes[offset++] = (rest % 0x80) | 0x80;
     rest = Math.floor(rest / 0x80);
   }
   while (rest >= 0x80) {
-    bytes[at++] = (rest & 0x7f) | 0x80;
+    bytes[offset++] = (rest & 0x7f) | 0x80;
     rest >>>= 7;
   }
-  bytes[at++] = rest;
-  return at;
+  bytes[offset++] = rest;
+  return offset;
 }
 
 /** Writes a length-prefixed UTF-8 string. Returns the offset after the last byte written. */
 export function writeText(bytes: Uint8Array, start: number, text: string): number {
   const length = utf8Length(text);
-  const at = writeVarint(bytes, start, length);
+  const offset = writeVarint(bytes, start, length);
   if (length === text.length && length < 64) {
     // For short ASCII strings, this loop is faster than TextEncoder.
     for (let i = 0; i < length; i++) {
-      bytes[at + i] = text.charCodeAt(i);
+      bytes[offset + i] = text.charCodeAt(i);
     }
   } else {
-    utf8.encodeInto(text, bytes.subarray(at));
+    utf8.encodeInto(text, bytes.subarray(offset));
   }
-  return at + length;
+  return offset + length;
 }
 
 /** Returns the UTF-8 length of `text` in bytes. The result is correct only if `text` has no lone surrogates. */

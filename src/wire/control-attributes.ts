@@ -12,19 +12,19 @@ export type ControlKind =
   | "trace";
 export type ControlOperation = "forward" | "drop" | "retry" | "reply" | "deadLetter" | "replay" | "copy";
 
-const names: Readonly<Record<ControlKind, readonly string[]>> = {
+const namesByKind: Readonly<Record<ControlKind, readonly string[]>> = {
   deadline: [attribute.deadline],
   replyAddress: [attribute.replyTo, attribute.acceptsError],
   correlation: [attribute.correlation, attribute.error],
   task: [attribute.root, attribute.parent],
   checkpoint: [attribute.checkpoint, attribute.checkpointOwner],
-  deduplication: [attribute.sentId, attribute.givenId],
+  deduplication: [attribute.generatedId, attribute.customId],
   trace: ["traceparent", "tracestate"],
 };
 
 /** The kinds of control attributes that each operation preserves. All other control attributes are removed. */
 // biome-ignore format: a table
-export const keptOn: Readonly<Record<ControlOperation, readonly ControlKind[]>> = {
+export const preservedKinds: Readonly<Record<ControlOperation, readonly ControlKind[]>> = {
   /** Applies to `message.attributes`, and therefore to messages that are sent with those attributes. */
   forward:    ["deadline", "replyAddress", "correlation", "task",               "trace"],
   /** Applies to `send` with `controlAttributes: "drop"`. */
@@ -37,25 +37,25 @@ export const keptOn: Readonly<Record<ControlOperation, readonly ControlKind[]>> 
   copy:       ["deadline", "replyAddress", "correlation", "task",               "trace"],
 };
 
-const kinds: ReadonlyMap<string, ControlKind> = new Map(
-  Object.entries(names).flatMap(([kind, all]) => all.map((name) => [name, kind as ControlKind] as const)),
+const kindsByName: ReadonlyMap<string, ControlKind> = new Map(
+  Object.entries(namesByKind).flatMap(([kind, names]) => names.map((name) => [name, kind as ControlKind] as const)),
 );
 
 /** Whether `operation` preserves the attribute. Application attributes are always preserved. */
-export function isKeptOn(operation: ControlOperation, name: string): boolean {
-  const kind = kinds.get(name);
-  return kind === undefined || keptOn[operation].includes(kind);
+export function isPreservedOn(operation: ControlOperation, name: string): boolean {
+  const kind = kindsByName.get(name);
+  return kind === undefined || preservedKinds[operation].includes(kind);
 }
 
 /** Returns a copy of `attributes` without the control attributes that `operation` removes. */
-export function attributesOn(
+export function filterAttributesFor(
   operation: ControlOperation,
   attributes: Readonly<Record<string, string>>,
 ): Record<string, string> {
   // A spread also copies symbol keys, which telemetry uses to tag a message.
   const kept = { ...attributes };
-  for (const name of kinds.keys()) {
-    if (name in kept && !isKeptOn(operation, name)) {
+  for (const name of kindsByName.keys()) {
+    if (name in kept && !isPreservedOn(operation, name)) {
       delete kept[name];
     }
   }

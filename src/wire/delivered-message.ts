@@ -8,7 +8,7 @@ import { map, string } from "./message.ts";
 import type { RpcMethod } from "./rpc.ts";
 
 /** A payload is copied if it would otherwise keep more than this many unrelated bytes of a receive buffer in memory. */
-const maxBeside = 16_384;
+const maxRetainedBytes = 16_384;
 
 /** A message received from a broker. */
 export type DeliveredMessage = Omit<StreamMessage, "publishTime"> & { publishTime: number };
@@ -21,28 +21,28 @@ export const receiveMessages: RpcMethod<ReceiveRequest, DeliveredMessage> = {
   ...receiveByTable,
   output: {
     encode: ({ publishTime = 0, ...message }) => StreamMessage.encode({ ...message, publishTime: BigInt(publishTime) }),
-    decode: (encoded) => read(encoded) ?? readByTable(encoded),
+    decode: (encoded) => decodeFast(encoded) ?? decodeGeneric(encoded),
   },
 };
 
-function readByTable(encoded: Uint8Array): DeliveredMessage {
+function decodeGeneric(encoded: Uint8Array): DeliveredMessage {
   const message = StreamMessage.decode(encoded);
   return { ...message, publishTime: Number(message.publishTime) };
 }
 
-const text = string(5);
-const attributes = map(7);
+const stringField = string(5);
+const attributesField = map(7);
 
 /** Copies the payload of a long-lived message if it would otherwise retain a large receive buffer. */
 export function compact(message: DeliveredMessage): void {
   const { payload } = message;
-  if (payload.buffer.byteLength - payload.length > maxBeside) {
+  if (payload.buffer.byteLength - payload.length > maxRetainedBytes) {
     message.payload = payload.slice();
   }
 }
 
 /** Caches the base-36 parts of the latest message ID. Formatting is slow, and consecutive IDs share these parts. */
-const last = { producerId: 0n, producer: "0", publishTime: 0, time: "0" };
+const idPartsCache = { producerId: 0n, producer: "0", publishTime: 0, time: "0" };
 
 /**
  * Returns a message ID that is stable across redeliveries, since brokers do not mark redelivered messages. The offset
@@ -51,50 +51,50 @@ const last = { producerId: 0n, producer: "0", publishTime: 0, time: "0" };
  */
 export function idOf({ msgId, publishTime, requestId }: DeliveredMessage): string {
   const { topicOffset = 0n, producerId = 0n, topicName = "" } = msgId ?? {};
-  if (producerId !== last.producerId) {
-    last.producerId = producerId;
-    last.producer = producerId.toString(36);
+  if (producerId !== idPartsCache.producerId) {
+    idPartsCache.producerId = producerId;
+    idPartsCache.producer = producerId.toString(36);
   }
-  if (publishTime !== last.publishTime) {
-    last.publishTime = publishTime;
-    last.time = publishTime.toString(36);
+  if (publishTime !== idPartsCache.publishTime) {
+    idPartsCache.publishTime = publishTime;
+    idPartsCache.time = publishTime.toString(36);
   }
-  return `${topicName}:${topicOffset}:${last.producer}:${last.time}:${requestId.toString(36)}`;
+  return `${topicName}:${topicOffset}:${idPartsCache.producer}:${idPartsCache.time}:${requestId.toString(36)}`;
 }
 
 /** A cache entry: encoded bytes and their decoded value. */
-interface Known<V> {
+interface CacheEntry<V> {
   readonly bytes: Uint8Array;
   readonly value: V;
 }
 
 /** Direct-mapped caches, indexed by one byte of the encoded value. Only a few producers are active at a time. */
-const origins: (Known<Omit<MsgID, "topicOffset">> | undefined)[] = new Array(256).fill(undefined);
-const names: (Known<string> | undefined)[] = new Array(256).fill(undefined);
+const originCache: (CacheEntry<Omit<MsgID, "topicOffset">> | undefined)[] = new Array(256).fill(undefined);
+const nameCache: (CacheEntry<string> | undefined)[] = new Array(256).fill(undefined);
 
-/** The offset after the varint that `readNumber` last read. */
-let next = 0;
+/** The offset after the varint that `readVarint` last read. */
+let varintEnd = 0;
 
 /** Reads a varint. Returns -1 if the varint is longer than 49 bits or does not end before the offset `end`. */
-function readNumber(encoded: Uint8Array, start: number, end: number): number {
+function readVarint(encoded: Uint8Array, start: number, end: number): number {
   let value = 0;
-  for (let at = start, scale = 1; at < end && scale < 2 ** 49; scale *= 0x80) {
-    const byte = encoded[at++] as number;
+  for (let position = start, scale = 1; position < end && scale < 2 ** 49; scale *= 0x80) {
+    const byte = encoded[position++] as number;
     value += (byte & 0x7f) * scale;
     if (byte < 0x80) {
-      next = at;
+      varintEnd = position;
       return value;
     }
   }
   return -1;
 }
 
-function startsWith(encoded: Uint8Array, start: number, end: number, known: Uint8Array): boolean {
-  if (known.length > end - start) {
+function startsWith(encoded: Uint8Array, start: number, end: number, prefix: Uint8Array): boolean {
+  if (prefix.length > end - start) {
     return false;
   }
-  for (let i = 0; i < known.length; i++) {
-    if (encoded[start + i] !== known[i]) {
+  for (let i = 0; i < prefix.length; i++) {
+    if (encoded[start + i] !== prefix[i]) {
       return false;
     }
   }
@@ -104,51 +104,51 @@ function startsWith(encoded: Uint8Array, start: number, end: number, known: Uint
 function readId(encoded: Uint8Array, start: number, end: number): MsgID {
   // Index the cache by the first byte of the producer ID, which is random and follows the field tag.
   const slot = encoded[start + 1] ?? 0;
-  const origin = origins[slot];
+  const origin = originCache[slot];
   if (origin && startsWith(encoded, start, end, origin.bytes)) {
     const { producerId, topicName, brokerAddr } = origin.value;
-    const at = start + origin.bytes.length;
-    const offset = at === end ? 0 : encoded[at] === 0x28 ? readNumber(encoded, at + 1, end) : -1;
-    if (offset >= 0 && (at === end || next === end)) {
+    const position = start + origin.bytes.length;
+    const offset = position === end ? 0 : encoded[position] === 0x28 ? readVarint(encoded, position + 1, end) : -1;
+    if (offset >= 0 && (position === end || varintEnd === end)) {
       return { producerId, topicName, brokerAddr, topicOffset: BigInt(offset) };
     }
   }
   const id = MsgID.decode(encoded.subarray(start, end));
   const { topicOffset, ...value } = id;
-  const common = MsgID.encode(value);
-  if (startsWith(encoded, start, end, common)) {
-    origins[slot] = { bytes: common, value };
+  const prefix = MsgID.encode(value);
+  if (startsWith(encoded, start, end, prefix)) {
+    originCache[slot] = { bytes: prefix, value };
   }
   return id;
 }
 
 function readName(encoded: Uint8Array, start: number, end: number): string {
   const slot = encoded[end - 1] as number;
-  const known = names[slot];
-  if (known && known.bytes.length === end - start && startsWith(encoded, start, end, known.bytes)) {
-    return known.value;
+  const cached = nameCache[slot];
+  if (cached && cached.bytes.length === end - start && startsWith(encoded, start, end, cached.bytes)) {
+    return cached.value;
   }
   const name = encoded.slice(start, end);
-  const value = text.read(name, "");
-  names[slot] = { bytes: name, value };
+  const value = stringField.read(name, "");
+  nameCache[slot] = { bytes: name, value };
   return value;
 }
 
 /** Decodes a message on the fast path. Returns `undefined` if the message requires the generated decoder. */
-function read(encoded: Uint8Array): DeliveredMessage | undefined {
+function decodeFast(encoded: Uint8Array): DeliveredMessage | undefined {
   // Use a spread to avoid V8's pretenuring. If objects from an object literal survive a garbage collection, V8
   // allocates later objects from that literal in the old generation.
   const result: DeliveredMessage = { ...empty, attributes: {} };
-  for (let at = 0; at < encoded.length; ) {
-    const tag = encoded[at] as number;
+  for (let position = 0; position < encoded.length; ) {
+    const tag = encoded[position] as number;
     // A varint value, or the length of a delimited field.
-    const value = readNumber(encoded, at + 1, encoded.length);
-    const start = next;
+    const value = readVarint(encoded, position + 1, encoded.length);
+    const start = varintEnd;
     const end = (tag & 7) === 2 ? start + value : start;
     if (value < 0 || end > encoded.length) {
       return undefined;
     }
-    at = end;
+    position = end;
     switch (tag) {
       case 0x08:
         result.requestId = BigInt(value);
@@ -167,7 +167,7 @@ function read(encoded: Uint8Array): DeliveredMessage | undefined {
         result.producerName = value === 0 ? "" : readName(encoded, start, end);
         break;
       case 0x3a:
-        attributes.read(encoded.subarray(start, end), result.attributes);
+        attributesField.read(encoded.subarray(start, end), result.attributes);
         break;
       case 0x40:
         result.schemaId = BigInt(value);
@@ -179,7 +179,7 @@ function read(encoded: Uint8Array): DeliveredMessage | undefined {
         result.schemaVersion = value;
         break;
       case 0x52:
-        result.routingKey = text.read(encoded.subarray(start, end), "");
+        result.routingKey = stringField.read(encoded.subarray(start, end), "");
         break;
       default:
         return undefined;
@@ -188,4 +188,4 @@ function read(encoded: Uint8Array): DeliveredMessage | undefined {
   return result;
 }
 
-const empty: DeliveredMessage = readByTable(new Uint8Array(0));
+const empty: DeliveredMessage = decodeGeneric(new Uint8Array(0));

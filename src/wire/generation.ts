@@ -15,4 +15,4 @@ export interface ProtocolState {
 }
 
 /** The newest protocol version. The client assumes this version until it detects a different one. */
-export const newest: Generation = "0.6";
+export const latestGeneration: Generation = "0.6";

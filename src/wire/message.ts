@@ -5,7 +5,7 @@ import { isBytes } from "../lib/cross-realm.ts";
 // longer than loading the rest of the client. The tests in test/unit/wire compare this codec with protobuf-es.
 
 /** A wire value. Small integers are numbers, which are much faster than bigints. */
-type Raw = number | bigint | Uint8Array;
+type WireValue = number | bigint | Uint8Array;
 
 /** A field descriptor. `V` is the decoded type. */
 export interface Field<V> {
@@ -15,9 +15,9 @@ export interface Field<V> {
   /** The default value, which is omitted when encoding. If the default is `undefined`, all set values are encoded. */
   readonly zero: V;
   /** Converts a value to its wire form. Returns an array for a repeated field or a map. */
-  write(value: V): Raw | Raw[];
-  /** Decodes a wire value. `before` is the field's current value, which repeated fields and maps add to. */
-  read(raw: Raw, before: V): V;
+  write(value: V): WireValue | WireValue[];
+  /** Decodes a wire value. `current` is the field's current value, which repeated fields and maps add to. */
+  read(raw: WireValue, current: V): V;
 }
 
 /** The codec of a Protobuf message. */
@@ -39,18 +39,18 @@ export function messageType<T>(fields: { readonly [K in keyof T]-?: Field<T[K]> 
   const table = Object.entries(fields) as [string, Field<unknown>][];
   return {
     encode(message) {
-      const pieces: Uint8Array[] = [];
+      const chunks: Uint8Array[] = [];
       for (const [name, { no, wireType, zero, write }] of table) {
         const value = message[name as keyof T];
         if (value === undefined || (zero !== undefined && isZero(value))) {
           continue;
         }
         for (const raw of [write(value)].flat()) {
-          pieces.push(varint(no * 8 + wireType));
-          pieces.push(...(typeof raw === "object" ? [varint(raw.length), raw] : [varint(raw)]));
+          chunks.push(encodeVarint(no * 8 + wireType));
+          chunks.push(...(typeof raw === "object" ? [encodeVarint(raw.length), raw] : [encodeVarint(raw)]));
         }
       }
-      return concat(pieces);
+      return concat(chunks);
     },
     decode(bytes) {
       const message: Record<string, unknown> = {};
@@ -76,7 +76,7 @@ function isZero(value: unknown): boolean {
   return isBytes(value) ? value.length === 0 : !value;
 }
 
-function varint(value: number | bigint): Uint8Array {
+function encodeVarint(value: number | bigint): Uint8Array {
   const bytes: number[] = [];
   let rest = BigInt.asUintN(64, BigInt(value));
   for (; rest > 0x7fn; rest >>= 7n) {
@@ -86,13 +86,13 @@ function varint(value: number | bigint): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
-/** Calls the `told` callback for each field. Fixed-width fields, which no Danube message uses, are passed as bytes. */
-function readFields(bytes: Uint8Array, told: (no: number, wireType: number, raw: Raw) => void): void {
-  let at = 0;
-  const number = () => {
+/** Calls the `onField` callback for each field. Fixed-width fields, which no Danube message uses, are passed as bytes. */
+function readFields(bytes: Uint8Array, onField: (no: number, wireType: number, raw: WireValue) => void): void {
+  let offset = 0;
+  const readVarint = () => {
     let value: number | bigint = 0;
     for (let shift = 0; shift < 70; shift += 7) {
-      const byte = bytes[at++];
+      const byte = bytes[offset++];
       if (byte === undefined) {
         break;
       }
@@ -104,25 +104,25 @@ function readFields(bytes: Uint8Array, told: (no: number, wireType: number, raw:
     }
     throw new RangeError("unterminated varint");
   };
-  while (at < bytes.length) {
-    const tag = Number(number());
+  while (offset < bytes.length) {
+    const tag = Number(readVarint());
     const no = Math.floor(tag / 8);
     const wireType = tag % 8;
     if (wireType === 0) {
-      told(no, wireType, number());
+      onField(no, wireType, readVarint());
     } else {
-      const length = wireType === 2 ? Number(number()) : wireType === 1 ? 8 : wireType === 5 ? 4 : Number.NaN;
-      if (!(at + length <= bytes.length)) {
+      const length = wireType === 2 ? Number(readVarint()) : wireType === 1 ? 8 : wireType === 5 ? 4 : Number.NaN;
+      if (!(offset + length <= bytes.length)) {
         throw new RangeError(`field ${no} is truncated or malformed`);
       }
-      at += length;
-      told(no, wireType, bytes.subarray(at - length, at));
+      offset += length;
+      onField(no, wireType, bytes.subarray(offset - length, offset));
     }
   }
 }
 
 /** Defines a varint field type. */
-function number<V>(
+function varintField<V>(
   zero: V,
   write: (value: V) => number | bigint,
   read: (raw: number | bigint) => V,
@@ -131,7 +131,7 @@ function number<V>(
 }
 
 /** Defines a length-delimited field type. */
-function delimited<V>(
+function delimitedField<V>(
   zero: V,
   write: (value: V) => Uint8Array,
   read: (raw: Uint8Array) => V,
@@ -141,23 +141,23 @@ function delimited<V>(
 
 const decoder = new TextDecoder();
 
-export const string: (no: number) => Field<string> = delimited(
+export const string: (no: number) => Field<string> = delimitedField(
   "",
   (value) => utf8.encode(value),
   (raw) => decoder.decode(raw),
 );
 // Decoding copies the bytes, so that a retained field does not retain the whole response.
-export const bytes: (no: number) => Field<Uint8Array> = /* @__PURE__ */ delimited(
+export const bytes: (no: number) => Field<Uint8Array> = /* @__PURE__ */ delimitedField(
   /* @__PURE__ */ new Uint8Array(0),
   (value) => value,
   (raw) => raw.slice(),
 );
-export const bool: (no: number) => Field<boolean> = number(false, Number, Boolean);
-export const uint32: (no: number) => Field<number> = number(0, Number, (raw) =>
+export const bool: (no: number) => Field<boolean> = varintField(false, Number, Boolean);
+export const uint32: (no: number) => Field<number> = varintField(0, Number, (raw) =>
   Number(BigInt.asUintN(32, BigInt(raw))),
 );
-export const uint64: (no: number) => Field<bigint> = number(0n, BigInt, (raw) => BigInt.asUintN(64, BigInt(raw)));
-const int32 = number(0, Number, (raw) => Number(BigInt.asIntN(32, BigInt(raw))));
+export const uint64: (no: number) => Field<bigint> = varintField(0n, BigInt, (raw) => BigInt.asUintN(64, BigInt(raw)));
+const int32 = varintField(0, Number, (raw) => Number(BigInt.asIntN(32, BigInt(raw))));
 
 /** An enum field. Unknown values are preserved. */
 export function enumeration<E extends number>(no: number): Field<E> {
@@ -177,10 +177,10 @@ export function repeated<V>({ zero, write, read, ...field }: Field<V>): Field<V[
     get zero() {
       return [];
     },
-    write: (all) => all.map(write) as Raw[],
-    read(raw, all) {
-      all.push(read(raw, zero));
-      return all;
+    write: (values) => values.map(write) as WireValue[],
+    read(raw, values) {
+      values.push(read(raw, zero));
+      return values;
     },
   };
 }
@@ -193,19 +193,19 @@ export function map(no: number): Field<Record<string, string>> {
     get zero() {
       return {};
     },
-    write: (all) => Object.entries(all).map(([key, value]) => entry.encode({ key, value })),
-    read(raw, all) {
+    write: (record) => Object.entries(record).map(([key, value]) => entry.encode({ key, value })),
+    read(raw, record) {
       const { key = "", value = "" } = entry.decode(raw as Uint8Array);
       // Unlike assignment, this also works for the key `__proto__`.
-      Object.defineProperty(all, key, { value, enumerable: true, configurable: true, writable: true });
-      return all;
+      Object.defineProperty(record, key, { value, enumerable: true, configurable: true, writable: true });
+      return record;
     },
   };
 }
 
 /** A nested message field, which is `undefined` if absent. */
 export function message<T>(no: number, type: MessageType<T>): Field<T> {
-  return delimited<T>(undefined as T, type.encode, type.decode)(no);
+  return delimitedField<T>(undefined as T, type.encode, type.decode)(no);
 }
 
 /** A map entry. The key and the value are always written. */

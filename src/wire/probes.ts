@@ -7,13 +7,13 @@ import type { RpcMethod } from "./rpc.ts";
 const empty: MessageType<object> = messageType<object>({});
 
 /** An ExtendVisibility call with an empty request, which has no effect. See protocol/feature-probes.ts. */
-export const extendNothing: RpcMethod<object, object> = { ...extendVisibility, input: empty, output: empty };
+export const extendVisibilityProbe: RpcMethod<object, object> = { ...extendVisibility, input: empty, output: empty };
 
 /**
  * A Subscribe call whose request contains only a number in the key filters field. Brokers that support key-shared
  * subscriptions fail to decode this request, whereas older brokers ignore the field. See protocol/feature-probes.ts.
  */
-export const subscribeWithNumber: RpcMethod<{ keyFilters: number }, object> = {
+export const keySharedProbe: RpcMethod<{ keyFilters: number }, object> = {
   ...subscribe,
   input: messageType<{ keyFilters: number }>({ keyFilters: uint32(6) }),
   output: empty,

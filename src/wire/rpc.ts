@@ -20,4 +20,4 @@ export function rpcMethod<I, O>(
 }
 
 /** Makes a unary call to one broker. */
-export type Ask = <I, O>(rpc: RpcMethod<I, O>, request: Partial<I>) => Promise<O>;
+export type RpcInvoker = <I, O>(rpc: RpcMethod<I, O>, request: Partial<I>) => Promise<O>;

@@ -4,7 +4,7 @@ import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { fileURLToPath } from "node:url";
 import { type BrowserContext, chromium, type Page } from "playwright-core";
-import { pathOf } from "../../scripts/programs.ts";
+import { findProgram } from "../../scripts/programs.ts";
 
 const file = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 const pem = (name: string) => readFileSync(file(`../certs/${name}`), "utf8");
@@ -17,13 +17,13 @@ export interface Site {
 
 /** Serves a page on a free loopback port. `tls`: serve over HTTPS with the test certificate. */
 export async function startSite(code: string, { tls = false }: { tls?: boolean } = {}): Promise<Site> {
-  const answers: Record<string, [type: string, text: string]> = {
+  const responses: Record<string, [type: string, text: string]> = {
     "/": ["text/html", `<!doctype html><title>test</title><script type="module" src="/page.js"></script>`],
     "/page.js": ["text/javascript", code],
   };
   const server = tls ? createTlsServer({ key: pem("server.key"), cert: pem("server.pem") }) : createServer();
   server.on("request", ({ url = "" }, response) => {
-    const [type, text] = answers[url] ?? [];
+    const [type, text] = responses[url] ?? [];
     response.writeHead(type ? 200 : 404, { "content-type": `${type ?? "text/plain"}; charset=utf-8` }).end(text);
   });
   await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
@@ -48,7 +48,7 @@ export interface Chromium {
  * in `.test` resolve to 127.0.0.1.
  */
 export async function startChromium(): Promise<Chromium> {
-  const executablePath = pathOf("Chromium");
+  const executablePath = findProgram("Chromium");
   if (executablePath === undefined) {
     throw new Error("Chromium not found on the PATH; .ci/programs installs it");
   }

@@ -3,9 +3,9 @@ import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { versionOf } from "../../src/testing/generations.ts";
 import { bundle, withEntry } from "../bundle.ts";
-import { everywhereCases } from "../contract/all-cases.ts";
+import { portableCases } from "../contract/all-cases.ts";
 import { clusterCases } from "../contract/cluster.ts";
-import { casesFor, type World } from "../contract/fixture.ts";
+import { casesFor, type Fixture } from "../contract/fixture.ts";
 import { freePort, startGrpcWebEnvoy } from "../interop/programs.ts";
 import { refusingPort } from "../refusing-port.ts";
 import { openPage, startChromium, startSite } from "./chromium.ts";
@@ -26,7 +26,7 @@ const forAvsc = {
 const closing: (() => Promise<unknown>)[] = [];
 let page: Page;
 let uncaught: string[];
-let world: World;
+let fixture: Fixture;
 
 beforeAll(async () => {
   const port = await freePort();
@@ -44,7 +44,7 @@ beforeAll(async () => {
   const browser = await startChromium();
   closing.push(browser.close);
   ({ page, uncaught } = await openPage(await browser.open(), site.origin));
-  world = {
+  fixture = {
     urls: [url],
     brokerUrls: [...broker.urls],
     refusing: [`127.0.0.1:${await refusingPort()}`, `127.0.0.1:${await refusingPort()}`],
@@ -59,11 +59,11 @@ afterAll(async () => {
   }
 });
 
-for (const { name } of casesFor(everywhereCases, versionOf(generation))) {
+for (const { name } of casesFor(portableCases, versionOf(generation))) {
   // Cluster cases check how topics are distributed, so they cannot run while other cases create topics.
-  const tried = clusterCases.some((one) => one.name === name) ? test : test.concurrent;
+  const tried = clusterCases.some((testCase) => testCase.name === name) ? test : test.concurrent;
   tried(name, async () => {
-    const failure = await page.evaluate(([name, world]) => runContractCase(name, world), [name, world] as const);
+    const failure = await page.evaluate(([name, fixture]) => runContractCase(name, fixture), [name, fixture] as const);
     expect(failure).toBe(undefined);
   });
 }

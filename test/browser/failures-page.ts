@@ -1,7 +1,7 @@
 // A page that publishes on request and reports the result.
 import { connect, type DanubeError, type ProducerOptions } from "@danube-messaging/client";
 
-export interface Told {
+export interface PublishResult {
   sent?: number;
   code?: string;
   outcome?: string;
@@ -10,7 +10,7 @@ export interface Told {
   warnings: string[];
 }
 
-export interface Work extends Pick<ProducerOptions, "topic" | "order" | "maxInFlight"> {
+export interface PublishJob extends Pick<ProducerOptions, "topic" | "order" | "maxInFlight"> {
   url: string;
   texts?: string[];
   /** Applies to producer creation and to each send. */
@@ -19,7 +19,7 @@ export interface Work extends Pick<ProducerOptions, "topic" | "order" | "maxInFl
 
 declare global {
   /** Publishes all strings concurrently. */
-  var publish: (work: Work) => Promise<Told>;
+  var publish: (job: PublishJob) => Promise<PublishResult>;
 }
 
 globalThis.publish = async ({ url, texts = [], timeoutMs = 2_000, ...producer }) => {
@@ -34,7 +34,12 @@ globalThis.publish = async ({ url, texts = [], timeoutMs = 2_000, ...producer })
     return { sent: new Set(ids.map(({ sequence }) => sequence)).size, words: "", warnings };
   } catch (reason) {
     const { code, outcome, message, cause } = reason as DanubeError;
-    return { code, outcome, words: [message, (cause as Error | undefined)?.message].join(" | "), warnings } as Told;
+    return {
+      code,
+      outcome,
+      words: [message, (cause as Error | undefined)?.message].join(" | "),
+      warnings,
+    } as PublishResult;
   } finally {
     await danube.close({ timeoutMs: 0 });
   }

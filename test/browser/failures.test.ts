@@ -6,12 +6,12 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { bundle } from "../bundle.ts";
 import { freePort, type GrpcWebOptions, startEnvoy, startGrpcWebEnvoy } from "../interop/programs.ts";
 import { type Chromium, openPage, type Site, startChromium, startSite } from "./chromium.ts";
-import type { Told, Work } from "./failures-page.ts";
+import type { PublishJob, PublishResult } from "./failures-page.ts";
 
 // Covers the errors for a misconfigured proxy, and what happens to messages when the page closes or goes offline.
 
 const topic = "/default/page";
-const atTheEnd: (() => Promise<unknown>)[] = [];
+const finalCleanups: (() => Promise<unknown>)[] = [];
 const closing: (() => Promise<unknown>)[] = [];
 let chromium: Chromium;
 let context: BrowserContext;
@@ -30,15 +30,15 @@ beforeAll(async () => {
   secureSite = await startSite(code, { tls: true });
   chromium = await startChromium();
   context = await chromium.open();
-  atTheEnd.push(site.close, secureSite.close, chromium.close);
+  finalCleanups.push(site.close, secureSite.close, chromium.close);
 });
-afterAll(() => closeAll(atTheEnd));
+afterAll(() => closeAll(finalCleanups));
 afterEach(() => closeAll(closing));
 
-/** Starts a three-broker cluster behind Envoy. `named` returns the proxy URL that the brokers advertise. */
-async function cluster(options: GrpcWebOptions = {}, named = (port: number) => `http://127.0.0.1:${port}`) {
+/** Starts a three-broker cluster behind Envoy. `advertisedUrlOf` returns the proxy URL that the brokers advertise. */
+async function cluster(options: GrpcWebOptions = {}, advertisedUrlOf = (port: number) => `http://127.0.0.1:${port}`) {
   const port = await freePort();
-  const url = named(port);
+  const url = advertisedUrlOf(port);
   const broker = await startBroker({ brokers: 3, connectUrl: url });
   closing.push(() => broker.close());
   const envoy = await startGrpcWebEnvoy(port, broker.urls, {
@@ -49,8 +49,8 @@ async function cluster(options: GrpcWebOptions = {}, named = (port: number) => `
   return { broker, url };
 }
 
-async function open(origin = site.origin, where = context): Promise<Page> {
-  const { page, uncaught } = await openPage(where, origin);
+async function open(origin = site.origin, browserContext = context): Promise<Page> {
+  const { page, uncaught } = await openPage(browserContext, origin);
   closing.push(async () => {
     await page.close();
     expect(uncaught).toEqual([]);
@@ -58,13 +58,13 @@ async function open(origin = site.origin, where = context): Promise<Page> {
   return page;
 }
 
-const publishIn = (page: Page, work: Partial<Work> & { url: string }): Promise<Told> =>
-  page.evaluate((work) => publish(work), { topic, texts: ["a"], ...work });
+const publishIn = (page: Page, job: Partial<PublishJob> & { url: string }): Promise<PublishResult> =>
+  page.evaluate((job) => publish(job), { topic, texts: ["a"], ...job });
 
 const textsAt = (broker: EmbeddedBroker) => broker.messages(topic).map(({ text }) => text);
 
 describe("failures for which the browser reports no reason", () => {
-  const origins = (one: Site) => `its CORS settings do not allow the origin ${one.origin}`;
+  const origins = (site: Site) => `its CORS settings do not allow the origin ${site.origin}`;
 
   test("times out and warns about CORS if the proxy does not allow the page's origin", async () => {
     const { url } = await cluster({ origins: ["https://page.test"] });
@@ -115,15 +115,15 @@ describe("failures for which the browser reports no reason", () => {
 });
 
 describe("invalid gRPC-Web responses", () => {
-  interface Answer {
+  interface FakeResponse {
     status?: number;
     header?: OutgoingHttpHeaders;
     body?: Uint8Array | string;
   }
 
   /** Starts a server that allows every origin and returns this response to every call. Returns its URL. */
-  async function answering({ status = 200, header = {}, body = "" }: Answer): Promise<string> {
-    const cors = Object.fromEntries(["origin", "headers"].map((what) => [`access-control-allow-${what}`, "*"]));
+  async function serveResponse({ status = 200, header = {}, body = "" }: FakeResponse): Promise<string> {
+    const cors = Object.fromEntries(["origin", "headers"].map((suffix) => [`access-control-allow-${suffix}`, "*"]));
     const server = createServer(({ method }, response) => {
       if (method === "OPTIONS") {
         response.writeHead(204, cors).end();
@@ -141,7 +141,7 @@ describe("invalid gRPC-Web responses", () => {
 
   const message = [0, 0, 0, 0, 0];
 
-  test.each<[string, Answer, RegExp]>([
+  test.each<[string, FakeResponse, RegExp]>([
     [
       "fails with PROTOCOL on an HTML response",
       { header: { "content-type": "text/html" }, body: "<p>welcome" },
@@ -167,9 +167,9 @@ describe("invalid gRPC-Web responses", () => {
       { body: Uint8Array.of(0, 0x7f, 0, 0, 0) },
       /has a message of 2130706432 bytes, which exceeds the limit of \d+ bytes/,
     ],
-  ])("%s", async (_how, answer, words) => {
-    const told = await publishIn(await open(), { url: await answering(answer), timeoutMs: 30_000 });
-    expect(told).toMatchObject({ code: "PROTOCOL", words: expect.stringMatching(words) });
+  ])("%s", async (_name, response, pattern) => {
+    const result = await publishIn(await open(), { url: await serveResponse(response), timeoutMs: 30_000 });
+    expect(result).toMatchObject({ code: "PROTOCOL", words: expect.stringMatching(pattern) });
   });
 });
 
@@ -180,11 +180,11 @@ describe("a page with messages in flight", () => {
     const page = await open();
     expect(await publishIn(page, { url, texts, order: "none", timeoutMs: 60_000 })).toMatchObject({ sent: 1_000 });
     expect(textsAt(broker).sort()).toEqual([...texts].sort());
-    const some = texts.slice(0, 100);
-    expect(await publishIn(page, { url, texts: some, topic: `${topic}-2`, timeoutMs: 60_000 })).toMatchObject({
+    const batch = texts.slice(0, 100);
+    expect(await publishIn(page, { url, texts: batch, topic: `${topic}-2`, timeoutMs: 60_000 })).toMatchObject({
       sent: 100,
     });
-    expect(broker.messages(`${topic}-2`).map(({ text }) => text)).toEqual(some);
+    expect(broker.messages(`${topic}-2`).map(({ text }) => text)).toEqual(batch);
   });
 
   test("publishes pending messages when the device comes back online", async () => {
@@ -193,8 +193,8 @@ describe("a page with messages in flight", () => {
     await publishIn(page, { url, texts: ["before"], timeoutMs: 20_000 });
     await context.setOffline(true);
     closing.push(() => context.setOffline(false));
-    const told = await publishIn(page, { url, texts: ["given up"], timeoutMs: 500 });
-    expect(told).toMatchObject({ code: "TIMEOUT", words: expect.stringContaining("this device is offline") });
+    const result = await publishIn(page, { url, texts: ["given up"], timeoutMs: 500 });
+    expect(result).toMatchObject({ code: "TIMEOUT", words: expect.stringContaining("this device is offline") });
     const waiting = publishIn(page, { url, texts: ["kept"], timeoutMs: 60_000 });
     await context.setOffline(false);
     expect(await waiting).toMatchObject({ sent: 1 });

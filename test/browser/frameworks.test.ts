@@ -1,11 +1,11 @@
 import { expect, onTestFinished, test } from "vitest";
-import { install, must, startProgram } from "../examples/project.ts";
+import { install, runOrThrow, startProgram } from "../examples/project.ts";
 import { freePort } from "../interop/programs.ts";
-import { soon, world } from "../unit/support/fixture.ts";
+import { createFixture, pollOptions } from "../unit/support/fixture.ts";
 import { openPage, startChromium } from "./chromium.ts";
 
 async function served(args: string[], cwd?: string) {
-  const { broker, admin } = await world();
+  const { broker, admin } = await createFixture();
   const port = await freePort();
   const env = { DANUBE_URL: broker.urls[0], PORT: String(port), NEXT_TELEMETRY_DISABLED: "1" };
   await startProgram(args, env, cwd).prints(`:${port}`);
@@ -24,10 +24,10 @@ async function chat(args: string[], cwd?: string): Promise<void> {
     await page.getByText(`<b>é ${i}`).waitFor();
   }
   for (const [i, { page, uncaught }] of both.entries()) {
-    await expect.poll(() => page.getByRole("listitem").allTextContents(), soon).toEqual(["<b>é 0", "<b>é 1"]);
+    await expect.poll(() => page.getByRole("listitem").allTextContents(), pollOptions).toEqual(["<b>é 0", "<b>é 1"]);
     expect(uncaught).toEqual([]);
     await page.close();
-    await expect.poll(() => admin.subscriptions.list("/default/chat"), soon).toHaveLength(1 - i);
+    await expect.poll(() => admin.subscriptions.list("/default/chat"), pollOptions).toHaveLength(1 - i);
   }
 }
 
@@ -35,7 +35,7 @@ test("the Hono example broadcasts messages to all open pages", () => chat(["exam
 
 test("the Next.js example broadcasts messages to all open pages", { timeout: 400_000 }, async () => {
   const folder = await install("nextjs", ["."]);
-  await must("npm", ["run", "build"], folder);
+  await runOrThrow("npm", ["run", "build"], folder);
   await chat(["node_modules/next/dist/bin/next", "start", "--hostname", "127.0.0.1"], folder);
 });
 

@@ -9,10 +9,10 @@ globalThis.Buffer = Buffer as never;
 
 /** Supports only the format specifiers that avsc uses. */
 export function format(text: string, ...values: unknown[]): string {
-  return values.reduce<string>((said, value) => said.replace(/%[sdj]/, () => shown(value)), text);
+  return values.reduce<string>((result, value) => result.replace(/%[sdj]/, () => stringify(value)), text);
 }
 
-function shown(value: unknown): string {
+function stringify(value: unknown): string {
   return typeof value === "string" ? value : (JSON.stringify(value) ?? String(value));
 }
 

@@ -88,9 +88,9 @@ test("resumes publishing after a proxy outage", async () => {
   const topic = "/default/outage";
   await publish(page, { topic, text: "before", seconds: "1" });
   await proxy.end();
-  const told = await publish(page, { text: "meanwhile" });
-  expect(told).toMatch(/^TIMEOUT – .* – (not-sent|unknown)$/);
-  expect(told).toContain(
+  const result = await publish(page, { text: "meanwhile" });
+  expect(result).toMatch(/^TIMEOUT – .* – (not-sent|unknown)$/);
+  expect(result).toContain(
     "browsers do not report the cause (see the browser console); possible causes: the server is unavailable",
   );
   await again();

@@ -14,25 +14,27 @@ export interface Calls {
 }
 
 /** Lazily creates one value per server. */
-export function forEachServer<T>(make: (url: string, tls: TlsOptions) => T): {
-  of(request: ClientCompatRequest): T;
+export function forEachServer<T>(create: (url: string, tls: TlsOptions) => T): {
+  get(request: ClientCompatRequest): T;
   all(): Iterable<T>;
 } {
-  const made = new Map<string, T>();
+  const cache = new Map<string, T>();
   return {
-    of({ host, port, serverTlsCert, clientTlsCreds }) {
+    get({ host, port, serverTlsCert, clientTlsCreds }) {
       const url = `${serverTlsCert.length > 0 ? "https" : "http"}://${host}:${port}`;
       const { cert, key } = clientTlsCreds ?? {};
-      const one = made.get(url) ?? make(url, { ca: serverTlsCert, cert, key });
-      made.set(url, one);
-      return one;
+      const instance = cache.get(url) ?? create(url, { ca: serverTlsCert, cert, key });
+      cache.set(url, instance);
+      return instance;
     },
-    all: () => made.values(),
+    all: () => cache.values(),
   };
 }
 
 export function requestHeader({ requestHeaders }: ClientCompatRequest): Headers {
-  return new Headers(requestHeaders.flatMap(({ name, value }) => value.map((one): [string, string] => [name, one])));
+  return new Headers(
+    requestHeaders.flatMap(({ name, value }) => value.map((candidate): [string, string] => [name, candidate])),
+  );
 }
 
 export function toHeaderList(from: Headers): Header[] {

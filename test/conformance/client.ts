@@ -8,19 +8,19 @@ import {
   ClientCompatResponseSchema,
   ClientErrorResultSchema,
 } from "../../.conformance/gen/connectrpc/conformance/v1/client_compat_pb.ts";
-import { chainText } from "../../src/transport/error-causes.ts";
+import { joinCauseMessages } from "../../src/transport/error-causes.ts";
 import { byConnect } from "./connect-calls.ts";
-import { ownCalls } from "./native-calls.ts";
+import { createNativeCalls } from "./native-calls.ts";
 
-const [, , transport = "", way] = process.argv;
-const { call, close } = way === "own" ? ownCalls() : byConnect(transport);
+const [, , transport = "", clientKind] = process.argv;
+const { call, close } = clientKind === "own" ? createNativeCalls() : byConnect(transport);
 
-async function answer(request: ClientCompatRequest): Promise<void> {
+async function handleRequest(request: ClientCompatRequest): Promise<void> {
   const response = create(ClientCompatResponseSchema, { testName: request.testName });
   try {
     response.result = { case: "response", value: await call(request) };
   } catch (reason) {
-    response.result = { case: "error", value: create(ClientErrorResultSchema, { message: chainText(reason) }) };
+    response.result = { case: "error", value: create(ClientErrorResultSchema, { message: joinCauseMessages(reason) }) };
   }
   const bytes = toBinary(ClientCompatResponseSchema, response);
   const size = Buffer.alloc(4);
@@ -41,9 +41,9 @@ async function* requests(): AsyncGenerator<ClientCompatRequest> {
   }
 }
 
-const underWay: Promise<void>[] = [];
+const inFlight: Promise<void>[] = [];
 for await (const request of requests()) {
-  underWay.push(answer(request));
+  inFlight.push(handleRequest(request));
 }
-await Promise.all(underWay);
+await Promise.all(inFlight);
 close();

@@ -28,7 +28,7 @@ const features = {
  * "own" is the native call path, tested over "socket" only. "connect" is the path that interceptors and custom
  * transports use.
  */
-type Way = "own" | "connect";
+type ClientKind = "own" | "connect";
 
 /** Ignored by git. test/conformance/client.ts imports the generated messages from here. */
 const folder = ".conformance";
@@ -65,8 +65,8 @@ async function runner(): Promise<string> {
 
 /** Generates the runner's messages, type-checks the client and writes the runner's configuration. */
 async function prepare(): Promise<void> {
-  const told = await done("go", ["mod", "download", "-json", `${module}@${version}`]);
-  const { Dir: source } = JSON.parse(told.slice(told.indexOf("{"))) as { Dir: string };
+  const result = await done("go", ["mod", "download", "-json", `${module}@${version}`]);
+  const { Dir: source } = JSON.parse(result.slice(result.indexOf("{"))) as { Dir: string };
   mkdirSync(folder, { recursive: true });
   await done("buf", ["generate", join(source, "proto"), "--template", JSON.stringify(template), "--output", folder]);
   await done("tsc", ["-p", "test/conformance"]);
@@ -75,7 +75,7 @@ async function prepare(): Promise<void> {
 }
 
 const { runtime = "node", transport = "socket" } = inject("run");
-const ways: Way[] = transport === "socket" ? ["own", "connect"] : ["connect"];
+const clientKinds: ClientKind[] = transport === "socket" ? ["own", "connect"] : ["connect"];
 let runnerPath: string;
 
 beforeAll(async () => {
@@ -83,8 +83,8 @@ beforeAll(async () => {
   await prepare();
 });
 
-test.each(ways)(`passes all ${cases} gRPC conformance cases with %s calls`, async (way) => {
-  const client = [...commandOf(runtime), "test/conformance/client.ts", transport, way];
+test.each(clientKinds)(`passes all ${cases} gRPC conformance cases with %s calls`, async (clientKind) => {
+  const client = [...commandOf(runtime), "test/conformance/client.ts", transport, clientKind];
   const { code, output } = await run(runnerPath, ["--mode", "client", "--conf", config, "--", ...client], {
     timeoutMs: 180_000,
   });

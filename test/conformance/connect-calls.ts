@@ -14,17 +14,17 @@ import {
 import { CallFailure, type FailureKind } from "../../src/transport/call-failure.ts";
 import { dialNode } from "../../src/transport/dial/node.ts";
 import { findCause } from "../../src/transport/error-causes.ts";
-import { nodeConnect } from "../../src/transport/node/transport.ts";
+import { createNodeConnectTransport } from "../../src/transport/node/transport.ts";
 import { socketConnect } from "../../src/transport/socket/intercepted.ts";
 import { type Calls, forEachServer, requestHeader, toHeaderList } from "./calls.ts";
 
 /** Makes calls with a Connect client over a built-in transport, as interceptors see them. */
 export function byConnect(name: string): Calls {
-  const connect = name === "node" ? nodeConnect : socketConnect(dialNode);
+  const connect = name === "node" ? createNodeConnectTransport : socketConnect(dialNode);
   const transports = forEachServer((url, tls) => connect(url, { tls }));
   return {
     async call(request) {
-      const client = createClient(ConformanceService, transports.of(request));
+      const client = createClient(ConformanceService, transports.get(request));
       const result = create(ClientResponseResultSchema);
       const [message] = request.requestMessages.map(({ value }) => value);
       const abort = new AbortController();
@@ -39,7 +39,7 @@ export function byConnect(name: string): Calls {
           result.responseTrailers = toHeaderList(trailer);
         },
       };
-      const came = ({ payload }: { payload?: ConformancePayload | undefined }) => {
+      const recordResponse = ({ payload }: { payload?: ConformancePayload | undefined }) => {
         result.payloads.push(payload ?? create(ConformancePayloadSchema));
         if (cancel?.case === "afterNumResponses" && result.payloads.length === cancel.value) {
           abort.abort();
@@ -51,9 +51,11 @@ export function byConnect(name: string): Calls {
       }
       try {
         if (request.method === "Unary") {
-          came(await client.unary(fromBinary(UnaryRequestSchema, message as Uint8Array), options));
+          recordResponse(await client.unary(fromBinary(UnaryRequestSchema, message as Uint8Array), options));
         } else if (request.method === "IdempotentUnary") {
-          came(await client.idempotentUnary(fromBinary(IdempotentUnaryRequestSchema, message as Uint8Array), options));
+          recordResponse(
+            await client.idempotentUnary(fromBinary(IdempotentUnaryRequestSchema, message as Uint8Array), options),
+          );
         } else if (request.method === "Unimplemented") {
           await client.unimplemented({}, options);
         } else {
@@ -61,11 +63,11 @@ export function byConnect(name: string): Calls {
             fromBinary(ServerStreamRequestSchema, message as Uint8Array),
             options,
           )) {
-            came(response);
+            recordResponse(response);
           }
         }
       } catch (reason) {
-        const { error, metadata } = told(reason);
+        const { error, metadata } = describeFailure(reason);
         result.error = error;
         result.responseTrailers = toHeaderList(metadata);
       }
@@ -86,18 +88,18 @@ const codes: Codes = { aborted: Code.Canceled, deadline: Code.DeadlineExceeded }
 const otherCodes: Codes = { reset: Code.Internal, garbled: Code.Internal };
 
 /** Converts a {@link CallFailure} to a gRPC error. Rethrows any other error. */
-function told(reason: unknown): { error: ErrorMessage; metadata: Headers } {
+function describeFailure(reason: unknown): { error: ErrorMessage; metadata: Headers } {
   const failure = findCause(reason, (cause) => cause instanceof CallFailure) as CallFailure | undefined;
   if (!failure) {
     throw reason;
   }
-  const below = findCause(failure, (cause) => cause instanceof ConnectError) as ConnectError | undefined;
+  const connectError = findCause(failure, (cause) => cause instanceof ConnectError) as ConnectError | undefined;
   const error = create(ErrorSchema, {
-    code: codes[failure.kind] ?? below?.code ?? otherCodes[failure.kind] ?? Code.Unavailable,
-    message: below?.rawMessage ?? failure.message,
-    details: detailsOf(below),
+    code: codes[failure.kind] ?? connectError?.code ?? otherCodes[failure.kind] ?? Code.Unavailable,
+    message: connectError?.rawMessage ?? failure.message,
+    details: detailsOf(connectError),
   });
-  return { error, metadata: below?.metadata ?? new Headers() };
+  return { error, metadata: connectError?.metadata ?? new Headers() };
 }
 
 /** Converts error details to the runner's format. */

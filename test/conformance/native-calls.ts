@@ -18,11 +18,11 @@ import { CallFailure } from "../../src/transport/call-failure.ts";
 import { toConnectError } from "../../src/transport/connect/connect-errors.ts";
 import { dialNode } from "../../src/transport/dial/node.ts";
 import { toHeaders } from "../../src/transport/grpc/header-fields.ts";
-import { prefixed } from "../../src/transport/grpc/messages.ts";
+import { frameMessage } from "../../src/transport/grpc/messages.ts";
 import { prepareFields } from "../../src/transport/http2/hpack/encoder.ts";
 import type { SocketSession } from "../../src/transport/socket/session.ts";
 import { createSocketStreams } from "../../src/transport/socket/stream.ts";
-import { socketSessions } from "../../src/transport/socket/transport.ts";
+import { createSessionFactory } from "../../src/transport/socket/transport.ts";
 import { createSocketUnary } from "../../src/transport/socket/unary.ts";
 import { messageType } from "../../src/wire/message.ts";
 import { rpcMethod } from "../../src/wire/rpc.ts";
@@ -30,13 +30,13 @@ import { type Calls, forEachServer, requestHeader, toHeaderList } from "./calls.
 import { detailsOf } from "./connect-calls.ts";
 
 /** Makes native calls (`BrokerTransport.unary` and `stream`) over the "socket" transport. */
-export function ownCalls(): Calls {
-  const dial = socketSessions(dialNode);
+export function createNativeCalls(): Calls {
+  const dial = createSessionFactory(dialNode);
   const sessions = forEachServer((url, tls) => ({ url, session: dial(url, { tls }) }));
   return {
     call(request) {
-      const { url, session } = sessions.of(request);
-      return new Promise((resolve) => make(request, url, session, resolve));
+      const { url, session } = sessions.get(request);
+      return new Promise((resolve) => startCall(request, url, session, resolve));
     },
     close() {
       for (const { session } of sessions.all()) {
@@ -46,25 +46,25 @@ export function ownCalls(): Calls {
   };
 }
 
-function make(
-  asked: ClientCompatRequest,
+function startCall(
+  request: ClientCompatRequest,
   url: string,
   shared: SocketSession,
   resolve: (result: ClientResponseResult) => void,
 ): void {
   const result = create(ClientResponseResultSchema);
-  const seen: Seen = { header: undefined, trailer: undefined };
-  const endsAt = now() + (asked.timeoutMs ?? Number.POSITIVE_INFINITY);
-  const session = watched(shared, seen, asked.timeoutMs !== undefined);
-  const cancel = asked.cancel?.cancelTiming;
+  const seen: ResponseMetadata = { header: undefined, trailer: undefined };
+  const endsAt = now() + (request.timeoutMs ?? Number.POSITIVE_INFINITY);
+  const session = observeSession(shared, seen, request.timeoutMs !== undefined);
+  const cancel = request.cancel?.cancelTiming;
   const rpc = rpcMethod(
     ConformanceService.typeName,
-    asked.method ?? "",
+    request.method ?? "",
     messageType<unknown>({}),
     messageType<unknown>({}),
   );
-  const [message] = asked.requestMessages.map(({ value }) => value);
-  const call = { rpc, request: prefixed(message ?? new Uint8Array()), header: requestHeader(asked) };
+  const [message] = request.requestMessages.map(({ value }) => value);
+  const call = { rpc, request: frameMessage(message ?? new Uint8Array()), header: requestHeader(request) };
 
   function succeed(): void {
     result.responseHeaders = toHeaderList(seen.header ?? new Headers());
@@ -72,9 +72,9 @@ function make(
     resolve(result);
   }
 
-  function came(answer: Uint8Array): void {
+  function recordResponse(response: Uint8Array): void {
     // All response types have their payload in the same field.
-    const { payload } = fromBinary(UnaryResponseSchema, answer.subarray(prefixBytes));
+    const { payload } = fromBinary(UnaryResponseSchema, response.subarray(prefixBytes));
     result.payloads.push(payload ?? create(ConformancePayloadSchema));
   }
 
@@ -94,20 +94,20 @@ function make(
   }
 
   /** A cancelled call does not notify its listener, but the runner expects a CANCELED status. */
-  function giveUp(running: Cancelable): void {
+  function cancelCall(running: Cancelable): void {
     running.cancel();
     result.error = create(ErrorSchema, { code: Code.Canceled });
     resolve(result);
   }
 
   function begin(): Cancelable {
-    if (asked.method !== "ServerStream") {
-      const timeoutMs = asked.timeoutMs ?? maxTimeoutMs;
+    if (request.method !== "ServerStream") {
+      const timeoutMs = request.timeoutMs ?? maxTimeoutMs;
       return createSocketUnary(session, url, maxReceiveBytes).unary(
         { ...call, timeoutMs },
         {
-          onAnswer(answer) {
-            came(answer);
+          onResponse(response) {
+            recordResponse(response);
             succeed();
           },
           onFailure: fail,
@@ -119,14 +119,14 @@ function make(
       url,
       maxReceiveBytes,
     )(
-      { ...call, timeoutMs: asked.timeoutMs },
+      { ...call, timeoutMs: request.timeoutMs },
       {
         onOpen() {},
         onMessage(message) {
-          came(message);
-          stream.taken(message.length);
+          recordResponse(message);
+          stream.release(message.length);
           if (cancel?.case === "afterNumResponses" && result.payloads.length === cancel.value) {
-            giveUp(stream);
+            cancelCall(stream);
           }
         },
         onEnd: succeed,
@@ -138,7 +138,7 @@ function make(
 
   const running = begin();
   if (cancel?.case === "afterCloseSendMs") {
-    setTimeout(() => giveUp(running), cancel.value);
+    setTimeout(() => cancelCall(running), cancel.value);
   }
 }
 
@@ -160,7 +160,7 @@ function codeOf(failure: CallFailure, isLate: boolean): Code {
 }
 
 /** Response headers and trailers, which the transport does not expose. */
-interface Seen {
+interface ResponseMetadata {
   header: Headers | undefined;
   trailer: Headers | undefined;
 }
@@ -169,11 +169,11 @@ interface Seen {
  * Wraps a session to record headers and trailers in `seen`. `timed`: whether the call has a timeout. The client's unary
  * calls always have one, but the runner's may not.
  */
-function watched(session: SocketSession, seen: Seen, timed: boolean): SocketSession {
+function observeSession(session: SocketSession, seen: ResponseMetadata, timed: boolean): SocketSession {
   return {
     ...session,
-    take() {
-      const peer = session.take();
+    acquire() {
+      const peer = session.acquire();
       if (peer instanceof CallFailure) {
         return peer;
       }

@@ -1,18 +1,18 @@
 import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
 import { versionOf } from "../../src/testing/generations.ts";
-import { everywhereCases } from "../contract/all-cases.ts";
+import { portableCases } from "../contract/all-cases.ts";
 import { useBrokers } from "../contract/brokers.ts";
 import { clusterCases } from "../contract/cluster.ts";
 import { casesFor } from "../contract/fixture.ts";
 import { type Host, hosts } from "./hosts.ts";
-import type { Order, Verdict } from "./response.ts";
-import { cannot } from "./unsupported.ts";
+import type { CaseResult, Order } from "./response.ts";
+import { limitations } from "./unsupported.ts";
 
 // Runs the contract suite in runtimes without a test runner. Each case is a request to a program in that runtime, which
 // serves several concurrently.
 
 const { host: name = "workerd", entry = "full", generation } = inject("run");
-const world = await useBrokers(inject("run"));
+const fixture = await useBrokers(inject("run"));
 let host: Host;
 
 beforeAll(async () => {
@@ -25,15 +25,15 @@ afterEach(async () => {
   expect(await host.problems()).toEqual([]);
 });
 
-for (const { name } of casesFor(everywhereCases, versionOf(generation))) {
-  const reason = cannot[entry].find(({ cases }) => cases.includes(name));
+for (const { name } of casesFor(portableCases, versionOf(generation))) {
+  const reason = limitations[entry].find(({ cases }) => cases.includes(name));
   // The cluster cases check the distribution of topics, which concurrent topic creation would distort.
-  const tried = clusterCases.some((one) => one.name === name) ? test : test.concurrent;
+  const tried = clusterCases.some((testCase) => testCase.name === name) ? test : test.concurrent;
   tried(name, async () => {
-    const order: Order = { name, world };
-    const { failure } = await host.ask<Verdict>(order);
+    const order: Order = { name, world: fixture };
+    const { failure } = await host.request<CaseResult>(order);
     if (reason) {
-      expect(failure, reason.why).toMatch(reason.fails);
+      expect(failure, reason.reason).toMatch(reason.fails);
     } else if (failure !== undefined) {
       expect.unreachable(failure);
     }

@@ -1,16 +1,16 @@
 // An edge function that runs one contract case per request.
 import { webInstruments } from "../contract/instruments-web.ts";
-import { answering } from "./response.ts";
+import { createHandler } from "./response.ts";
 
 /** The fetch event of edge-runtime. */
 interface FetchEvent extends Event {
   request: Request;
-  respondWith(answer: Promise<Response>): void;
+  respondWith(response: Promise<Response>): void;
 }
 
-const answer = answering(({ urls: [proxy = ""] }) => webInstruments(proxy));
+const handleRequest = createHandler(({ urls: [proxy = ""] }) => webInstruments(proxy));
 
 addEventListener("fetch", (event) => {
   const { request, respondWith } = event as FetchEvent;
-  respondWith.call(event, answer(request));
+  respondWith.call(event, handleRequest(request));
 });

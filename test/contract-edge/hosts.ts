@@ -11,22 +11,22 @@ export type Entry = "full" | "small";
 /** A runtime that hosts the case runner. */
 export interface Host {
   /** Sends `order` as a JSON request, and returns the parsed response. */
-  ask<A>(order: unknown): Promise<A>;
+  request<A>(order: unknown): Promise<A>;
   /** Returns uncaught errors and errors that the runtime logged. */
   problems(): Promise<string[]>;
   close(): Promise<void>;
 }
 
-const here = (file: string) => new URL(file, import.meta.url);
+const resolveUrl = (file: string) => new URL(file, import.meta.url);
 // avsc requires Node modules, which neither runtime has.
-const noAvro = { "@danube-messaging/client/avro": here("no-avro.ts") };
+const noAvro = { "@danube-messaging/client/avro": resolveUrl("no-avro.ts") };
 async function worker(entry: Entry) {
   const all = entry === "full" ? {} : withEntry("edge");
-  return (await bundle(here("worker.ts"), "workerd", { ...all, ...noAvro })).code;
+  return (await bundle(resolveUrl("worker.ts"), "workerd", { ...all, ...noAvro })).code;
 }
 async function edgeFunction(entry: Entry) {
   const all = entry === "full" ? withEntry("web-full") : {};
-  return (await bundle(here("function.ts"), "edge-light", { ...all, ...noAvro })).code;
+  return (await bundle(resolveUrl("function.ts"), "edge-light", { ...all, ...noAvro })).code;
 }
 
 /** Where the cases run. */
@@ -43,7 +43,7 @@ function serveFunction(initialCode: string): Host {
     return JSON.parse(await response.text());
   };
   return {
-    ask: (order) => fetch({ method: "POST", body: JSON.stringify(order) }),
+    request: (order) => fetch({ method: "POST", body: JSON.stringify(order) }),
     problems: () => fetch({ method: "GET" }),
     // The runtime is in this process, so there is nothing to stop.
     async close() {},

@@ -1,14 +1,14 @@
-import { everywhereCases } from "../contract/all-cases.ts";
-import { type Instruments, runCase, type World } from "../contract/fixture.ts";
+import { portableCases } from "../contract/all-cases.ts";
+import { type Fixture, type Instruments, runCase } from "../contract/fixture.ts";
 
 /** A case to run, and the brokers to run it against. */
 export interface Order {
   name: string;
-  world: World;
+  world: Fixture;
 }
 
 /** The result of a case. */
-export interface Verdict {
+export interface CaseResult {
   /** The error, if the case failed. */
   failure?: string;
 }
@@ -18,13 +18,18 @@ addEventListener("unhandledrejection", (event) => problems.push(String(event.rea
 addEventListener("error", (event) => problems.push(event.message));
 
 /** Serves the contract cases: each POST runs one case, and GET returns the uncaught errors. */
-export function answering(instruments: (world: World) => Instruments): (request: Request) => Promise<Response> {
+export function createHandler(instruments: (fixture: Fixture) => Instruments): (request: Request) => Promise<Response> {
   return async (request) =>
-    Response.json(request.method === "POST" ? await judge((await request.json()) as Order, instruments) : problems);
+    Response.json(
+      request.method === "POST" ? await executeCase((await request.json()) as Order, instruments) : problems,
+    );
 }
 
-async function judge({ name, world }: Order, instruments: (world: World) => Instruments): Promise<Verdict> {
-  const found = everywhereCases.find((one) => one.name === name);
+async function executeCase(
+  { name, world }: Order,
+  instruments: (fixture: Fixture) => Instruments,
+): Promise<CaseResult> {
+  const found = portableCases.find((testCase) => testCase.name === name);
   if (!found) {
     return { failure: `case not found: ${name}` };
   }
@@ -38,6 +43,6 @@ async function judge({ name, world }: Order, instruments: (world: World) => Inst
 
 function described(error: unknown): string {
   const { name, message, stack, cause } = error as Error;
-  const own = stack?.includes(message) ? stack : `${name}: ${message}\n${stack}`;
-  return cause === undefined ? own : `${own}\nfrom ${described(cause)}`;
+  const description = stack?.includes(message) ? stack : `${name}: ${message}\n${stack}`;
+  return cause === undefined ? description : `${description}\nfrom ${described(cause)}`;
 }

@@ -1,4 +1,4 @@
-import { everywhereCases } from "../contract/all-cases.ts";
+import { portableCases } from "../contract/all-cases.ts";
 import { avroCases } from "../contract/avro.ts";
 import { cases } from "../contract/cases.ts";
 import { compatibilityCases } from "../contract/compatibility.ts";
@@ -13,8 +13,8 @@ import { topicSchemaCases } from "../contract/topic-schemas.ts";
 import type { Entry } from "./hosts.ts";
 
 /** Cases that an entry point cannot support. They still run, and must fail with an error that matches `fails`. */
-export interface Cannot {
-  why: string;
+export interface Limitation {
+  reason: string;
   fails: RegExp;
   cases: readonly string[];
 }
@@ -22,22 +22,22 @@ export interface Cannot {
 const namesOf = (...groups: Case[][]) => groups.flat().map(({ name }) => name);
 
 /** Applies to both Workers and edge functions. */
-const anyEntry: readonly Cannot[] = [
+const anyEntry: readonly Limitation[] = [
   {
-    why: "Avro generates code at run time",
+    reason: "Avro generates code at run time",
     fails: /Code generation from strings disallowed/,
     cases: namesOf(avroCases),
   },
 ];
 
-const small: readonly Cannot[] = [
+const small: readonly Limitation[] = [
   {
-    why: "Avro generates code at run time",
+    reason: "Avro generates code at run time",
     fails: /Code generation from strings disallowed|(edge|web)\/full/,
     cases: namesOf(avroCases),
   },
   {
-    why: "the publish-only build has no danube.schemas",
+    reason: "the publish-only build has no danube.schemas",
     fails: /(edge|web)\/full|got "UNSUPPORTED"/,
     cases: namesOf(
       ...[compatibilityCases, registryCases, registryCallCases, schemaCases, schemaOfTopicCases],
@@ -45,16 +45,16 @@ const small: readonly Cannot[] = [
     ),
   },
   {
-    why: "the publish-only build has no subscribe()",
+    reason: "the publish-only build has no subscribe()",
     fails: /(edge|web)\/full|got "UNSUPPORTED"/,
-    cases: everywhereCases.filter((one) => !cases.includes(one)).map(({ name }) => name),
+    cases: portableCases.filter((testCase) => !cases.includes(testCase)).map(({ name }) => name),
   },
   {
-    why: "the publish-only build supports neither interceptors nor Danube 0.5 and earlier",
+    reason: "the publish-only build supports neither interceptors nor Danube 0.5 and earlier",
     fails: /(edge|web)\/full/,
     cases: namesOf(protocolCases),
   },
 ];
 
 /** The unsupported cases of each entry point. */
-export const cannot: Readonly<Record<Entry, readonly Cannot[]>> = { full: anyEntry, small };
+export const limitations: Readonly<Record<Entry, readonly Limitation[]>> = { full: anyEntry, small };

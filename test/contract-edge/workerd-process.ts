@@ -49,7 +49,7 @@ export async function serveWorkerd(code: string): Promise<Host & { readonly pid:
   };
   return {
     pid: program.pid,
-    ask: (order) => call({ method: "POST", body: JSON.stringify(order) }),
+    request: (order) => call({ method: "POST", body: JSON.stringify(order) }),
     problems: () => call({ method: "GET" }),
     async close() {
       await program.end();

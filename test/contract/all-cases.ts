@@ -28,6 +28,6 @@ export const allCases: readonly Case[] = [
  * The cases for every runtime. The admin entry point requires Node, Deno or Bun, and browsers and edge runtimes reach
  * the brokers through a proxy.
  */
-export const everywhereCases: readonly Case[] = allCases.filter(
-  ({ administers, knowsBrokers }) => !administers && !knowsBrokers,
+export const portableCases: readonly Case[] = allCases.filter(
+  ({ needsAdmin, knowsBrokers }) => !needsAdmin && !knowsBrokers,
 );

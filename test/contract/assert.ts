@@ -4,15 +4,15 @@ class AssertionError extends Error {
   override readonly name: string = "AssertionError";
 }
 
-export function ok(value: unknown, what: string): asserts value {
+export function ok(value: unknown, label: string): asserts value {
   if (!value) {
-    throw new AssertionError(`expected ${what}`);
+    throw new AssertionError(`expected ${label}`);
   }
 }
 
-export function equal<T>(actual: T, expected: T, what = "value"): void {
+export function equal<T>(actual: T, expected: T, label = "value"): void {
   if (show(actual) !== show(expected)) {
-    throw new AssertionError(`${what}: expected ${show(expected)}, got ${show(actual)}`);
+    throw new AssertionError(`${label}: expected ${show(expected)}, got ${show(actual)}`);
   }
 }
 
@@ -34,11 +34,11 @@ export async function codeOf(promise: Promise<unknown>): Promise<string> {
 }
 
 function show(value: unknown): string {
-  return JSON.stringify(plain(value)) ?? String(value);
+  return JSON.stringify(normalize(value)) ?? String(value);
 }
 
 /** Converts a value to JSON-serializable data, bypassing `toJSON` so that a bigint differs from a string. */
-function plain(value: unknown): unknown {
+function normalize(value: unknown): unknown {
   if (typeof value === "bigint") {
     return `${value}n`;
   }
@@ -46,6 +46,6 @@ function plain(value: unknown): unknown {
     return value;
   }
   return Array.isArray(value) || value instanceof Uint8Array
-    ? Array.from(value as unknown[], plain)
-    : Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, plain(inner)]));
+    ? Array.from(value as unknown[], normalize)
+    : Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, normalize(inner)]));
 }

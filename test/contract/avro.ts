@@ -3,14 +3,14 @@ import { codeOf, equal } from "./assert.ts";
 import type { Case } from "./fixture.ts";
 import {
   accepted,
-  bytesToTheTopic,
   checkedProducer,
+  createRawProducer,
+  expectRejected,
   failure,
-  refused,
   registeredAs,
   roundTrip,
 } from "./schema-checks.ts";
-import { noteWarnings, raw, recordOf } from "./support.ts";
+import { raw, recordOf, recordWarnings } from "./support.ts";
 
 const encodings = ["datum", "container", "json"] as const;
 const row = recordOf({ name: "id", type: "int" }, { name: "note", type: "string", default: "" });
@@ -41,8 +41,8 @@ export const avroCases: Case[] = [
         const arrived = await roundTrip(context, schema, users);
         // avsc returns instances of a generated class.
         equal(
-          arrived.map((one) => ({ ...one })),
-          users.map((one) => ({ ...one })),
+          arrived.map((user) => ({ ...user })),
+          users.map((user) => ({ ...user })),
           encoding,
         );
       }
@@ -62,7 +62,7 @@ export const avroCases: Case[] = [
     name: "omits unknown Avro fields unless strict mode is enabled",
     async run({ connect, topic, subject, read }) {
       const warnings: string[] = [];
-      const danube = connect({ onEvent: noteWarnings(warnings) });
+      const danube = connect({ onEvent: recordWarnings(warnings) });
       const schema = (strict: boolean) =>
         avro<object>(subject(), { schema: row, encoding: "json", strict, ...(strict && { register: false }) });
       const create = (strict: boolean) =>
@@ -115,7 +115,7 @@ export const avroCases: Case[] = [
     needs: ["registry"],
     async run({ connect, topic, subject }) {
       const warnings: string[] = [];
-      const danube = connect({ onEvent: noteWarnings(warnings) });
+      const danube = connect({ onEvent: recordWarnings(warnings) });
       const [old, schema] = [recordOf({ name: "a", type: "int" }), recordOf({ name: "b", type: "int", default: 0 })];
       await danube.schemas.register(subject(), { type: "avro", definition: old });
       const create = (encoding: "datum" | "container") =>
@@ -133,13 +133,14 @@ export const avroCases: Case[] = [
     needs: ["topicSchemaConfig"],
     async run(context) {
       const danube = context.connect();
-      const of = (encoding: (typeof encodings)[number]) => avro(context.subject(encoding), { schema: row, encoding });
+      const schemaFor = (encoding: (typeof encodings)[number]) =>
+        avro(context.subject(encoding), { schema: row, encoding });
       const rows = (label: string) => raw(context.subject(label), "avro", row);
-      await accepted(danube, context, "accepted", of("container"), [value]);
-      const container = of("container").encode(value);
-      await refused(danube, context, "datum", rows("datums"), of("datum").encode(value), container);
-      await refused(danube, context, "json", rows("jsons"), of("json").encode(value), container);
-      await refused(danube, context, "nothing", rows("nothing"), new Uint8Array(0));
+      await accepted(danube, context, "accepted", schemaFor("container"), [value]);
+      const container = schemaFor("container").encode(value);
+      await expectRejected(danube, context, "datum", rows("datums"), schemaFor("datum").encode(value), container);
+      await expectRejected(danube, context, "json", rows("jsons"), schemaFor("json").encode(value), container);
+      await expectRejected(danube, context, "nothing", rows("nothing"), new Uint8Array(0));
     },
   },
   {
@@ -154,6 +155,6 @@ export const avroCases: Case[] = [
   {
     name: "falls back to a bytes schema for Avro if the broker has no schema registry",
     needs: ["inlineSchema"],
-    run: (context) => bytesToTheTopic(context, avro(context.subject(), { schema: row, encoding: "datum" })),
+    run: (context) => createRawProducer(context, avro(context.subject(), { schema: row, encoding: "datum" })),
   },
 ];

@@ -4,7 +4,7 @@ import { freePort, type Program, startEnvoy, startGrpcWebEnvoy, startNghttpx } f
 import { realBrokers } from "../real-brokers.ts";
 import { refusingPort } from "../refusing-port.ts";
 import type { Parameters } from "../runner/suites.ts";
-import type { World } from "./fixture.ts";
+import type { Fixture } from "./fixture.ts";
 
 type StartProxy = (port: number, brokerUrls: string[]) => Promise<Program>;
 
@@ -15,8 +15,8 @@ const proxies: Readonly<Record<NonNullable<Parameters["proxy"]>, StartProxy>> = 
 };
 
 /** Starts a run's embedded brokers and proxy until the test file ends. A run without `brokers` uses real brokers. */
-export async function useBrokers({ generation, brokers, proxy, transport }: Parameters): Promise<World> {
-  const common: Pick<World, "refusing" | "transport"> = {
+export async function useBrokers({ generation, brokers, proxy, transport }: Parameters): Promise<Fixture> {
+  const common: Pick<Fixture, "refusing" | "transport"> = {
     refusing: [`127.0.0.1:${await refusingPort()}`, `127.0.0.1:${await refusingPort()}`],
     transport: transport ?? "auto",
   };

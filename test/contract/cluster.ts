@@ -6,8 +6,8 @@ import { textsOf } from "./support.ts";
 export const clusterCases: Case[] = [
   {
     name: "connect() performs no I/O",
-    async run({ urls, refusing: [nobody], connect }) {
-      const { ready, status, close } = connect({ brokers: [`http://${nobody}`, ...urls] });
+    async run({ urls, refusing: [unreachable], connect }) {
+      const { ready, status, close } = connect({ brokers: [`http://${unreachable}`, ...urls] });
       equal(status().counters.transports, 0, "transports");
       await ready();
       ok(
@@ -21,25 +21,25 @@ export const clusterCases: Case[] = [
   },
   {
     name: "ready() rejects with UNAVAILABLE and lists every unreachable seed",
-    async run({ refusing: [one, other], connect }) {
-      const error = await rejection(connect({ brokers: [one, `http://${other}`] }).ready());
+    async run({ refusing: [first, other], connect }) {
+      const error = await rejection(connect({ brokers: [first, `http://${other}`] }).ready());
       equal((error as { code?: string }).code, "UNAVAILABLE");
-      ok(error.message.includes(one) && error.message.includes(other), `both seeds in: ${error.message}`);
+      ok(error.message.includes(first) && error.message.includes(other), `both seeds in: ${error.message}`);
     },
   },
   {
     name: "accepts seed addresses without a URL scheme",
-    async run({ urls, refusing: [nobody], connect, topic }) {
-      const bare = urls.map((url) => url.replace("http://", ""));
-      const { send } = await connect({ brokers: [nobody, ...bare] }).createProducer({ topic: topic() });
+    async run({ urls, refusing: [unreachable], connect, topic }) {
+      const hostPorts = urls.map((url) => url.replace("http://", ""));
+      const { send } = await connect({ brokers: [unreachable, ...hostPorts] }).createProducer({ topic: topic() });
       await send("x");
     },
   },
   {
     name: "createProducer() fails with TIMEOUT if no broker is reachable",
-    async run({ refusing: [nobody], connect, topic }) {
+    async run({ refusing: [unreachable], connect, topic }) {
       const error = await rejection(
-        connect({ brokers: `http://${nobody}` }).createProducer({ topic: topic(), createTimeoutMs: 1_500 }),
+        connect({ brokers: `http://${unreachable}` }).createProducer({ topic: topic(), createTimeoutMs: 1_500 }),
       );
       equal((error as { code?: string }).code, "TIMEOUT");
       equal((error.cause as { code?: string }).code, "UNAVAILABLE");
@@ -90,13 +90,13 @@ export const clusterCases: Case[] = [
       await Promise.all(Array.from({ length: 50 }, (_, i) => danube.createProducer({ topic: name, name: `p${i}` })));
       equal(danube.status().counters.lookups, lookups, "no further lookup");
       // Behind a proxy, calls that do not specify a broker use an additional connection.
-      const most = new Set([...urls, ...brokerUrls]).size;
-      ok(danube.status().connections.length <= most, "no more connections than brokers");
+      const maxConnections = new Set([...urls, ...brokerUrls]).size;
+      ok(danube.status().connections.length <= maxConnections, "no more connections than brokers");
     },
   },
   {
     name: "concurrent producers create a new topic only once",
-    async run({ connect, topic, read, brokersThatServe }) {
+    async run({ connect, topic, read, findOwners }) {
       const danube = connect();
       const names = Array.from({ length: 8 }, (_, i) => `p${i}`);
       const create = (name: string) => danube.createProducer({ topic: topic(), name, dispatch: "reliable" });
@@ -104,7 +104,7 @@ export const clusterCases: Case[] = [
       const reader = await read(topic());
       await Promise.all(producers.map(({ send, name }) => send(name)));
       equal(textsOf(await reader.take(8)).sort(), names);
-      const [owners] = await brokersThatServe([topic()]);
+      const [owners] = await findOwners([topic()]);
       equal(owners?.length, 1, `number of owners (${owners})`);
     },
   },
@@ -149,26 +149,26 @@ export const clusterCases: Case[] = [
     async run({ connect, topic }) {
       const name = topic();
       const danube = connect();
-      const [first, beside] = await Promise.allSettled([
+      const [first, second] = await Promise.allSettled([
         danube.createProducer({ topic: name, name: "first", access: "exclusive" }),
         danube.createProducer({ topic: name, name: "beside" }),
       ]);
-      equal(beside.status === "rejected" ? (beside.reason as { code?: string }).code : "created", "EXCLUSIVE_PRODUCER");
+      equal(second.status === "rejected" ? (second.reason as { code?: string }).code : "created", "EXCLUSIVE_PRODUCER");
       ok(first.status === "fulfilled", "the first producer to be created");
       await first.value.close();
       await danube.createProducer({ topic: name, name: "shared" });
-      const refused = codeOf(danube.createProducer({ topic: name, name: "late", access: "exclusive" }));
-      equal(await refused, "EXCLUSIVE_PRODUCER");
+      const rejected = codeOf(danube.createProducer({ topic: name, name: "late", access: "exclusive" }));
+      equal(await rejected, "EXCLUSIVE_PRODUCER");
     },
   },
   {
     name: "accepts a token even if the broker does not require authentication",
     async run({ connect, topic }) {
-      let asked = 0;
-      const danube = connect({ token: async () => `token-${++asked}` });
+      let tokenCalls = 0;
+      const danube = connect({ token: async () => `token-${++tokenCalls}` });
       const { send } = await danube.createProducer({ topic: topic() });
       await send("x");
-      equal(asked, 1, "token requests");
+      equal(tokenCalls, 1, "token requests");
     },
   },
 ];

@@ -1,6 +1,6 @@
 import type { Compatibility } from "@danube-messaging/client";
 import { codeOf, equal, ok, rejection } from "./assert.ts";
-import { type Case, type CaseContext, needing } from "./fixture.ts";
+import { type Case, type CaseContext, withRequiredFeatures } from "./fixture.ts";
 import { objectOf, recordOf } from "./support.ts";
 
 interface Evolution {
@@ -8,14 +8,14 @@ interface Evolution {
   type?: "json_schema" | "avro" | "protobuf";
   from: object | string;
   /** Definitions that the registry accepts as the next version. */
-  takes?: (object | string)[];
+  accepts?: (object | string)[];
   /** Definitions that the registry rejects, each with a substring of the expected error message. */
-  refuses?: [definition: object | string, reason: string][];
+  rejects?: [definition: object | string, reason: string][];
 }
 
 /** Registers one definition and tests the others against it, each under a separate subject. */
 async function evolve({ connect, subject }: CaseContext, evolution: Evolution): Promise<void> {
-  const { compatibility, type = "json_schema", from, takes = [], refuses = [] } = evolution;
+  const { compatibility, type = "json_schema", from, accepts = [], rejects = [] } = evolution;
   const { schemas } = connect();
   const begin = async (label: string) => {
     const name = subject(`${compatibility}-${label}`);
@@ -25,12 +25,12 @@ async function evolve({ connect, subject }: CaseContext, evolution: Evolution): 
     }
     return name;
   };
-  for (const [i, definition] of takes.entries()) {
+  for (const [i, definition] of accepts.entries()) {
     const name = await begin(`takes-${i}`);
     const { version, isNewVersion } = await schemas.register(name, { type, definition });
     equal([version, isNewVersion], [2, true], `accepted definition ${i}`);
   }
-  for (const [i, [definition, reason]] of refuses.entries()) {
+  for (const [i, [definition, reason]] of rejects.entries()) {
     const name = await begin(`refuses-${i}`);
     const error = await rejection(schemas.register(name, { type, definition }));
     equal((error as { code?: string }).code, "SCHEMA_INCOMPATIBLE", `rejected definition ${i}`);
@@ -42,7 +42,7 @@ async function evolve({ connect, subject }: CaseContext, evolution: Evolution): 
 const person = objectOf({ name: "string", age: "integer", "nick?": "string" });
 
 /** Schema evolution under each compatibility mode. */
-export const compatibilityCases: Case[] = needing(
+export const compatibilityCases: Case[] = withRequiredFeatures(
   ["registry"],
   [
     {
@@ -50,15 +50,15 @@ export const compatibilityCases: Case[] = needing(
       async run(context) {
         const rules = {
           from: person,
-          takes: [
+          accepts: [
             objectOf({ name: "string", age: "integer", "nick?": "string", "email?": "string" }),
             objectOf({ name: "string", age: "integer" }),
           ],
-          refuses: [
+          rejects: [
             [objectOf({ name: "string", "nick?": "string" }), "'age'"],
             [objectOf({ name: "string", age: "integer", nick: "string" }), "'nick'"],
             [objectOf({ name: "string", age: "string", "nick?": "string" }), "'age'"],
-          ] satisfies Evolution["refuses"],
+          ] satisfies Evolution["rejects"],
         };
         await evolve(context, rules);
         await evolve(context, { compatibility: "backward", ...rules });
@@ -70,12 +70,12 @@ export const compatibilityCases: Case[] = needing(
         evolve(context, {
           compatibility: "forward",
           from: person,
-          takes: [
+          accepts: [
             objectOf({ name: "string", age: "integer" }),
             objectOf({ name: "string", "nick?": "string" }),
             objectOf({ name: "string", age: "integer", "nick?": "string", "email?": "string" }),
           ],
-          refuses: [
+          rejects: [
             [objectOf({ name: "string", age: "integer", email: "string" }), "'email'"],
             [objectOf({ name: "integer", age: "integer" }), "'name'"],
           ],
@@ -87,8 +87,8 @@ export const compatibilityCases: Case[] = needing(
         evolve(context, {
           compatibility: "full",
           from: person,
-          takes: [objectOf({ name: "string", age: "integer", "description?": "string" })],
-          refuses: [
+          accepts: [objectOf({ name: "string", age: "integer", "description?": "string" })],
+          rejects: [
             [objectOf({ name: "string" }), "'age'"],
             [objectOf({ name: "string", age: "integer", email: "string" }), "'email'"],
           ],
@@ -100,7 +100,7 @@ export const compatibilityCases: Case[] = needing(
         evolve(context, {
           compatibility: "none",
           from: objectOf({ name: "string" }),
-          takes: [objectOf({ age: "integer" }), objectOf({ name: "integer" })],
+          accepts: [objectOf({ age: "integer" }), objectOf({ name: "integer" })],
         }),
     },
     {
@@ -110,7 +110,7 @@ export const compatibilityCases: Case[] = needing(
           compatibility: "backward",
           type: "avro",
           from: recordOf({ name: "name", type: "string" }, { name: "age", type: "int" }),
-          takes: [
+          accepts: [
             recordOf(
               { name: "name", type: "string" },
               { name: "age", type: "int" },
@@ -119,7 +119,7 @@ export const compatibilityCases: Case[] = needing(
             recordOf({ name: "name", type: "string" }, { name: "email", type: ["null", "string"], default: null }),
             recordOf({ name: "name", type: "string" }),
           ],
-          refuses: [
+          rejects: [
             [
               recordOf({ name: "name", type: "string" }, { name: "age", type: "int" }, { name: "x", type: "int" }),
               "cannot read",
@@ -135,7 +135,7 @@ export const compatibilityCases: Case[] = needing(
           compatibility: "full",
           type: "protobuf",
           from: 'syntax = "proto3"; message A { string name = 1; }',
-          takes: ['syntax = "proto3"; message B { int32 name = 1; }', "not even a definition"],
+          accepts: ['syntax = "proto3"; message B { int32 name = 1; }', "not even a definition"],
         }),
     },
     {
@@ -162,8 +162,8 @@ export const compatibilityCases: Case[] = needing(
         const { schemas } = connect();
         const type = "json_schema";
         await schemas.register(subject(), { type, definition: objectOf({ id: "integer", "name?": "string" }) });
-        const fits = objectOf({ id: "integer", "name?": "string", "email?": "string" });
-        equal(await schemas.check(subject(), { type, definition: fits }), { compatible: true, errors: [] });
+        const compatibleSchema = objectOf({ id: "integer", "name?": "string", "email?": "string" });
+        equal(await schemas.check(subject(), { type, definition: compatibleSchema }), { compatible: true, errors: [] });
         const breaking = { type, definition: objectOf({ name: "string" }) } as const;
         const { compatible, errors } = await schemas.check(subject(), breaking);
         equal([compatible, errors.length], [false, 2], `two reasons, got ${errors}`);

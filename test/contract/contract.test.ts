@@ -7,24 +7,24 @@ import { nodeInstruments } from "./instruments-node.ts";
 import { peers } from "./peers.ts";
 
 const { runtime, generation } = inject("run");
-const world = await useBrokers(inject("run"));
+const fixture = await useBrokers(inject("run"));
 
 test("runs on the configured runtime", () => {
   expect("Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node").toBe(runtime);
 });
 
 test("the list of contract cases is complete and has no duplicate names", () => {
-  expect(world.urls).not.toEqual([]);
+  expect(fixture.urls).not.toEqual([]);
   expect(generations).toContain(generation);
   expect(new Set(cases.map(({ name }) => name)).size).toBe(cases.length);
-  const asked = new Set(generations.flatMap((one) => casesFor(cases, versionOf(one))));
-  expect(cases.filter((one) => !asked.has(one))).toEqual([]);
+  const selected = new Set(generations.flatMap((generation) => casesFor(cases, versionOf(generation))));
+  expect(cases.filter((testCase) => !selected.has(testCase))).toEqual([]);
   for (const start of Object.values(peers).flatMap((tests) => Object.values(tests))) {
     const found = cases.filter(({ name }) => name.startsWith(start));
     expect(found, `case listed in peers.ts: ${start}`).toHaveLength(1);
   }
 });
 
-for (const one of casesFor(cases, versionOf(generation))) {
-  test(one.name, () => runCase(one, world, nodeInstruments));
+for (const testCase of casesFor(cases, versionOf(generation))) {
+  test(testCase.name, () => runCase(testCase, fixture, nodeInstruments));
 }

@@ -1,7 +1,7 @@
 import { type ReliableDispatch, type ReliableOptions, reliable } from "@danube-messaging/client";
 import { codeOf, equal, ok } from "./assert.ts";
 import type { Case, CaseContext } from "./fixture.ts";
-import { noteWarnings, textsOf } from "./support.ts";
+import { recordWarnings, textsOf } from "./support.ts";
 
 const options: ReliableOptions[] = [
   { segmentSizeMb: 5, retention: "until-expired", retentionSeconds: 3_600 },
@@ -15,7 +15,7 @@ async function warningsOf(
   dispatches: (ReliableDispatch | "reliable")[],
 ): Promise<string[]> {
   const warnings: string[] = [];
-  const danube = connect({ onEvent: noteWarnings(warnings) });
+  const danube = connect({ onEvent: recordWarnings(warnings) });
   for (const [i, dispatch] of dispatches.entries()) {
     await danube.createProducer({ topic: topic(), name: `producer ${i}`, dispatch });
   }
@@ -59,21 +59,21 @@ export const dispatchCases: Case[] = [
     async run({ connect, topic, read, readPartitions }) {
       const danube = connect();
       const subscriptions = ["one", "two", "three"];
-      const plain = await danube.createProducer({ topic: topic("plain") });
+      const plainProducer = await danube.createProducer({ topic: topic("plain") });
       const partitioned = await danube.createProducer({ topic: topic("parts"), partitions: 3 });
       const readers = await Promise.all(subscriptions.map((name) => read(topic("plain"), name)));
       const partitionReaders = await Promise.all(subscriptions.map((name) => readPartitions(topic("parts"), 3, name)));
       const texts = Array.from({ length: 45 }, (_, i) => `message ${i}`);
       for (const text of texts) {
-        await Promise.all([plain.send(text), partitioned.send(text)]);
+        await Promise.all([plainProducer.send(text), partitioned.send(text)]);
       }
       for (const reader of readers) {
         equal(textsOf(await reader.take(45)), texts);
       }
       for (const parts of partitionReaders) {
-        const taken = await Promise.all(parts.map((reader) => reader.take(15)));
+        const received = await Promise.all(parts.map((reader) => reader.take(15)));
         equal(
-          taken.map((messages) => textsOf(messages)),
+          received.map((messages) => textsOf(messages)),
           [0, 1, 2].map((i) => texts.filter((_, n) => n % 3 === i)),
         );
       }
@@ -96,8 +96,8 @@ export const dispatchCases: Case[] = [
         const { send, dispatch: adopted } = await connect().createProducer({ topic: name, name: "adopts too" });
         equal(adopted, dispatch);
         await send("x");
-        const differing = danube.createProducer({ topic: name, name: "differs", dispatch: other });
-        equal(await codeOf(differing), "DISPATCH_MISMATCH");
+        const mismatched = danube.createProducer({ topic: name, name: "differs", dispatch: other });
+        equal(await codeOf(mismatched), "DISPATCH_MISMATCH");
         await send("still here");
       }
     },
@@ -111,8 +111,12 @@ export const dispatchCases: Case[] = [
       equal(dispatch, "reliable");
       const reader = await read(topic());
       await send("x");
-      for (const [i, one] of [reliable(first), reliable({ retentionSeconds: 60 }), "reliable" as const].entries()) {
-        const producer = await danube.createProducer({ topic: topic(), name: `producer ${i}`, dispatch: one });
+      for (const [i, dispatch] of [
+        reliable(first),
+        reliable({ retentionSeconds: 60 }),
+        "reliable" as const,
+      ].entries()) {
+        const producer = await danube.createProducer({ topic: topic(), name: `producer ${i}`, dispatch });
         equal(producer.dispatch, "reliable");
         await producer.send(String(i));
       }

@@ -1,11 +1,11 @@
 import { type ConnectOptions, connect, type Danube, type TransportName } from "@danube-messaging/client";
 import type { Admin, connectAdmin } from "@danube-messaging/client/admin";
 import type { openReader, Reader } from "@danube-messaging/client/testing";
-import { type Feature, has, type Version } from "../../src/protocol/features.ts";
-import { brokersThatServe, type Reach } from "./lookups.ts";
+import { type Feature, hasFeature, type Version } from "../../src/protocol/features.ts";
+import { findOwners, type OpenTransport } from "./lookups.ts";
 
 /** The brokers that the suite runs against. */
-export interface World {
+export interface Fixture {
   /** The seeds. */
   urls: string[];
   /** The URL of every broker. Equal to the seeds, unless the seed is a proxy. */
@@ -21,13 +21,13 @@ export interface World {
 /** Runtime-specific tools that inspect the brokers independently of the client under test. */
 export interface Instruments {
   openReader: typeof openReader;
-  reach: Reach;
+  openTransport: OpenTransport;
   /** Not in Workers and browsers. */
   connectAdmin?: typeof connectAdmin;
 }
 
 /** The fixture of a case: the brokers, unique names, and resources that are closed when the case ends. */
-export interface CaseContext extends World {
+export interface CaseContext extends Fixture {
   connect(options?: Partial<ConnectOptions>): Danube;
   /**
    * Returns a topic name that is unique to this case. Two names are prefixes of each other only if their labels are.
@@ -44,7 +44,7 @@ export interface CaseContext extends World {
   /** Connects to the admin API of Danube 0.10 or later. */
   admin(): Admin;
   /** Returns, for each topic, the brokers that claim to own it. */
-  brokersThatServe(topics: readonly string[]): Promise<string[][]>;
+  findOwners(topics: readonly string[]): Promise<string[][]>;
 }
 
 /** One behaviour that users rely on. `run` throws if it is violated. */
@@ -53,7 +53,7 @@ export interface Case {
   /** The required broker features. Default: none. A case never checks the broker version itself. */
   needs?: readonly Feature[];
   /** The case uses the admin API. */
-  administers?: true;
+  needsAdmin?: true;
   /** The case requires the client to know every broker, which is not possible behind a proxy. */
   knowsBrokers?: true;
   run(context: CaseContext): Promise<void>;
@@ -61,25 +61,25 @@ export interface Case {
 
 /** Returns the cases whose required features `version` supports. */
 export function casesFor(cases: readonly Case[], version: Version): Case[] {
-  return cases.filter(({ needs = [] }) => needs.every((feature) => has(version, feature)));
+  return cases.filter(({ needs = [] }) => needs.every((feature) => hasFeature(version, feature)));
 }
 
 /** Adds required features to each case. */
-export function needing(features: readonly Feature[], cases: readonly Case[]): Case[] {
-  return cases.map((one) => ({ ...one, needs: [...features, ...(one.needs ?? [])] }));
+export function withRequiredFeatures(features: readonly Feature[], cases: readonly Case[]): Case[] {
+  return cases.map((testCase) => ({ ...testCase, needs: [...features, ...(testCase.needs ?? [])] }));
 }
 
 /** Runs a case, and then closes everything that it opened. */
-export async function runCase({ run }: Case, world: World, instruments: Instruments): Promise<void> {
+export async function runCase({ run }: Case, fixture: Fixture, instruments: Instruments): Promise<void> {
   const id = Array.from(crypto.getRandomValues(new Uint8Array(5)), (byte) => byte.toString(16).padStart(2, "0")).join(
     "",
   );
-  const { openReader, reach, connectAdmin } = instruments;
+  const { openReader, openTransport, connectAdmin } = instruments;
   const clients: Danube[] = [];
   const admins: Admin[] = [];
   const readers: Reader[] = [];
   const read = async (topic: string, subscription = "reader") => {
-    const reader = await openReader({ brokers: world.urls, transport: world.transport, onEvent: () => {} }, topic, {
+    const reader = await openReader({ brokers: fixture.urls, transport: fixture.transport, onEvent: () => {} }, topic, {
       subscription,
     });
     readers.push(reader);
@@ -87,9 +87,9 @@ export async function runCase({ run }: Case, world: World, instruments: Instrume
   };
   try {
     await run({
-      ...world,
+      ...fixture,
       connect(options = {}) {
-        const danube = connect({ brokers: world.urls, transport: world.transport, onEvent: () => {}, ...options });
+        const danube = connect({ brokers: fixture.urls, transport: fixture.transport, onEvent: () => {}, ...options });
         clients.push(danube);
         return danube;
       },
@@ -100,14 +100,14 @@ export async function runCase({ run }: Case, world: World, instruments: Instrume
       readPartitions: (topic, partitions, subscription) =>
         Promise.all(Array.from({ length: partitions }, (_, i) => read(`${topic}-part-${i}`, subscription))),
       admin() {
-        if (!connectAdmin || !world.adminUrl) {
+        if (!connectAdmin || !fixture.adminUrl) {
           throw new Error("this case needs the admin API: set DANUBE_TEST_ADMIN_URL");
         }
-        const admin = connectAdmin(world.adminUrl);
+        const admin = connectAdmin(fixture.adminUrl);
         admins.push(admin);
         return admin;
       },
-      brokersThatServe: (topics) => brokersThatServe(reach, world.brokerUrls, topics),
+      findOwners: (topics) => findOwners(openTransport, fixture.brokerUrls, topics),
     });
   } finally {
     for (const reader of readers) {

@@ -2,12 +2,12 @@ import { double, int64, json, text } from "@danube-messaging/client";
 import { protobuf } from "@danube-messaging/client/protobuf";
 import { MsgIDSchema } from "../../gen/danube/danube_api_pb.ts";
 import { codeOf, equal, ok, rejection } from "./assert.ts";
-import { type Case, needing } from "./fixture.ts";
-import { bytesToTheTopic } from "./schema-checks.ts";
-import { noteWarnings, objectOf, textsOf } from "./support.ts";
+import { type Case, withRequiredFeatures } from "./fixture.ts";
+import { createRawProducer } from "./schema-checks.ts";
+import { objectOf, recordWarnings, textsOf } from "./support.ts";
 
 /** Brokers without a schema registry, where each topic stores one schema. */
-export const inlineSchemaCases: Case[] = needing(
+export const inlineSchemaCases: Case[] = withRequiredFeatures(
   ["inlineSchema"],
   [
     {
@@ -31,8 +31,8 @@ export const inlineSchemaCases: Case[] = needing(
     {
       name: "falls back to a bytes schema for double and Protobuf if the broker has no schema registry",
       async run(context) {
-        await bytesToTheTopic(context, double(context.subject("double")));
-        await bytesToTheTopic(context, protobuf(context.subject("protobuf"), MsgIDSchema));
+        await createRawProducer(context, double(context.subject("double")));
+        await createRawProducer(context, protobuf(context.subject("protobuf"), MsgIDSchema));
       },
     },
     {
@@ -59,7 +59,7 @@ export const inlineSchemaCases: Case[] = needing(
       async run({ connect, topic, subject }) {
         const { createProducer, schemas } = connect();
         await createProducer({ topic: topic() });
-        for (const [what, call] of Object.entries({
+        for (const [label, call] of Object.entries({
           register: () => schemas.register(subject(), { type: "string" }),
           get: () => schemas.get(1n),
           latest: () => schemas.latest(subject()),
@@ -73,8 +73,8 @@ export const inlineSchemaCases: Case[] = needing(
           topicConfig: () => schemas.topicConfig(topic()),
         })) {
           const error = await rejection(call());
-          equal((error as { code?: string }).code, "UNSUPPORTED", what);
-          ok(error.message.includes("requires Danube 0.6 or later"), `the hint of ${what} in: ${error.message}`);
+          equal((error as { code?: string }).code, "UNSUPPORTED", label);
+          ok(error.message.includes("requires Danube 0.6 or later"), `the hint of ${label} in: ${error.message}`);
         }
       },
     },
@@ -103,13 +103,13 @@ export const inlineSchemaCases: Case[] = needing(
       needs: ["safeGetSchema"],
       async run({ connect, topic, subject }) {
         const warnings: string[] = [];
-        const { createProducer } = connect({ onEvent: noteWarnings(warnings) });
-        const of = (schema: object | string) => json<object>(subject(), { schema });
-        const one = of(`{"type":"object","required":[]}`);
-        const same = of(`{ "required": [], "type": "object" }`);
-        const other = of(objectOf({ id: "integer" }));
-        await createProducer({ topic: topic("a"), schema: one });
-        await createProducer({ topic: topic("a"), name: "same", schema: same });
+        const { createProducer } = connect({ onEvent: recordWarnings(warnings) });
+        const schemaFor = (schema: object | string) => json<object>(subject(), { schema });
+        const first = schemaFor(`{"type":"object","required":[]}`);
+        const equivalent = schemaFor(`{ "required": [], "type": "object" }`);
+        const other = schemaFor(objectOf({ id: "integer" }));
+        await createProducer({ topic: topic("a"), schema: first });
+        await createProducer({ topic: topic("a"), name: "same", schema: equivalent });
         equal(warnings, []);
         const { send } = await createProducer({ topic: topic("a"), name: "other", schema: other });
         await send({ id: 1 });

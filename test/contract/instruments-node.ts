@@ -7,7 +7,7 @@ import type { Instruments } from "./fixture.ts";
 export const nodeInstruments: Instruments = {
   openReader,
   connectAdmin,
-  reach(baseUrl) {
+  openTransport(baseUrl) {
     const sessionManager = new Http2SessionManager(baseUrl);
     return { transport: createGrpcTransport({ baseUrl, sessionManager }), close: () => sessionManager.abort() };
   },

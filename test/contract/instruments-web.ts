@@ -1,14 +1,15 @@
-import { openReaderOver } from "../../src/testing/reader.ts";
-import { fetchConnect } from "../../src/transport/fetch/intercepted.ts";
+import { openReaderWithTransports } from "../../src/testing/reader.ts";
+import { createFetchConnectTransport } from "../../src/transport/fetch/intercepted.ts";
 import { fullWebTransports } from "../../src/transport/tables/web-full.ts";
 import type { Instruments } from "./fixture.ts";
 
 /** For runtimes that only have fetch. Calls go through the proxy, with a header that selects the broker. */
 export function webInstruments(proxy: string): Instruments {
   return {
-    openReader: (options, topic, reading) => openReaderOver(fullWebTransports, options, topic, reading),
-    reach(brokerUrl) {
-      const transport = fetchConnect(proxy, {
+    openReader: (options, topic, readOptions) =>
+      openReaderWithTransports(fullWebTransports, options, topic, readOptions),
+    openTransport(brokerUrl) {
+      const transport = createFetchConnectTransport(proxy, {
         interceptors: [
           (next) => (request) => {
             request.header.set("x-danube-broker-url", brokerUrl);

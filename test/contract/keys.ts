@@ -19,8 +19,8 @@ export const keyCases: Case[] = [
         equal(id.partition, partitionOf[keys[i % 3] as string], `partition of ${keys[i % 3]}`);
       }
       for (const [key, partition] of Object.entries(partitionOf)) {
-        const mine = texts.filter((text) => text.startsWith(`${key} `));
-        equal(textsOf((await readers[partition]?.take(10)) ?? []), mine, `the messages of ${key}`);
+        const keyTexts = texts.filter((text) => text.startsWith(`${key} `));
+        equal(textsOf((await readers[partition]?.take(10)) ?? []), keyTexts, `the messages of ${key}`);
       }
     },
   },
@@ -45,12 +45,12 @@ export const keyCases: Case[] = [
     needs: ["routingKey"],
     async run({ connect, topic, read, readPartitions }) {
       const danube = connect();
-      const plain = await danube.createProducer({ topic: topic("plain"), dispatch: "reliable" });
+      const plainProducer = await danube.createProducer({ topic: topic("plain"), dispatch: "reliable" });
       const parts = await danube.createProducer({ topic: topic("parts"), partitions: 3, dispatch: "reliable" });
       const reader = await read(topic("plain"));
-      await plain.send("x", { key: "k-1" });
-      await plain.send("y");
-      const writer = plain.writable<string>({ key: (text) => `key ${text}` }).getWriter();
+      await plainProducer.send("x", { key: "k-1" });
+      await plainProducer.send("y");
+      const writer = plainProducer.writable<string>({ key: (text) => `key ${text}` }).getWriter();
       await writer.write("z");
       await writer.close();
       equal(
@@ -59,8 +59,8 @@ export const keyCases: Case[] = [
       );
       const readers = await readPartitions(topic("parts"), 3);
       await Promise.all(keys.map((key) => parts.send(key, { key })));
-      for (const [i, one] of readers.entries()) {
-        const [message] = await one.take(1);
+      for (const [i, reader] of readers.entries()) {
+        const [message] = await reader.take(1);
         ok(message && message.key === message.text && partitionOf[message.key] === i, `the key of partition ${i}`);
       }
     },

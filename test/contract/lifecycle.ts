@@ -51,8 +51,8 @@ export const lifecycleCases: Case[] = [
   },
   {
     name: "client.close() rejects a pending createProducer() with CLOSED",
-    async run({ refusing: [nobody], connect, topic }) {
-      const danube = connect({ brokers: nobody });
+    async run({ refusing: [unreachable], connect, topic }) {
+      const danube = connect({ brokers: unreachable });
       const creating = codeOf(danube.createProducer({ topic: topic() }));
       await danube.close();
       equal(await creating, "CLOSED");
@@ -109,8 +109,8 @@ export const lifecycleCases: Case[] = [
         messages.map(({ text }) => text),
         texts,
       );
-      for (const { text, attributes: given } of messages) {
-        equal([given["from"], given["last"]], Object.values(attributes(text)));
+      for (const { text, attributes: actual } of messages) {
+        equal([actual["from"], actual["last"]], Object.values(attributes(text)));
       }
       await producer.send("still open");
     },
@@ -176,18 +176,18 @@ export const lifecycleCases: Case[] = [
       const { send } = await danube.createProducer({ topic: topic(), partitions: 1, name: "p" });
       const id = await send("x");
       const { session } = id;
-      equal(inJson(id), { topic: topic(), partition: 0, producer: "p", session, sequence: "1" });
-      const { counters, producers } = inJson<DanubeStatus>(danube.status());
+      equal(jsonRoundTrip(id), { topic: topic(), partition: 0, producer: "p", session, sequence: "1" });
+      const { counters, producers } = jsonRoundTrip<DanubeStatus>(danube.status());
       equal([counters.messagesAcknowledged, producers[0]?.acknowledged] as unknown[], ["1", "1"]);
-      equal(inJson<unknown[]>(events).length, events.length);
+      equal(jsonRoundTrip<unknown[]>(events).length, events.length);
       const error = await rejection(send("x", { signal: AbortSignal.abort(new Error("enough")) }));
-      const { code, message, outcome, cause } = inJson<DanubeError>(error);
+      const { code, message, outcome, cause } = jsonRoundTrip<DanubeError>(error);
       equal([code, message, outcome], ["CANCELED", error.message, "not-sent"]);
       equal(cause as object, { name: "Error" });
     },
   },
 ];
 
-function inJson<T = unknown>(value: unknown): T {
+function jsonRoundTrip<T = unknown>(value: unknown): T {
   return JSON.parse(JSON.stringify(value)) as T;
 }

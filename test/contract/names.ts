@@ -36,8 +36,8 @@ async function checkFamily(
   await oneOwnerEach(context, names);
 }
 
-async function oneOwnerEach({ brokersThatServe }: CaseContext, topics: readonly string[]): Promise<void> {
-  const owners = await brokersThatServe(topics);
+async function oneOwnerEach({ findOwners }: CaseContext, topics: readonly string[]): Promise<void> {
+  const owners = await findOwners(topics);
   for (const [i, topic] of topics.entries()) {
     equal(owners[i]?.length, 1, `number of owners of ${topic} (${owners[i]})`);
   }
@@ -87,14 +87,14 @@ export const nameCases: Case[] = [
     needs: ["topicPaths"],
     async run({ connect, topic, subscription, read, readPartitions }) {
       const danube = connect();
-      const plain = `${topic("plant")}/sensors.v2/temp.c`;
-      const { send } = await danube.createProducer({ topic: plain });
-      const reader = await read(plain);
-      const subscribed = await danube.subscribe({ topic: plain, subscription: subscription() });
-      equal((await send("21.5")).topic, plain);
+      const plainTopic = `${topic("plant")}/sensors.v2/temp.c`;
+      const { send } = await danube.createProducer({ topic: plainTopic });
+      const reader = await read(plainTopic);
+      const subscribed = await danube.subscribe({ topic: plainTopic, subscription: subscription() });
+      equal((await send("21.5")).topic, plainTopic);
       equal(textsOf(await reader.take(1)), ["21.5"]);
       for await (const message of subscribed) {
-        equal([message.text(), message.topic], ["21.5", plain]);
+        equal([message.text(), message.topic], ["21.5", plainTopic]);
         break;
       }
       const partitioned = `${topic("parts")}/a.b`;
@@ -104,7 +104,7 @@ export const nameCases: Case[] = [
       equal([producer.partitions, producer.dispatch], [2, "reliable"]);
       await producer.send("one");
       await producer.send("two");
-      equal(textsOf((await Promise.all(readers.map((one) => one.take(1)))).flat()), ["one", "two"]);
+      equal(textsOf((await Promise.all(readers.map((reader) => reader.take(1)))).flat()), ["one", "two"]);
     },
   },
   {
@@ -124,9 +124,9 @@ export const nameCases: Case[] = [
     async run({ connect, topic }) {
       const danube = connect();
       await danube.createProducer({ topic: topic("conflict-long") });
-      const refused = danube.createProducer({ topic: topic("conflict") });
-      equal(await codeOf(refused), "TOPIC_CONFLICT");
-      const { message } = await rejection(refused);
+      const rejected = danube.createProducer({ topic: topic("conflict") });
+      equal(await codeOf(rejected), "TOPIC_CONFLICT");
+      const { message } = await rejection(rejected);
       ok(message.includes("any topic whose name starts with this name"), `the hint in: ${message}`);
     },
   },

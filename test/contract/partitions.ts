@@ -43,9 +43,9 @@ export const partitionCases: Case[] = [
       equal(adopted.partitions, 2);
       await adopted.send("x");
       equal(await codeOf(connect().createProducer({ topic: name, partitions: 1 })), "TOPIC_CONFLICT");
-      const more = await rejection(connect().createProducer({ topic: name, partitions: 4 }));
-      equal((more as { code?: string }).code, "TOPIC_CONFLICT");
-      ok(more.message.includes("grow"), `the fix in: ${more.message}`);
+      const mismatchError = await rejection(connect().createProducer({ topic: name, partitions: 4 }));
+      equal((mismatchError as { code?: string }).code, "TOPIC_CONFLICT");
+      ok(mismatchError.message.includes("grow"), `the fix in: ${mismatchError.message}`);
       const dispatch = "non-reliable";
       const grown = await connect().createProducer({ topic: name, partitions: 4, grow: true, dispatch });
       equal(grown.partitions, 4);
@@ -60,9 +60,9 @@ export const partitionCases: Case[] = [
       const dispatch = "reliable";
       await connect().createProducer({ topic: name, partitions: 1, dispatch });
       await connect().createProducer({ topic: name, partitions: 3, dispatch, grow: true });
-      const again = await connect().createProducer({ topic: name, partitions: 3, dispatch });
+      const secondProducer = await connect().createProducer({ topic: name, partitions: 3, dispatch });
       const readers = await readPartitions(name, 3);
-      await Promise.all([0, 1, 2].map((i) => again.send(String(i))));
+      await Promise.all([0, 1, 2].map((i) => secondProducer.send(String(i))));
       for (const [i, reader] of readers.entries()) {
         equal((await reader.take(1))[0]?.text, String(i));
       }
@@ -100,9 +100,9 @@ export const partitionCases: Case[] = [
       const reader = await read(`${name}-part-0`);
       equal((await send("x")).partition, 0);
       equal((await reader.take(1))[0]?.text, "x");
-      const plain = topic("plain");
-      equal((await connect().createProducer({ topic: plain })).partitions, 0);
-      equal(await codeOf(connect().createProducer({ topic: plain, partitions: 2 })), "TOPIC_CONFLICT");
+      const plainTopic = topic("plain");
+      equal((await connect().createProducer({ topic: plainTopic })).partitions, 0);
+      equal(await codeOf(connect().createProducer({ topic: plainTopic, partitions: 2 })), "TOPIC_CONFLICT");
     },
   },
   {

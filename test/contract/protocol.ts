@@ -3,7 +3,7 @@ import { equal, ok, rejection } from "./assert.ts";
 import type { Case, CaseContext } from "./fixture.ts";
 
 /** Creates a client that records its calls and events. */
-function watched({ connect }: CaseContext, options: Partial<ConnectOptions> = {}) {
+function connectWithSpy({ connect }: CaseContext, options: Partial<ConnectOptions> = {}) {
   const calls: string[] = [];
   const events: DanubeEvent[] = [];
   const danube = connect({
@@ -19,14 +19,14 @@ function watched({ connect }: CaseContext, options: Partial<ConnectOptions> = {}
   return {
     ...danube,
     found: () => events.flatMap((event) => (event.type === "protocol-found" ? [event.protocol] : [])),
-    count: (call: string) => calls.filter((one) => one === call).length,
+    count: (call: string) => calls.filter((candidate) => candidate === call).length,
   };
 }
 
 /** With the correct `protocol` option, publishing works without version detection. */
-async function toldRight(context: CaseContext, protocol: Generation): Promise<void> {
+async function checkMatchingProtocol(context: CaseContext, protocol: Generation): Promise<void> {
   const { topic, subject, read } = context;
-  const { createProducer, status, found, count } = watched(context, { protocol });
+  const { createProducer, status, found, count } = connectWithSpy(context, { protocol });
   const schema = text(subject());
   const { send } = await createProducer({ topic: topic(), name: "first", schema, dispatch: "reliable" });
   const reader = await read(topic());
@@ -36,8 +36,11 @@ async function toldRight(context: CaseContext, protocol: Generation): Promise<vo
   equal([status().protocol, found(), count("ListVersions")], [protocol, [], 0]);
 }
 
-async function toldWrong({ connect, topic, subject }: CaseContext, ...wrong: Generation[]): Promise<void> {
-  for (const protocol of wrong) {
+async function checkMismatchedProtocol(
+  { connect, topic, subject }: CaseContext,
+  ...protocols: Generation[]
+): Promise<void> {
+  for (const protocol of protocols) {
     const { createProducer } = connect({ protocol });
     const error = await rejection(createProducer({ topic: topic(), schema: text(subject()), dispatch: "reliable" }));
     equal((error as { code?: string }).code, "PROTOCOL", protocol);
@@ -52,7 +55,7 @@ export const protocolCases: Case[] = [
     name: "does not repeat protocol detection after the first producer is created",
     async run(context) {
       const { topic, subject } = context;
-      const { createProducer, status, found, count } = watched(context);
+      const { createProducer, status, found, count } = connectWithSpy(context);
       // An explicit dispatch avoids the calls that detect it.
       const dispatch = "reliable";
       await createProducer({ topic: topic("first"), schema: text(subject()), dispatch });
@@ -69,7 +72,7 @@ export const protocolCases: Case[] = [
     needs: ["registry"],
     async run(context) {
       const { topic, subject } = context;
-      const { createProducer, status, found, count } = watched(context);
+      const { createProducer, status, found, count } = connectWithSpy(context);
       await createProducer({ topic: topic(), schema: text(subject()), partitions: 3, dispatch: "reliable" });
       equal([status().protocol, found(), count("ListVersions")], ["0.6", [], 0]);
     },
@@ -79,7 +82,7 @@ export const protocolCases: Case[] = [
     needs: ["inlineSchema"],
     async run(context) {
       const { topic } = context;
-      const { createProducer, status, found, count } = watched(context);
+      const { createProducer, status, found, count } = connectWithSpy(context);
       equal(status().protocol, "0.6");
       const topics = Array.from({ length: 6 }, (_, i) => topic(`topic${i}`));
       await Promise.all(topics.map((name) => createProducer({ topic: name, dispatch: "reliable" })));
@@ -93,31 +96,31 @@ export const protocolCases: Case[] = [
   {
     name: 'skips version detection on Danube 0.4 if "protocol" is "0.4"',
     needs: ["reliableOptions"],
-    run: (context) => toldRight(context, "0.4"),
+    run: (context) => checkMatchingProtocol(context, "0.4"),
   },
   {
     name: 'skips version detection on Danube 0.5 if "protocol" is "0.5"',
     needs: ["inlineSchema", "ownRetention"],
-    run: (context) => toldRight(context, "0.5"),
+    run: (context) => checkMatchingProtocol(context, "0.5"),
   },
   {
     name: 'skips version detection on Danube 0.6 or later if "protocol" is "0.6"',
     needs: ["registry"],
-    run: (context) => toldRight(context, "0.6"),
+    run: (context) => checkMatchingProtocol(context, "0.6"),
   },
   {
     name: 'fails with PROTOCOL if the "protocol" option does not match Danube 0.4',
     needs: ["reliableOptions"],
-    run: (context) => toldWrong(context, "0.5", "0.6"),
+    run: (context) => checkMismatchedProtocol(context, "0.5", "0.6"),
   },
   {
     name: 'fails with PROTOCOL if the "protocol" option does not match Danube 0.5',
     needs: ["inlineSchema", "ownRetention"],
-    run: (context) => toldWrong(context, "0.4", "0.6"),
+    run: (context) => checkMismatchedProtocol(context, "0.4", "0.6"),
   },
   {
     name: 'fails with PROTOCOL if the "protocol" option does not match Danube 0.6 or later',
     needs: ["registry"],
-    run: (context) => toldWrong(context, "0.4", "0.5"),
+    run: (context) => checkMismatchedProtocol(context, "0.4", "0.5"),
   },
 ];

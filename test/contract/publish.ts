@@ -164,9 +164,9 @@ export const publishCases: Case[] = [
       const { send } = await connect().createProducer({ topic: name, dispatch: "reliable" });
       const reader = await read(name);
       // The limit applies to the whole encoded message, so derive the overhead from the error.
-      const far = await rejection(send(new Uint8Array(4_194_304)));
-      const extra = Number(/encoded message size (\d+)/.exec(far.message)?.[1]) - 4_194_304;
-      ok(extra > 0 && extra < 1_000, `a size in the error's message, got: ${far.message}`);
+      const oversizeError = await rejection(send(new Uint8Array(4_194_304)));
+      const extra = Number(/encoded message size (\d+)/.exec(oversizeError.message)?.[1]) - 4_194_304;
+      ok(extra > 0 && extra < 1_000, `a size in the error's message, got: ${oversizeError.message}`);
       const largest = 4_194_304 - extra;
       const error = await rejection(send(new Uint8Array(largest + 1)));
       equal((error as { code?: string }).code, "MESSAGE_TOO_LARGE");
@@ -190,7 +190,7 @@ export const publishCases: Case[] = [
     async run({ connect, topic }) {
       const danube = connect();
       const producer = await danube.createProducer({ topic: topic() });
-      const wrong: [string, () => Promise<unknown>][] = [
+      const invalidCases: [string, () => Promise<unknown>][] = [
         ["topic", () => danube.createProducer({ topic: "no-slash" })],
         ["topic", () => danube.createProducer({ topic: "/default//a" })],
         ["topic", () => danube.createProducer({ topic: "/default/a-part-1" })],
@@ -208,7 +208,7 @@ export const publishCases: Case[] = [
         ["timeoutMs", () => producer.send("x", { timeoutMs: -1 })],
         ["signal", () => producer.send("x", { signal: {} as never })],
       ];
-      for (const [option, call] of wrong) {
+      for (const [option, call] of invalidCases) {
         const error = await rejection(call());
         ok(error instanceof TypeError, `a TypeError for ${option}, got ${error.name}: ${error.message}`);
         ok(error.message.includes(`"${option}"`), `"${option}" to be named in: ${error.message}`);

@@ -1,12 +1,12 @@
 import { codeOf, equal, ok, rejection } from "./assert.ts";
-import { type Case, needing } from "./fixture.ts";
+import { type Case, withRequiredFeatures } from "./fixture.ts";
 import { objectOf, recordOf } from "./support.ts";
 
 const jsonText = `{ "type": "object",  "properties": {"name": {"type": "string"}} }`;
 const proto = 'syntax = "proto3";\nmessage Order { string id = 1; }\n';
 
 /** `danube.schemas`: subjects and their versions. */
-export const registryCases: Case[] = needing(
+export const registryCases: Case[] = withRequiredFeatures(
   ["registry"],
   [
     {
@@ -40,18 +40,21 @@ export const registryCases: Case[] = needing(
       name: "stores the description, author, tags and creation time of a schema version",
       async run({ connect, subject }) {
         const { schemas } = connect();
-        const notes = { description: "Grüße", createdBy: "the suite", tags: ["a", "b c"] };
+        const metadata = { description: "Grüße", createdBy: "the suite", tags: ["a", "b c"] };
         const before = Math.floor(Date.now() / 1_000) * 1_000;
-        await schemas.register(subject(), { type: "json_schema", definition: {}, ...notes });
+        await schemas.register(subject(), { type: "json_schema", definition: {}, ...metadata });
         const latest = await schemas.latest(subject());
-        equal([latest.description, latest.createdBy, latest.tags], [notes.description, notes.createdBy, notes.tags]);
+        equal(
+          [latest.description, latest.createdBy, latest.tags],
+          [metadata.description, metadata.createdBy, metadata.tags],
+        );
         ok(latest.createdAtMs >= before && latest.createdAtMs <= Date.now() + 1_000, `now, got ${latest.createdAtMs}`);
         await schemas.register(subject("bare"), { type: "bytes" });
         const bare = await schemas.latest(subject("bare"));
         equal([bare.description, bare.createdBy, bare.tags, bare.compatibility], ["", "danube-js", [], "backward"]);
         const [version] = await schemas.versions(subject());
         const { schemaId, fingerprint, createdAtMs } = latest;
-        const { description, createdBy } = notes;
+        const { description, createdBy } = metadata;
         equal(version, { version: 1, schemaId, description, createdAtMs, createdBy, fingerprint });
       },
     },
@@ -65,8 +68,8 @@ export const registryCases: Case[] = needing(
         const second = await register(objectOf({ "name?": "string", "email?": "string" }));
         equal([second.schemaId, second.version, second.isNewVersion], [first.schemaId, 2, true]);
         // Whitespace and property order are ignored.
-        const again = await register(`{"properties": {"name": {"type": "string"}}, "type": "object"}`);
-        equal(again, { ...first, isNewVersion: false });
+        const reregistered = await register(`{"properties": {"name": {"type": "string"}}, "type": "object"}`);
+        equal(reregistered, { ...first, isNewVersion: false });
         equal((await schemas.latest(subject())).version, 2);
         equal(
           (await schemas.versions(subject())).map(({ version, fingerprint }) => [version, fingerprint]),
@@ -83,8 +86,8 @@ export const registryCases: Case[] = needing(
         const { schemas } = connect();
         for (const type of ["bytes", "string", "number"] as const) {
           await schemas.register(subject(type), { type });
-          const again = await schemas.register(subject(type), { type, definition: "whatever" });
-          equal([again.version, again.isNewVersion], [1, false], type);
+          const reregistered = await schemas.register(subject(type), { type, definition: "whatever" });
+          equal([reregistered.version, reregistered.isNewVersion], [1, false], type);
         }
       },
     },
@@ -93,13 +96,13 @@ export const registryCases: Case[] = needing(
       async run({ connect, subject }) {
         const { schemas } = connect();
         const missing = subject("missing");
-        for (const [what, call] of Object.entries({
+        for (const [label, call] of Object.entries({
           latest: () => schemas.latest(missing),
           versions: () => schemas.versions(missing),
           setCompatibility: () => schemas.setCompatibility(missing, "full"),
           check: () => schemas.check(missing, { type: "string" }),
         })) {
-          equal(await codeOf(call()), "SCHEMA_NOT_FOUND", what);
+          equal(await codeOf(call()), "SCHEMA_NOT_FOUND", label);
         }
       },
     },
@@ -131,7 +134,7 @@ export const registryCases: Case[] = needing(
         const register = (name: string, i: number) =>
           clients[i % clients.length]?.schemas.register(name, { type: "string" });
         const registered = await Promise.all(subjects.map(register));
-        equal(new Set(registered.map((one) => one?.schemaId)).size, subjects.length, "distinct schema IDs");
+        equal(new Set(registered.map((entry) => entry?.schemaId)).size, subjects.length, "distinct schema IDs");
       },
     },
     {
@@ -177,10 +180,10 @@ export const registryCases: Case[] = needing(
         await schemas.setCompatibility(long, "full");
         const { schemaId: shortId } = await schemas.register(short, { type: "number" });
         const subjects = await schemas.subjects();
-        const names = subjects.map((one) => one.subject);
+        const names = subjects.map((entry) => entry.subject);
         equal(names, [...new Set(names)].sort(), "the order");
         equal(
-          subjects.filter((one) => one.subject.startsWith(short)),
+          subjects.filter((entry) => entry.subject.startsWith(short)),
           [
             {
               subject: short,
@@ -202,11 +205,11 @@ export const registryCases: Case[] = needing(
         const type = "json_schema";
         await schemas.register(subject(), { type, definition: {} });
         await schemas.register(subject(), { type, definition: objectOf({ "name?": "string" }) });
-        const left = async () => (await schemas.versions(subject())).map(({ version }) => version);
+        const remainingVersions = async () => (await schemas.versions(subject())).map(({ version }) => version);
         await schemas.delete(subject(), 1);
-        equal(await left(), [2]);
+        equal(await remainingVersions(), [2]);
         await schemas.delete(subject(), 2);
-        equal(await left(), []);
+        equal(await remainingVersions(), []);
         equal((await schemas.latest(subject())).version, 2);
         await schemas.delete(subject(), 7);
         await schemas.delete(subject("missing"), 1);
@@ -214,8 +217,8 @@ export const registryCases: Case[] = needing(
     },
     {
       name: "registry calls skip an unreachable seed broker",
-      async run({ urls, refusing: [nobody], connect, subject }) {
-        const { schemas } = connect({ brokers: [nobody, ...urls] });
+      async run({ urls, refusing: [unreachable], connect, subject }) {
+        const { schemas } = connect({ brokers: [unreachable, ...urls] });
         await schemas.register(subject(), { type: "string" });
       },
     },
@@ -226,9 +229,9 @@ export const registryCases: Case[] = needing(
 export const registryCallCases: Case[] = [
   {
     name: "registry calls fail with TIMEOUT if no seed broker is reachable",
-    async run({ urls, refusing: [nobody], connect, subject }) {
-      const alone = connect({ brokers: nobody, createTimeoutMs: 1_500 });
-      const error = await rejection(alone.schemas.latest(subject()));
+    async run({ urls, refusing: [unreachable], connect, subject }) {
+      const offlineClient = connect({ brokers: unreachable, createTimeoutMs: 1_500 });
+      const error = await rejection(offlineClient.schemas.latest(subject()));
       equal((error as { code?: string }).code, "TIMEOUT");
       equal((error.cause as { code?: string }).code, "UNAVAILABLE");
       const danube = connect({ brokers: urls });
@@ -239,9 +242,9 @@ export const registryCallCases: Case[] = [
   },
   {
     name: "registry methods reject invalid arguments with a TypeError",
-    async run({ refusing: [nobody], connect }) {
-      const { schemas } = connect({ brokers: nobody });
-      const wrong: [string, () => Promise<unknown>][] = [
+    async run({ refusing: [unreachable], connect }) {
+      const { schemas } = connect({ brokers: unreachable });
+      const invalidCases: [string, () => Promise<unknown>][] = [
         ["subject", () => schemas.register("/slash", { type: "string" })],
         ["subject", () => schemas.register("slash/", { type: "string" })],
         ["subject", () => schemas.latest("")],
@@ -261,7 +264,7 @@ export const registryCallCases: Case[] = [
         ["subject", () => schemas.configureTopic("/default/t", { policy: "warn" } as never)],
         ["topic", () => schemas.topicConfig("no-slash")],
       ];
-      for (const [option, call] of wrong) {
+      for (const [option, call] of invalidCases) {
         const error = await rejection(call());
         ok(error instanceof TypeError, `a TypeError for ${option}, got ${error.name}: ${error.message}`);
         ok(error.message.includes(`"${option}"`), `"${option}" to be named in: ${error.message}`);

@@ -46,11 +46,11 @@ export const schemaBasicCases: Case[] = [
       const danube = connect();
       const dispatch = "reliable";
       const schema = text(subject());
-      for (const [label, one, other] of [
+      for (const [label, item, other] of [
         ["a", { schema }, {}],
         ["b", {}, { schema }],
       ] as const) {
-        const first = await danube.createProducer<string>({ topic: topic(label), name: "first", dispatch, ...one });
+        const first = await danube.createProducer<string>({ topic: topic(label), name: "first", dispatch, ...item });
         const second = await danube.createProducer<string>({ topic: topic(label), name: "second", dispatch, ...other });
         const reader = await read(topic(label));
         await first.send("1");
@@ -64,7 +64,7 @@ export const schemaBasicCases: Case[] = [
     async run({ connect, topic, read }) {
       const name = topic();
       const danube = connect();
-      const plain = await danube.createProducer({ topic: name, dispatch: "reliable" });
+      const plainProducer = await danube.createProducer({ topic: name, dispatch: "reliable" });
       const reader = await read(name);
       const unnamed = await danube.createProducer({
         topic: name,
@@ -72,7 +72,7 @@ export const schemaBasicCases: Case[] = [
         schema: bytes(),
         dispatch: "reliable",
       });
-      await plain.send("any bytes work");
+      await plainProducer.send("any bytes work");
       await unnamed.send(Uint8Array.of(1));
       const messages = await reader.take(2);
       ok(

@@ -1,7 +1,7 @@
 import type { Danube, Producer, Schema, SchemaType, ValidationOptions } from "@danube-messaging/client";
 import { equal, rejection } from "./assert.ts";
 import type { CaseContext } from "./fixture.ts";
-import { noteWarnings } from "./support.ts";
+import { recordWarnings } from "./support.ts";
 
 // Schema assertions that several cases share.
 
@@ -58,21 +58,21 @@ export async function accepted<T>(
   await reader.take(values.length);
 }
 
-/** Asserts that a topic with payload validation rejects `broken`, and then accepts `whole`. */
-export async function refused(
+/** Asserts that a topic with payload validation rejects `broken`, and then accepts `validPayload`. */
+export async function expectRejected(
   danube: Danube,
   context: CaseContext,
   label: string,
   schema: Schema<Uint8Array>,
   broken: Uint8Array,
-  whole?: Uint8Array,
+  validPayload?: Uint8Array,
 ): Promise<void> {
   const { send } = await checkedProducer(danube, context, label, schema);
   const reader = await context.read(context.topic(label));
   equal(await failure(send(broken)), "SCHEMA_REJECTED rejected", label);
-  if (whole) {
-    await send(whole);
-    equal((await reader.take(1))[0]?.payload, whole, label);
+  if (validPayload) {
+    await send(validPayload);
+    equal((await reader.take(1))[0]?.payload, validPayload, label);
   }
 }
 
@@ -95,9 +95,9 @@ export async function registeredAs<T>(
 }
 
 /** Asserts that a schema type that a broker without a registry lacks is declared as bytes, with a single warning. */
-export async function bytesToTheTopic<T>({ connect, topic }: CaseContext, schema: Schema<T, unknown>): Promise<void> {
+export async function createRawProducer<T>({ connect, topic }: CaseContext, schema: Schema<T, unknown>): Promise<void> {
   const warnings: string[] = [];
-  const { createProducer, schemas } = connect({ onEvent: noteWarnings(warnings) });
+  const { createProducer, schemas } = connect({ onEvent: recordWarnings(warnings) });
   const name = schema.subject ?? "";
   await createProducer({ topic: topic(name), schema });
   await createProducer({ topic: topic(name), name: "again", schema });

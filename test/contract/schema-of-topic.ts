@@ -6,7 +6,7 @@ import { objectOf } from "./support.ts";
 const definition = objectOf({ id: "integer" });
 
 /** Creates topics with schemas, and queries them with a second client that has nothing cached. */
-async function tellsWhatWasCreated({ connect, topic, subject }: CaseContext): Promise<void> {
+async function checkReportedSchema({ connect, topic, subject }: CaseContext): Promise<void> {
   const { createProducer } = connect();
   const { schemas } = connect();
   const check = async (schema: Schema<never, unknown>, expected: Omit<TopicSchema, "subject">, partitions?: number) => {
@@ -31,12 +31,12 @@ export const schemaOfTopicCases: Case[] = [
   {
     name: "schemas.ofTopic() returns a topic's inline schema",
     needs: ["inlineSchema"],
-    run: tellsWhatWasCreated,
+    run: checkReportedSchema,
   },
   {
     name: "schemas.ofTopic() returns the schema of a topic's subject",
     needs: ["topicSchemaConfig"],
-    run: tellsWhatWasCreated,
+    run: checkReportedSchema,
   },
   {
     name: "schemas.ofTopic() returns the default inline schema for a topic created without a schema",

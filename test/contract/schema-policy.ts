@@ -2,14 +2,14 @@ import { double, int64, json, type Schema, text } from "@danube-messaging/client
 import { protobuf } from "@danube-messaging/client/protobuf";
 import { MsgIDSchema } from "../../gen/danube/danube_api_pb.ts";
 import { equal } from "./assert.ts";
-import { type Case, needing } from "./fixture.ts";
-import { accepted, checkedProducer, failure, refused } from "./schema-checks.ts";
+import { type Case, withRequiredFeatures } from "./fixture.ts";
+import { accepted, checkedProducer, expectRejected, failure } from "./schema-checks.ts";
 import { objectOf, raw } from "./support.ts";
 
 const orders = objectOf({ id: "integer", "note?": "string" });
 
 /** Broker-side validation policies. */
-export const schemaPolicyCases: Case[] = needing(
+export const schemaPolicyCases: Case[] = withRequiredFeatures(
   ["topicSchemaConfig"],
   [
     {
@@ -34,10 +34,24 @@ export const schemaPolicyCases: Case[] = needing(
       async run(context) {
         const { connect, subject } = context;
         const danube = connect();
-        const utf8 = (words: string) => new TextEncoder().encode(words);
-        await refused(danube, context, "text", raw(subject("text"), "string"), Uint8Array.of(0xff), utf8("text"));
-        await refused(danube, context, "number", raw(subject("number"), "number"), new Uint8Array(3), utf8("8 bytes."));
-        await refused(
+        const utf8 = (text: string) => new TextEncoder().encode(text);
+        await expectRejected(
+          danube,
+          context,
+          "text",
+          raw(subject("text"), "string"),
+          Uint8Array.of(0xff),
+          utf8("text"),
+        );
+        await expectRejected(
+          danube,
+          context,
+          "number",
+          raw(subject("number"), "number"),
+          new Uint8Array(3),
+          utf8("8 bytes."),
+        );
+        await expectRejected(
           danube,
           context,
           "json",
@@ -45,7 +59,7 @@ export const schemaPolicyCases: Case[] = needing(
           utf8('{"id":"1"}'),
           utf8('{"id":1}'),
         );
-        await refused(
+        await expectRejected(
           danube,
           context,
           "no-json",
@@ -59,10 +73,10 @@ export const schemaPolicyCases: Case[] = needing(
       name: "client and broker validation agree across JSON Schema drafts",
       async run(context) {
         const danube = context.connect();
-        for (const [label, schema, good, bad] of judgedAlike) {
+        for (const [label, schema, good, bad] of parityCases) {
           await accepted(danube, context, label, json(context.subject(label), { schema }), good);
-          const create = (of: Schema<never, unknown>) =>
-            danube.createProducer({ topic: context.topic(label), schema: of, name: "again" });
+          const create = (schema: Schema<never, unknown>) =>
+            danube.createProducer({ topic: context.topic(label), schema, name: "again" });
           const checked = await create(json(context.subject(label), { schema }));
           const unchecked = await create(raw(context.subject(label), "json_schema", schema));
           for (const value of bad) {
@@ -78,12 +92,12 @@ export const schemaPolicyCases: Case[] = needing(
       async run(context) {
         const { connect, subject } = context;
         const danube = connect();
-        const marked = async <T>(label: string, schema: Schema<T, unknown>, value: T) => {
+        const sendTagged = async <T>(label: string, schema: Schema<T, unknown>, value: T) => {
           const { send } = await checkedProducer(danube, context, label, schema, { policy: "enforce" });
           await send(value);
         };
-        await marked("text", raw(subject("text"), "string"), Uint8Array.of(0xff));
-        await marked("proto", protobuf(subject("proto"), MsgIDSchema), { topicName: "x" });
+        await sendTagged("text", raw(subject("text"), "string"), Uint8Array.of(0xff));
+        await sendTagged("proto", protobuf(subject("proto"), MsgIDSchema), { topicName: "x" });
       },
     },
     {
@@ -92,19 +106,19 @@ export const schemaPolicyCases: Case[] = needing(
         const { connect, topic, subject } = context;
         const danube = connect();
         const schema = raw(subject(), "number");
-        const marked = await danube.createProducer({ topic: topic(), schema });
-        const unmarked = await danube.createProducer({ topic: topic(), name: "unmarked" });
+        const tagged = await danube.createProducer({ topic: topic(), schema });
+        const untagged = await danube.createProducer({ topic: topic(), name: "unmarked" });
         const { schemaId } = await danube.schemas.latest(subject());
         const begin = { subject: subject(), schemaId, policy: "warn", payloadValidation: false };
         equal(await danube.schemas.topicConfig(topic()), begin as typeof begin & { policy: "warn" });
-        await marked.send(new Uint8Array(3));
-        await unmarked.send("x");
+        await tagged.send(new Uint8Array(3));
+        await untagged.send("x");
         await danube.schemas.validationPolicy(topic(), { policy: "warn", payloadValidation: true });
-        equal(await failure(marked.send(new Uint8Array(3))), "SCHEMA_REJECTED rejected");
-        await unmarked.send("x");
+        equal(await failure(tagged.send(new Uint8Array(3))), "SCHEMA_REJECTED rejected");
+        await untagged.send("x");
         await danube.schemas.validationPolicy(topic(), { policy: "none", payloadValidation: true });
-        await marked.send(new Uint8Array(3));
-        await unmarked.send("x");
+        await tagged.send(new Uint8Array(3));
+        await untagged.send("x");
       },
     },
   ],
@@ -119,7 +133,7 @@ const tree = {
 };
 
 /** Schemas, with values that both the client and the broker accept, and values that both reject. */
-const judgedAlike: [label: string, schema: object, good: unknown[], bad: unknown[]][] = [
+const parityCases: [label: string, schema: object, good: unknown[], bad: unknown[]][] = [
   ["formats-today", email, [{ to: "nobody" }], [{ to: 5 }]],
   ["formats-2019", { $schema: "https://json-schema.org/draft/2019-09/schema", ...email }, [{ to: "nobody" }], []],
   ["formats-07", { ...draft("07"), ...email }, [{ to: "a@example.com" }], [{ to: "nobody" }]],

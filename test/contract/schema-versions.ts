@@ -1,6 +1,6 @@
 import { json, type SchemaVersion } from "@danube-messaging/client";
 import { codeOf, equal } from "./assert.ts";
-import { type Case, type CaseContext, needing } from "./fixture.ts";
+import { type Case, type CaseContext, withRequiredFeatures } from "./fixture.ts";
 import { objectOf, textsOf, versionsOf } from "./support.ts";
 
 const growing = [
@@ -17,7 +17,7 @@ async function registerVersions({ connect, subject }: CaseContext, count: number
   }
 }
 
-async function refusesMissing(context: CaseContext, version: SchemaVersion): Promise<void> {
+async function expectMissingVersionError(context: CaseContext, version: SchemaVersion): Promise<void> {
   const { connect, topic, subject } = context;
   await registerVersions(context, 1);
   const { createProducer, schemas } = connect();
@@ -28,7 +28,7 @@ async function refusesMissing(context: CaseContext, version: SchemaVersion): Pro
 }
 
 /** Selection of the schema version that messages are tagged with. */
-export const schemaVersionCases: Case[] = needing(
+export const schemaVersionCases: Case[] = withRequiredFeatures(
   ["registry"],
   [
     {
@@ -52,16 +52,16 @@ export const schemaVersionCases: Case[] = needing(
         await registerVersions(context, 2);
         const danube = connect();
         const [schema] = growing;
-        const wanted = [
+        const schemas = [
           json(subject()),
           json(subject(), { version: "latest" }),
           json(subject(), { schema, version: "latest" }),
           json(subject(), { schema }),
         ];
         const producers = [];
-        for (const [i, one] of wanted.entries()) {
+        for (const [i, schema] of schemas.entries()) {
           const name = `producer ${i}`;
-          producers.push(await danube.createProducer({ topic: topic(), name, schema: one, dispatch: "reliable" }));
+          producers.push(await danube.createProducer({ topic: topic(), name, schema, dispatch: "reliable" }));
         }
         const reader = await read(topic());
         for (const { send } of producers) {
@@ -93,12 +93,12 @@ export const schemaVersionCases: Case[] = needing(
     },
     {
       name: "fails with SCHEMA_NOT_FOUND if no schema version satisfies the minimum",
-      run: (context) => refusesMissing(context, { min: 2 }),
+      run: (context) => expectMissingVersionError(context, { min: 2 }),
     },
     {
       name: "fails with SCHEMA_NOT_FOUND if the pinned schema version does not exist",
       needs: ["schemaByNumber"],
-      run: (context) => refusesMissing(context, 99),
+      run: (context) => expectMissingVersionError(context, 99),
     },
     {
       name: "a topic accepts producers that use different versions of its subject",
@@ -133,8 +133,8 @@ export const schemaVersionCases: Case[] = needing(
         const reader = await read(topic());
         await old.send({ id: 1 });
         await danube.schemas.register(subject(), { type: "json_schema", definition: growing[1] as object });
-        const young = await danube.createProducer({ topic: topic(), name: "young", schema });
-        await young.send({ id: 2, name: "test" });
+        const newProducer = await danube.createProducer({ topic: topic(), name: "young", schema });
+        await newProducer.send({ id: 2, name: "test" });
         await old.send({ id: 3 });
         const messages = await reader.take(3);
         equal(textsOf(messages), ['{"id":1}', '{"id":2,"name":"test"}', '{"id":3}']);

@@ -2,12 +2,12 @@ import { bytes, double, int64, json, type Schema, type SchemaType, text } from "
 import { protobuf } from "@danube-messaging/client/protobuf";
 import { MsgIDSchema } from "../../gen/danube/danube_api_pb.ts";
 import { codeOf, equal, ok, rejection } from "./assert.ts";
-import { type Case, needing } from "./fixture.ts";
+import { type Case, withRequiredFeatures } from "./fixture.ts";
 import { registeredAs } from "./schema-checks.ts";
-import { noteWarnings, objectOf, raw, textsOf, versionsOf } from "./support.ts";
+import { objectOf, raw, recordWarnings, textsOf, versionsOf } from "./support.ts";
 
 /** Schema registration by producers, and the schema ID and version that their messages carry. */
-export const schemaCases: Case[] = needing(
+export const schemaCases: Case[] = withRequiredFeatures(
   ["registry"],
   [
     {
@@ -37,20 +37,20 @@ export const schemaCases: Case[] = needing(
           "Größe: ½ (é)",
           "x?y#z%20",
         ].entries()) {
-          const own = `${subject()}${name}${i}`;
-          const schema = json(own, { schema: objectOf({ id: "integer" }) });
+          const subjectName = `${subject()}${name}${i}`;
+          const schema = json(subjectName, { schema: objectOf({ id: "integer" }) });
           const { send } = await danube.createProducer({ topic: topic(String(i)), schema, dispatch: "reliable" });
           const reader = await read(topic(String(i)));
           await send({ id: 1 });
-          const { subject: told, schemaId, version } = await danube.schemas.latest(own);
-          equal([told, version], [own, 1]);
+          const { subject: actualSubject, schemaId, version } = await danube.schemas.latest(subjectName);
+          equal([actualSubject, version], [subjectName, 1]);
           const [message] = await reader.take(1);
-          equal([message?.schemaId, message?.schemaVersion], [schemaId, 1], own);
-          equal(await danube.schemas.ofTopic(topic(String(i))).then((found) => found?.subject), own);
+          equal([message?.schemaId, message?.schemaVersion], [schemaId, 1], subjectName);
+          equal(await danube.schemas.ofTopic(topic(String(i))).then((found) => found?.subject), subjectName);
           equal(
-            (await danube.schemas.versions(own)).map(({ version }) => version),
+            (await danube.schemas.versions(subjectName)).map(({ version }) => version),
             [1],
-            own,
+            subjectName,
           );
         }
       },
@@ -105,7 +105,7 @@ export const schemaCases: Case[] = needing(
       async run({ connect, topic, subject, read }) {
         const name = topic();
         const warnings: string[] = [];
-        const danube = connect({ onEvent: noteWarnings(warnings) });
+        const danube = connect({ onEvent: recordWarnings(warnings) });
         await danube.schemas.register(subject(), { type: "json_schema", definition: objectOf({ id: "integer" }) });
         // The registry would accept this definition as version 2.
         const schema = json(subject(), { schema: objectOf({ id: "integer", "name?": "string" }) });
@@ -125,19 +125,19 @@ export const schemaCases: Case[] = needing(
         const name = topic();
         const danube = connect();
         const evolving = (schema: object) => json(subject(), { schema, register: "evolve" });
-        const create = (as: string, properties: Record<string, string>) =>
+        const create = (producerName: string, properties: Record<string, string>) =>
           danube.createProducer({
             topic: name,
-            name: as,
+            name: producerName,
             dispatch: "reliable",
             schema: evolving(objectOf(properties)),
           });
         const first = await create("first", { id: "integer" });
         const reader = await read(name);
         const second = await create("second", { id: "integer", "name?": "string" });
-        const same = await create("same", { id: "integer", "name?": "string" });
+        const equivalent = await create("same", { id: "integer", "name?": "string" });
         const older = await create("older", { id: "integer" });
-        for (const { send } of [first, second, same, older]) {
+        for (const { send } of [first, second, equivalent, older]) {
           await send({ id: 1 });
         }
         equal(versionsOf(await reader.take(4)), [1, 2, 2, 1]);
@@ -197,8 +197,8 @@ export const schemaCases: Case[] = needing(
             }),
           ),
         );
-        const [version, ...more] = await connect().schemas.versions(subject());
-        equal([version?.version, more], [1, []]);
+        const [version, ...rest] = await connect().schemas.versions(subject());
+        equal([version?.version, rest], [1, []]);
       },
     },
     {

@@ -2,7 +2,7 @@ import type { DanubeEvent, Schema, SchemaType } from "@danube-messaging/client";
 import type { ReadMessage } from "@danube-messaging/client/testing";
 
 /** Returns an `onEvent` listener that records warning codes. */
-export function noteWarnings(codes: string[]): (event: DanubeEvent) => void {
+export function recordWarnings(codes: string[]): (event: DanubeEvent) => void {
   return (event) => {
     // Before 0.17, brokers do not report subscriptions of other clients, and most cases read with another client.
     if (event.type === "warning" && event.code !== "SUBSCRIPTION_MISSING") {

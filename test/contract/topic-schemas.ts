@@ -1,6 +1,6 @@
 import { json, text } from "@danube-messaging/client";
 import { codeOf, equal, rejection } from "./assert.ts";
-import { type Case, needing } from "./fixture.ts";
+import { type Case, withRequiredFeatures } from "./fixture.ts";
 import { objectOf, versionsOf } from "./support.ts";
 
 async function outcomeOf(sending: Promise<unknown>): Promise<string> {
@@ -9,7 +9,7 @@ async function outcomeOf(sending: Promise<unknown>): Promise<string> {
 }
 
 /** Binding topics to subjects. */
-export const topicSchemaCases: Case[] = needing(
+export const topicSchemaCases: Case[] = withRequiredFeatures(
   ["topicSchemaConfig"],
   [
     {
@@ -22,7 +22,7 @@ export const topicSchemaCases: Case[] = needing(
         const error = await rejection(createProducer({ topic: topic(), name: "third", schema: b }));
         equal((error as { code?: string }).code, "SCHEMA_MISMATCH");
         equal(
-          [subject("a"), subject("b")].filter((one) => !error.message.includes(one)),
+          [subject("a"), subject("b")].filter((name) => !error.message.includes(name)),
           [],
           `both in ${error.message}`,
         );
@@ -37,14 +37,14 @@ export const topicSchemaCases: Case[] = needing(
       name: "the first producer with a schema binds a schemaless topic to a subject",
       async run({ connect, topic, subject }) {
         const danube = connect();
-        const plain = await danube.createProducer({ topic: topic(), name: "plain" });
+        const plainProducer = await danube.createProducer({ topic: topic(), name: "plain" });
         const begin = await danube.schemas.topicConfig(topic());
         equal(begin, { subject: undefined, schemaId: undefined, policy: "warn", payloadValidation: false });
         const { send } = await danube.createProducer({ topic: topic(), name: "marked", schema: text(subject("a")) });
         const other = danube.createProducer({ topic: topic(), name: "other", schema: text(subject("b")) });
         equal(await codeOf(other), "SCHEMA_MISMATCH");
         await send("x");
-        await plain.send("y");
+        await plainProducer.send("y");
       },
     },
     {
@@ -52,20 +52,20 @@ export const topicSchemaCases: Case[] = needing(
       async run({ connect, topic, subject, read }) {
         const danube = connect();
         const { schemas } = danube;
-        const marked = await danube.createProducer({ topic: topic(), schema: text(subject()), dispatch: "reliable" });
-        const unmarked = await danube.createProducer({ topic: topic(), name: "unmarked" });
+        const tagged = await danube.createProducer({ topic: topic(), schema: text(subject()), dispatch: "reliable" });
+        const untagged = await danube.createProducer({ topic: topic(), name: "unmarked" });
         const reader = await read(topic());
-        await unmarked.send("before");
+        await untagged.send("before");
         await schemas.validationPolicy(topic(), { policy: "enforce" });
-        equal(await outcomeOf(unmarked.send("refused")), "SCHEMA_REJECTED rejected");
+        equal(await outcomeOf(untagged.send("refused")), "SCHEMA_REJECTED rejected");
         const late = await danube.createProducer({ topic: topic(), name: "late" });
         equal(await outcomeOf(late.send("refused")), "SCHEMA_REJECTED rejected");
-        await marked.send("marked");
+        await tagged.send("marked");
         await schemas.validationPolicy(topic(), { policy: "warn" });
-        await unmarked.send("after");
+        await untagged.send("after");
         const messages = await reader.take(3);
         equal(
-          messages.map(({ text: words }) => words),
+          messages.map(({ text }) => text),
           ["before", "marked", "after"],
         );
         equal(versionsOf(messages), [undefined, 1, undefined]);
@@ -76,14 +76,14 @@ export const topicSchemaCases: Case[] = needing(
       async run({ connect, topic, subject }) {
         const danube = connect();
         const { schemas } = danube;
-        const former = await danube.createProducer({ topic: topic(), name: "former", schema: text(subject("a")) });
+        const oldProducer = await danube.createProducer({ topic: topic(), name: "former", schema: text(subject("a")) });
         await schemas.register(subject("b"), { type: "string" });
         await schemas.configureTopic(topic(), { subject: subject("b"), policy: "warn" });
-        await former.send("let through");
+        await oldProducer.send("let through");
         await schemas.validationPolicy(topic(), { policy: "enforce" });
-        equal(await outcomeOf(former.send("refused")), "SCHEMA_REJECTED rejected");
-        const again = danube.createProducer({ topic: topic(), name: "again", schema: text(subject("a")) });
-        equal(await codeOf(again), "SCHEMA_MISMATCH");
+        equal(await outcomeOf(oldProducer.send("refused")), "SCHEMA_REJECTED rejected");
+        const secondProducer = danube.createProducer({ topic: topic(), name: "again", schema: text(subject("a")) });
+        equal(await codeOf(secondProducer), "SCHEMA_MISMATCH");
         const { send } = await danube.createProducer({ topic: topic(), name: "new", schema: text(subject("b")) });
         await send("x");
       },
@@ -119,19 +119,19 @@ export const topicSchemaCases: Case[] = needing(
           dispatch: "reliable",
           route: ({ key }: { key?: string | undefined }) => Number(key),
         } as const;
-        const unmarked = await danube.createProducer({ ...options, partitions: 3 });
+        const untagged = await danube.createProducer({ ...options, partitions: 3 });
         await danube.schemas.register(subject(), { type: "string" });
-        const tell = () => Promise.all(["0", "1", "2"].map((key) => outcomeOf(unmarked.send("x", { key }))));
+        const sendOutcomes = () => Promise.all(["0", "1", "2"].map((key) => outcomeOf(untagged.send("x", { key }))));
         await danube.schemas.configureTopic(topic(), { subject: subject(), policy: "enforce" });
-        equal(await tell(), Array(3).fill("SCHEMA_REJECTED rejected"));
+        equal(await sendOutcomes(), Array(3).fill("SCHEMA_REJECTED rejected"));
         for (const url of urls) {
           const { schemas } = connect({ brokers: url });
-          const { subject: tied, policy } = await schemas.topicConfig(topic());
-          equal([tied, policy], [subject(), "enforce"]);
+          const { subject: boundSubject, policy } = await schemas.topicConfig(topic());
+          equal([boundSubject, policy], [subject(), "enforce"]);
           await schemas.validationPolicy(topic(), { policy: "warn" });
-          await Promise.all(["0", "1", "2"].map((key) => unmarked.send("x", { key })));
+          await Promise.all(["0", "1", "2"].map((key) => untagged.send("x", { key })));
           await schemas.validationPolicy(topic(), { policy: "enforce" });
-          equal(await tell(), Array(3).fill("SCHEMA_REJECTED rejected"));
+          equal(await sendOutcomes(), Array(3).fill("SCHEMA_REJECTED rejected"));
         }
       },
     },
@@ -160,12 +160,12 @@ export const topicSchemaCases: Case[] = needing(
       async run({ connect, topic, subject }) {
         const { schemas, createProducer } = connect();
         await schemas.register(subject(), { type: "string" });
-        for (const [what, call] of Object.entries({
+        for (const [label, call] of Object.entries({
           configureTopic: () => schemas.configureTopic(topic(), { subject: subject(), policy: "warn" }),
           validationPolicy: () => schemas.validationPolicy(topic(), { policy: "warn" }),
           topicConfig: () => schemas.topicConfig(topic()),
         })) {
-          equal(await codeOf(call()), "TOPIC_NOT_FOUND", what);
+          equal(await codeOf(call()), "TOPIC_NOT_FOUND", label);
         }
         for (const options of [{ topic: topic() }, { topic: topic("parts"), partitions: 2 }]) {
           await createProducer(options);

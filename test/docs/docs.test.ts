@@ -40,10 +40,10 @@ async function compile(blocks: readonly Block[]): Promise<void> {
 const isProgram = ({ name, code }: Block) =>
   !name.startsWith(recipesPage) &&
   /^import /m.test(code) &&
-  [docsBroker, "startBroker(", "createTestMessage("].some((word) => code.includes(word));
+  [docsBroker, "startBroker(", "createTestMessage("].some((marker) => code.includes(marker));
 
 /** Makes a long-running consumer exit shortly after its first output. */
-const endsWhenItPrints = `const { log } = console;
+const exitOnPrint = `const { log } = console;
 console.log = (...words) => {
   log(...words);
   setTimeout(() => process.exit(), 500);
@@ -52,13 +52,13 @@ console.log = (...words) => {
 
 /** Publishes to `topic` until `ended` settles. Returns whether any message was acknowledged. */
 async function feed(broker: EmbeddedBroker, topic: string, ended: Promise<unknown>): Promise<boolean> {
-  let over = false;
+  let isEnded = false;
   const stop = () => {
-    over = true;
+    isEnded = true;
   };
   ended.then(stop, stop);
   await broker.createTopic(topic);
-  while (!over) {
+  while (!isEnded) {
     await broker.publish(topic, JSON.stringify({ id: "1", total: 5 }));
     await sleep(100);
   }
@@ -72,8 +72,8 @@ async function runProgram(runtime: Runtime, { name, file, code }: Block): Promis
   const reads = topic !== undefined && !code.includes("startBroker(");
   const stopped = code.includes('"SIGTERM"') ? 'setTimeout(() => process.kill(process.pid, "SIGTERM"), 1_000);' : "";
   const program = join(folder, `${runtime}-${file}`);
-  const here = code.replaceAll(docsBroker, broker.urls[0] as string).replaceAll(docsPort, "listen(0)");
-  writeFileSync(program, `${reads ? endsWhenItPrints : ""}${here}\n${stopped}\n`);
+  const localCode = code.replaceAll(docsBroker, broker.urls[0] as string).replaceAll(docsPort, "listen(0)");
+  writeFileSync(program, `${reads ? exitOnPrint : ""}${localCode}\n${stopped}\n`);
   const running = runOn(runtime, [program], { timeoutMs: 30_000 });
   const acknowledged = !reads || (await feed(broker, topic, running));
   const finished = await running;
@@ -96,18 +96,18 @@ const anchorOf = (heading: string) =>
 
 function links(): void {
   const textOf = (page: string) => readFileSync(page, "utf8").replaceAll(/^```.*?^```$/gms, "");
-  const wrong = pages().flatMap((page) =>
+  const brokenLinks = pages().flatMap((page) =>
     [...textOf(page).matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g)].flatMap(([link, path = "", anchor]) => {
       const target = path === "" ? page : join(dirname(page), path);
-      const isThere =
+      const exists =
         existsSync(target) &&
         (anchor === undefined ||
           [...textOf(target).matchAll(/^#+ (.*)$/gm)].some(([, title = ""]) => anchorOf(title) === anchor));
-      return isThere ? [] : [`${page}: ${link}`];
+      return exists ? [] : [`${page}: ${link}`];
     }),
   );
-  if (wrong.length > 0) {
-    throw new Error(`broken links:\n${wrong.join("\n")}`);
+  if (brokenLinks.length > 0) {
+    throw new Error(`broken links:\n${brokenLinks.join("\n")}`);
   }
 }
 
@@ -123,16 +123,16 @@ async function commands(): Promise<void> {
         /(?:\bdanube|@danube-messaging\/client) (produce|consume|bench|broker|quickstart|(?:schema|topics|subscriptions|namespaces) \w+)\b([^#|\n]*)/g,
       ),
   ];
-  const wrong: string[] = [];
+  const mismatches: string[] = [];
   for (const [line, command = "", rest = ""] of lines) {
     const { code, output } = await run("node", ["dist/src/cli/main.js", ...command.split(" "), "--help"]);
     const options = rest.match(/(?<=\s)--?[a-z][\w-]*/g) ?? [];
     if (code !== 0 || options.some((option) => !new RegExp(`\\s${option}[\\s,]`).test(output))) {
-      wrong.push(line);
+      mismatches.push(line);
     }
   }
-  if (wrong.length > 0 || lines.length === 0) {
-    throw new Error(`unknown CLI commands or options:\n${wrong.join("\n")}`);
+  if (mismatches.length > 0 || lines.length === 0) {
+    throw new Error(`unknown CLI commands or options:\n${mismatches.join("\n")}`);
   }
 }
 
@@ -140,8 +140,8 @@ rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
 const blocks = pages().flatMap(blocksOf);
 const programs = blocks.filter(isProgram).flatMap((block) => {
-  const on: readonly Runtime[] = block.name.startsWith("README.md") ? runtimes : ["node"];
-  return on.map((runtime) => ({ runtime, block }));
+  const targetRuntimes: readonly Runtime[] = block.name.startsWith("README.md") ? runtimes : ["node"];
+  return targetRuntimes.map((runtime) => ({ runtime, block }));
 });
 
 test("the docs contain no broken links", links);

@@ -38,7 +38,7 @@ async function postAll(url: string | URL): Promise<number[]> {
 }
 
 /** Evaluates `status` for each body, with the exports of `file` as `route`. The process must exit by itself. */
-function calling(file: string, status: string): Recipe {
+function requestRecipe(file: string, status: string): Recipe {
   return async (brokerUrl) => {
     const contents = `import * as route from "./${file}";
       for (const body of ${JSON.stringify(bodies)}) {
@@ -92,12 +92,12 @@ async function worker(brokerUrl: string): Promise<number[]> {
 const lambdaContext = "{ getRemainingTimeInMillis: () => 15_000 }";
 
 const recipes: Record<string, Recipe> = {
-  "Next.js": calling("app/orders/route.ts", "(await route.POST(request)).status"),
-  SvelteKit: calling("src/routes/orders/+server.ts", "(await route.POST({ request })).status"),
+  "Next.js": requestRecipe("app/orders/route.ts", "(await route.POST(request)).status"),
+  SvelteKit: requestRecipe("src/routes/orders/+server.ts", "(await route.POST({ request })).status"),
   "Cloudflare Workers": worker,
   "Deno.serve": serving("deno", "main.ts"),
   Bun: serving("bun", "server.ts"),
-  "AWS Lambda": calling("index.mjs", `(await route.handler({ body }, ${lambdaContext})).statusCode`),
+  "AWS Lambda": requestRecipe("index.mjs", `(await route.handler({ body }, ${lambdaContext})).statusCode`),
 };
 
 copyRecipes();

@@ -3,8 +3,8 @@ import { type EmbeddedBroker, openReader } from "@danube-messaging/client/testin
 
 /** Counts the messages that have arrived on a topic since observation began. */
 export interface Arrivals {
-  /** Returns how many times `text` arrived. If `must` is true, waits for the first occurrence. */
-  count(text: string, must: boolean): Promise<number>;
+  /** Returns how many times `text` arrived. If `isRequired` is true, waits for the first occurrence. */
+  count(text: string, isRequired: boolean): Promise<number>;
   close(): void;
 }
 
@@ -35,19 +35,19 @@ export async function readArrivals(options: ConnectOptions, topic: string): Prom
     }
   }
 
-  async function drain(text: string, must: boolean): Promise<void> {
-    while (await take(must && !texts.includes(text) ? firstMs : laterMs)) {}
+  async function drain(text: string, isRequired: boolean): Promise<void> {
+    while (await take(isRequired && !texts.includes(text) ? firstMs : laterMs)) {}
   }
 
   return {
-    async count(text, must) {
-      await drain(text, must);
-      if (must && !texts.includes(text)) {
+    async count(text, isRequired) {
+      await drain(text, isRequired);
+      if (isRequired && !texts.includes(text)) {
         reader.close();
         reader = await openReader(options, topic);
-        await drain(text, must);
+        await drain(text, isRequired);
       }
-      return texts.filter((one) => one === text).length;
+      return texts.filter((candidate) => candidate === text).length;
     },
     close: () => reader.close(),
   };

@@ -3,7 +3,7 @@ import { type Attempt, type RowContext, type Rpc, registryRpcs } from "./row.ts"
 import type { Tamper } from "./wire.ts";
 
 /** Fixtures that exist before the call under test. */
-export interface Prepared {
+export interface CallFixture {
   topic: string;
   subject: string;
   schemaId: bigint;
@@ -12,7 +12,7 @@ export interface Prepared {
 }
 
 /** The client operation that triggers each RPC. Other RPCs that the operation makes are not under test. */
-export const calls: Record<Rpc, (danube: Danube, prepared: Prepared) => Promise<unknown>> = {
+export const calls: Record<Rpc, (danube: Danube, prepared: CallFixture) => Promise<unknown>> = {
   TopicLookup: (danube, { topic, createTimeoutMs }) =>
     danube.createProducer({ topic, name: "judged", createTimeoutMs }),
   TopicPartitions: (danube, { topic, createTimeoutMs }) =>
@@ -39,13 +39,13 @@ export const calls: Record<Rpc, (danube: Danube, prepared: Prepared) => Promise<
 
 function subscribing(
   danube: Danube,
-  { topic, createTimeoutMs }: Pick<Prepared, "topic" | "createTimeoutMs">,
+  { topic, createTimeoutMs }: Pick<CallFixture, "topic" | "createTimeoutMs">,
 ): Promise<Subscription<Uint8Array>> {
   return danube.subscribe({ topic, subscription: "judged", name: "judged", createTimeoutMs });
 }
 
 /** Makes the client call `rpc`, with its calls modified by `tampers`. */
-export async function calling(context: RowContext, rpc: Rpc, tampers: readonly Tamper[] = []): Promise<Attempt> {
+export async function prepareCall(context: RowContext, rpc: Rpc, tampers: readonly Tamper[] = []): Promise<Attempt> {
   if (rpc === "SendMessage") {
     return sending(context, tampers);
   }
@@ -71,12 +71,12 @@ export async function sending(context: RowContext, tampers: readonly Tamper[] = 
 
 /**
  * Makes the client acknowledge one message. By default, expects the Ack to have no effect, no error to be reported, and
- * the next consumer to receive the message again. With `arrives`, expects the Ack to succeed eventually.
+ * the next consumer to receive the message again. With `isDelivered`, expects the Ack to succeed eventually.
  */
 export async function acknowledging(
   context: RowContext,
   tampers: readonly Tamper[] = [],
-  arrives = false,
+  isDelivered = false,
 ): Promise<Attempt> {
   const topic = context.topic();
   const { send } = await context.other().createProducer({ topic, dispatch: "reliable" });
@@ -90,7 +90,7 @@ export async function acknowledging(
     await send("the next one");
     const next = await subscribing(context.other(), { topic });
     for await (const message of next.messages({ limit: 1 })) {
-      if (message.text() !== (arrives ? "the next one" : "the message")) {
+      if (message.text() !== (isDelivered ? "the next one" : "the message")) {
         throw new Error(`the next consumer received an unexpected message: ${message.text()}`);
       }
     }
@@ -102,20 +102,20 @@ export async function acknowledging(
  * Sends until the broker rejects a message, and returns that send. Changes made by operators and other clients take a
  * moment to reach the topic's owner.
  */
-export async function sendUntilRefused(
+export async function sendUntilRejected(
   context: RowContext,
   send: (text: string) => Promise<unknown>,
 ): Promise<{ text: string; result: Promise<unknown> }> {
   const endsAt = Date.now() + 10_000;
   for (let i = 0; ; i++) {
     const text = `message ${i}`;
-    const refused = context.wire.failed("SendMessage").then(() => true);
+    const rejected = context.wire.failed("SendMessage").then(() => true);
     const result = send(text);
     const accepted = result.then(
       () => false,
       () => true,
     );
-    if ((await Promise.race([refused, accepted])) || Date.now() > endsAt) {
+    if ((await Promise.race([rejected, accepted])) || Date.now() > endsAt) {
       return { text, result };
     }
   }
@@ -126,17 +126,17 @@ function pass(tampers: readonly Tamper[]): boolean {
   return tampers.length > 0 && tampers.every(({ times }) => times !== undefined);
 }
 
-async function prepare(context: RowContext, rpc: Rpc): Promise<Prepared> {
-  const prepared: Prepared = { topic: context.topic(), subject: context.subject(), schemaId: 0n };
+async function prepare(context: RowContext, rpc: Rpc): Promise<CallFixture> {
+  const prepared: CallFixture = { topic: context.topic(), subject: context.subject(), schemaId: 0n };
   const { topic, subject } = prepared;
-  const aboutTopic = /Topic.*(Schema|Policy)/.test(rpc);
-  if (aboutTopic || ["CreateProducer", "Subscribe", "ReceiveMessages"].includes(rpc)) {
+  const isTopicRpc = /Topic.*(Schema|Policy)/.test(rpc);
+  if (isTopicRpc || ["CreateProducer", "Subscribe", "ReceiveMessages"].includes(rpc)) {
     await context.other().createProducer({ topic, name: "other" });
   }
   if ((registryRpcs as readonly string[]).includes(rpc)) {
     prepared.schemaId = (await context.other().schemas.register(subject, { type: "string" })).schemaId;
   }
-  if (aboutTopic) {
+  if (isTopicRpc) {
     await context.other().schemas.configureTopic(topic, { subject, policy: "warn" });
   }
   return prepared;

@@ -1,8 +1,8 @@
 import { Code } from "@connectrpc/connect";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { embeddedArrivals } from "./arrivals.ts";
-import { calling } from "./calls.ts";
-import { runRow, type World } from "./fixture.ts";
+import { prepareCall } from "./calls.ts";
+import { type Fixture, runRow } from "./fixture.ts";
 import type { ErrorRow, Rpc, Setup } from "./row.ts";
 import type { Outcome } from "./verify.ts";
 
@@ -48,7 +48,7 @@ export function embeddedCases(row: ErrorRow): EmbeddedCase[] {
         name: `${rpc}, ${setup}`,
         run: async () => ({
           how: "by itself",
-          ...(await withBroker(setup, (world) => runRow(row, rpc, world, provoke))),
+          ...(await withBroker(setup, (fixture) => runRow(row, rpc, fixture, provoke))),
         }),
       }));
   });
@@ -66,35 +66,35 @@ export async function runEmbedded(row: ErrorRow): Promise<EmbeddedOutcome[]> {
 /** Injects the response permanently and, if the client should retry, also once and twice. */
 function injectedCases(row: ErrorRow, rpc: Rpc): EmbeddedCase[] {
   // Faults cannot end a stream without a status. CANCELED substitutes for that, but behaves differently if it persists.
-  const once = row.error === undefined || row.status === Code.Canceled;
-  const counts = once ? [1] : row.recovery === "none" ? [forGood] : [forGood, 1, 2];
-  const message = row.words.replaceAll("…", "something");
+  const failsOnce = row.error === undefined || row.status === Code.Canceled;
+  const counts = failsOnce ? [1] : row.recovery === "none" ? [unlimitedTimes] : [unlimitedTimes, 1, 2];
+  const message = row.message.replaceAll("…", "something");
   const code = row.status === 0 ? Code.Unknown : row.status;
   return counts.map((times) => ({
-    name: `${rpc}, injected ${times === forGood ? "permanently" : `${times} time(s)`}`,
+    name: `${rpc}, injected ${times === unlimitedTimes ? "permanently" : `${times} time(s)`}`,
     run: () =>
-      withBroker("standalone", async (world, broker) => {
+      withBroker("standalone", async (fixture, broker) => {
         const inject = () => void broker.fault({ rpc, code, message, times });
         return {
           how: "on demand",
-          ...(await runRow(row, rpc, { ...world, passes: times !== forGood }, calling, inject)),
+          ...(await runRow(row, rpc, { ...fixture, passes: times !== unlimitedTimes }, prepareCall, inject)),
         };
       }),
   }));
 }
 
-const forGood = 1_000_000;
+const unlimitedTimes = 1_000_000;
 
-async function withBroker<T>(setup: Setup, work: (world: World, broker: EmbeddedBroker) => Promise<T>): Promise<T> {
+async function withBroker<T>(setup: Setup, fn: (fixture: Fixture, broker: EmbeddedBroker) => Promise<T>): Promise<T> {
   await using broker = await startBroker(options[setup] ?? {});
   const tokens = { all: "everything", nothing: "nothing" };
-  const world: World = {
+  const fixture: Fixture = {
     urls: broker.urls,
     broker: "embedded",
     setup,
     options: setup === "secure" ? { token: tokens.all } : {},
     tokens,
-    kept: { topic: "", subject: "" },
+    persistent: { topic: "", subject: "" },
     admin: {
       unload: (topic) => broker.unloadTopic(topic),
       remove: (topic) =>
@@ -102,5 +102,5 @@ async function withBroker<T>(setup: Setup, work: (world: World, broker: Embedded
     },
     read: async (topic) => embeddedArrivals(broker, topic),
   };
-  return await work(world, broker);
+  return await fn(fixture, broker);
 }

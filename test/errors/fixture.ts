@@ -2,18 +2,18 @@ import process from "node:process";
 import { type ConnectOptions, connect, type Danube } from "@danube-messaging/client";
 import type { Arrivals } from "./arrivals.ts";
 import type { Admin, Attempt, ErrorRow, RowContext, Rpc, Setup } from "./row.ts";
-import { judged, type Outcome } from "./verify.ts";
+import { evaluateAttempt, type Outcome } from "./verify.ts";
 import { tapWire } from "./wire.ts";
 
 /** Brokers to run rows against. */
-export interface World {
+export interface Fixture {
   urls: readonly string[];
   broker: "embedded" | "real";
   setup: Setup;
   /** Options for every client: certificates, and a token with all permissions. */
   options: Partial<ConnectOptions>;
   tokens: RowContext["tokens"];
-  kept: RowContext["kept"];
+  persistent: RowContext["persistent"];
   admin: Admin;
   read(topic: string, options: ConnectOptions): Promise<Arrivals>;
   /** Whether the failure is temporary, so that the call must succeed. */
@@ -23,7 +23,7 @@ export interface World {
 /** The attempt timeout, and the overall timeout of calls that retry until their deadline. */
 const callMs = 4_000;
 /** A timeout long enough for a busy machine, for calls that settle on their own. */
-const patientMs = 20_000;
+const longTimeoutMs = 20_000;
 
 /** The transport selected by DANUBE_TEST_TRANSPORT, or `undefined` for the default. */
 const transport = (["node", "socket"] as const).find((name) => name === process.env["DANUBE_TEST_TRANSPORT"]);
@@ -38,24 +38,24 @@ const backoff = { initialMs: 10, maxMs: 250 };
 export async function runRow(
   row: ErrorRow,
   rpc: Rpc,
-  world: World,
+  fixture: Fixture,
   provoke: (context: RowContext, rpc: Rpc) => Promise<Attempt>,
   armed: () => void = () => {},
 ): Promise<Outcome> {
   const clients: Danube[] = [];
   const readers: Arrivals[] = [];
   const wire = tapWire();
-  const limitMs = row.recovery === "time" && row.error && !world.passes ? callMs : patientMs;
+  const limitMs = row.recovery === "time" && row.error && !fixture.passes ? callMs : longTimeoutMs;
   const id = randomId();
-  const options: ConnectOptions = { brokers: world.urls, transport, onEvent: () => {}, backoff, ...world.options };
+  const options: ConnectOptions = { brokers: fixture.urls, transport, onEvent: () => {}, backoff, ...fixture.options };
   const keep = (danube: Danube): Danube => {
     clients.push(danube);
     return danube;
   };
   const context: RowContext = {
-    ...world,
+    ...fixture,
     wire,
-    connect: (tampers = [], more = {}) =>
+    connect: (tampers = [], overrides = {}) =>
       keep(
         connect({
           ...options,
@@ -63,14 +63,14 @@ export async function runRow(
           createTimeoutMs: limitMs,
           attemptTimeoutMs: callMs,
           interceptors: [...(options.interceptors ?? []), wire.interceptor(tampers)],
-          ...more,
+          ...overrides,
         }),
       ),
     other: () => keep(connect(options)),
     topic: (label = "t") => `/default/${id}-${label}`,
     subject: (label = "s") => `${id}-${label}`,
     async read(topic) {
-      const arrivals = await world.read(topic, options);
+      const arrivals = await fixture.read(topic, options);
       readers.push(arrivals);
       return arrivals;
     },
@@ -78,10 +78,10 @@ export async function runRow(
   };
   try {
     const provoked = await provoke(context, rpc);
-    const attempt = { ...provoked, passes: provoked.passes || world.passes === true };
-    return await judged(row, rpc, wire, attempt, limitMs, (words) => {
-      const { topic } = world.kept;
-      return anonymous(topic === "" ? words : words.replaceAll(topic, "…"), id);
+    const attempt = { ...provoked, passes: provoked.passes || fixture.passes === true };
+    return await evaluateAttempt(row, rpc, wire, attempt, limitMs, (message) => {
+      const { topic } = fixture.persistent;
+      return anonymous(topic === "" ? message : message.replaceAll(topic, "…"), id);
     });
   } finally {
     for (const reader of readers) {
@@ -96,8 +96,8 @@ function randomId(): string {
 }
 
 /** Replaces run-specific names, IDs and URLs with `…`. */
-function anonymous(words: string, id: string): string {
-  return words
+function anonymous(message: string, id: string): string {
+  return message
     .replaceAll(new RegExp(`(/default/)?${id}-[\\w-]*`, "g"), "…")
     .replace(/\b\d{10,}\b/g, "…")
     .replace(/https?:\/\/[\w.-]+:\d+/g, "…")

@@ -2,9 +2,9 @@ import { exec } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
 import type { Interceptor } from "@connectrpc/connect";
-import { listedIn } from "../../src/cluster/routing/brokers-option.ts";
+import { splitAddresses } from "../../src/cluster/routing/brokers-option.ts";
 import { readArrivals } from "./arrivals.ts";
-import type { World } from "./fixture.ts";
+import type { Fixture } from "./fixture.ts";
 import type { Setup } from "./row.ts";
 import { brokerHeader } from "./rows/any.ts";
 
@@ -16,8 +16,8 @@ const asBroker: Interceptor = (next) => (request) => {
 };
 
 /** Describes already running brokers, as configured by environment variables. */
-export async function realWorld(setup: Setup, env: Record<string, string | undefined>): Promise<World> {
-  const urls = listedIn(env["DANUBE_TEST_URL"] ?? "");
+export async function createRealFixture(setup: Setup, env: Record<string, string | undefined>): Promise<Fixture> {
+  const urls = splitAddresses(env["DANUBE_TEST_URL"] ?? "");
   if (urls.length === 0) {
     throw new Error("DANUBE_TEST_URL must be set to the broker URLs");
   }
@@ -53,7 +53,7 @@ export async function realWorld(setup: Setup, env: Record<string, string | undef
       ...(setup === "no-jwt" && { interceptors: [asBroker] }),
     },
     tokens,
-    kept: { topic: env["DANUBE_TEST_TOPIC"] ?? "", subject: env["DANUBE_TEST_SUBJECT"] ?? "" },
+    persistent: { topic: env["DANUBE_TEST_TOPIC"] ?? "", subject: env["DANUBE_TEST_SUBJECT"] ?? "" },
     admin: {
       unload: async (topic) => void (await admin(`topics unload ${topic}`)),
       remove: async (topic) => void (await admin(`topics delete ${topic}`)),

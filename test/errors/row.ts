@@ -60,7 +60,7 @@ export interface ErrorRow {
   /** The gRPC status: 0 for a successful response, or 1 (set by the client's runtime) if no status was received. */
   status: Code | 0;
   /** The broker's status message. `…` stands for names and numbers. */
-  words: string;
+  message: string;
   /**
    * The error that the caller receives if the response persists; omitted if the call succeeds. `outcome` applies to
    * SendMessage. A rejected Ack is not reported; the message is redelivered.
@@ -72,7 +72,7 @@ export interface ErrorRow {
   /** Triggers the response through the client's API, in some cases by modifying requests in flight. */
   provoke?: Provoke;
   /** Why the response was not reproduced on a real broker. Required for rows without `provoke`. */
-  unreal?: string;
+  embeddedOnlyReason?: string;
   /** Why the embedded broker returns the response only through fault injection. */
   onDemand?: string;
 }
@@ -108,7 +108,7 @@ export interface RowContext {
   /** A token with all permissions, and one with none. */
   readonly tokens: { all: string; nothing: string };
   /** A topic and a subject that were created before the setup's failure began. */
-  readonly kept: { topic: string; subject: string };
+  readonly persistent: { topic: string; subject: string };
   /** Operator actions. */
   readonly admin: Admin;
   /** Signals that the call under test is about to start. Fault injection begins at this point. */

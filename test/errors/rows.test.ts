@@ -8,8 +8,8 @@ import { errorRows } from "./rows.ts";
 test("every row of the error table is complete and has a unique ID", () => {
   expect(new Set(errorRows.map(({ id }) => id)).size).toBe(errorRows.length);
   for (const row of errorRows) {
-    const { id, provoke, unreal, onDemand } = row;
-    expect({ id, told: [unreal !== undefined, onDemand !== undefined || provoke !== undefined] }).toEqual({
+    const { id, provoke, embeddedOnlyReason, onDemand } = row;
+    expect({ id, told: [embeddedOnlyReason !== undefined, onDemand !== undefined || provoke !== undefined] }).toEqual({
       id,
       told: [provoke === undefined, true],
     });

@@ -2,7 +2,7 @@ import type { ErrorRow } from "./row.ts";
 import { ackRows } from "./rows/ack.ts";
 import { anyRows } from "./rows/any.ts";
 import { createRows } from "./rows/create.ts";
-import { createLuckRows } from "./rows/create-races.ts";
+import { createRaceRows } from "./rows/create-races.ts";
 import { lookupRows } from "./rows/lookup.ts";
 import { receiveRows } from "./rows/receive.ts";
 import { registerRows } from "./rows/register.ts";
@@ -17,7 +17,7 @@ export const errorRows: readonly ErrorRow[] = [
   ...anyRows,
   ...lookupRows,
   ...createRows,
-  ...createLuckRows,
+  ...createRaceRows,
   ...sendRows,
   ...sendSchemaRows,
   ...subscribeRows,

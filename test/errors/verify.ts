@@ -19,22 +19,22 @@ const maxFinding = { none: 20, few: 20, time: 90 } as const;
 /** How far a call may exceed its timeout. */
 const slackMs = 2_000;
 
-function matches(template: string, words: string): boolean {
+function matches(template: string, message: string): boolean {
   const pattern = template
     .split("…")
     .map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"))
     .join("[\\s\\S]*");
-  return new RegExp(`^${pattern}$`).test(words);
+  return new RegExp(`^${pattern}$`).test(message);
 }
 
 /** Waits for the call to settle and compares the result with the row. */
-export async function judged(
+export async function evaluateAttempt(
   row: ErrorRow,
   rpc: Rpc,
   wire: Wire,
   attempt: Attempt,
   limitMs: number,
-  anonymous: (words: string) => string,
+  anonymous: (message: string) => string,
 ): Promise<Outcome> {
   const stop = startStopwatch();
   const error = await attempt.result.then(
@@ -43,27 +43,27 @@ export async function judged(
   );
   const tookMs = stop();
   const arrived = attempt.sent && (await attempt.sent.arrivals.count(attempt.sent.text, error === undefined));
-  const seen = wire.calls(rpc).filter(({ status, words }) => status === row.status && matches(row.words, words));
+  const seen = wire.calls(rpc).filter(({ status, message }) => status === row.status && matches(row.message, message));
   const failed = wire.calls(rpc).filter(({ status }) => status !== 0).length;
   const finding = wire.calls().filter((call) => call.rpc !== "SendMessage" && call.rpc !== rpc).length;
   const { calls = 1 } = attempt;
-  const complaints = [
+  const problems = [
     seen.length === 0 ? `expected response not seen; received ${summary(wire, rpc, anonymous)}` : undefined,
-    resultComplaint(row, rpc, attempt, error),
-    arrived === undefined ? undefined : arrivalComplaint(row, error, arrived),
+    findResultProblem(row, rpc, attempt, error),
+    arrived === undefined ? undefined : findArrivalProblem(row, error, arrived),
     tookMs > limitMs + slackMs ? `the call took ${tookMs} ms` : undefined,
     failed > maxFailed[row.recovery] * calls || finding > maxFinding[row.recovery] * calls
       ? `too many calls: ${failed} failed calls and ${finding} lookups or other calls`
       : undefined,
-  ].filter((complaint) => complaint !== undefined);
+  ].filter((problem) => problem !== undefined);
   return {
-    words: anonymous(seen[0]?.words ?? wire.calls(rpc).find(({ status }) => status !== 0)?.words ?? ""),
+    words: anonymous(seen[0]?.message ?? wire.calls(rpc).find(({ status }) => status !== 0)?.message ?? ""),
     result: describe(error, arrived),
-    ...(complaints.length > 0 && { differs: complaints.join("; ") }),
+    ...(problems.length > 0 && { differs: problems.join("; ") }),
   };
 }
 
-function resultComplaint(row: ErrorRow, rpc: Rpc, { passes }: Attempt, error: unknown): string | undefined {
+function findResultProblem(row: ErrorRow, rpc: Rpc, { passes }: Attempt, error: unknown): string | undefined {
   if (row.error === undefined || passes) {
     return error === undefined ? undefined : `expected success, received ${describe(error)}`;
   }
@@ -74,23 +74,25 @@ function resultComplaint(row: ErrorRow, rpc: Rpc, { passes }: Attempt, error: un
   // Only send errors have an outcome.
   const outcome = error.outcome === undefined && rpc !== "SendMessage" ? undefined : row.error.outcome;
   const cause = error.cause instanceof DanubeError ? error.cause : undefined;
-  const inTime = row.recovery !== "time" || error.code !== "TIMEOUT";
-  const known = inTime ? error.code : cause?.code;
+  const isWithinDeadline = row.recovery !== "time" || error.code !== "TIMEOUT";
+  const actualCode = isWithinDeadline ? error.code : cause?.code;
   // The timeout may expire while a retry is in flight.
-  const sameOutcome = error.outcome === outcome || (!inTime && error.outcome === "unknown");
-  if (known !== code || !sameOutcome || error.retryable !== (row.recovery !== "none")) {
-    const wanted = [code, outcome, row.recovery === "none" ? "not retryable" : "retryable"].filter(Boolean).join(", ");
-    return `expected ${wanted}; received ${describe(error)}`;
+  const sameOutcome = error.outcome === outcome || (!isWithinDeadline && error.outcome === "unknown");
+  if (actualCode !== code || !sameOutcome || error.retryable !== (row.recovery !== "none")) {
+    const expected = [code, outcome, row.recovery === "none" ? "not retryable" : "retryable"]
+      .filter(Boolean)
+      .join(", ");
+    return `expected ${expected}; received ${describe(error)}`;
   }
   return undefined;
 }
 
 /** An acknowledged message must arrive exactly once, and a rejected one never, unless an outcome was unknown. */
-function arrivalComplaint({ error }: ErrorRow, rejection: unknown, arrived: number): string | undefined {
+function findArrivalProblem({ error }: ErrorRow, rejection: unknown, arrived: number): string | undefined {
   const unknown = [error?.outcome, (rejection as Partial<DanubeError> | undefined)?.outcome].includes("unknown");
-  const least = rejection === undefined ? 1 : 0;
-  const most = unknown ? Number.POSITIVE_INFINITY : least;
-  return arrived >= least && arrived <= most ? undefined : `the message arrived ${arrived} times`;
+  const minCopies = rejection === undefined ? 1 : 0;
+  const maxCopies = unknown ? Number.POSITIVE_INFINITY : minCopies;
+  return arrived >= minCopies && arrived <= maxCopies ? undefined : `the message arrived ${arrived} times`;
 }
 
 function describe(error: unknown, arrived?: number): string {
@@ -104,7 +106,7 @@ function describe(error: unknown, arrived?: number): string {
   return `${error.code}${cause}${error.outcome === undefined ? "" : `, ${error.outcome}`}${error.retryable ? ", retryable" : ""}`;
 }
 
-function summary(wire: Wire, rpc: Rpc, anonymous: (words: string) => string): string {
-  const texts = wire.calls(rpc).map(({ status, words }) => `${statusName(status)} ${anonymous(words)}`.trim());
+function summary(wire: Wire, rpc: Rpc, anonymous: (message: string) => string): string {
+  const texts = wire.calls(rpc).map(({ status, message }) => `${statusName(status)} ${anonymous(message)}`.trim());
   return [...new Set(texts)].slice(0, 5).join(" | ") || "none";
 }

@@ -7,7 +7,7 @@ interface WireCall {
   rpc: string;
   /** 0 for OK. */
   status: Code | 0;
-  words: string;
+  message: string;
 }
 
 /** A client's calls, as recorded by an interceptor. */
@@ -26,7 +26,7 @@ export interface Tamper {
   /** Number of calls to modify. Default: all. */
   times?: number;
   request?: (message: object, header: Headers) => void;
-  answer?: (message: object) => void;
+  onResponse?: (message: object) => void;
   /** Calls this method of the same service instead. */
   method?: string;
 }
@@ -37,8 +37,8 @@ export function changed<T extends object>(rpc: Rpc, request: (message: T, header
 }
 
 /** Creates a {@link Tamper} that modifies responses of type `T`. */
-export function answered<T extends object>(rpc: Rpc, answer: (message: T) => void): Tamper {
-  return { rpc, answer: answer as (message: object) => void };
+export function tamperResponse<T extends object>(rpc: Rpc, onResponse: (message: T) => void): Tamper {
+  return { rpc, onResponse: onResponse as (message: object) => void };
 }
 
 export function once(tamper: Tamper): Tamper {
@@ -53,7 +53,7 @@ export function tapWire(): WireTap {
   const calls: WireCall[] = [];
   const listeners = new Set<(call: WireCall) => void>();
 
-  function note(call: WireCall): void {
+  function record(call: WireCall): void {
     calls.push(call);
     for (const listener of [...listeners]) {
       listener(call);
@@ -73,11 +73,11 @@ export function tapWire(): WireTap {
         listeners.add(listener);
       }),
     interceptor(tampers) {
-      const left = new Map(tampers.map((tamper) => [tamper, tamper.times ?? Number.POSITIVE_INFINITY]));
+      const remaining = new Map(tampers.map((tamper) => [tamper, tamper.times ?? Number.POSITIVE_INFINITY]));
       const take = (rpc: string): Tamper | undefined => {
-        const tamper = tampers.find((one) => one.rpc === rpc && (left.get(one) ?? 0) > 0);
+        const tamper = tampers.find((candidate) => candidate.rpc === rpc && (remaining.get(candidate) ?? 0) > 0);
         if (tamper) {
-          left.set(tamper, (left.get(tamper) ?? 0) - 1);
+          remaining.set(tamper, (remaining.get(tamper) ?? 0) - 1);
         }
         return tamper;
       };
@@ -85,7 +85,7 @@ export function tapWire(): WireTap {
         const rpc = request.method.name;
         const fail = (reason: unknown) => {
           const error = ConnectError.from(reason);
-          note({ rpc, status: error.code, words: error.rawMessage });
+          record({ rpc, status: error.code, message: error.rawMessage });
         };
         const tamper = take(rpc);
         // A server-streaming call also has one request. Read it now, because headers are sent before the body is read.
@@ -98,11 +98,11 @@ export function tapWire(): WireTap {
           const response = await next(
             request.stream ? { ...request, url, message: createAsyncIterable(messages) } : { ...request, url },
           );
-          note({ rpc, status: 0, words: "" });
+          record({ rpc, status: 0, message: "" });
           if (response.stream) {
-            return { ...response, message: watched(response.message, request.signal, fail) };
+            return { ...response, message: observeStream(response.message, request.signal, fail) };
           }
-          tamper?.answer?.(response.message);
+          tamper?.onResponse?.(response.message);
           return response;
         } catch (reason) {
           fail(reason);
@@ -122,7 +122,7 @@ async function all<T>(messages: AsyncIterable<T>): Promise<T[]> {
 }
 
 /** Passes `messages` through, and calls `onFailure` if the stream fails without being aborted by the client. */
-async function* watched<T>(
+async function* observeStream<T>(
   messages: AsyncIterable<T>,
   signal: AbortSignal,
   onFailure: (reason: unknown) => void,

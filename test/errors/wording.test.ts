@@ -2,7 +2,7 @@ import { Code } from "@connectrpc/connect";
 import { connect, type Danube, DanubeError, type Producer } from "@danube-messaging/client";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { describe, expect, test } from "vitest";
-import { calls, type Prepared } from "./calls.ts";
+import { type CallFixture, calls } from "./calls.ts";
 import { allRpcs, type Rpc, registryRpcs } from "./row.ts";
 import { errorRows } from "./rows.ts";
 import { startStopwatch } from "./stopwatch.ts";
@@ -15,17 +15,17 @@ const callMs = 300;
 /** Tolerance for a busy machine. */
 const lateMs = 3_000;
 /** Timeout for calls that are not under test. */
-const patientMs = 20_000;
+const longTimeoutMs = 20_000;
 /** With a backoff that starts at 50 ms, `callMs` allows five attempts, each with its own lookup. */
 const maxCalls = 24;
 /** These messages are sent in order and share the same deadline. */
 const messages = ["first", "second", "third"];
 
-const texts = [...new Set(errorRows.map(({ words }) => filled(words)))];
+const texts = [...new Set(errorRows.map(({ message }) => filled(message)))];
 /** Returns the real broker messages for this RPC and code, or all known messages if there are none. */
 function textsOf(rpc: Rpc, code: Code): string[] {
-  const own = errorRows.filter(({ rpcs, status }) => rpcs.includes(rpc) && status === code);
-  return own.length > 0 ? own.map(({ words }) => filled(words)) : texts;
+  const matchingRows = errorRows.filter(({ rpcs, status }) => rpcs.includes(rpc) && status === code);
+  return matchingRows.length > 0 ? matchingRows.map(({ message }) => filled(message)) : texts;
 }
 
 const codes = Object.values(Code).filter((code): code is Code => typeof code === "number");
@@ -36,17 +36,17 @@ function isRegistry(rpc: Rpc): boolean {
   return (registryRpcs as readonly string[]).includes(rpc);
 }
 
-const forGood = 1_000_000;
+const unlimitedTimes = 1_000_000;
 
 /** Picks deterministic messages for an RPC and code, to be returned either permanently or once. */
-function saying(rpc: Rpc, code: Code): { text: string; times: number }[] {
+function errorVariants(rpc: Rpc, code: Code): { text: string; times: number }[] {
   const random = randomFrom(allRpcs.indexOf(rpc) * 100 + code);
   const pick = <T>(list: readonly T[]) => list[Math.floor(random() * list.length)] as T;
   return [
-    { text: pick(spellings(pick(textsOf(rpc, code)))), times: forGood },
-    { text: pick(rewordings(pick(textsOf(rpc, code)))), times: forGood },
-    { text: pick(rewordings(pick(texts))), times: forGood },
-    { text: pick([spellings, rewordings].flatMap((say) => say(pick(textsOf(rpc, code))))), times: 1 },
+    { text: pick(spellings(pick(textsOf(rpc, code)))), times: unlimitedTimes },
+    { text: pick(rewordings(pick(textsOf(rpc, code)))), times: unlimitedTimes },
+    { text: pick(rewordings(pick(texts))), times: unlimitedTimes },
+    { text: pick([spellings, rewordings].flatMap((vary) => vary(pick(textsOf(rpc, code))))), times: 1 },
   ];
 }
 
@@ -54,7 +54,7 @@ describe.concurrent.each(tested)("%s with reworded broker errors", (rpc) => {
   test.each(codes.map((code) => ({ code, name: Code[code] })))(
     "a pending call settles within its timeout when the broker returns status $name",
     async ({ code }) => {
-      for (const { text, times } of saying(rpc, code)) {
+      for (const { text, times } of errorVariants(rpc, code)) {
         await using broker = await startBroker();
         await using danube = connect({
           brokers: broker.urls,
@@ -62,41 +62,53 @@ describe.concurrent.each(tested)("%s with reworded broker errors", (rpc) => {
           createTimeoutMs: callMs,
           onEvent: () => {},
         });
-        const told = { rpc, code, text, times };
-        const tryIt = rpc === "SendMessage" ? sendAll : callOnce;
-        expect({ ...told, complaint: await tryIt(broker, danube, told) }).toEqual({ ...told, complaint: undefined });
+        const injected = { rpc, code, text, times };
+        const attempt = rpc === "SendMessage" ? sendAll : callOnce;
+        expect({ ...injected, complaint: await attempt(broker, danube, injected) }).toEqual({
+          ...injected,
+          complaint: undefined,
+        });
       }
     },
   );
 });
 
-interface Told {
+interface InjectedError {
   rpc: Rpc;
   code: Code;
   text: string;
   times: number;
 }
 
-async function sendAll(broker: EmbeddedBroker, danube: Danube, told: Told): Promise<string | undefined> {
+async function sendAll(broker: EmbeddedBroker, danube: Danube, injected: InjectedError): Promise<string | undefined> {
   const topic = "/default/words";
-  const producer: Producer = await danube.createProducer({ topic, dispatch: "reliable", createTimeoutMs: patientMs });
+  const producer: Producer = await danube.createProducer({
+    topic,
+    dispatch: "reliable",
+    createTimeoutMs: longTimeoutMs,
+  });
   const before = callsOf(broker);
-  const end = broker.fault({ rpc: told.rpc, code: told.code, message: told.text, times: told.times });
+  const end = broker.fault({ rpc: injected.rpc, code: injected.code, message: injected.text, times: injected.times });
   const stop = startStopwatch();
   const results = await Promise.allSettled(messages.map((text) => producer.send(text)));
   const tookMs = stop();
-  const made = callsOf(broker) - before;
+  const callCount = callsOf(broker) - before;
   end();
-  const there = broker.messages(topic).map(({ text }) => text);
-  await later(() => producer.send("after", { timeoutMs: patientMs }));
+  const storedTexts = broker.messages(topic).map(({ text }) => text);
+  await retryUntilSuccess(() => producer.send("after", { timeoutMs: longTimeoutMs }));
   return (
-    complaint(tookMs, made) ?? results.map((result, i) => fate(result, messages[i] as string, there)).find(Boolean)
+    findProblem(tookMs, callCount) ??
+    results.map((result, i) => describeOutcome(result, messages[i] as string, storedTexts)).find(Boolean)
   );
 }
 
 /** An acknowledged message must be stored once. A rejected one must not be stored, unless its outcome is unknown. */
-function fate(result: PromiseSettledResult<unknown>, text: string, there: string[]): string | undefined {
-  const count = there.filter((one) => one === text).length;
+function describeOutcome(
+  result: PromiseSettledResult<unknown>,
+  text: string,
+  storedTexts: string[],
+): string | undefined {
+  const count = storedTexts.filter((candidate) => candidate === text).length;
   if (result.status === "fulfilled") {
     return count === 1 ? undefined : `${text} was acknowledged but stored ${count} times`;
   }
@@ -107,32 +119,34 @@ function fate(result: PromiseSettledResult<unknown>, text: string, there: string
   return count === 0 || error.outcome === "unknown" ? undefined : `${text} was stored despite outcome ${error.outcome}`;
 }
 
-async function callOnce(broker: EmbeddedBroker, danube: Danube, told: Told): Promise<string | undefined> {
-  const prepared: Prepared = { topic: "/default/words", subject: "words", schemaId: 0n };
+async function callOnce(broker: EmbeddedBroker, danube: Danube, injected: InjectedError): Promise<string | undefined> {
+  const prepared: CallFixture = { topic: "/default/words", subject: "words", schemaId: 0n };
   const { topic, subject } = prepared;
   await using other = connect({ brokers: broker.urls });
   await other.createProducer({ topic, name: "other" });
   prepared.schemaId = (await other.schemas.register(subject, { type: "string" })).schemaId;
   await other.schemas.configureTopic(topic, { subject, policy: "warn" });
   const before = callsOf(broker);
-  const end = broker.fault({ rpc: told.rpc, code: told.code, message: told.text, times: told.times });
+  const end = broker.fault({ rpc: injected.rpc, code: injected.code, message: injected.text, times: injected.times });
   const stop = startStopwatch();
-  const error = await calls[told.rpc](danube, prepared).then(
+  const error = await calls[injected.rpc](danube, prepared).then(
     () => undefined,
     (reason: unknown) => reason,
   );
   const tookMs = stop();
-  const made = callsOf(broker) - before;
+  const callCount = callsOf(broker) - before;
   end();
-  await later(() => calls[told.rpc](danube, { ...prepared, createTimeoutMs: patientMs }));
-  return complaint(tookMs, made) ?? (error === undefined || error instanceof DanubeError ? undefined : String(error));
+  await retryUntilSuccess(() => calls[injected.rpc](danube, { ...prepared, createTimeoutMs: longTimeoutMs }));
+  return (
+    findProblem(tookMs, callCount) ?? (error === undefined || error instanceof DanubeError ? undefined : String(error))
+  );
 }
 
 /** Verifies that the client still works. Retries, because an attempt may time out on a busy machine. */
-async function later(work: () => Promise<unknown>): Promise<void> {
-  for (const endsAt = Date.now() + patientMs; ; ) {
+async function retryUntilSuccess(fn: () => Promise<unknown>): Promise<void> {
+  for (const endsAt = Date.now() + longTimeoutMs; ; ) {
     try {
-      await work();
+      await fn();
       return;
     } catch (error) {
       if (Date.now() > endsAt) {
@@ -146,9 +160,9 @@ function callsOf(broker: EmbeddedBroker): number {
   return allRpcs.reduce((sum, rpc) => sum + broker.calls(rpc), 0);
 }
 
-function complaint(tookMs: number, made: number): string | undefined {
+function findProblem(tookMs: number, callCount: number): string | undefined {
   if (tookMs > callMs + lateMs) {
     return `the call took ${tookMs} ms`;
   }
-  return made > maxCalls ? `too many calls: ${made}` : undefined;
+  return callCount > maxCalls ? `too many calls: ${callCount}` : undefined;
 }

@@ -1,31 +1,31 @@
 // Variations of broker error messages that future versions might return.
 
 /** Returns variations in case and surrounding text, which the error table must still recognize. */
-export function spellings(words: string): string[] {
+export function spellings(message: string): string[] {
   return [
-    words,
-    words.toUpperCase(),
-    words.toLowerCase(),
-    `broker 10.0.0.1: ${words}`,
-    `${words} (request 17, see the log)`,
+    message,
+    message.toUpperCase(),
+    message.toLowerCase(),
+    `broker 10.0.0.1: ${message}`,
+    `${message} (request 17, see the log)`,
   ];
 }
 
 /** Returns garbled variations. The error table may misclassify these, but the call must still settle. */
-export function rewordings(words: string): string[] {
-  const all = words.split(/\s+/);
+export function rewordings(message: string): string[] {
+  const all = message.split(/\s+/);
   return [
     [...all].reverse().join(" "),
     all.filter((_, i) => i % 2 === 0).join(" "),
-    words.replaceAll(/[aeiou]/gi, "e"),
-    words.slice(Math.ceil(words.length / 2)),
+    message.replaceAll(/[aeiou]/gi, "e"),
+    message.slice(Math.ceil(message.length / 2)),
     "",
   ];
 }
 
 /** Replaces each `…` placeholder with a sample value. */
-export function filled(words: string): string {
-  return words.replaceAll("…", "something");
+export function filled(message: string): string {
+  return message.replaceAll("…", "something");
 }
 
 /** Returns a seeded generator of numbers in [0, 1). */

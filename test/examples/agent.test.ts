@@ -3,7 +3,7 @@ import { startBroker } from "@danube-messaging/client/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { startProgram } from "./project.ts";
 
-const soon = { timeout: 30_000, interval: 5 };
+const pollOptions = { timeout: 30_000, interval: 5 };
 
 async function serve(generation: "0.15" | "0.17" | "0.19", stepMs: number) {
   const broker = await startBroker({ generation });
@@ -14,21 +14,21 @@ async function serve(generation: "0.15" | "0.17" | "0.19", stepMs: number) {
   await server.prints("open ");
   const [, url] = /open (\S+)/.exec(server.output) ?? [];
   const id = await (await fetch(`${url}/jobs`, { method: "POST", body: "why" })).text();
-  async function shown() {
+  async function readFirstEvent() {
     for await (const chunk of (await fetch(`${url}/events`)).body ?? []) {
       return JSON.parse(new TextDecoder().decode(chunk).split("data: ")[1] as string);
     }
   }
-  return { broker, start, url, id, shown };
+  return { broker, start, url, id, readFirstEvent };
 }
 
 test.each(["0.15", "0.17", "0.19"] as const)(
   "completes a job on Danube %s even if workers are killed",
   async (generation) => {
-    const { broker, start, id, shown } = await serve(generation, 100);
+    const { broker, start, id, readFirstEvent } = await serve(generation, 100);
     const moments = ["step", "ReportProgress", "SendMessage", "Ack"] as const;
-    let begun = 0;
-    for (const rpc of moments.filter((one) => one !== "ReportProgress" || generation !== "0.15")) {
+    let startCount = 0;
+    for (const rpc of moments.filter((moment) => moment !== "ReportProgress" || generation !== "0.15")) {
       const worker = start("worker");
       if (rpc !== "Ack") {
         await worker.prints(id);
@@ -40,33 +40,33 @@ test.each(["0.15", "0.17", "0.19"] as const)(
         const before = broker.calls(rpc);
         const end = broker.fault({ rpc, delayMs: 1_000, code: 14, times: 1_000 });
         await (rpc === "Ack"
-          ? expect.poll(() => broker.messages("/default/agent-progress").at(-1)?.text, soon).toContain("answer")
-          : expect.poll(() => broker.calls(rpc), soon).toBeGreaterThan(before));
+          ? expect.poll(() => broker.messages("/default/agent-progress").at(-1)?.text, pollOptions).toContain("answer")
+          : expect.poll(() => broker.calls(rpc), pollOptions).toBeGreaterThan(before));
         await worker.kill();
         end();
       }
       await worker.kill();
-      begun += worker.output.split(id).length - 1;
+      startCount += worker.output.split(id).length - 1;
     }
     const last = start("worker");
     await broker.acknowledged("/default/agent-jobs", "workers", 30_000);
     const notes = ["plan", "search", "read", "compare", "draft", "check", "revise", "answer"].map(
       (step) => `${step}: why`,
     );
-    await expect.poll(shown, soon).toMatchObject({ id, notes });
+    await expect.poll(readFirstEvent, pollOptions).toMatchObject({ id, notes });
     if (generation !== "0.15") {
-      expect(begun).toBeLessThanOrEqual(notes.length + 3);
+      expect(startCount).toBeLessThanOrEqual(notes.length + 3);
       expect(last.output).not.toContain(id);
     }
   },
 );
 
 test("cancels a running job with an HTTP DELETE request", async () => {
-  const { broker, start, url, id, shown } = await serve("0.19", 60_000);
+  const { broker, start, url, id, readFirstEvent } = await serve("0.19", 60_000);
   const worker = start("worker");
   await worker.prints(`${id} plan`);
   expect((await fetch(`${url}/jobs/${id}`, { method: "DELETE" })).status).toBe(204);
   await worker.prints(`${id} cancelled`);
   await broker.acknowledged("/default/agent-jobs", "workers");
-  expect(await shown()).toMatchObject({ cancelled: true, notes: [] });
+  expect(await readFirstEvent()).toMatchObject({ cancelled: true, notes: [] });
 });

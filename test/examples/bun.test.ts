@@ -39,9 +39,9 @@ test("publishes the request body and responds with the message ID", async () => 
 });
 
 test("assigns unique IDs to 20 concurrent requests", async () => {
-  const answers = await Promise.all(Array.from({ length: 20 }, (_, i) => post(String(i))));
-  expect(new Set(answers.map(([status]) => status))).toEqual(new Set([201]));
-  expect(new Set(answers.map(([, { sequence }]) => sequence)).size).toBe(20);
+  const responses = await Promise.all(Array.from({ length: 20 }, (_, i) => post(String(i))));
+  expect(new Set(responses.map(([status]) => status))).toEqual(new Set([201]));
+  expect(new Set(responses.map(([, { sequence }]) => sequence)).size).toBe(20);
 });
 
 test("responds with the error code when publishing fails", async () => {

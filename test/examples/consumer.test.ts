@@ -62,7 +62,7 @@ async function publish(topic: string, texts: readonly string[], optionsOf: (i: n
   await Promise.all(texts.map((text, i) => send(text, optionsOf(i))));
 }
 
-const numbered = (count: number) => Array.from({ length: count }, (_, i) => `message ${i}`);
+const numberedTexts = (count: number) => Array.from({ length: count }, (_, i) => `message ${i}`);
 
 test("the loop example prints each message exactly once", async () => {
   const loop = start("loop");
@@ -80,14 +80,14 @@ test("the loop example prints each message exactly once", async () => {
 test("the worker example finishes in-flight jobs on SIGTERM", async () => {
   const worker = start("worker");
   await worker.prints("waiting");
-  await publish("/default/jobs", numbered(40), (i) => ({ key: `key ${i % 4}` }));
+  await publish("/default/jobs", numberedTexts(40), (i) => ({ key: `key ${i % 4}` }));
   await worker.prints("message 39");
   await worker.end("SIGTERM");
   const lines = worker.lines();
   expect(lines.at(-1)).toBe("40 jobs done, 0 failed");
   for (let key = 0; key < 4; key++) {
-    const ofKey = lines.filter((line) => line.startsWith(`key ${key}:`));
-    expect(ofKey).toEqual(numbered(40).flatMap((text, i) => (i % 4 === key ? [`key ${key}: ${text}`] : [])));
+    const keyLines = lines.filter((line) => line.startsWith(`key ${key}:`));
+    expect(keyLines).toEqual(numberedTexts(40).flatMap((text, i) => (i % 4 === key ? [`key ${key}: ${text}`] : [])));
   }
 });
 
@@ -99,14 +99,14 @@ test("the dead-letters example republishes failed messages to their source topic
     deadLetter: "/default/dead-jobs",
     create: { dispatch: "reliable" },
   });
-  await publish(topic, numbered(3), (i) => ({ key: `key ${i}`, attributes: { number: String(i) } }));
+  await publish(topic, numberedTexts(3), (i) => ({ key: `key ${i}`, attributes: { number: String(i) } }));
   await repairs.run(() => Promise.reject("no tools"), { limit: 3, retries: 0 });
   const example = start("dead-letters", "/default/dead-jobs");
   await example.end();
-  expect(example.lines().sort()).toEqual(numbered(3).map((text) => `${text} (no tools)`));
-  const again: unknown[] = [];
-  await repairs.run(({ text, key, attributes }) => again.push([text(), key, attributes]), { limit: 3 });
-  expect(again.sort()).toEqual(numbered(3).map((text, i) => [text, `key ${i}`, { number: String(i) }]));
+  expect(example.lines().sort()).toEqual(numberedTexts(3).map((text) => `${text} (no tools)`));
+  const replayed: unknown[] = [];
+  await repairs.run(({ text, key, attributes }) => replayed.push([text(), key, attributes]), { limit: 3 });
+  expect(replayed.sort()).toEqual(numberedTexts(3).map((text, i) => [text, `key ${i}`, { number: String(i) }]));
 });
 
 test("the dead-letters example keeps the schema version of each message", async () => {
@@ -130,9 +130,9 @@ test("the dead-letters example keeps the schema version of each message", async 
   await (await danube.createProducer({ topic, name: "new", schema: schemaOf("b", "a") })).send({ a: 1, b: 2 });
   await repairs.run(() => Promise.reject("no tools"), { limit: 2, retries: 0 });
   await start("dead-letters", "/default/dead-typed").end();
-  const again: unknown[] = [];
-  await repairs.run(({ payload }) => again.push(payload), { limit: 2 });
-  expect(again).toEqual([
+  const replayed: unknown[] = [];
+  await repairs.run(({ payload }) => replayed.push(payload), { limit: 2 });
+  expect(replayed).toEqual([
     { a: 1, b: 0 },
     { a: 1, b: 2 },
   ]);
@@ -142,7 +142,7 @@ test("the database example stores each message exactly once across two runs", as
   const file = join(folder, "events.db");
   const first = start("database", file);
   await first.prints("waiting");
-  await publish("/default/events", numbered(50));
+  await publish("/default/events", numberedTexts(50));
   await first.prints("stored");
   await first.end("SIGTERM");
   const second = start("database", file);
@@ -154,7 +154,7 @@ test("the database example stores each message exactly once across two runs", as
   // Poll frequently, to check that the example tolerates concurrent readers of the database.
   await expect.poll(() => texts().length, { timeout: 50_000, interval: 1 }).toBe(51);
   await second.end("SIGTERM");
-  expect(new Set(texts().map(({ text }) => text))).toEqual(new Set([...numbered(50), "the last"]));
+  expect(new Set(texts().map(({ text }) => text))).toEqual(new Set([...numberedTexts(50), "the last"]));
   database.close();
 });
 
@@ -162,14 +162,14 @@ test("the scheduled example processes at most 100 messages per run", async () =>
   const empty = start("scheduled");
   await empty.end();
   expect(empty.lines()).toEqual(["0 reports"]);
-  await publish("/default/reports", numbered(130));
+  await publish("/default/reports", numberedTexts(130));
   const full = start("scheduled");
   await full.end();
   expect(full.lines().at(-1)).toBe("100 reports");
   const rest = start("scheduled");
   await rest.end();
   expect(rest.lines().at(-1)).toBe("30 reports");
-  expect([...full.lines(), ...rest.lines()].filter((line) => line.startsWith("message"))).toEqual(numbered(130));
+  expect([...full.lines(), ...rest.lines()].filter((line) => line.startsWith("message"))).toEqual(numberedTexts(130));
 });
 
 test("the typed example publishes and consumes a typed message", async () => {

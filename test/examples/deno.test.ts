@@ -23,25 +23,32 @@ afterAll(async () => {
   await brokers.close();
 });
 
-function publish(topic: string, way: "file" | "standard input", net = brokers.urls.map((url) => new URL(url).host)) {
+function publish(
+  topic: string,
+  inputMode: "file" | "standard input",
+  net = brokers.urls.map((url) => new URL(url).host),
+) {
   const permissions = [
     `--allow-net=${net}`,
     "--allow-env=DANUBE_URL",
-    ...(way === "file" ? [`--allow-read=${file}`] : []),
+    ...(inputMode === "file" ? [`--allow-read=${file}`] : []),
   ];
   const deno = ["deno", "run", "--no-prompt", ...permissions, "examples/deno/publish.ts", topic];
-  const shell = way === "file" ? '"$@"' : `"$@" < ${file}`;
-  const args = ["-c", shell, "sh", ...deno, ...(way === "file" ? [file] : [])];
+  const shell = inputMode === "file" ? '"$@"' : `"$@" < ${file}`;
+  const args = ["-c", shell, "sh", ...deno, ...(inputMode === "file" ? [file] : [])];
   return run("sh", args, { env: { DANUBE_URL: brokers.urls.join(",") }, timeoutMs: 60_000 });
 }
 
-test.each(["file", "standard input"] as const)("publishes each line from %s as one message, in order", async (way) => {
-  const topic = `/default/lines-of-${way.replace(" ", "-")}`;
-  await using reader = await readFrom(brokers, topic);
-  const finished = await publish(topic, way);
-  expect(finished).toEqual({ code: 0, output: `${lines.length} lines in ${topic}\n` });
-  expect((await reader.take(lines.length)).map(({ text }) => text)).toEqual(lines);
-});
+test.each(["file", "standard input"] as const)(
+  "publishes each line from %s as one message, in order",
+  async (inputMode) => {
+    const topic = `/default/lines-of-${inputMode.replace(" ", "-")}`;
+    await using reader = await readFrom(brokers, topic);
+    const finished = await publish(topic, inputMode);
+    expect(finished).toEqual({ code: 0, output: `${lines.length} lines in ${topic}\n` });
+    expect((await reader.take(lines.length)).map(({ text }) => text)).toEqual(lines);
+  },
+);
 
 test("reports the missing permission when network access is denied", async () => {
   const { code, output } = await publish("/default/not-allowed", "standard input", [

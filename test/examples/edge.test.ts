@@ -33,10 +33,10 @@ test("publishes request bodies and responds with message IDs", async () => {
   const first = await post("drei ✓");
   expect(first).toEqual([201, id]);
   const texts = Array.from({ length: 20 }, (_, i) => String(i));
-  const answers = await Promise.all(texts.map(post));
+  const responses = await Promise.all(texts.map(post));
   // All requests share one producer, and therefore one session.
-  expect(answers).toEqual(texts.map(() => [201, { ...first[1], sequence: expect.any(String) }]));
-  expect(new Set(answers.map(([, { sequence }]) => sequence)).size).toBe(20);
+  expect(responses).toEqual(texts.map(() => [201, { ...first[1], sequence: expect.any(String) }]));
+  expect(new Set(responses.map(([, { sequence }]) => sequence)).size).toBe(20);
   const arrived = (await reader.take(21)).map(({ text }) => text);
   expect([arrived[0], arrived.slice(1).sort()]).toEqual(["drei ✓", texts.sort()]);
 });
@@ -49,11 +49,11 @@ test("responds with the error code when publishing fails", async () => {
 
 test('the example started by "npm run edge" works without Envoy', async () => {
   const port = await freePort();
-  const alone = await startProgram("env", [`PORT=${port}`, process.execPath, "examples/edge/serve.ts"], port);
+  const standalone = await startProgram("env", [`PORT=${port}`, process.execPath, "examples/edge/serve.ts"], port);
   try {
     const response = await fetch(`http://127.0.0.1:${port}/`, { method: "POST", body: "click" });
     expect([response.status, await response.json()]).toMatchObject([201, { topic: "/default/clicks", sequence: "1" }]);
   } finally {
-    await alone.end();
+    await standalone.end();
   }
 });

@@ -4,19 +4,19 @@ import { connect } from "@danube-messaging/client";
 import { expect, onTestFinished, test } from "vitest";
 import { take } from "../contract/consumers/collect.ts";
 import { startBrokers } from "./brokers.ts";
-import { install, must, startProgram } from "./project.ts";
+import { install, runOrThrow, startProgram } from "./project.ts";
 
 // Installs, builds and runs packages/nestjs as a user would, with examples/nestjs and the README's example.
 
 test("the NestJS example works end to end", { timeout: 300_000 }, async () => {
-  await must("tsc", ["-p", "packages/nestjs"]);
+  await runOrThrow("tsc", ["-p", "packages/nestjs"]);
   const folder = await install("nestjs", [".", "./packages/nestjs"]);
   const brokers = await startBrokers();
   onTestFinished(brokers.close);
   const [url = ""] = brokers.urls;
   const [, readme = ""] = /```typescript\n(.*?)```/s.exec(readFileSync("packages/nestjs/README.md", "utf8")) ?? [];
   writeFileSync(join(folder, "readme.ts"), readme.replace("http://127.0.0.1:6650", url));
-  await must("npm", ["run", "build"], folder);
+  await runOrThrow("npm", ["run", "build"], folder);
   const first = startProgram(["dist/readme.js"], {}, folder);
   await first.prints("ordered 1");
   await first.prints("price 3");
@@ -24,10 +24,10 @@ test("the NestJS example works end to end", { timeout: 300_000 }, async () => {
   const application = startProgram(["dist/main.js"], { DANUBE_URL: url }, folder);
   await application.prints("waiting for orders");
   await using danube = connect(url);
-  const ask = async (topic: string, data: string) =>
+  const request = async (topic: string, data: string) =>
     (await (await danube.createRequester({ topic })).request(data)).json();
-  expect(await ask("/default/health", "{}")).toMatchObject({ status: "ok", info: { danube: { status: "up" } } });
-  await expect(ask("/default/cmd-price", '"milk"')).rejects.toThrow("item milk not found");
+  expect(await request("/default/health", "{}")).toMatchObject({ status: "ok", info: { danube: { status: "up" } } });
+  await expect(request("/default/cmd-price", '"milk"')).rejects.toThrow("item milk not found");
 
   const { send } = await danube.createProducer({ topic: "/default/order-created" });
   await Promise.all(['{"item":"milk"}', "no JSON", '{"item":"tea"}'].map((order) => send(order, { key: "k" })));

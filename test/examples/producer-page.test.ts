@@ -4,7 +4,7 @@ import { deepStrictEqual } from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { inject, test } from "vitest";
-import type { Finished } from "../../scripts/run.ts";
+import type { RunResult } from "../../scripts/run.ts";
 import { runOn } from "../../scripts/runtimes.ts";
 import { connect } from "../../src/entries/main.ts";
 import {
@@ -48,16 +48,16 @@ const hello = (text = "Hello Danube", producer = "producer_test", attributes = {
 const numbers = Array.from({ length: 10 }, (_, i) => i);
 const partitions = [0, 1, 2];
 
-const plain = (messages: Message[]) => ({
+const unpartitioned = (messages: Message[]) => ({
   messages: { [topic]: messages },
   producers: { [topic]: ["producer_test shared"] },
 });
-const partitioned = (of: (partition: number, producer: string) => Message[]) => {
-  const each = <V>(value: (partition: number, producer: string) => V) =>
+const partitioned = (messagesFor: (partition: number, producer: string) => Message[]) => {
+  const perPartition = <V>(value: (partition: number, producer: string) => V) =>
     Object.fromEntries(partitions.map((i) => [`${topic}-part-${i}`, value(i, `producer_test-${i}`)]));
-  return { messages: each(of), producers: each((_, producer) => [`${producer} shared`]) };
+  return { messages: perPartition(messagesFor), producers: perPartition((_, producer) => [`${producer} shared`]) };
 };
-const keptFor = (segmentSizeMb: number) => ({
+const withRetention = (segmentSizeMb: number) => ({
   retention: { segmentSizeMb, retention: "until-expired", retentionSeconds: 3_600 } as const,
   // The examples create no subscriptions.
   warnings: {
@@ -70,12 +70,12 @@ const examples: Record<string, Example> = {
   simple: {
     prints: ["sent message 1 of producer_test to /default/topic_test"],
     schema: "my_schema",
-    ...plain([hello()]),
+    ...unpartitioned([hello()]),
   },
   "simple-numbered": {
     prints: numbers.map((i) => `sent "Hello Danube ${i}" as message ${i + 1}`),
     schema: "test_schema",
-    ...plain(numbers.map((i) => hello(`Hello Danube ${i}`))),
+    ...unpartitioned(numbers.map((i) => hello(`Hello Danube ${i}`))),
   },
   partitioned: {
     prints: ["sent to partition 0 of 3"],
@@ -92,19 +92,19 @@ const examples: Record<string, Example> = {
   reliable: {
     prints: ["sent message 1, reliable"],
     schema: "my_schema",
-    ...keptFor(5),
-    ...plain([hello()]),
+    ...withRetention(5),
+    ...unpartitioned([hello()]),
   },
   "reliable-numbered": {
     prints: numbers.map((i) => `sent "Hello Danube ${i}" as message ${i + 1}, reliable`),
     schema: "test_schema",
-    ...keptFor(10),
-    ...plain(numbers.map((i) => hello(`Hello Danube ${i}`))),
+    ...withRetention(10),
+    ...unpartitioned(numbers.map((i) => hello(`Hello Danube ${i}`))),
   },
   attributes: {
     prints: ["sent message 1 with source and language"],
     schema: "my_schema",
-    ...plain([hello("Hello Danube", "producer_test", { source: "producer-page", language: "TypeScript" })]),
+    ...unpartitioned([hello("Hello Danube", "producer_test", { source: "producer-page", language: "TypeScript" })]),
   },
   access: {
     prints: ["shared: both have sent", "exclusive: another producer was rejected, EXCLUSIVE_PRODUCER"],
@@ -144,10 +144,10 @@ async function check(time: Time, name: string, example: Example): Promise<void> 
   await using broker = await startBroker(brokersOf[time]);
   const url = broker.urls[0] as string;
   const finished = await runOn(runtime, [`${folder}/${name}.ts`], { env: { DANUBE_URL: url }, timeoutMs: 20_000 });
-  deepStrictEqual({ ...said(finished), ...(await arrived(broker, time)) }, expected(example, time));
+  deepStrictEqual({ ...parseOutput(finished), ...(await arrived(broker, time)) }, expected(example, time));
 }
 
-function said({ code, output }: Finished) {
+function parseOutput({ code, output }: RunResult) {
   const lines = output.split("\n").filter((line) => line !== "");
   const isWarning = (line: string) => line.startsWith("danube: ");
   return {
@@ -178,7 +178,7 @@ async function arrived(broker: EmbeddedBroker, time: Time) {
     // Partitions are created in any order.
     const topics = broker.topics().sort((a, b) => (a.topic < b.topic ? -1 : 1));
     const registry = time === "0.4" ? [] : await danube.schemas.subjects();
-    const mark = ({ schemaId, schemaVersion }: AcceptedMessage) =>
+    const schemaTagOf = ({ schemaId, schemaVersion }: AcceptedMessage) =>
       schemaId === undefined
         ? undefined
         : `version ${schemaVersion} of ${registry.find((subject) => subject.schemaId === schemaId)?.subject}`;
@@ -191,7 +191,7 @@ async function arrived(broker: EmbeddedBroker, time: Time) {
         producers: producers.map(({ name, access }) => `${name} ${access}`),
         messages: broker.messages(topic).map((message) => {
           const { text, attributes, producer } = message;
-          return { text, attributes: { ...attributes }, producer, mark: mark(message) };
+          return { text, attributes: { ...attributes }, producer, mark: schemaTagOf(message) };
         }),
       })),
     };

@@ -8,7 +8,7 @@ import { expect, onTestFinished } from "vitest";
 import { pack } from "../../scripts/pack.ts";
 import { run } from "../../scripts/run.ts";
 
-export async function must(command: string, args: string[], cwd = "."): Promise<void> {
+export async function runOrThrow(command: string, args: string[], cwd = "."): Promise<void> {
   const { code, output } = await run(command, args, { cwd, env: { NEXT_TELEMETRY_DISABLED: "1" } });
   expect(code, output).toBe(0);
 }
@@ -19,11 +19,11 @@ export async function install(example: string, packages: string[]): Promise<stri
   onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
   cpSync(`examples/${example}`, folder, { recursive: true, filter: (path) => !/node_modules|\.next/.test(path) });
   const tarballs = await Promise.all(packages.map((source) => pack(folder, source)));
-  await must("npm", ["install", "--prefer-offline", "--no-audit", ...tarballs], folder);
+  await runOrThrow("npm", ["install", "--prefer-offline", "--no-audit", ...tarballs], folder);
   return folder;
 }
 
-export interface Started {
+export interface RunningProgram {
   output: string;
   prints(text: string): Promise<void>;
   /** Resolves with the exit code and the terminating signal. */
@@ -31,10 +31,10 @@ export interface Started {
 }
 
 /** Starts a Node process that is killed when the test finishes. */
-export function startProgram(args: string[], variables: Record<string, string | undefined>, cwd = "."): Started {
+export function startProgram(args: string[], variables: Record<string, string | undefined>, cwd = "."): RunningProgram {
   const child = spawn(process.execPath, args, { cwd, env: { ...process.env, NO_COLOR: "1", ...variables } });
   const ended = once(child, "close");
-  const started: Started = {
+  const started: RunningProgram = {
     output: "",
     prints: (text) => expect.poll(() => started.output, { timeout: 30_000, interval: 5 }).toContain(text),
     kill(signal = "SIGKILL") {

@@ -110,8 +110,8 @@ test("records a single trace across two services", async () => {
     expect([health.status, await health.json()]).toEqual([200, { ready: true, live: true, reasons: [] }]);
     if (!realBrokers) {
       await brokers.close();
-      const look = async () => (await fetch(`http://127.0.0.1:${port}/health`)).json();
-      await expect.poll(look, { timeout: 20_000 }).toMatchObject({ ready: false, live: true });
+      const fetchHealth = async () => (await fetch(`http://127.0.0.1:${port}/health`)).json();
+      await expect.poll(fetchHealth, { timeout: 20_000 }).toMatchObject({ ready: false, live: true });
       expect((await fetch(`http://127.0.0.1:${port}/live`)).status).toBe(200);
     }
     service.child.kill("SIGTERM");

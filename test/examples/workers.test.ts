@@ -35,8 +35,8 @@ const examples: Record<string, (url: string, broker: EmbeddedBroker) => Promise<
     deepStrictEqual((await post(new URL("/elsewhere", url).href, {})).status, 404);
     deepStrictEqual((await fetch(url)).status, 405);
     broker.fault({ rpc: "SendMessage", code: 7, message: "not you" });
-    const refused = await post(url, { body: "x" });
-    deepStrictEqual([refused.status, refused.answer["error"]], [500, "PERMISSION_DENIED"]);
+    const rejected = await post(url, { body: "x" });
+    deepStrictEqual([rejected.status, rejected.answer["error"]], [500, "PERMISSION_DENIED"]);
   },
   async "durable-object"(url, broker) {
     for (let i = 1; i <= 3; i++) {

@@ -3,8 +3,8 @@ import type { BrokerOptions } from "@danube-messaging/client/testing";
 import { describe, expect, test } from "vitest";
 import { sleep } from "../../src/lib/timers.ts";
 import { refusingPort } from "../refusing-port.ts";
-import { embeddedWorld, type World } from "../soak/fixture.ts";
-import { manners } from "../soak/publisher.ts";
+import { createEmbeddedFixture, type Fixture } from "../soak/fixture.ts";
+import { producerConfigs } from "../soak/publisher.ts";
 import { runRound } from "../soak/round.ts";
 import { seeded } from "../unit/support/random.ts";
 import { connect } from "./connect.ts";
@@ -15,29 +15,29 @@ import { connect } from "./connect.ts";
 
 interface Scenario {
   brokers?: BrokerOptions;
-  client?(world: World, astray: Switch): Partial<ConnectOptions>;
-  act(world: World, topics: readonly string[], astray: Switch): Promise<void>;
+  client?(fixture: Fixture, misrouting: Switch): Partial<ConnectOptions>;
+  act(fixture: Fixture, topics: readonly string[], misrouting: Switch): Promise<void>;
 }
 
 /** A flag that a scenario toggles and that the client's callbacks read. */
 interface Switch {
-  on: boolean;
+  enabled: boolean;
 }
 
-const nowhere = "http://no-such-broker.invalid:6650";
-const refusing = `http://127.0.0.1:${await refusingPort()}`;
+const unresolvableUrl = "http://no-such-broker.invalid:6650";
+const refusingUrl = `http://127.0.0.1:${await refusingPort()}`;
 const wait = (ms: number) => sleep(ms);
 const unreliable = { dispatch: "non-reliable" } as const;
 
 const scenarios: Record<string, Scenario> = {
   "a topic owner is killed and its topics fail over": {
-    act: (world) => killed(world, [0]),
+    act: (fixture) => killed(fixture, [0]),
   },
   "a topic owner is restarted": {
     act: async ({ embedded }) => embedded?.restart(0),
   },
   "all brokers are killed and restarted": {
-    act: (world) => killed(world, [0, 1, 2], 500),
+    act: (fixture) => killed(fixture, [0, 1, 2], 500),
   },
   "topics are repeatedly moved and unloaded": {
     async act({ embedded }, topics) {
@@ -54,21 +54,21 @@ const scenarios: Record<string, Scenario> = {
   "a broker hangs without closing its connections": {
     client: () => ({ attemptTimeoutMs: 400 }),
     act: ({ relays }) =>
-      onEach(relays, async (relay) => {
+      applyToEach(relays, async (relay) => {
         relay.freeze(true);
         await wait(900);
         relay.freeze(false);
       }),
   },
   "connections are cut in the middle of a request": {
-    act: ({ relays }) => cutAgain(relays, "request"),
+    act: ({ relays }) => cutRepeatedly(relays, "request"),
   },
   "connections are cut in the middle of a response": {
-    act: ({ relays }) => cutAgain(relays, "response"),
+    act: ({ relays }) => cutRepeatedly(relays, "response"),
   },
   "connections are temporarily refused": {
     act: ({ relays }) =>
-      onEach(relays, async (relay) => {
+      applyToEach(relays, async (relay) => {
         await relay.refuse(true);
         await wait(400);
         await relay.refuse(false);
@@ -87,21 +87,23 @@ const scenarios: Record<string, Scenario> = {
     },
   },
   "the first brokers in the seed list are unreachable": {
-    client: ({ urls }) => ({ brokers: [nowhere, refusing, ...urls] }),
-    act: (world) => killed(world, [2]),
+    client: ({ urls }) => ({ brokers: [unresolvableUrl, refusingUrl, ...urls] }),
+    act: (fixture) => killed(fixture, [2]),
   },
   "broker host names stop resolving": {
-    client: ({ mapBrokerUrl }, astray) => ({ mapBrokerUrl: (url) => (astray.on ? nowhere : mapBrokerUrl(url)) }),
-    act: (world, _, astray) => goAstray(world, astray),
+    client: ({ mapBrokerUrl }, misrouting) => ({
+      mapBrokerUrl: (url) => (misrouting.enabled ? unresolvableUrl : mapBrokerUrl(url)),
+    }),
+    act: (fixture, _, misrouting) => misroute(fixture, misrouting),
   },
   "broker addresses form a redirect loop": {
-    client: ({ mapBrokerUrl, urls }, astray) => ({
+    client: ({ mapBrokerUrl, urls }, misrouting) => ({
       mapBrokerUrl: (url) => {
-        const right = mapBrokerUrl(url);
-        return astray.on ? (urls[(urls.indexOf(right) + 1) % urls.length] as string) : right;
+        const correctUrl = mapBrokerUrl(url);
+        return misrouting.enabled ? (urls[(urls.indexOf(correctUrl) + 1) % urls.length] as string) : correctUrl;
       },
     }),
-    act: (world, _, astray) => goAstray(world, astray),
+    act: (fixture, _, misrouting) => misroute(fixture, misrouting),
   },
   "a proxy reports no healthy upstream": {
     async act({ embedded }) {
@@ -119,54 +121,54 @@ const scenarios: Record<string, Scenario> = {
   },
 };
 
-async function goAstray({ embedded }: World, astray: Switch): Promise<void> {
-  astray.on = true;
+async function misroute({ embedded }: Fixture, misrouting: Switch): Promise<void> {
+  misrouting.enabled = true;
   // Forces new lookups.
   await embedded?.restart(0);
   await embedded?.restart(1);
   await wait(1_500);
-  astray.on = false;
+  misrouting.enabled = false;
 }
 
-async function killed({ embedded }: World, which: number[], ms = 1_500): Promise<void> {
-  await Promise.all(which.map((i) => embedded?.kill(i)));
+async function killed({ embedded }: Fixture, indexes: number[], ms = 1_500): Promise<void> {
+  await Promise.all(indexes.map((i) => embedded?.kill(i)));
   await wait(ms);
-  await Promise.all(which.map((i) => embedded?.restart(i)));
+  await Promise.all(indexes.map((i) => embedded?.restart(i)));
 }
 
-async function onEach<T>(things: readonly T[], work: (thing: T) => Promise<void>): Promise<void> {
-  for (const thing of things) {
-    await work(thing);
+async function applyToEach<T>(items: readonly T[], fn: (item: T) => Promise<void>): Promise<void> {
+  for (const item of items) {
+    await fn(item);
   }
 }
 
-async function cutAgain(relays: World["relays"], way: "request" | "response"): Promise<void> {
+async function cutRepeatedly(relays: Fixture["relays"], direction: "request" | "response"): Promise<void> {
   for (const bytes of [5, 50, 500, 1_500]) {
     for (const relay of relays) {
-      relay.cutWithin(way, bytes);
+      relay.cutWithin(direction, bytes);
     }
     await wait(250);
   }
 }
 
-const everyManner = [
-  ...manners,
+const allProducerConfigs = [
+  ...producerConfigs,
   { name: "unreliable", options: { ...unreliable, sendTimeoutMs: 90_000 }, mayFail: () => false },
 ];
 
 describe.concurrent("every message is accounted for when", () => {
-  for (const [what, { brokers, client, act }] of Object.entries(scenarios)) {
-    test(what, { timeout: 240_000 }, async () => {
-      const world = await embeddedWorld(brokers);
-      const astray = { on: false };
+  for (const [label, { brokers, client, act }] of Object.entries(scenarios)) {
+    test(label, { timeout: 240_000 }, async () => {
+      const fixture = await createEmbeddedFixture(brokers);
+      const misrouting = { enabled: false };
       let listener: Parameters<Parameters<typeof runRound>[0]["listen"]>[0] = () => {};
       const danube = connect({
-        brokers: world.urls,
-        mapBrokerUrl: world.mapBrokerUrl,
+        brokers: fixture.urls,
+        mapBrokerUrl: fixture.mapBrokerUrl,
         attemptTimeoutMs: 2_000,
         backoff: { maxMs: 300 },
         onEvent: (event) => listener(event),
-        ...client?.(world, astray),
+        ...client?.(fixture, misrouting),
       });
       try {
         const listen = (to: typeof listener) => {
@@ -174,29 +176,29 @@ describe.concurrent("every message is accounted for when", () => {
         };
         const options = {
           danube,
-          world,
+          fixture,
           random: seeded(1),
           name: "accounting",
-          manners: everyManner,
+          producerConfigs: allProducerConfigs,
           settleMs: 120_000,
         };
-        const { accounts } = await runRound({ ...options, listen }, async (topics) => {
+        const { reports } = await runRound({ ...options, listen }, async (topics) => {
           await wait(200);
-          await act(world, topics, astray);
+          await act(fixture, topics, misrouting);
           await wait(200);
         });
-        for (const [manner, { sent, acknowledged, lost, wrong }] of Object.entries(accounts)) {
-          expect({ manner, lost, wrong }).toEqual({ manner, lost: [], wrong: [] });
+        for (const [configName, { sent, acknowledged, lost, violations }] of Object.entries(reports)) {
+          expect({ manner: configName, lost, wrong: violations }).toEqual({ manner: configName, lost: [], wrong: [] });
           // Producers that time out after 400 ms or do not retry unknown outcomes may get few acknowledgements.
-          if (manner !== "hasty" && manner !== "once") {
-            expect(acknowledged, `${manner}, ${sent} sent`).toBeGreaterThan(10);
+          if (configName !== "hasty" && configName !== "once") {
+            expect(acknowledged, `${configName}, ${sent} sent`).toBeGreaterThan(10);
           }
         }
         // Verify that the fault had an effect.
         expect(danube.status().events.map(({ type }) => type)).toContain("retrying");
       } finally {
         await danube.close({ timeoutMs: 0 });
-        await world.close();
+        await fixture.close();
       }
     });
   }

@@ -43,14 +43,14 @@ const short: Partial<ConnectOptions> = { attemptTimeoutMs: 300, createTimeoutMs:
 
 async function tryBoth(options: ConnectOptions): Promise<{ ready: DanubeError; create: DanubeError }> {
   const danube = connect({ onEvent: () => {}, ...options });
-  const refusal = (promise: Promise<unknown>) =>
+  const rejectionOf = (promise: Promise<unknown>) =>
     promise.then(
       () => ({ code: "none", message: "expected a rejection" }) as never,
       (reason: DanubeError) => reason,
     );
   const result = {
-    ready: await refusal(danube.ready()),
-    create: await refusal(danube.createProducer({ topic: "/default/bad" })),
+    ready: await rejectionOf(danube.ready()),
+    create: await rejectionOf(danube.createProducer({ topic: "/default/bad" })),
   };
   await danube.close();
   return result;
@@ -63,8 +63,8 @@ describe("a server that is not a Danube broker", () => {
     ["sends malformed data", (socket) => socket.write(noise)],
     ["sends malformed data and disconnects", (socket) => socket.end(noise)],
   ];
-  for (const [what, greet, server] of servers) {
-    test(`fails with PROTOCOL and closes the connection if the server ${what}`, async () => {
+  for (const [label, greet, server] of servers) {
+    test(`fails with PROTOCOL and closes the connection if the server ${label}`, async () => {
       const { url, connections } = await serve(greet, server);
       const { ready, create } = await tryBoth({ brokers: url });
       expect(ready).toMatchObject({ code: "PROTOCOL", retryable: false });
@@ -82,12 +82,12 @@ describe("a server that is not a Danube broker", () => {
     await expect.poll(connections, { timeout: 20_000 }).toBe(0);
   });
 
-  for (const [what, afterMs] of [
+  for (const [label, afterMs] of [
     ["immediately", 0],
     ["after 50 ms", 50],
   ] as const) {
     // A forwarded port does this while its broker starts, so the client retries and warns about other possible causes.
-    test(`mentions TLS in the error if the server disconnects ${what}`, async () => {
+    test(`mentions TLS in the error if the server disconnects ${label}`, async () => {
       const { url, connections } = await serve((socket) => setTimeout(() => socket.destroy(), afterMs));
       const warnings: string[] = [];
       const onEvent = (event: DanubeEvent) => event.type === "warning" && warnings.push(event.code);
@@ -112,7 +112,7 @@ describe("a server that is not a Danube broker", () => {
 });
 
 describe("TLS", () => {
-  let plain: EmbeddedBroker;
+  let plaintextBroker: EmbeddedBroker;
   let secure: EmbeddedBroker;
   let mutual: EmbeddedBroker;
   const ca = pem("ca.pem");
@@ -120,24 +120,24 @@ describe("TLS", () => {
   const client = { cert: pem("client.pem"), key: pem("client.key") };
 
   beforeAll(async () => {
-    [plain, secure, mutual] = await Promise.all([
+    [plaintextBroker, secure, mutual] = await Promise.all([
       startBroker(),
       startBroker({ tls: server, tokens: ["secret"] }),
       startBroker({ tls: { ...server, ca } }),
     ]);
   });
-  afterAll(() => Promise.all([plain, secure, mutual].map((broker) => broker.close())));
+  afterAll(() => Promise.all([plaintextBroker, secure, mutual].map((broker) => broker.close())));
 
   const url = (broker: EmbeddedBroker) => broker.urls[0] as string;
-  const refusals: [what: string, options: () => ConnectOptions][] = [
-    ["an https:// URL for a plaintext port", () => ({ brokers: url(plain).replace("http", "https") })],
+  const rejections: [what: string, options: () => ConnectOptions][] = [
+    ["an https:// URL for a plaintext port", () => ({ brokers: url(plaintextBroker).replace("http", "https") })],
     ["a certificate from an unknown CA", () => ({ brokers: url(secure) })],
     ["a tls.ca that did not issue the certificate", () => ({ brokers: url(secure), tls: { ca: pem("other-ca.pem") } })],
     ["a mismatched tls.serverName", () => ({ brokers: url(secure), tls: { ca, serverName: "elsewhere.test" } })],
     ["a missing client certificate", () => ({ brokers: url(mutual), tls: { ca } })],
   ];
-  for (const [what, options] of refusals) {
-    test(`fails with PROTOCOL on ${what}`, async () => {
+  for (const [label, options] of rejections) {
+    test(`fails with PROTOCOL on ${label}`, async () => {
       const { ready, create } = await tryBoth(options());
       expect(ready.code).toBe("PROTOCOL");
       expect(create.code).toBe("PROTOCOL");
@@ -167,8 +167,8 @@ describe("TLS", () => {
       () => ({ brokers: url(mutual).replace("https://", ""), tls: { ca, ...client } }),
     ],
   ];
-  for (const [what, options] of successes) {
-    test(`publishes with ${what}`, async () => {
+  for (const [label, options] of successes) {
+    test(`publishes with ${label}`, async () => {
       const danube = connect({ onEvent: () => {}, ...options() });
       closing.push(() => danube.close());
       await danube.ready();
@@ -183,13 +183,13 @@ describe("TLS", () => {
       code: "UNAUTHENTICATED",
     });
     const tokens = ["expired", "secret", "unused"];
-    let asked = 0;
-    const danube = connect({ brokers: url(secure), tls, token: () => tokens[asked++] as string });
+    let tokenCalls = 0;
+    const danube = connect({ brokers: url(secure), tls, token: () => tokens[tokenCalls++] as string });
     closing.push(() => danube.close());
     const producers = Array.from({ length: 5 }, (_, i) =>
       danube.createProducer({ topic: "/default/tokens", name: `p${i}` }),
     );
     await Promise.all((await Promise.all(producers)).map(({ send }) => send("x")));
-    expect(asked).toBe(2);
+    expect(tokenCalls).toBe(2);
   });
 });

@@ -17,18 +17,18 @@ afterEach(async () => {
 });
 
 /** Terminates TLS and forwards the plaintext to `port()`. */
-async function endTls(port: () => number): Promise<number> {
+async function terminateTls(port: () => number): Promise<number> {
   const sockets = new Set<TLSSocket>();
   const server = createServer({ cert: pem("server.pem"), key: pem("server.key"), ALPNProtocols: ["h2"] }, (socket) => {
     const inner = dial(port(), "127.0.0.1");
     sockets.add(socket);
-    for (const [one, other] of [
+    for (const [source, other] of [
       [socket, inner],
       [inner, socket],
     ] as const) {
-      one.on("error", () => {});
-      one.on("close", () => other.destroy());
-      one.pipe(other);
+      source.on("error", () => {});
+      source.on("close", () => other.destroy());
+      source.pipe(other);
     }
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -45,9 +45,9 @@ test.each<[how: string, connectUrl: (port: number) => string]>([
   ["host:port", (port) => `127.0.0.1:${port}`],
   ["http://host:port", (port) => `http://127.0.0.1:${port}`],
   ["https://host:port", (port) => `https://127.0.0.1:${port}`],
-])("publishes through a TLS-terminating proxy when --connect-url is %s", async (_how, connectUrl) => {
+])("publishes through a TLS-terminating proxy when --connect-url is %s", async (_name, connectUrl) => {
   let inner = 0;
-  const port = await endTls(() => inner);
+  const port = await terminateTls(() => inner);
   const broker = await startBroker({ connectUrl: connectUrl(port) });
   closing.push(() => broker.close());
   inner = Number(new URL(broker.urls[0] as string).port);
@@ -56,5 +56,5 @@ test.each<[how: string, connectUrl: (port: number) => string]>([
   closing.push(() => danube.close());
   await (await danube.createProducer({ topic: "/default/behind-tls" })).send("x");
   expect(broker.messages("/default/behind-tls").map(({ text }) => text)).toEqual(["x"]);
-  expect(new Set(danube.status().connections.map((one) => one.url))).toEqual(new Set([url]));
+  expect(new Set(danube.status().connections.map((connection) => connection.url))).toEqual(new Set([url]));
 });

@@ -3,13 +3,13 @@ import { type ConnectOptions, connect } from "@danube-messaging/client";
 
 // Sends messages with a 1 s send or attempt timeout, then blocks the event loop for 2 s while the responses arrive.
 
-const [brokers = "", topic = "", how] = process.argv.slice(2);
+const [brokers = "", topic = "", mode] = process.argv.slice(2);
 const intercepted: Partial<ConnectOptions> = {
   interceptors: [(next) => (request) => next(request)],
   attemptTimeoutMs: 1_000,
 };
-const plain: Partial<ConnectOptions> = { sendTimeoutMs: 1_000 };
-const danube = connect({ brokers, onEvent() {}, ...(how === "intercepted" ? intercepted : plain) });
+const baseOptions: Partial<ConnectOptions> = { sendTimeoutMs: 1_000 };
+const danube = connect({ brokers, onEvent() {}, ...(mode === "intercepted" ? intercepted : baseOptions) });
 const { send } = await danube.createProducer({ topic, order: "none" });
 await send("before", { timeoutMs: 60_000 });
 const sent = Array.from({ length: 20 }, (_, i) => send(String(i)));

@@ -5,9 +5,9 @@ import { type ConnectOptions, connect } from "@danube-messaging/client";
 
 const [options = "{}"] = process.argv.slice(2);
 const danube = connect({ onEvent: () => {}, ...(JSON.parse(options) as ConnectOptions) });
-const answer = await danube.ready().then(
+const result = await danube.ready().then(
   () => "ready",
   (error: { code: string; message: string }) => `${error.code}: ${error.message}`,
 );
-console.log(answer);
+console.log(result);
 await danube.close();

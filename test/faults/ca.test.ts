@@ -28,14 +28,18 @@ const stores: Record<typeof runtime, Record<string, string>[]> = {
 
 let broker: EmbeddedBroker;
 /** A broker whose certificate was issued for a different host. */
-let elsewhere: EmbeddedBroker;
+let otherBroker: EmbeddedBroker;
 beforeAll(async () => {
   broker = await startBroker({ tls: { cert: pem("server.pem"), key: pem("server.key") } });
-  elsewhere = await startBroker({ tls: { cert: pem("client.pem"), key: pem("client.key") } });
+  otherBroker = await startBroker({ tls: { cert: pem("client.pem"), key: pem("client.key") } });
 });
-afterAll(() => Promise.all([broker.close(), elsewhere.close()]));
+afterAll(() => Promise.all([broker.close(), otherBroker.close()]));
 
-async function ask(env: Record<string, string>, options: Partial<ConnectOptions> = {}, to = broker): Promise<string> {
+async function runChild(
+  env: Record<string, string>,
+  options: Partial<ConnectOptions> = {},
+  to = broker,
+): Promise<string> {
   const transport = process.env["DANUBE_TEST_TRANSPORT"] ?? "auto";
   const args = [...command, JSON.stringify({ brokers: to.urls, transport, ...options })];
   const { stdout } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, ...env } });
@@ -44,23 +48,23 @@ async function ask(env: Record<string, string>, options: Partial<ConnectOptions>
 
 describe.each(stores[runtime].map((env) => [Object.keys(env).join(" with "), env] as const))("%s", (_, env) => {
   test("trusts the runtime's CAs by default", async () => {
-    expect(await ask(env)).toBe("ready");
+    expect(await runChild(env)).toBe("ready");
   });
 
   test("does not trust the runtime's CAs when tls.ca is set", async () => {
-    expect(await ask(env, { tls: { ca: pem("other-ca.pem") } })).toMatch(/^PROTOCOL: .*certificate/i);
+    expect(await runChild(env, { tls: { ca: pem("other-ca.pem") } })).toMatch(/^PROTOCOL: .*certificate/i);
   });
 
   test("rejects a certificate for another host unless tls.serverName matches it", async () => {
-    expect(await ask(env, {}, elsewhere)).toMatch(/^PROTOCOL: .*(altname|does not match)/i);
-    expect(await ask(env, { tls: { serverName: "client.test" } }, elsewhere)).toBe("ready");
+    expect(await runChild(env, {}, otherBroker)).toMatch(/^PROTOCOL: .*(altname|does not match)/i);
+    expect(await runChild(env, { tls: { serverName: "client.test" } }, otherBroker)).toBe("ready");
   });
 });
 
 test("rejects a certificate from an unknown CA", async () => {
-  expect(await ask({})).toMatch(/^PROTOCOL: .*certificate/i);
+  expect(await runChild({})).toMatch(/^PROTOCOL: .*certificate/i);
 });
 
 test("verifies certificates even with NODE_TLS_REJECT_UNAUTHORIZED=0", async () => {
-  expect(await ask({ NODE_TLS_REJECT_UNAUTHORIZED: "0" })).toMatch(/^PROTOCOL: .*certificate/i);
+  expect(await runChild({ NODE_TLS_REJECT_UNAUTHORIZED: "0" })).toMatch(/^PROTOCOL: .*certificate/i);
 });

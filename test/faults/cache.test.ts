@@ -54,7 +54,7 @@ async function publish(
   }
 }
 
-const asked = (broker: EmbeddedBroker) => [
+const callCounts = (broker: EmbeddedBroker) => [
   broker.calls("TopicLookup"),
   broker.calls("TopicPartitions"),
   broker.calls("CreateProducer"),
@@ -69,14 +69,14 @@ describe("the producer cache", () => {
   ])("skips the topic lookup on a cache hit with %s", async (_, options, partitions) => {
     const broker = await start(options);
     const { store, written } = createStore();
-    const more = { messages: ["1", "2", "3"], ...(partitions !== undefined && { partitions }) };
-    await publish(store, { brokers: broker.urls }, more);
-    const before = asked(broker);
+    const extraOptions = { messages: ["1", "2", "3"], ...(partitions !== undefined && { partitions }) };
+    await publish(store, { brokers: broker.urls }, extraOptions);
+    const before = callCounts(broker);
     expect(written).toHaveLength(1);
     for (let i = 0; i < 3; i++) {
-      expect((await publish(store, { brokers: broker.urls }, more)).partitions).toBe(partitions ?? 0);
+      expect((await publish(store, { brokers: broker.urls }, extraOptions)).partitions).toBe(partitions ?? 0);
     }
-    expect(asked(broker)).toEqual(before);
+    expect(callCounts(broker)).toEqual(before);
     expect(written).toHaveLength(1);
     expect(broker.topics().map(({ servedBy, producers }) => [servedBy.length, producers.length])).toEqual(
       broker.topics().map(() => [1, 1]),
@@ -89,7 +89,7 @@ describe("the producer cache", () => {
     const options = { brokers: broker.urls };
     await publish(store, options, { partitions: 2 });
     expect((await publish(store, options)).partitions).toBe(2);
-    const [key, value] = [...values].find(([, kept]) => JSON.parse(JSON.parse(kept)[0])[4] === null) as [
+    const [key, value] = [...values].find(([, entry]) => JSON.parse(JSON.parse(entry)[0])[4] === null) as [
       string,
       string,
     ];
@@ -111,9 +111,9 @@ describe("the producer cache", () => {
     const { status } = await publish(store, options);
     expect(status.counters).toMatchObject({ ownersLost: 1, messagesAcknowledged: 1n });
     expect(written).toHaveLength(2);
-    const before = asked(broker);
+    const before = callCounts(broker);
     await publish(store, options);
-    expect(asked(broker)).toEqual(before);
+    expect(callCounts(broker)).toEqual(before);
   });
 
   test("recovers when the cached topic owner is down", async () => {
@@ -139,19 +139,19 @@ describe("the producer cache", () => {
       const [[key, value = ""] = []] = values;
       const [, , , , [[url, , , , producerId]]] = JSON.parse(value);
       values.set(key as string, textOf(url, producerId));
-      return { broker, store, written, options, before: asked(broker) };
+      return { broker, store, written, options, before: callCounts(broker) };
     }
 
     test("uses a cached entry without a topic lookup", async () => {
       const { broker, store, options, before } = await startWith("non-reliable");
       await publish(store, options);
-      expect(asked(broker)).toEqual(before);
+      expect(callCounts(broker)).toEqual(before);
     });
 
     test("corrects a stale dispatch mode in the cache on Danube 0.17", async () => {
       const { broker, store, written, options, before } = await startWith("reliable");
       await publish(store, options);
-      expect(asked(broker)).toEqual(before);
+      expect(callCounts(broker)).toEqual(before);
       await broker.moveTopic(topic, 0);
       await publish(store, options);
       expect(JSON.parse(written.at(-1) as string)[3]).toBe("reliable");
@@ -176,58 +176,58 @@ describe("an invalid or failing producer cache", () => {
     const broker = await start();
     const other = await start();
     const options = { brokers: broker.urls };
-    const mine = createStore();
-    await publish(mine.store, options);
-    const theirs = createStore();
-    await publish(theirs.store, { brokers: other.urls });
-    const [right] = mine.written as [string];
+    const ownStore = createStore();
+    await publish(ownStore.store, options);
+    const otherStore = createStore();
+    await publish(otherStore.store, { brokers: other.urls });
+    const [validEntry] = ownStore.written as [string];
     const changed = (change: (value: unknown[]) => void) => {
-      const value = JSON.parse(right) as unknown[];
+      const value = JSON.parse(validEntry) as unknown[];
       change(value);
       return JSON.stringify(value);
     };
     const part = (change: (part: unknown[]) => void) =>
       changed((value) => change((value[4] as unknown[][])[0] as unknown[]));
-    const refusing = `http://127.0.0.1:${await refusingPort()}`;
-    const lies: unknown[] = [
-      ...["", "{", "null", "[]", "[1,2,3]", '"x"', "0", `${right} `.slice(0, -5), "x".repeat(2_000_000)],
+    const refusingUrl = `http://127.0.0.1:${await refusingPort()}`;
+    const corruptValues: unknown[] = [
+      ...["", "{", "null", "[]", "[1,2,3]", '"x"', "0", `${validEntry} `.slice(0, -5), "x".repeat(2_000_000)],
       ...[42, {}, [], true, new Uint8Array(3)],
-      ...theirs.written,
+      ...otherStore.written,
       changed((value) => value.splice(2, 1, 7)),
       changed((value) => value.splice(3, 1, "sometimes")),
       changed((value) => value.splice(4, 1, [])),
       changed((value) => value.splice(4, 1, null)),
-      part((one) => one.splice(0, 1, refusing)),
-      part((one) => one.splice(0, 1, null)),
-      part((one) => one.splice(0, 2, "", "ftp://elsewhere")),
-      part((one) => one.splice(4, 1, "many")),
-      part((one) => one.splice(4, 1, String(2n ** 64n))),
-      part((one) => one.splice(4, 1, "-1")),
+      part((fields) => fields.splice(0, 1, refusingUrl)),
+      part((fields) => fields.splice(0, 1, null)),
+      part((fields) => fields.splice(0, 2, "", "ftp://elsewhere")),
+      part((fields) => fields.splice(4, 1, "many")),
+      part((fields) => fields.splice(4, 1, String(2n ** 64n))),
+      part((fields) => fields.splice(4, 1, "-1")),
     ];
-    for (const lie of lies) {
+    for (const corruptValue of corruptValues) {
       const before = broker.calls("TopicLookup");
-      const { status, events } = await publish({ get: () => lie as string, put() {} }, options);
+      const { status, events } = await publish({ get: () => corruptValue as string, put() {} }, options);
       expect(status.counters.messagesAcknowledged).toBe(1n);
       expect(events.filter(({ type }) => type === "warning")).toEqual([]);
-      expect(broker.calls("TopicLookup"), String(lie).slice(0, 200)).toBe(before + 1);
+      expect(broker.calls("TopicLookup"), String(corruptValue).slice(0, 200)).toBe(before + 1);
     }
     expect(other.messages(topic)).toHaveLength(1);
   });
 
   test("detects a stale cache entry on the first send", async () => {
     const broker = await start();
-    const nobody = await start();
-    await nobody.close();
+    const otherBroker = await start();
+    await otherBroker.close();
     const options = { brokers: broker.urls };
     const { store, written } = createStore();
     await publish(store, options);
-    const [right] = written as [string];
-    for (const [place, length, ...instead] of [
+    const [validEntry] = written as [string];
+    for (const [index, length, ...replacements] of [
       [4, 1, "12345"],
-      [0, 2, "", nobody.urls[0] as string],
+      [0, 2, "", otherBroker.urls[0] as string],
     ] as [number, number, ...string[]][]) {
-      const value = JSON.parse(right);
-      value[4][0].splice(place, length, ...instead);
+      const value = JSON.parse(validEntry);
+      value[4][0].splice(index, length, ...replacements);
       const { status } = await publish({ get: () => JSON.stringify(value), put() {} }, options);
       expect(status.counters).toMatchObject({ messagesAcknowledged: 1n, ownersLost: 1 });
     }
@@ -242,8 +242,11 @@ describe("an invalid or failing producer cache", () => {
     await publish(store, options);
     const value = JSON.parse(written[0] as string);
     value[4][0].splice(0, 2, "", evil.urls[0]);
-    const lie = { get: () => JSON.stringify(value), put() {} };
-    expect((await publish(lie, options)).status.counters).toMatchObject({ messagesAcknowledged: 1n, ownersLost: 0 });
+    const corruptStore = { get: () => JSON.stringify(value), put() {} };
+    expect((await publish(corruptStore, options)).status.counters).toMatchObject({
+      messagesAcknowledged: 1n,
+      ownersLost: 0,
+    });
     expect(evil.calls("SendMessage")).toBe(0);
   });
 
@@ -262,9 +265,9 @@ describe("an invalid or failing producer cache", () => {
     await publish(store, options);
     const value = JSON.parse(written[0] as string);
     value[4][0].splice(0, 2, "", evil.urls[0]);
-    const lie = { get: () => JSON.stringify(value), put() {} };
+    const corruptStore = { get: () => JSON.stringify(value), put() {} };
     expect(values.size).toBe(1);
-    expect((await publish(lie, options)).status.counters.messagesAcknowledged).toBe(1n);
+    expect((await publish(corruptStore, options)).status.counters.messagesAcknowledged).toBe(1n);
     expect(seen).toEqual(evil.urls);
     expect(evil.calls("SendMessage")).toBe(0);
   });
@@ -273,13 +276,13 @@ describe("an invalid or failing producer cache", () => {
     ["throws", { get: fails, put: fails }],
     ["rejects", { get: async () => fails(), put: async () => fails() }],
     ["hangs", { get: () => new Promise(() => {}), put: () => new Promise(() => {}) }],
-  ])("warns and keeps publishing if the cache store %s", async (how, store) => {
+  ])("warns and keeps publishing if the cache store %s", async (label, store) => {
     const broker = await start();
     const { status } = await publish(store, { brokers: broker.urls }, { messages: ["one", "two"] });
     expect(status.counters.messagesAcknowledged).toBe(2n);
     expect(status.warnings.map(({ code, message }) => [code, message.split(":")[0]])).toEqual([
       ["CACHE_FAILED", "cache get() failed"],
-      ...(how === "hangs" ? [] : [["CACHE_FAILED", "cache put() failed"]]),
+      ...(label === "hangs" ? [] : [["CACHE_FAILED", "cache put() failed"]]),
     ]);
   });
 

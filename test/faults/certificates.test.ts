@@ -36,7 +36,7 @@ function client(options: ConnectOptions<TlsSource>): Danube & { warnings: string
   return { ...danube, warnings };
 }
 
-const refused = (promise: Promise<unknown>): Promise<DanubeError> =>
+const rejectionOf = (promise: Promise<unknown>): Promise<DanubeError> =>
   promise.then(
     () => {
       throw new Error("expected a rejection");
@@ -47,14 +47,14 @@ const refused = (promise: Promise<unknown>): Promise<DanubeError> =>
 describe("CA rotation", () => {
   let file = ca;
   const mutable: { ca: string } = { ca };
-  const ways: [how: string, tls: TlsSource][] = [
+  const variants: [how: string, tls: TlsSource][] = [
     ["a mutated tls object", mutable],
     ["a tls.ca function", { ca: () => file }],
     ["an async tls.ca function", { ca: async () => file }],
     ["a tls function", () => ({ ca: file })],
     ["an async tls function", async () => ({ ca: [file] })],
   ];
-  test.each(ways)("picks up a new CA from %s on reconnect", async (_, tls) => {
+  test.each(variants)("picks up a new CA from %s on reconnect", async (_, tls) => {
     file = mutable.ca = ca;
     const before = await serve(identity("server"));
     const danube = client({ brokers: before.urls, tls });
@@ -83,23 +83,23 @@ describe("an untrusted broker", () => {
     const { send } = await danube.createProducer({ topic });
     await send("before");
     await before.close();
-    const wrong = await serve(tls, before.port);
+    const invalidServer = await serve(tls, before.port);
     const sending = Promise.all(Array.from({ length: 5 }, (_, i) => send(`${i}`)));
     await expect.poll(() => danube.warnings, { timeout: 10_000 }).toContain("BROKER_UNTRUSTED");
-    expect(await refused(danube.ready())).toMatchObject({ code: "UNAVAILABLE", retryable: true });
-    const late = await refused(send("has no time", { timeoutMs: 300 }));
+    expect(await rejectionOf(danube.ready())).toMatchObject({ code: "UNAVAILABLE", retryable: true });
+    const late = await rejectionOf(send("has no time", { timeoutMs: 300 }));
     expect(late).toMatchObject({ code: "TIMEOUT", outcome: "not-sent" });
     expect(late.message).toMatch(/certificate|alert/i);
-    await wrong.close();
-    const right = await serve(identity("server"), before.port);
+    await invalidServer.close();
+    const validServer = await serve(identity("server"), before.port);
     await sending;
-    expect(right.messages(topic).map(({ text }) => text)).toEqual(["0", "1", "2", "3", "4"]);
+    expect(validServer.messages(topic).map(({ text }) => text)).toEqual(["0", "1", "2", "3", "4"]);
   });
 
   test("fails immediately if the certificate is invalid on the first connection", async () => {
     const broker = await serve(identity("expired"));
     const danube = client({ brokers: broker.urls, tls: { ca } });
-    const error = await refused(danube.createProducer({ topic }));
+    const error = await rejectionOf(danube.createProducer({ topic }));
     expect(error).toMatchObject({ code: "PROTOCOL", retryable: false });
     // Deno does not report why the certificate is invalid.
     expect(error.message).toMatch(/certificate/i);
@@ -109,53 +109,53 @@ describe("an untrusted broker", () => {
   test("suggests tls.ca if the certificate is from an unknown CA", async () => {
     const broker = await serve(identity("server"));
     for (const tls of [undefined, { ca: otherCa }]) {
-      const error = await refused(client({ brokers: broker.urls, tls }).createProducer({ topic }));
+      const error = await rejectionOf(client({ brokers: broker.urls, tls }).createProducer({ topic }));
       expect(error.message).toContain('add the CA certificate to "tls.ca"');
     }
   });
 });
 
 describe("client certificates", () => {
-  const own = identity("client");
-  const secret = createPrivateKey(own.key);
+  const clientIdentity = identity("client");
+  const secret = createPrivateKey(clientIdentity.key);
   const locked = (type: "pkcs8" | "sec1") =>
     secret.export({ type, format: "pem", cipher: "aes-256-cbc", passphrase: "s3cr3t" }) as string;
 
   test.each([
-    ["PKCS #8", own.key, undefined],
+    ["PKCS #8", clientIdentity.key, undefined],
     ["SEC 1", secret.export({ type: "sec1", format: "pem" }) as string, undefined],
     ["encrypted PKCS #8", locked("pkcs8"), "s3cr3t"],
     ["encrypted SEC 1", locked("sec1"), "s3cr3t"],
   ])("authenticates with a private key in %s format", async (_, key, passphrase) => {
     const broker = await serve({ ...identity("server"), ca });
-    const danube = client({ brokers: broker.urls, tls: { ca, cert: own.cert, key, passphrase } });
+    const danube = client({ brokers: broker.urls, tls: { ca, cert: clientIdentity.cert, key, passphrase } });
     await (await danube.createProducer({ topic })).send("x");
   });
 
   test("accepts a function for every TLS setting", async () => {
     const broker = await serve({ ...identity("server"), ca });
-    const asked: string[] = [];
-    const say = (name: string, value: string) => () => {
-      asked.push(name);
+    const calls: string[] = [];
+    const trackedSource = (name: string, value: string) => () => {
+      calls.push(name);
       return value;
     };
     const tls = {
-      ca: say("ca", ca),
-      cert: say("cert", own.cert),
-      key: async () => say("key", locked("pkcs8"))(),
-      passphrase: say("passphrase", "s3cr3t"),
-      serverName: say("serverName", "broker.test"),
+      ca: trackedSource("ca", ca),
+      cert: trackedSource("cert", clientIdentity.cert),
+      key: async () => trackedSource("key", locked("pkcs8"))(),
+      passphrase: trackedSource("passphrase", "s3cr3t"),
+      serverName: trackedSource("serverName", "broker.test"),
     };
     const danube = client({ brokers: broker.urls, tls });
-    expect(asked).toEqual([]);
+    expect(calls).toEqual([]);
     const { send } = await danube.createProducer({ topic });
     await send("x");
-    expect(asked.sort()).toEqual(["ca", "cert", "key", "passphrase", "serverName"]);
+    expect(calls.sort()).toEqual(["ca", "cert", "key", "passphrase", "serverName"]);
   });
 });
 
 describe("functions in the tls option", () => {
-  const misdeeds: [what: string, tls: TlsSource, words: RegExp][] = [
+  const faultySources: [what: string, tls: TlsSource, words: RegExp][] = [
     ["throws", { ca: fail }, /the function "tls.ca" failed/],
     ["rejects", async () => fail(), /the function "tls" failed/],
     ["hangs", { ca: () => new Promise(() => {}) }, /a function in "tls" timed out after/],
@@ -165,12 +165,12 @@ describe("functions in the tls option", () => {
     throw new Error("the token s3cr3t is refused");
   }
 
-  test.each(misdeeds)("retries until the timeout if a TLS callback %s", async (_, tls, words) => {
+  test.each(faultySources)("retries until the timeout if a TLS callback %s", async (_, tls, pattern) => {
     const broker = await serve(identity("server"));
     const danube = client({ brokers: broker.urls, tls, createTimeoutMs: 2_000 });
-    const error = await refused(danube.createProducer({ topic }));
+    const error = await rejectionOf(danube.createProducer({ topic }));
     expect(error).toMatchObject({ code: "TIMEOUT", retryable: true });
-    expect(error.message).toMatch(words);
+    expect(error.message).toMatch(pattern);
     expect(error.message).not.toContain("s3cr3t");
   });
 
@@ -182,25 +182,25 @@ describe("functions in the tls option", () => {
     ["a misspelt setting", () => ({ CA: ca }) as never, /unknown property "CA" in "tls"/],
     ["a certificate without its key", () => ({ ca, cert: pem("client.pem") }), /must be set together/],
     ["a mismatched key", () => ({ ca, cert: pem("client.pem"), key: pem("server.key") }), /does not match "tls.cert"/],
-  ])("fails immediately with PROTOCOL if a TLS callback returns %s", async (_, tls, words) => {
+  ])("fails immediately with PROTOCOL if a TLS callback returns %s", async (_, tls, pattern) => {
     const broker = await serve(identity("server"));
     const danube = client({ brokers: broker.urls, tls });
-    const error = await refused(danube.createProducer({ topic }));
+    const error = await rejectionOf(danube.createProducer({ topic }));
     expect(error).toMatchObject({ code: "PROTOCOL", retryable: false });
-    expect(error.message).toMatch(words);
+    expect(error.message).toMatch(pattern);
   });
 
   test("resumes sending after a TLS callback fails temporarily", async () => {
     const broker = await serve(identity("server"));
-    let away = false;
-    const danube = client({ brokers: broker.urls, tls: { ca: () => (away ? fail() : ca) } });
+    let isUnavailable = false;
+    const danube = client({ brokers: broker.urls, tls: { ca: () => (isUnavailable ? fail() : ca) } });
     const { send } = await danube.createProducer({ topic });
-    away = true;
+    isUnavailable = true;
     await broker.kill(0);
     await broker.restart(0);
-    const sending = refused(send("x", { timeoutMs: 2_000 }));
+    const sending = rejectionOf(send("x", { timeoutMs: 2_000 }));
     expect((await sending).message).toContain('"tls.ca" failed');
-    away = false;
+    isUnavailable = false;
     const { port } = broker;
     await broker.close();
     await serve(identity("server"), port);
@@ -210,22 +210,22 @@ describe("functions in the tls option", () => {
 
 test("passes the current TLS settings to each new custom transport", async () => {
   let file = ca;
-  const given: unknown[] = [];
-  const enough = new AbortController();
+  const seenOptions: unknown[] = [];
+  const controller = new AbortController();
   const danube = client({
     brokers: `https://127.0.0.1:${await refusingPort()}`,
     tls: { ca: async () => file },
     transport(_, { tls }) {
-      const own: TlsOptions | undefined = tls;
-      if (given.push(own) === 2) {
-        enough.abort();
+      const tlsOptions: TlsOptions | undefined = tls;
+      if (seenOptions.push(tlsOptions) === 2) {
+        controller.abort();
       }
       file = otherCa;
       const unary = () => Promise.reject(new Error("no connection"));
       return { unary, stream: unary };
     },
   });
-  await refused(danube.createProducer({ topic, signal: enough.signal }));
+  await rejectionOf(danube.createProducer({ topic, signal: controller.signal }));
   // No undefined properties, because a transport may spread these settings over its defaults.
-  expect(given.slice(0, 2)).toStrictEqual([{ ca }, { ca: otherCa }]);
+  expect(seenOptions.slice(0, 2)).toStrictEqual([{ ca }, { ca: otherCa }]);
 });

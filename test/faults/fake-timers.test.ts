@@ -7,15 +7,15 @@ const topic = "/default/fake-timers";
 const real = { setTimeout, clearTimeout };
 // On Deno and Bun, the runtime's connections depend on setImmediate.
 const immediate: "setImmediate"[] = "Deno" in globalThis || "Bun" in globalThis ? [] : ["setImmediate"];
-const usual = ["setTimeout", "setInterval", "Date", "performance", ...immediate] as const;
+const defaultFakes = ["setTimeout", "setInterval", "Date", "performance", ...immediate] as const;
 
-/** Rejects after a real timeout if `work` is waiting for a fake timer. */
-async function inTime<T>(work: Promise<T>): Promise<T> {
+/** Rejects after a real timeout if `promise` is waiting for a fake timer. */
+async function withTimeout<T>(promise: Promise<T>): Promise<T> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = real.setTimeout(() => reject(new Error("timed out after 20 s")), 20_000);
   });
-  return Promise.race([work, late]).finally(() => real.clearTimeout(timer));
+  return Promise.race([promise, late]).finally(() => real.clearTimeout(timer));
 }
 
 async function publish(): Promise<void> {
@@ -44,19 +44,19 @@ async function publish(): Promise<void> {
 afterEach(() => void vi.useRealTimers());
 
 describe.each<[string, Parameters<typeof vi.useFakeTimers>[0]]>([
-  ["", { toFake: [...usual] }],
-  [" and microtasks", { toFake: [...usual, "queueMicrotask"] }],
+  ["", { toFake: [...defaultFakes] }],
+  [" and microtasks", { toFake: [...defaultFakes, "queueMicrotask"] }],
 ])("with fake timers%s", (_, options) => {
   test("works if the client is imported before fake timers are installed", async () => {
     await import("@danube-messaging/client/testing");
     vi.useFakeTimers(options);
-    await inTime(publish());
+    await withTimeout(publish());
   });
 
   test("works if the client is imported after fake timers are installed", async () => {
     vi.resetModules();
     vi.useFakeTimers(options);
-    await inTime(publish());
+    await withTimeout(publish());
   });
 });
 
@@ -64,10 +64,10 @@ if (immediate.length === 0) {
   test("warns that faking setImmediate stalls connections on Deno and Bun", async () => {
     const { startBroker } = await import("@danube-messaging/client/testing");
     const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    const told = new Promise<string>((resolve) => warn.mockImplementation(resolve));
+    const warned = new Promise<string>((resolve) => warn.mockImplementation(resolve));
     vi.useFakeTimers();
     const broker = await startBroker();
-    expect(await inTime(told)).toContain("setImmediate is faked");
+    expect(await withTimeout(warned)).toContain("setImmediate is faked");
     vi.useRealTimers();
     warn.mockRestore();
     await broker.close();

@@ -11,7 +11,7 @@ import { connect } from "./connect.ts";
 // Compatibility with older broker versions, including upgrades and downgrades while a client is running.
 
 const topic = "/default/generations";
-const soon = { backoff: () => 20 };
+const fastBackoff = { backoff: () => 20 };
 
 function portOf(broker: EmbeddedBroker): number {
   return Number(new URL(broker.urls[0] as string).port);
@@ -28,7 +28,7 @@ describe("protocol version detection", () => {
   test.each(["0.4", "0.5"] as const)("detects protocol %s once for all producers", async (generation) => {
     await using broker = await startBroker({ generation, brokers: 2, loadMs: 10 });
     const events: DanubeEvent[] = [];
-    await using danube = connect({ brokers: broker.urls, ...soon, onEvent: (event) => events.push(event) });
+    await using danube = connect({ brokers: broker.urls, ...fastBackoff, onEvent: (event) => events.push(event) });
     expect(danube.status().protocol).toBe("0.6");
     const create = (i: number) => danube.createProducer({ topic: `${topic}${i}`, name: `p${i}`, schema: text("s") });
     const producers = await Promise.all(Array.from({ length: 20 }, (_, i) => create(i)));
@@ -44,7 +44,7 @@ describe("protocol version detection", () => {
 
   test.each(["0.7", "0.15"] as const)("does not probe the protocol version of Danube %s", async (generation) => {
     await using broker = await startBroker({ generation });
-    await using danube = connect({ brokers: broker.urls, ...soon });
+    await using danube = connect({ brokers: broker.urls, ...fastBackoff });
     const { send } = await danube.createProducer({ topic, schema: text("s") });
     await send("x");
     expect(broker.calls("ListVersions")).toBe(0);
@@ -58,7 +58,7 @@ describe("protocol version detection", () => {
       let broker = await startBroker({ generation: generations[0], loadMs: 10 });
       const port = portOf(broker);
       const events: DanubeEvent[] = [];
-      const danube = connect({ brokers: broker.urls, ...soon, onEvent: (event) => events.push(event) });
+      const danube = connect({ brokers: broker.urls, ...fastBackoff, onEvent: (event) => events.push(event) });
       try {
         const schema = int64("numbers");
         const { send } = await danube.createProducer({
@@ -96,7 +96,7 @@ describe("protocol version detection", () => {
     for (const token of ["a-token", () => "a-token"]) {
       let broker = await startBroker({ generation: "0.7", tokens: ["a-token"], loadMs: 10 });
       const port = portOf(broker);
-      const danube = connect({ brokers: broker.urls, token, ...soon });
+      const danube = connect({ brokers: broker.urls, token, ...fastBackoff });
       try {
         const { send } = await danube.createProducer({ topic });
         for (const generation of ["0.15", "0.7", "0.15"] as const) {
@@ -116,7 +116,7 @@ describe("protocol version detection", () => {
   test("no longer rejects a schema version as UNSUPPORTED after a broker upgrade", async () => {
     let broker = await startBroker({ generation: "0.4", loadMs: 10 });
     const port = portOf(broker);
-    const danube = connect({ brokers: broker.urls, ...soon });
+    const danube = connect({ brokers: broker.urls, ...fastBackoff });
     try {
       await danube.createProducer({ topic: "/default/first" });
       const schema = text("s", { version: 2 });
@@ -132,7 +132,7 @@ describe("protocol version detection", () => {
 
   test("requires an explicit dispatch mode to add partitions on Danube 0.4", async () => {
     await using broker = await startBroker({ generation: "0.4", brokers: 2, loadMs: 10 });
-    await using danube = connect({ brokers: broker.urls, ...soon });
+    await using danube = connect({ brokers: broker.urls, ...fastBackoff });
     await danube.createProducer({ topic, name: "first", partitions: 2, dispatch: "reliable" });
     const grown = { topic, name: "second", partitions: 4, grow: true };
     expect(await code(danube.createProducer(grown))).toBe("UNSUPPORTED");
@@ -143,12 +143,14 @@ describe("protocol version detection", () => {
 
   test('skips version detection if the "protocol" option is set', async () => {
     await using broker = await startBroker({ generation: "0.5", loadMs: 10 });
-    await using right = connect({ brokers: broker.urls, protocol: "0.5", ...soon });
-    const { send } = await right.createProducer({ topic, schema: text("s") });
+    await using matchingClient = connect({ brokers: broker.urls, protocol: "0.5", ...fastBackoff });
+    const { send } = await matchingClient.createProducer({ topic, schema: text("s") });
     await send("x");
     for (const protocol of ["0.4", "0.6"] as const) {
-      await using wrong = connect({ brokers: broker.urls, protocol, ...soon });
-      const error = await wrong.createProducer({ topic, schema: text("s"), dispatch: "reliable" }).catch((e) => e);
+      await using misconfigured = connect({ brokers: broker.urls, protocol, ...fastBackoff });
+      const error = await misconfigured
+        .createProducer({ topic, schema: text("s"), dispatch: "reliable" })
+        .catch((e) => e);
       expect(error).toMatchObject({ code: "PROTOCOL" });
       expect(error.message).toContain(`"protocol" ${protocol}`);
     }
@@ -161,7 +163,7 @@ describe("API keys", () => {
 
   test("exchanges the API key for a token only once for all producers", async () => {
     await using broker = await startBroker({ ...withKey, brokers: 2 });
-    await using danube = connect({ brokers: broker.urls, apiKey: "the key", ...soon });
+    await using danube = connect({ brokers: broker.urls, apiKey: "the key", ...fastBackoff });
     const create = (i: number) => danube.createProducer({ topic: `${topic}${i}`, schema: text("s") });
     const producers = await Promise.all(Array.from({ length: 10 }, (_, i) => create(i)));
     await Promise.all(producers.map(({ send }) => send("x")));
@@ -170,7 +172,7 @@ describe("API keys", () => {
 
   test("requests a new token when a restarted broker rejects the old token", async () => {
     let broker = await startBroker(withKey);
-    const danube = connect({ brokers: broker.urls, apiKey: "the key", ...soon });
+    const danube = connect({ brokers: broker.urls, apiKey: "the key", ...fastBackoff });
     try {
       const { send } = await danube.createProducer({ topic });
       await send("before");
@@ -188,7 +190,7 @@ describe("API keys", () => {
 
   test("fails with UNAUTHENTICATED on an invalid API key, without revealing the key", async () => {
     await using broker = await startBroker(withKey);
-    await using danube = connect({ brokers: broker.urls, apiKey: "a wrong key", ...soon });
+    await using danube = connect({ brokers: broker.urls, apiKey: "a wrong key", ...fastBackoff });
     const error = await danube.createProducer({ topic }).catch((e) => e);
     expect(error).toMatchObject({ code: "UNAUTHENTICATED" });
     expect(String(error)).not.toContain("a wrong key");
@@ -199,7 +201,7 @@ describe("API keys", () => {
     let broker = await startBroker(withKey);
     const port = portOf(broker);
     await broker.close();
-    const danube = connect({ brokers: `http://127.0.0.1:${port}`, apiKey: "the key", ...soon });
+    const danube = connect({ brokers: `http://127.0.0.1:${port}`, apiKey: "the key", ...fastBackoff });
     const creating = danube.createProducer({ topic });
     await new Promise((resolve) => setTimeout(resolve, 100));
     broker = await startBroker({ ...withKey, port });
@@ -215,7 +217,7 @@ describe("API keys", () => {
 
   test('suggests the "token" option if the broker does not support API keys', async () => {
     await using broker = await startBroker({ tokens: ["a token"] });
-    await using danube = connect({ brokers: broker.urls, apiKey: "the key", ...soon });
+    await using danube = connect({ brokers: broker.urls, apiKey: "the key", ...fastBackoff });
     const error = await danube.createProducer({ topic }).catch((e) => e);
     expect(error).toMatchObject({ code: "UNSUPPORTED" });
     expect(error.message).toContain('"token"');
@@ -225,11 +227,15 @@ describe("API keys", () => {
     for (const token of ["a token", () => "a token".replace(" ", "-")] as const) {
       const good = typeof token === "string" ? "a-token" : token();
       await using broker = await startBroker({ generation: "0.7", tokens: [good], loadMs: 10 });
-      await using danube = connect({ brokers: broker.urls, token: typeof token === "string" ? good : token, ...soon });
+      await using danube = connect({
+        brokers: broker.urls,
+        token: typeof token === "string" ? good : token,
+        ...fastBackoff,
+      });
       const { send } = await danube.createProducer({ topic });
       await send("x");
-      await using wrong = connect({ brokers: broker.urls, token: "another", ...soon });
-      expect(await code(wrong.createProducer({ topic }))).toBe("UNAUTHENTICATED");
+      await using misconfigured = connect({ brokers: broker.urls, token: "another", ...fastBackoff });
+      expect(await code(misconfigured.createProducer({ topic }))).toBe("UNAUTHENTICATED");
     }
   });
 });
@@ -239,7 +245,7 @@ describe("an existing topic", () => {
     "uses the existing partitions of a topic on Danube %s",
     async (generation) => {
       await using broker = await startBroker({ generation, brokers: 2, loadMs: 10 });
-      await using danube = connect({ brokers: broker.urls, ...soon });
+      await using danube = connect({ brokers: broker.urls, ...fastBackoff });
       await danube.createProducer({ topic, name: "first", partitions: 3 });
       const { partitions, send } = await danube.createProducer({ topic, name: "second" });
       expect(partitions).toBe(3);

@@ -3,7 +3,7 @@ import { type AddressInfo, createServer as createTcpServer } from "node:net";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { type ConnectOptions, connect, type DanubeError } from "@danube-messaging/client";
 import { afterEach, describe, expect, test } from "vitest";
-import { type Answer, type HandMade, handMade, served } from "./raw-servers.ts";
+import { type FakeResponse, type RawServer, served, startRawServer } from "./raw-servers.ts";
 
 // Proxies and load balancers respond with HTTP statuses instead of gRPC statuses.
 
@@ -14,14 +14,14 @@ afterEach(async () => {
   await Promise.all(closing.splice(0).map((close) => close()));
 });
 
-const http = (status: number, header = {}): Answer => ({
+const http = (status: number, header = {}): FakeResponse => ({
   by(stream) {
     stream.respond({ ":status": status, "content-type": "text/html", ...header });
     stream.end("<html><h1>no</h1></html>");
   },
 });
 
-async function refusal(options: ConnectOptions): Promise<DanubeError> {
+async function rejectionOf(options: ConnectOptions): Promise<DanubeError> {
   const danube = connect({ onEvent: () => {}, ...options });
   closing.unshift(() => danube.close({ timeoutMs: 0 }));
   return danube.createProducer({ topic }).then(
@@ -30,13 +30,13 @@ async function refusal(options: ConnectOptions): Promise<DanubeError> {
   );
 }
 
-async function serve(answer: Parameters<typeof handMade>[0]): Promise<HandMade & { url: string }> {
-  const made = await handMade(answer);
-  closing.push(made.close);
-  return { ...made, url: `http://127.0.0.1:${made.port}` };
+async function serve(respond: Parameters<typeof startRawServer>[0]): Promise<RawServer & { url: string }> {
+  const server = await startRawServer(respond);
+  closing.push(server.close);
+  return { ...server, url: `http://127.0.0.1:${server.port}` };
 }
 
-const ways: Record<string, Partial<ConnectOptions>> = {
+const variants: Record<string, Partial<ConnectOptions>> = {
   "socket transport": { transport: "socket" },
   "socket transport with an interceptor": { transport: "socket", interceptors: [(next) => (request) => next(request)] },
   "node transport": { transport: "node" },
@@ -55,17 +55,17 @@ const codes: [status: number, code: string][] = [
 /** Uses a short timeout only for cases that are expected to time out. */
 const timeFor = (code: string) => ({ createTimeoutMs: code === "TIMEOUT" ? 1_500 : 20_000 });
 
-for (const [way, options] of Object.entries(ways)) {
-  describe(way, () => {
+for (const [label, options] of Object.entries(variants)) {
+  describe(label, () => {
     test.each(codes)("maps HTTP %d to %s and reports the URL and status", async (status, code) => {
-      const elsewhere = await serve(served);
-      const { url, calls } = await serve(() => http(status, { location: `${elsewhere.url}/login?secret=1` }));
-      const error = await refusal({ ...options, ...timeFor(code), brokers: url });
+      const otherServer = await serve(served);
+      const { url, calls } = await serve(() => http(status, { location: `${otherServer.url}/login?secret=1` }));
+      const error = await rejectionOf({ ...options, ...timeFor(code), brokers: url });
       expect(error).toMatchObject({ code });
       expect(error.message).toContain(
-        `${url} responded with HTTP ${status} (a redirect to ${elsewhere.url}/login, which is not followed) instead of gRPC`,
+        `${url} responded with HTTP ${status} (a redirect to ${otherServer.url}/login, which is not followed) instead of gRPC`,
       );
-      expect(elsewhere.calls).toEqual([]);
+      expect(otherServer.calls).toEqual([]);
       // An HTTP error must not trigger protocol version detection.
       expect(new Set(calls.map(({ rpc }) => rpc))).not.toContain("ListVersions");
     });
@@ -90,7 +90,7 @@ for (const [way, options] of Object.entries(ways)) {
 
     test("does not treat HTTP 404 as a sign of an older protocol version", async () => {
       const { url, calls } = await serve((call) => (call.rpc === "CreateProducer" ? http(404) : served(call)));
-      expect(await refusal({ ...options, brokers: url })).toMatchObject({ code: "PROTOCOL" });
+      expect(await rejectionOf({ ...options, brokers: url })).toMatchObject({ code: "PROTOCOL" });
       expect(calls.filter(({ rpc }) => rpc === "CreateProducer").length).toBe(1);
       expect(calls.filter(({ rpc }) => rpc === "ListVersions")).toEqual([]);
     });
@@ -111,7 +111,7 @@ describe("an HTTP/1 server without HTTP/2 support", () => {
     ["301 Moved Permanently\r\nLocation: https://danube.invalid/?a=b", "PROTOCOL", "https://danube.invalid/, which"],
     ["200 OK", "PROTOCOL"],
     ["502 Bad Gateway", "TIMEOUT"],
-  ])("reports the HTTP/1 response %s", async (status, code, said = "over HTTP/1") => {
+  ])("reports the HTTP/1 response %s", async (status, code, expectedText = "over HTTP/1") => {
     const server = createTcpServer((socket) => {
       socket.on("error", () => {});
       socket.once("data", () => socket.end(`HTTP/1.1 ${status}\r\nContent-Length: ${text.length}\r\n\r\n${text}`));
@@ -119,10 +119,10 @@ describe("an HTTP/1 server without HTTP/2 support", () => {
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     closing.push(() => server.close());
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const error = await refusal({ transport: "socket", ...timeFor(code), brokers: url });
+    const error = await rejectionOf({ transport: "socket", ...timeFor(code), brokers: url });
     expect(error).toMatchObject({ code });
     expect(error.message).toContain(`${url} responded with HTTP ${status.slice(0, 3)} (over HTTP/1`);
-    expect(error.message).toContain(said);
+    expect(error.message).toContain(expectedText);
     expect(error.message).not.toContain("nginx");
   });
 });
@@ -140,16 +140,16 @@ describe("fetch transport", () => {
       server.close();
     });
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    let asked = 0;
-    const error = await refusal({
+    let tokenCalls = 0;
+    const error = await rejectionOf({
       transport: "fetch",
       ...timeFor(code),
       brokers: url,
-      token: () => `token-${++asked}`,
+      token: () => `token-${++tokenCalls}`,
     });
     expect(error).toMatchObject({ code });
     expect(error.message).toContain(`${url} responded with HTTP ${status} (no) instead of gRPC-Web`);
-    expect(asked).toBe(status === 401 ? 2 : 1);
+    expect(tokenCalls).toBe(status === 401 ? 2 : 1);
     expect(tokens[0]).toBe("Bearer token-1");
   });
 });

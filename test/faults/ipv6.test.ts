@@ -32,7 +32,7 @@ test("accepts bracketed, unbracketed and expanded IPv6 addresses", async () => {
   // With a four-digit port, `::1:6650` is itself a valid IPv6 address.
   for (const url of spellings
     .map((spelling) => spelling(port))
-    .filter((one) => port > 9_999 || !one.startsWith("::"))) {
+    .filter((address) => port > 9_999 || !address.startsWith("::"))) {
     await using danube = connect({ brokers: url, onEvent: () => {} });
     await (await danube.createProducer({ topic: "/default/ipv6" })).send(url);
   }

@@ -7,7 +7,7 @@ import { connect } from "./connect.ts";
 // Many topics, many producers, and a broker that is slower than its producers.
 
 /** These tests count calls, so a slow machine must not cause retries or timeouts. */
-const patient = { attemptTimeoutMs: 300_000, createTimeoutMs: 300_000, sendTimeoutMs: 300_000 };
+const longTimeouts = { attemptTimeoutMs: 300_000, createTimeoutMs: 300_000, sendTimeoutMs: 300_000 };
 
 describe("1,000 topics on 3 brokers", () => {
   // No name is a prefix of another.
@@ -32,12 +32,12 @@ describe("1,000 topics on 3 brokers", () => {
   async function client(): Promise<Danube> {
     relays = new Map(await Promise.all(broker.urls.map(async (url) => [url, await relay(url)] as const)));
     const mapBrokerUrl = (url: string) => (relays.get(url) as Relay).url;
-    danube = connect({ ...patient, brokers: broker.urls.map(mapBrokerUrl), mapBrokerUrl, onEvent() {} });
+    danube = connect({ ...longTimeouts, brokers: broker.urls.map(mapBrokerUrl), mapBrokerUrl, onEvent() {} });
     return danube;
   }
 
   /** Open connections per broker. On a busy machine, a temporary second connection may probe a silent broker. */
-  const connections = () => [...relays.values()].map((one) => one.open());
+  const connections = () => [...relays.values()].map((relay) => relay.open());
 
   /** Maximum number of attempts per call: on a busy machine, a silent broker can cause a disconnect and retries. */
   const times = () => 1 + danube.status().counters.disconnected;
@@ -93,7 +93,7 @@ describe("a broker that is slower than the producer", () => {
 
   async function slowProducer(options: Partial<ProducerOptions<Uint8Array>>) {
     broker = await startBroker();
-    danube = connect({ ...patient, brokers: broker.urls });
+    danube = connect({ ...longTimeouts, brokers: broker.urls });
     const producer = await danube.createProducer<Uint8Array>({ topic, ...options });
     broker.fault({ rpc: "SendMessage", delayMs, times: 1_000_000 });
     return { producer, queue: () => danube.status().producers[0] as ProducerStatus };
@@ -125,15 +125,25 @@ describe("a broker that is slower than the producer", () => {
 
   test("keeps the connection open when 2,000 sends time out simultaneously", async () => {
     broker = await startBroker();
-    danube = connect({ ...patient, brokers: broker.urls });
-    const impatient = await danube.createProducer({ topic, order: "none", maxInFlight: 2_000, sendTimeoutMs: 1_000 });
-    const calm = await danube.createProducer({ topic, order: "none" });
+    danube = connect({ ...longTimeouts, brokers: broker.urls });
+    const shortTimeoutProducer = await danube.createProducer({
+      topic,
+      order: "none",
+      maxInFlight: 2_000,
+      sendTimeoutMs: 1_000,
+    });
+    const defaultProducer = await danube.createProducer({ topic, order: "none" });
     broker.fault({ rpc: "SendMessage", delayMs: 3_000, times: 2_100 });
-    const sent = (count: number, send: typeof calm.send, text: string) =>
+    const sent = (count: number, send: typeof defaultProducer.send, text: string) =>
       Promise.allSettled(Array.from({ length: count }, () => send(text)));
-    const [given, kept] = await Promise.all([sent(2_000, impatient.send, "given up"), sent(100, calm.send, "kept")]);
-    expect(new Set(given.map((one) => one.status === "rejected" && one.reason.code))).toEqual(new Set(["TIMEOUT"]));
-    expect(kept.filter(({ status }) => status === "fulfilled")).toHaveLength(100);
+    const [canceled, completed] = await Promise.all([
+      sent(2_000, shortTimeoutProducer.send, "given up"),
+      sent(100, defaultProducer.send, "kept"),
+    ]);
+    expect(new Set(canceled.map((result) => result.status === "rejected" && result.reason.code))).toEqual(
+      new Set(["TIMEOUT"]),
+    );
+    expect(completed.filter(({ status }) => status === "fulfilled")).toHaveLength(100);
     expect(danube.status().counters).toMatchObject({ transports: 1, disconnected: 0, retries: 0 });
     expect(broker.messages(topic).filter(({ text }) => text === "kept")).toHaveLength(100);
   });

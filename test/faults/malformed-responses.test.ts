@@ -27,7 +27,7 @@ function framed(message: Uint8Array): Buffer {
   return Buffer.concat([prefix, message]);
 }
 
-function answerOk(stream: ServerHttp2Stream, message: Uint8Array): void {
+function respondOk(stream: ServerHttp2Stream, message: Uint8Array): void {
   stream.respond(headers, { waitForTrailers: true });
   stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
   stream.end(framed(message));
@@ -35,18 +35,18 @@ function answerOk(stream: ServerHttp2Stream, message: Uint8Array): void {
 
 const acknowledgement = toBinary(MessageResponseSchema, create(MessageResponseSchema, { requestId: 1n }));
 
-interface ByHand {
+interface RawBroker {
   url: string;
   /** Number of SendMessage calls received. */
   sends(): number;
 }
 
-/** `odd` handles the SendMessage calls that `isOdd` selects (default: the second). Other calls are handled normally. */
+/** `misbehave` handles the SendMessage calls that `isOdd` selects (default: the second). Other calls are handled normally. */
 async function serve(
-  odd: (stream: ServerHttp2Stream, cut: () => void) => void,
+  misbehave: (stream: ServerHttp2Stream, cut: () => void) => void,
   age?: (session: ServerHttp2Session) => void,
   isOdd = (send: number): boolean => send === 2,
-): Promise<ByHand> {
+): Promise<RawBroker> {
   const server: Http2Server = createServer();
   const sockets = new Set<Socket>();
   let sends = 0;
@@ -65,17 +65,17 @@ async function serve(
     stream.resume();
     stream.on("end", () => {
       if (path.endsWith("TopicLookup")) {
-        const answer = { responseType: LookupType.Connect, connectUrl: url, brokerUrl: url };
-        answerOk(stream, toBinary(TopicLookupResponseSchema, create(TopicLookupResponseSchema, answer)));
+        const response = { responseType: LookupType.Connect, connectUrl: url, brokerUrl: url };
+        respondOk(stream, toBinary(TopicLookupResponseSchema, create(TopicLookupResponseSchema, response)));
       } else if (path.endsWith("CreateProducer")) {
-        answerOk(stream, toBinary(ProducerResponseSchema, create(ProducerResponseSchema, { producerId: 5n })));
+        respondOk(stream, toBinary(ProducerResponseSchema, create(ProducerResponseSchema, { producerId: 5n })));
       } else if (!path.endsWith("SendMessage")) {
         // UNIMPLEMENTED, as Danube 0.16 and earlier return for unknown methods.
         stream.respond({ ...headers, "grpc-status": "12" }, { endStream: true });
       } else if (isOdd(++sends)) {
-        odd(stream, () => sockets.forEach((socket) => void socket.destroy()));
+        misbehave(stream, () => sockets.forEach((socket) => void socket.destroy()));
       } else {
-        answerOk(stream, acknowledgement);
+        respondOk(stream, acknowledgement);
       }
     });
   });
@@ -88,15 +88,15 @@ async function serve(
   return { url, sends: () => sends };
 }
 
-const soon = (work: () => void) => setTimeout(work, 20);
+const defer = (fn: () => void) => setTimeout(fn, 20);
 
 describe("retries a send when", () => {
-  const odd: Record<string, (stream: ServerHttp2Stream, cut: () => void) => void> = {
+  const badResponses: Record<string, (stream: ServerHttp2Stream, cut: () => void) => void> = {
     "the stream is closed with NO_ERROR before a response": (stream) => stream.close(0),
     "the stream is closed after the response message": (stream) => {
       stream.respond(headers, { waitForTrailers: true });
       stream.write(framed(acknowledgement));
-      soon(() => stream.close(0));
+      defer(() => stream.close(0));
     },
     "the response has a message but no trailers": (stream) => {
       stream.respond(headers);
@@ -108,12 +108,12 @@ describe("retries a send when", () => {
     },
     "the connection drops after the response headers": (stream, cut) => {
       stream.respond(headers);
-      soon(cut);
+      defer(cut);
     },
     "the connection drops after the response message": (stream, cut) => {
       stream.respond(headers, { waitForTrailers: true });
       stream.write(framed(acknowledgement));
-      soon(cut);
+      defer(cut);
     },
     "the stream is reset (INTERNAL_ERROR)": (stream) => stream.close(2),
     "the stream is refused": (stream) => stream.close(7),
@@ -123,9 +123,9 @@ describe("retries a send when", () => {
       stream.end("no upstream");
     },
   };
-  for (const [what, answer] of Object.entries(odd)) {
-    test(what, async () => {
-      const { url, sends } = await serve(answer);
+  for (const [label, respond] of Object.entries(badResponses)) {
+    test(label, async () => {
+      const { url, sends } = await serve(respond);
       // The attempt timeout exceeds the test timeout, so it cannot be the cause of the retry.
       const danube = connect({ brokers: url, attemptTimeoutMs: 600_000, onEvent: () => {} });
       closing.unshift(() => danube.close({ timeoutMs: 0 }));
@@ -141,9 +141,9 @@ describe("a send survives a restarting proxy that resets streams for 3 s", () =>
   for (const [name, code] of Object.entries({ INTERNAL_ERROR: 2, CANCEL: 8, ENHANCE_YOUR_CALM: 11 })) {
     test(`retries after RST_STREAM with ${name}`, async () => {
       let isRestarting = true;
-      const answer = (stream: ServerHttp2Stream) =>
-        isRestarting ? stream.close(code) : answerOk(stream, acknowledgement);
-      const { url, sends } = await serve(answer, undefined, () => true);
+      const respond = (stream: ServerHttp2Stream) =>
+        isRestarting ? stream.close(code) : respondOk(stream, acknowledgement);
+      const { url, sends } = await serve(respond, undefined, () => true);
       const danube = connect({ brokers: url, onEvent: () => {} });
       closing.unshift(() => danube.close({ timeoutMs: 0 }));
       const { send } = await danube.createProducer({ topic: "/default/odd" });
@@ -156,21 +156,21 @@ describe("a send survives a restarting proxy that resets streams for 3 s", () =>
 });
 
 describe("a broker that recycles its connections every 300 ms", () => {
-  const ways: Record<string, (session: ServerHttp2Session) => void> = {
+  const variants: Record<string, (session: ServerHttp2Session) => void> = {
     "completes every send when connections are closed gracefully": (session) => session.close(),
     "completes every send when connections are closed with a two-phase GOAWAY": (session) => {
       session.goaway(0, 2 ** 31 - 1);
       setTimeout(() => session.close(), 50);
     },
   };
-  for (const [how, age] of Object.entries(ways)) {
-    test(how, async () => {
-      let aged = 0;
+  for (const [label, age] of Object.entries(variants)) {
+    test(label, async () => {
+      let agedSessions = 0;
       const { url } = await serve(
-        (stream) => answerOk(stream, acknowledgement),
+        (stream) => respondOk(stream, acknowledgement),
         (session) => {
           const timer = setTimeout(() => {
-            aged++;
+            agedSessions++;
             age(session);
           }, 300);
           session.on("close", () => clearTimeout(timer));
@@ -182,7 +182,7 @@ describe("a broker that recycles its connections every 300 ms", () => {
       const { send } = await danube.createProducer({ topic: "/default/aging", order: "none" });
       let sent = 0;
       const caller = async () => {
-        while (aged < 5 || sent < 100) {
+        while (agedSessions < 5 || sent < 100) {
           await send("x");
           sent++;
         }

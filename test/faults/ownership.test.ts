@@ -74,10 +74,10 @@ describe("advertised addresses", () => {
   test("suggests mapBrokerUrl if an advertised host name does not resolve", async () => {
     const broker = await start({ brokers: 3, advertisedHost: "danube-broker.invalid" });
     // A seed that is not the owner.
-    const { danube: any } = client({ brokers: broker.urls });
-    const creating = any.createProducer({ topic: "/default/named" }).catch(() => {});
+    const { danube: anySeedClient } = client({ brokers: broker.urls });
+    const creating = anySeedClient.createProducer({ topic: "/default/named" }).catch(() => {});
     await expect.poll(() => broker.topics()[0]?.owner, { timeout: 20_000 }).toBeDefined();
-    await any.close({ timeoutMs: 0 });
+    await anySeedClient.close({ timeoutMs: 0 });
     await creating;
     const other = (broker.topics()[0]?.owner as number) === 0 ? 1 : 0;
     const seed = broker.urls[other] as string;

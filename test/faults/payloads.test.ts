@@ -48,16 +48,16 @@ test.each<Order>(["none", "key", "partition"])(
       relay.slow(undefined);
       await Promise.all(sends);
       const arrived = new Set<number>();
-      const wrong: number[] = [];
+      const mismatches: number[] = [];
       for (const { payload } of broker.messages(topic)) {
         const number = new DataView(payload.buffer, payload.byteOffset, payload.length).getUint32(0);
         arrived.add(number);
-        const right = sent[number];
-        if (right?.length !== payload.length || payload.some((byte, i) => byte !== right[i])) {
-          wrong.push(number);
+        const expected = sent[number];
+        if (expected?.length !== payload.length || payload.some((byte, i) => byte !== expected[i])) {
+          mismatches.push(number);
         }
       }
-      expect({ wrong, arrived: arrived.size }).toEqual({ wrong: [], arrived: count });
+      expect({ wrong: mismatches, arrived: arrived.size }).toEqual({ wrong: [], arrived: count });
     } finally {
       await danube.close({ timeoutMs: 0 });
       await relay.close();

@@ -20,40 +20,40 @@ import {
 // A scriptable fake broker that can send arbitrary, including hostile, responses.
 
 /** A response: a message, a custom stream handler, or an error status with optional metadata. */
-export type Answer =
+export type FakeResponse =
   | { message: Uint8Array }
   | { by: (stream: ServerHttp2Stream) => void }
-  | { status: number; words?: string; header?: OutgoingHttpHeaders; trailer?: OutgoingHttpHeaders };
+  | { status: number; statusMessage?: string; header?: OutgoingHttpHeaders; trailer?: OutgoingHttpHeaders };
 
 /** A received call. */
-export interface Came {
+export interface ReceivedCall {
   rpc: string;
   header: IncomingHttpHeaders;
 }
 
-export interface HandMade {
+export interface RawServer {
   port: number;
-  calls: Came[];
+  calls: ReceivedCall[];
   close(): void;
 }
 
-export function answerWith<D extends DescMessage>(schema: D, message: MessageInitShape<D>): Answer {
+export function responseWith<D extends DescMessage>(schema: D, message: MessageInitShape<D>): FakeResponse {
   return { message: toBinary(schema, create(schema, message)) };
 }
 
 /** Builds a Redirect lookup response, which points to a proxy if `proxy` is true. */
-export function redirectTo(connectUrl: string, brokerUrl: string = connectUrl, proxy = false): Answer {
+export function redirectTo(connectUrl: string, brokerUrl: string = connectUrl, proxy = false): FakeResponse {
   const responseType = TopicLookupResponse_LookupType.Redirect;
-  return answerWith(TopicLookupResponseSchema, { responseType, connectUrl, brokerUrl, proxy });
+  return responseWith(TopicLookupResponseSchema, { responseType, connectUrl, brokerUrl, proxy });
 }
 
-/** Starts a fake broker that listens on `host`. If `answer` returns `undefined`, the call gets no response. */
-export async function handMade(
-  answer: (call: Came) => Answer | undefined,
+/** Starts a fake broker that listens on `host`. If `getResponse` returns `undefined`, the call gets no response. */
+export async function startRawServer(
+  getResponse: (call: ReceivedCall) => FakeResponse | undefined,
   tls?: { cert: string; key: string },
   host = "127.0.0.1",
-): Promise<HandMade> {
-  const calls: Came[] = [];
+): Promise<RawServer> {
+  const calls: ReceivedCall[] = [];
   const sockets = new Set<Socket>();
   const server = (tls ? createSecureServer(tls) : createServer()) as Http2Server;
   const keep = (socket: Socket) => {
@@ -71,9 +71,9 @@ export async function handMade(
     stream.on("error", () => {});
     stream.resume();
     stream.on("end", () => {
-      const given = answer(call);
-      if (given && !stream.destroyed) {
-        respond(stream, given);
+      const response = getResponse(call);
+      if (response && !stream.destroyed) {
+        respond(stream, response);
       }
     });
   });
@@ -91,46 +91,46 @@ export async function handMade(
 }
 
 /** Responds like a healthy broker that owns every topic. */
-export function served({ rpc, header }: Came): Answer {
+export function served({ rpc, header }: ReceivedCall): FakeResponse {
   const url = `${header[":scheme"]}://${header[":authority"]}`;
   switch (rpc) {
     case "TopicLookup": {
       const responseType = TopicLookupResponse_LookupType.Connect;
-      return answerWith(TopicLookupResponseSchema, { responseType, connectUrl: url, brokerUrl: url });
+      return responseWith(TopicLookupResponseSchema, { responseType, connectUrl: url, brokerUrl: url });
     }
     case "TopicPartitions":
-      return answerWith(TopicPartitionsResponseSchema, { partitions: [] });
+      return responseWith(TopicPartitionsResponseSchema, { partitions: [] });
     case "CreateProducer":
-      return answerWith(ProducerResponseSchema, { producerId: 5n });
+      return responseWith(ProducerResponseSchema, { producerId: 5n });
     case "HealthCheck":
-      return answerWith(HealthCheckResponseSchema, {});
+      return responseWith(HealthCheckResponseSchema, {});
     default:
-      return answerWith(MessageResponseSchema, { requestId: 1n });
+      return responseWith(MessageResponseSchema, { requestId: 1n });
   }
 }
 
 const header = { ":status": 200, "content-type": "application/grpc+proto" };
 
-function respond(stream: ServerHttp2Stream, answer: Answer): void {
-  if ("by" in answer) {
-    answer.by(stream);
+function respond(stream: ServerHttp2Stream, response: FakeResponse): void {
+  if ("by" in response) {
+    response.by(stream);
     return;
   }
-  if ("message" in answer) {
+  if ("message" in response) {
     const prefix = Buffer.alloc(5);
-    prefix.writeUInt32BE(answer.message.length, 1);
+    prefix.writeUInt32BE(response.message.length, 1);
     stream.respond(header, { waitForTrailers: true });
     stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
-    stream.end(Buffer.concat([prefix, answer.message]));
+    stream.end(Buffer.concat([prefix, response.message]));
     return;
   }
-  const { status, words = "", trailer } = answer;
-  const last = { "grpc-status": String(status), "grpc-message": percentEncoded(words), ...trailer };
-  stream.respond({ ...header, ...answer.header }, { waitForTrailers: true });
+  const { status, statusMessage = "", trailer } = response;
+  const last = { "grpc-status": String(status), "grpc-message": percentEncoded(statusMessage), ...trailer };
+  stream.respond({ ...header, ...response.header }, { waitForTrailers: true });
   stream.on("wantTrailers", () => stream.sendTrailers(last));
   stream.end();
 }
 
-function percentEncoded(words: string): string {
-  return encodeURIComponent(words).replace(/%20/g, " ");
+function percentEncoded(message: string): string {
+  return encodeURIComponent(message).replace(/%20/g, " ");
 }

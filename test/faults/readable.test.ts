@@ -49,7 +49,7 @@ const writable = (write: Write, highWaterMark = 16) =>
     write: (chunk, _, done) => void write(chunk).then(() => done(), done),
   });
 const webWritable = (write: Write) => new WritableStream({ write }, { highWaterMark: 50 });
-const through = (highWaterMark = 16) => new PassThrough({ objectMode: true, highWaterMark });
+const passThrough = (highWaterMark = 16) => new PassThrough({ objectMode: true, highWaterMark });
 const toText = () => new Transform({ writableObjectMode: true, transform: (row, _, done) => done(null, row.text()) });
 const slow = () => new Transform({ objectMode: true, transform: (row, _, done) => setTimeout(done, 2, null, row) });
 const withFooter = () =>
@@ -109,8 +109,9 @@ const safe: Record<string, Consume> = {
     source.pipeThrough(new TransformStream({}, { highWaterMark: 9 }, { highWaterMark: 9 })).pipeTo(webWritable(write)),
   pipeline: (source, write) => pipeline(source, writable(write)),
   "pipeline after pipeThrough": (source, write) => pipeline(source.pipeThrough(new TransformStream()), writable(write)),
-  "pipeline with transforms": (source, write) => pipeline(source, through(), slow(), toText(), writable(write)),
-  "pipeline with small buffers": (source, write) => pipeline(source, through(1), through(1), writable(write, 1)),
+  "pipeline with transforms": (source, write) => pipeline(source, passThrough(), slow(), toText(), writable(write)),
+  "pipeline with small buffers": (source, write) =>
+    pipeline(source, passThrough(1), passThrough(1), writable(write, 1)),
   "pipeline with a transform that adds a footer": (source, write) => pipeline(source, withFooter(), writable(write)),
   "pipeline with Writable.fromWeb": (source, write) =>
     pipeline(source, Writable.fromWeb(webWritable(write), { objectMode: true })),
@@ -153,11 +154,11 @@ const unsafe: Record<string, Consume> = {
   "pipeline with a generator that awaits first": (source, write) => pipeline(source, lateGenerator, writable(write)),
   "pipeline with a generator and an async function": (source, write) => pipeline(source, generator, loop(write)),
   "pipeline with a transform and a generator": (source, write) =>
-    pipeline(source, through(), generator, writable(write)),
-  "pipeline with a transform and an async function": (source, write) => pipeline(source, through(), loop(write)),
+    pipeline(source, passThrough(), generator, writable(write)),
+  "pipeline with a transform and an async function": (source, write) => pipeline(source, passThrough(), loop(write)),
   "pipeline from a generator": (source, write) => pipeline(generator(source), writable(write)),
   "pipeline from a generator that awaits first": (source, write) => pipeline(lateGenerator(source), writable(write)),
-  "pipeline with a batching transform": (source, write) => pipeline(source, through(), batching(), writable(write)),
+  "pipeline with a batching transform": (source, write) => pipeline(source, passThrough(), batching(), writable(write)),
   "pipeline with gzip": (source, write) => pipeline(source, toText(), createGzip(), writable(write)),
   "pipeline with a cipher": (source, write) =>
     pipeline(source, toText(), createCipheriv("aes-128-cbc", Buffer.alloc(16), Buffer.alloc(16)), writable(write)),
@@ -166,20 +167,20 @@ const unsafe: Record<string, Consume> = {
   "pipeline with a web destination": (source, write) => pipeline(source as never, webWritable(write) as never),
   // Deno's `compose` throws if the first stage is this stream.
   ...(!process.versions.deno && {
-    "compose that ends in a transform": (source, write) => pipeline(compose(source, through()), writable(write)),
+    "compose that ends in a transform": (source, write) => pipeline(compose(source, passThrough()), writable(write)),
     "compose with a generator": (source, write) => pipeline(compose(source, generator), writable(write)),
   }),
   "pipeline with compose": (source, write) => pipeline(source, compose(slow(), slow()), writable(write)),
-  "pipeline that ends in compose": (source, write) => pipeline(source, compose(through(), writable(write))),
+  "pipeline that ends in compose": (source, write) => pipeline(source, compose(passThrough(), writable(write))),
   "pipeline that ends in Duplex.from": (source, write) => pipeline(source, Duplex.from(loop(write) as never)),
-  "pipeline that ends in a transform": (source) => pipeline(source, through()),
+  "pipeline that ends in a transform": (source) => pipeline(source, passThrough()),
   "pipeline that ends in a transform with a data listener": (source, write) =>
     pipeline(
       source,
-      through().on("data", (row) => write(row).catch(() => {})),
+      passThrough().on("data", (row) => write(row).catch(() => {})),
     ),
   "pipeline that ends in a transform with map": (source, write) => {
-    const last = through();
+    const last = passThrough();
     return Promise.all([pipeline(source, last), last.map((row) => row).forEach(write)]);
   },
 };
@@ -225,7 +226,7 @@ describe.each<[string, Consume]>([
   [
     "Node",
     (source, write) => {
-      const thrice = new Transform({
+      const triplicate = new Transform({
         objectMode: true,
         highWaterMark: 1,
         transform(row, _, done) {
@@ -234,7 +235,7 @@ describe.each<[string, Consume]>([
           done(null, row);
         },
       });
-      return pipeline(source, thrice, writable(write, 1));
+      return pipeline(source, triplicate, writable(write, 1));
     },
   ],
   [
@@ -257,10 +258,10 @@ describe.each<[string, Consume]>([
 
 test("acknowledges messages that a Node transform filters out, and does not warn", async () => {
   const { rows, warnings } = await setUp();
-  const none = new Transform({ objectMode: true, transform: (_row, _, done) => done() });
+  const dropAll = new Transform({ objectMode: true, transform: (_row, _, done) => done() });
   await pipeline(
     rows.readable({ limit: count }),
-    none,
+    dropAll,
     withFooter(),
     writable(async () => {}),
   );

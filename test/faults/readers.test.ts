@@ -9,7 +9,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 // Consumers that fail, stop and close, using each runtime's streams, timers and async context.
 
 const topic = "/default/rows";
-const numbered = (count: number) => Array.from({ length: count }, (_, i) => String(i));
+const numberedTexts = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 
 async function setUp(count: number, options?: BrokerOptions) {
   const broker = await startBroker(options);
@@ -21,7 +21,7 @@ async function setUp(count: number, options?: BrokerOptions) {
   onTestFinished(() => danube.close({ timeoutMs: 0 }).then(broker.close));
   await broker.createTopic(topic);
   const rows = await danube.subscribe({ topic, subscription: "s" });
-  for (const text of numbered(count)) {
+  for (const text of numberedTexts(count)) {
     await broker.publish(topic, text);
   }
   return { broker, danube, rows, warnings };
@@ -30,11 +30,11 @@ async function setUp(count: number, options?: BrokerOptions) {
 type Write = (message: Message) => Promise<void>;
 const writable = (write: Write) =>
   new Writable({ objectMode: true, write: (message, _, done) => void write(message).then(() => done(), done) });
-const through = () => new PassThrough({ objectMode: true });
+const passThrough = () => new PassThrough({ objectMode: true });
 
 describe.each<[string, (stream: ReadableStream<Message>, write: Write) => Promise<unknown>]>([
   ["pipeline", (stream, write) => pipeline(stream, writable(write))],
-  ["pipeline with transforms", (stream, write) => pipeline(stream, through(), through(), writable(write))],
+  ["pipeline with transforms", (stream, write) => pipeline(stream, passThrough(), passThrough(), writable(write))],
   ["pipeTo", (stream, write) => stream.pipeTo(new WritableStream({ write }))],
   ["pipeTo with a buffer", (stream, write) => stream.pipeTo(new WritableStream({ write }, { highWaterMark: 50 }))],
   [
@@ -56,7 +56,7 @@ describe.each<[string, (stream: ReadableStream<Message>, write: Write) => Promis
     await expect(pipe(rows.readable(), failing)).rejects.toThrow("disk full");
     expect(rows.status().handled).toBe(3);
     await pipe(rows.readable({ limit: 27 }), async ({ text }) => void written.push(text()));
-    expect([written, warnings]).toEqual([numbered(30), []]);
+    expect([written, warnings]).toEqual([numberedTexts(30), []]);
     await broker.acknowledged(topic, "s");
   });
 

@@ -94,15 +94,15 @@ describe("send recovery", () => {
     const broker = await cluster();
     const { danube } = client(broker);
     const { send } = await danube.createProducer({ topic, dispatch: "reliable" });
-    const wanted = Array.from({ length: 120 }, (_, i) => String(i));
-    const sends = wanted.map((text) => send(text));
+    const expected = Array.from({ length: 120 }, (_, i) => String(i));
+    const sends = expected.map((text) => send(text));
     await sends[30];
     await broker.moveTopic(topic, (ownerOf(broker) + 1) % 3);
     await sends[60];
     await broker.kill(ownerOf(broker));
     await Promise.all(sends);
     // First occurrences are in order. A message whose response was lost may be duplicated.
-    expect([...new Set(texts(broker))]).toEqual(wanted);
+    expect([...new Set(texts(broker))]).toEqual(expected);
   });
 
   test("recreates the producer only once for many pending sends", async () => {
@@ -248,10 +248,10 @@ describe("cleanup after failures", () => {
     const producer = await client(broker).danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", delayMs: 2_000 });
     const first = producer.send("first");
-    const given: WeakRef<object>[] = [];
+    const refs: WeakRef<object>[] = [];
     const failures = Array.from({ length: 20 }, () => {
       const attributes = { large: "x".repeat(100_000) };
-      given.push(new WeakRef(attributes));
+      refs.push(new WeakRef(attributes));
       return failure(producer.send("waiting", { attributes, timeoutMs: 50 }));
     });
     expect((await Promise.all(failures)).every(({ outcome }) => outcome === "not-sent")).toBe(true);
@@ -279,16 +279,16 @@ describe("cleanup after failures", () => {
 
   test("omits the error message of a failing token function from events", async () => {
     const broker = await cluster({ tokens: ["good"] });
-    let asked = 0;
+    let tokenCalls = 0;
     const token = () => {
-      if (++asked < 3) {
+      if (++tokenCalls < 3) {
         throw new Error("client_secret=hunter2");
       }
       return "good";
     };
     const { danube, events } = client(broker, { token });
     await (await danube.createProducer({ topic })).send("x");
-    expect(asked).toBe(3);
+    expect(tokenCalls).toBe(3);
     expect(JSON.stringify(events)).not.toContain("hunter2");
     expect(events.flatMap((event) => ("error" in event ? [event.error.message] : [])).join()).not.toContain("hunter2");
   });

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
 import { refusingPort } from "../refusing-port.ts";
 import { connect } from "./connect.ts";
-import { type Answer, type Came, type HandMade, handMade, served } from "./raw-servers.ts";
+import { type FakeResponse, type RawServer, type ReceivedCall, served, startRawServer } from "./raw-servers.ts";
 
 // Passes distinctive secrets (canaries) through many failures, then searches all output for them.
 
@@ -23,10 +23,10 @@ const canaries = {
 const topic = "/default/secrets";
 
 /** Serializes everything reachable from a value, including hidden properties and decoded base64. */
-function everything(value: unknown, seen = new Set<unknown>()): string {
+function dumpDeep(value: unknown, seen = new Set<unknown>()): string {
   if (typeof value === "string") {
-    const plain = value.split(/[^\w+/-]+/).map((word) => Buffer.from(word, "base64").toString("latin1"));
-    return [value, ...plain].join("\n");
+    const decoded = value.split(/[^\w+/-]+/).map((word) => Buffer.from(word, "base64").toString("latin1"));
+    return [value, ...decoded].join("\n");
   }
   if (value instanceof Uint8Array) {
     return Buffer.from(value).toString("latin1");
@@ -35,23 +35,26 @@ function everything(value: unknown, seen = new Set<unknown>()): string {
     return String(value);
   }
   seen.add(value);
-  const inside = Symbol.iterator in value ? [...(value as Iterable<unknown>)] : [];
-  const own = Reflect.ownKeys(value).map((name) => [name.toString(), (value as Record<PropertyKey, unknown>)[name]]);
-  return [inspect(value, { depth: 20, showHidden: true }), ...own.flat(), ...inside]
-    .map((one) => everything(one, seen))
+  const elements = Symbol.iterator in value ? [...(value as Iterable<unknown>)] : [];
+  const properties = Reflect.ownKeys(value).map((name) => [
+    name.toString(),
+    (value as Record<PropertyKey, unknown>)[name],
+  ]);
+  return [inspect(value, { depth: 20, showHidden: true }), ...properties.flat(), ...elements]
+    .map((value) => dumpDeep(value, seen))
     .join("\n");
 }
 
 /** All collected output, with its source. */
-const found: { where: string; text: string }[] = [];
-const note = (where: string, value: unknown) => {
-  found.push({ where, text: `${everything(value)}\n${JSON.stringify(value)}` });
+const found: { location: string; text: string }[] = [];
+const record = (location: string, value: unknown) => {
+  found.push({ location, text: `${dumpDeep(value)}\n${JSON.stringify(value)}` });
 };
 
-const servers: HandMade[] = [];
+const servers: RawServer[] = [];
 beforeAll(() => {
   for (const method of ["log", "info", "warn", "error", "debug"] as const) {
-    vi.spyOn(console, method).mockImplementation((...words) => note(`console.${method}`, words));
+    vi.spyOn(console, method).mockImplementation((...args) => record(`console.${method}`, args));
   }
 });
 afterAll(() => {
@@ -59,18 +62,18 @@ afterAll(() => {
   servers.forEach((server) => void server.close());
 });
 
-/** Starts a broker that handles `rpc` (or every call, for "*") with `answer`, and other calls normally. */
-async function serve(rpc: string, answer: (call: Came) => Answer | undefined): Promise<string> {
-  const server = await handMade((call) => (call.rpc === rpc || rpc === "*" ? answer(call) : served(call)));
+/** Starts a broker that handles `rpc` (or every call, for "*") with `respond`, and other calls normally. */
+async function serve(rpc: string, respond: (call: ReceivedCall) => FakeResponse | undefined): Promise<string> {
+  const server = await startRawServer((call) => (call.rpc === rpc || rpc === "*" ? respond(call) : served(call)));
   servers.push(server);
   return `http://127.0.0.1:${server.port}`;
 }
 
 /** Long timeouts for calls that fail immediately, so that a slow machine cannot cause a TIMEOUT. */
-const patient = { attemptTimeoutMs: 20_000, createTimeoutMs: 20_000, sendTimeoutMs: 20_000 };
+const longTimeouts = { attemptTimeoutMs: 20_000, createTimeoutMs: 20_000, sendTimeoutMs: 20_000 };
 
-/** Runs `work` on a client that logs to the console, records its errors and status, and returns the error codes. */
-async function use(what: string, options: ConnectOptions, work = sendOne): Promise<string[]> {
+/** Runs `operation` on a client that logs to the console, records its errors and status, and returns the error codes. */
+async function use(label: string, options: ConnectOptions, operation = sendOne): Promise<string[]> {
   const codes: string[] = [];
   const danube = connect({ token, attemptTimeoutMs: 300, createTimeoutMs: 800, sendTimeoutMs: 800, ...options });
   const fails = async (step: string, promise: Promise<unknown>) => {
@@ -78,15 +81,15 @@ async function use(what: string, options: ConnectOptions, work = sendOne): Promi
       () => ({ code: "none" }),
       (reason: unknown) => reason,
     );
-    note(`${what}: ${step}`, error);
+    record(`${label}: ${step}`, error);
     codes.push((error as { code?: string }).code ?? (error as Error).name);
   };
   await fails("ready", danube.ready());
-  await fails("work", work(danube));
-  note(`${what}: status`, danube.status());
+  await fails("work", operation(danube));
+  record(`${label}: status`, danube.status());
   await danube.close({ timeoutMs: 0 });
-  await fails("closed", work(danube));
-  note(`${what}: status when closed`, danube.status());
+  await fails("closed", operation(danube));
+  record(`${label}: status when closed`, danube.status());
   return codes;
 }
 
@@ -97,16 +100,18 @@ async function sendOne(danube: Danube): Promise<unknown> {
 }
 
 /** Echoes the authorization header everywhere. If `detailed`, also in the status details, which take precedence. */
-function echo({ header }: Came, status: number, detailed: boolean): Answer {
-  const heard = String(header.authorization);
-  const words = `who is ${heard}? ${heard} is nobody`;
+function echo({ header }: ReceivedCall, status: number, detailed: boolean): FakeResponse {
+  const authorization = String(header.authorization);
+  const message = `who is ${authorization}? ${authorization} is nobody`;
   // A code and a string: valid both as google.rpc.Status and as the ErrorMessage of older brokers.
-  const bin = Buffer.from(`\x08${String.fromCharCode(status)}\x12${String.fromCharCode(heard.length)}${heard}`);
-  const trailer = { "x-heard": heard, "error-message-bin": bin.toString("base64") };
+  const bin = Buffer.from(
+    `\x08${String.fromCharCode(status)}\x12${String.fromCharCode(authorization.length)}${authorization}`,
+  );
+  const trailer = { "x-heard": authorization, "error-message-bin": bin.toString("base64") };
   return {
     status,
-    words,
-    header: { "x-heard": heard, "x-heard-bin": bin.toString("base64") },
+    statusMessage: message,
+    header: { "x-heard": authorization, "x-heard-bin": bin.toString("base64") },
     trailer: detailed ? { ...trailer, "grpc-status-details-bin": bin.toString("base64") } : trailer,
   };
 }
@@ -118,11 +123,11 @@ test("redacts a token that the broker echoes in status messages, headers and tra
       await use(`${rpc} echoes with ${status}`, { brokers });
     }
   }
-  expect(found.filter(({ text: words }) => words.includes("who is Bearer [secret]?")).length).toBeGreaterThan(10);
+  expect(found.filter(({ text }) => text.includes("who is Bearer [secret]?")).length).toBeGreaterThan(10);
 });
 
 test("handles malformed responses that contain the token", async () => {
-  const odd: Record<string, (call: Came) => Answer> = {
+  const badResponses: Record<string, (call: ReceivedCall) => FakeResponse> = {
     "HTTP 403": ({ header }) => ({
       by(stream) {
         stream.respond({
@@ -174,9 +179,9 @@ test("handles malformed responses that contain the token", async () => {
       },
     }),
   };
-  for (const [what, answer] of Object.entries(odd)) {
+  for (const [label, respond] of Object.entries(badResponses)) {
     for (const rpc of ["*", "SendMessage"]) {
-      const codes = await use(`${what} for ${rpc}`, { brokers: await serve(rpc, answer) });
+      const codes = await use(`${label} for ${rpc}`, { brokers: await serve(rpc, respond) });
       expect(codes.at(-1)).toBe("CLOSED");
     }
   }
@@ -213,7 +218,7 @@ test("rejects invalid messages without revealing their contents", async () => {
   const local = await import("@danube-messaging/client/testing");
   const broker = await local.startBroker();
   const real = { brokers: broker.urls, token: undefined };
-  const works: Record<string, [string, ReturnType<typeof sends>, ConnectOptions?]> = {
+  const cases: Record<string, [string, ReturnType<typeof sends>, ConnectOptions?]> = {
     "an invalid payload": ["TypeError", sends(undefined, number)],
     "an invalid key": ["TypeError", sends(undefined, payload, { key: number })],
     "an invalid attribute": ["TypeError", sends(undefined, payload, { attributes: { a: number } })],
@@ -246,10 +251,10 @@ test("rejects invalid messages without revealing their contents", async () => {
     ],
     "an oversized payload": ["MESSAGE_TOO_LARGE", sends(undefined, payload.repeat(300_000))],
   };
-  for (const [what, [code, work, options = { brokers }]] of Object.entries(works)) {
-    expect([what, (await use(what, { ...patient, ...options }, work))[1]]).toEqual([what, code]);
+  for (const [label, [code, operation, options = { brokers }]] of Object.entries(cases)) {
+    expect([label, (await use(label, { ...longTimeouts, ...options }, operation))[1]]).toEqual([label, code]);
   }
-  const silent = { ...patient, brokers: await serve("SendMessage", () => undefined) };
+  const silent = { ...longTimeouts, brokers: await serve("SendMessage", () => undefined) };
   const full = await use("a full queue", silent, async (danube) => {
     const { send } = await danube.createProducer({ topic, maxQueuedMessages: 1 });
     send(payload).catch(() => {});
@@ -261,20 +266,20 @@ test("rejects invalid messages without revealing their contents", async () => {
 
 test("reports SCHEMA_REJECTED when the broker's validation error quotes the payload", async () => {
   const { payload } = canaries;
-  const words = `Unable to publish the message: Payload validation failed: JSON Schema validation failed: "${payload}" is not of type "integer"`;
-  const brokers = await serve("SendMessage", () => ({ status: 7, words }));
-  expect(await use("quoted", { ...patient, brokers })).toContain("SCHEMA_REJECTED");
+  const message = `Unable to publish the message: Payload validation failed: JSON Schema validation failed: "${payload}" is not of type "integer"`;
+  const brokers = await serve("SendMessage", () => ({ status: 7, statusMessage: message }));
+  expect(await use("quoted", { ...longTimeouts, brokers })).toContain("SCHEMA_REJECTED");
 });
 
 test("rejects invalid credentials and URLs without revealing secrets", async () => {
   const brokers = await serve("none", served);
   const { password, apiKey } = canaries;
-  const made = (options: object) => {
+  const connectError = (options: object) => {
     try {
       connect(options as ConnectOptions);
       return "no error";
     } catch (error) {
-      note(JSON.stringify(Object.keys(options)), error);
+      record(JSON.stringify(Object.keys(options)), error);
       return (error as Error).name;
     }
   };
@@ -292,22 +297,22 @@ test("rejects invalid credentials and URLs without revealing secrets", async () 
     { brokers: "http://elsewhere.invalid", apiKey },
     { brokers, apiKey: 4111222233334444 },
   ]) {
-    expect([options, made(options)]).toEqual([options, "TypeError"]);
+    expect([options, connectError(options)]).toEqual([options, "TypeError"]);
   }
-  for (const given of [
+  for (const input of [
     `${token}\nx`,
     `${token} x`,
     { token },
     { token: `${token}\0`, expiresAtMs: 1 },
     4111222233334444,
   ]) {
-    expect(await use("a token function", { ...patient, brokers, token: (() => given) as never })).toContain(
+    expect(await use("a token function", { ...longTimeouts, brokers, token: (() => input) as never })).toContain(
       "UNAUTHENTICATED",
     );
   }
   // The API key is sent in the request body, which a broker may also echo.
-  const asking = await serve("Authenticate", () => ({ status: 3, words: `Invalid API key ${apiKey}` }));
-  expect(await use("an API key", { ...patient, brokers: asking, token: undefined, apiKey })).toContain(
+  const authServer = await serve("Authenticate", () => ({ status: 3, statusMessage: `Invalid API key ${apiKey}` }));
+  expect(await use("an API key", { ...longTimeouts, brokers: authServer, token: undefined, apiKey })).toContain(
     "UNAUTHENTICATED",
   );
 });
@@ -317,10 +322,10 @@ test("no secret appears in errors, status() or console output", () => {
     true,
   );
   expect(found.length).toBeGreaterThan(200);
-  expect(found.some(({ where }) => where.startsWith("console."))).toBe(true);
+  expect(found.some(({ location }) => location.startsWith("console."))).toBe(true);
   const secrets = Object.entries(canaries).map(([name, secret]) => [name, String(secret)] as const);
-  const leaks = found.flatMap(({ where, text: words }) =>
-    secrets.filter(([, secret]) => words.includes(secret)).map(([name]) => `${name} in ${where}`),
+  const leaks = found.flatMap(({ location, text }) =>
+    secrets.filter(([, secret]) => text.includes(secret)).map(([name]) => `${name} in ${location}`),
   );
   expect([...new Set(leaks)]).toEqual([]);
 });

@@ -21,11 +21,11 @@ process.once("SIGTERM", async () => {
 process.stdin.once("data", () => {
   process.stdin.destroy();
   const outcomes = new Map<string, number>();
-  const note = ({ code, outcome }: DanubeError) => {
-    const what = `${code} ${outcome}`;
-    outcomes.set(what, (outcomes.get(what) ?? 0) + 1);
+  const record = ({ code, outcome }: DanubeError) => {
+    const key = `${code} ${outcome}`;
+    outcomes.set(key, (outcomes.get(key) ?? 0) + 1);
   };
-  const sends = Array.from({ length: Number(messages) }, (_, i) => send(String(i)).catch(note));
+  const sends = Array.from({ length: Number(messages) }, (_, i) => send(String(i)).catch(record));
   void Promise.all(sends).then(() => console.log(JSON.stringify(Object.fromEntries(outcomes))));
   console.log("queued");
 });

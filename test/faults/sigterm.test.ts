@@ -13,7 +13,7 @@ const child = fileURLToPath(new URL("./sigterm-child.ts", import.meta.url));
 const command = "Deno" in globalThis ? ["run", "-A", child] : [child];
 const messages = 100;
 
-const away = (broker: EmbeddedBroker) => Promise.all([0, 1].map((i) => broker.kill(i)));
+const killBrokers = (broker: EmbeddedBroker) => Promise.all([0, 1].map((i) => broker.kill(i)));
 const hanging = async (broker: EmbeddedBroker) => {
   for (const rpc of ["SendMessage", "TopicLookup", "CreateProducer", "HealthCheck"] as const) {
     broker.fault({ rpc, delayMs: 600_000, times: 1_000 });
@@ -21,7 +21,7 @@ const hanging = async (broker: EmbeddedBroker) => {
 };
 
 /** Starts the child process, disrupts its brokers, makes it queue messages, and sends SIGTERM. */
-async function stopped(timeoutMs: number, trouble: (broker: EmbeddedBroker) => Promise<unknown>, signals = 1) {
+async function stopped(timeoutMs: number, injectFault: (broker: EmbeddedBroker) => Promise<unknown>, signals = 1) {
   await using broker = await startBroker({ brokers: 2 });
   const args = [...command, broker.urls.join(), String(timeoutMs), String(messages)];
   const program = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "inherit"] });
@@ -30,7 +30,7 @@ async function stopped(timeoutMs: number, trouble: (broker: EmbeddedBroker) => P
   for await (const line of createInterface(program.stdout)) {
     lines.push(line);
     if (line === "ready") {
-      await trouble(broker);
+      await injectFault(broker);
       program.stdin.write("go\n");
     }
     // Simultaneous signals are coalesced, so send the second one after the first is handled.
@@ -43,7 +43,7 @@ async function stopped(timeoutMs: number, trouble: (broker: EmbeddedBroker) => P
 }
 
 test("rejects queued sends with CLOSED and exits on SIGTERM while all brokers are down", async () => {
-  const { code, lines } = await stopped(500, away);
+  const { code, lines } = await stopped(500, killBrokers);
   expect([code, lines.at(-1)]).toEqual([0, "closed"]);
   const outcomes = JSON.parse(lines.at(-2) as string);
   // The first message may have been in flight.
@@ -56,5 +56,8 @@ test("rejects pending sends with CLOSED and exits on SIGTERM while the brokers h
 });
 
 test("exits immediately on a second SIGTERM", async () => {
-  expect(await stopped(600_000, away, 2)).toMatchObject({ signal: "SIGTERM", lines: ["ready", "queued", "stopping"] });
+  expect(await stopped(600_000, killBrokers, 2)).toMatchObject({
+    signal: "SIGTERM",
+    lines: ["ready", "queued", "stopping"],
+  });
 });

@@ -62,21 +62,21 @@ test("keeps the connection to a slow broker when several sends are aborted", asy
   const { transports } = danube.status().counters;
   broker.fault({ rpc: "SendMessage", delayMs: 30_000, times: 100 });
   for (const ms of [1_600, 300, 1_600, 300]) {
-    const given = AbortSignal.timeout(ms);
-    await expect(send("given up", { signal: given })).rejects.toMatchObject({ code: "CANCELED" });
+    const timeoutSignal = AbortSignal.timeout(ms);
+    await expect(send("given up", { signal: timeoutSignal })).rejects.toMatchObject({ code: "CANCELED" });
   }
   expect(danube.status().counters).toMatchObject({ transports, disconnected: 0 });
   expect(relay.connections()).toBe(1);
   await end();
 });
 
-test.each(["plain", "intercepted"])("does not time out %s calls because of a blocked event loop", async (how) => {
+test.each(["plain", "intercepted"])("does not time out %s calls because of a blocked event loop", async (mode) => {
   const broker = await startBroker();
   broker.fault({ rpc: "SendMessage", delayMs: 300, times: 1_000 });
   const topic = "/default/held-up";
   const child = fileURLToPath(new URL("./blocked-loop-child.ts", import.meta.url));
   const command = "Deno" in globalThis ? ["run", "-A", child] : [child];
-  const { stdout } = await promisify(execFile)(process.execPath, [...command, broker.urls[0] as string, topic, how]);
+  const { stdout } = await promisify(execFile)(process.execPath, [...command, broker.urls[0] as string, topic, mode]);
   expect(stdout.trim()).toBe("20 acknowledged");
   expect(broker.messages(topic)).toHaveLength(21);
   await broker.close();
@@ -86,21 +86,21 @@ test("sends no duplicates to a broker whose event loop was blocked", async () =>
   const child = fileURLToPath(new URL("./blocked-loop-broker.ts", import.meta.url));
   const broker = fork(child, { stdio: ["ignore", "inherit", "inherit", "ipc"] });
   onTestFinished(() => void broker.kill());
-  const told = async () => (await once(broker, "message"))[0];
-  const [url] = (await told()) as string[];
+  const nextMessage = async () => (await once(broker, "message"))[0];
+  const [url] = (await nextMessage()) as string[];
   const danube = connect({ brokers: url as string, onEvent() {} });
   const { send } = await danube.createProducer({ topic: "/default/held-up", order: "none" });
   await send("before");
   for (const ms of [1_700, 2_300, 2_900]) {
     broker.send(ms);
-    expect(await told()).toBe(ms);
+    expect(await nextMessage()).toBe(ms);
     // Sends are in flight both while the broker is blocked and while it catches up.
     for (let i = 0; i < 40; i++) {
       await Promise.all([send("a"), send("b")]);
     }
   }
   broker.send("count");
-  expect(await told()).toBe(1 + 3 * 80);
+  expect(await nextMessage()).toBe(1 + 3 * 80);
   await danube.close();
 });
 
@@ -113,11 +113,11 @@ test("send timeouts are unaffected by system clock changes", async () => {
   vi.useFakeTimers({ toFake: ["Date"], now: Date.now() });
   try {
     const late = send("late", { timeoutMs: 200 });
-    const patient = send("patient", { timeoutMs: 60_000 });
+    const longSend = send("patient", { timeoutMs: 60_000 });
     vi.setSystemTime(Date.now() - 3_600_000);
     await expect(late).rejects.toMatchObject({ code: "TIMEOUT" });
     vi.setSystemTime(Date.now() + 7_200_000);
-    await patient;
+    await longSend;
   } finally {
     vi.useRealTimers();
   }

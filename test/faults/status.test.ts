@@ -15,18 +15,18 @@ test("status() reports the errors of recovering partitions", async () => {
   expect(before.counters).toMatchObject({ ownersFound: 2, ownersLost: 0, recoveries: 0, disconnected: 0 });
   expect(before.owners.map((owner) => owner.topic).sort()).toEqual([`${topic}-part-0`, `${topic}-part-1`]);
 
-  const begun = Date.now();
+  const startedAt = Date.now();
   const dead = broker.topics().find((state) => state.topic === `${topic}-part-0`)?.owner as number;
   await broker.kill(dead);
   const sending = Promise.all([send("3"), send("4")]);
   await expect.poll(() => danube.status().producers[0]?.recovering, { timeout: 20_000, interval: 10 }).toHaveLength(1);
-  const during = danube.status();
-  const [lost] = during.producers[0]?.recovering ?? [];
+  const interimStatus = danube.status();
+  const [lost] = interimStatus.producers[0]?.recovering ?? [];
   expect(lost).toMatchObject({ topic: `${topic}-part-0`, error: { name: "DanubeError", code: "UNAVAILABLE" } });
-  expect(lost?.since).toBeGreaterThanOrEqual(begun);
-  expect(during.owners.map((owner) => owner.topic)).toEqual([`${topic}-part-1`]);
-  expect(during.producers[0]?.queuedMessages).toBeGreaterThan(0);
-  expect(during.counters).toMatchObject({ ownersLost: 1, recoveries: 0, disconnected: 1 });
+  expect(lost?.since).toBeGreaterThanOrEqual(startedAt);
+  expect(interimStatus.owners.map((owner) => owner.topic)).toEqual([`${topic}-part-1`]);
+  expect(interimStatus.producers[0]?.queuedMessages).toBeGreaterThan(0);
+  expect(interimStatus.counters).toMatchObject({ ownersLost: 1, recoveries: 0, disconnected: 1 });
 
   await broker.moveTopic(`${topic}-part-0`, 1 - dead);
   await sending;

@@ -22,7 +22,7 @@ export interface StreamLimit {
   /** Number of open streams on each connection, oldest connection first. */
   open(): number[];
   /** Sends GOAWAY on the newest connection. Its open streams continue. */
-  leave(): void;
+  sendGoaway(): void;
   /** Destroys the newest connection. */
   cut(): void;
   close(): void;
@@ -48,7 +48,7 @@ export async function limitStreams(broker: string, allowed: number): Promise<Str
       await Promise.all([...connections].map((connection) => connection.allow(count)));
     },
     open: () => [...connections].map(({ open }) => open.size),
-    leave: () => [...connections].at(-1)?.leave(),
+    sendGoaway: () => [...connections].at(-1)?.sendGoaway(),
     cut: () => [...connections].at(-1)?.end(),
     close() {
       server.close();
@@ -65,24 +65,24 @@ class LimitedConnection {
   /** The limit that the client has acknowledged. */
   #allowed = Number.POSITIVE_INFINITY;
   /** One callback per unacknowledged SETTINGS frame, called on its acknowledgement. */
-  readonly #told: (() => void)[] = [];
+  readonly #settingsAckCallbacks: (() => void)[] = [];
   #latest = 0;
 
   constructor(client: Socket, broker: Socket, allowed: number) {
     this.#client = client;
-    let begun = false;
-    for (const [one, other] of [
+    let hasStarted = false;
+    for (const [source, other] of [
       [client, broker],
       [broker, client],
     ] as const) {
-      one.on("error", () => {});
-      one.on("close", () => other.destroy());
+      source.on("error", () => {});
+      source.on("close", () => other.destroy());
     }
-    pass(client, broker, prefaceText.length, (it) => this.#fromClient(it));
-    pass(broker, client, 0, (it) => {
-      this.#fromBroker(it);
-      if (!begun) {
-        begun = true;
+    pass(client, broker, prefaceText.length, (frame) => this.#fromClient(frame));
+    pass(broker, client, 0, (frame) => {
+      this.#fromBroker(frame);
+      if (!hasStarted) {
+        hasStarted = true;
         // Deferred, because the broker's own SETTINGS frame must come first.
         queueMicrotask(() => void this.allow(allowed));
       }
@@ -92,14 +92,14 @@ class LimitedConnection {
   allow(count: number): Promise<void> {
     this.#client.write(settings([maxConcurrentStreams, count]));
     return new Promise((resolve) => {
-      this.#told.push(() => {
+      this.#settingsAckCallbacks.push(() => {
         this.#allowed = count;
         resolve();
       });
     });
   }
 
-  leave(): void {
+  sendGoaway(): void {
     this.#client.write(goaway(2 ** 31 - 1));
   }
 
@@ -109,7 +109,7 @@ class LimitedConnection {
 
   #fromClient({ type, flags, id }: Frame): void {
     if (type === SETTINGS && flags === 1) {
-      this.#told.shift()?.();
+      this.#settingsAckCallbacks.shift()?.();
     } else if (type === RST_STREAM) {
       this.open.delete(id);
     } else if (type === HEADERS && id > this.#latest) {
@@ -123,7 +123,7 @@ class LimitedConnection {
 
   #fromBroker({ type, flags, id }: Frame): void {
     if (type === SETTINGS && flags !== 1) {
-      this.#told.push(() => {});
+      this.#settingsAckCallbacks.push(() => {});
     } else if (type === RST_STREAM || ((type === DATA || type === HEADERS) && flags & END_STREAM)) {
       this.open.delete(id);
     }
@@ -131,7 +131,7 @@ class LimitedConnection {
 }
 
 /** Forwards complete frames, after a preface of `preface` bytes. */
-function pass(from: Socket, to: Socket, preface: number, onFrame: (it: Frame) => void): void {
+function pass(from: Socket, to: Socket, preface: number, onFrame: (frame: Frame) => void): void {
   let rest: Uint8Array = new Uint8Array(0);
   let before = preface;
   from.on("data", (chunk: Uint8Array) => {
@@ -143,7 +143,12 @@ function pass(from: Socket, to: Socket, preface: number, onFrame: (it: Frame) =>
     const parsed = parse(bytes.subarray(before));
     parsed.frames.forEach(onFrame);
     to.write(
-      join(bytes.subarray(0, before), ...parsed.frames.map((it) => frame(it.type, it.flags, it.id, it.payload))),
+      join(
+        bytes.subarray(0, before),
+        ...parsed.frames.map((parsedFrame) =>
+          frame(parsedFrame.type, parsedFrame.flags, parsedFrame.id, parsedFrame.payload),
+        ),
+      ),
     );
     before = 0;
     rest = parsed.rest;

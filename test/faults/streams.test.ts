@@ -33,7 +33,7 @@ function start(url: string, options: Partial<ConnectOptions> = {}): void {
 
 const pass: Interceptor = (next) => (request) => next(request);
 
-const happened = (wanted: DanubeEvent["type"]) => events.filter(({ type }) => type === wanted).length;
+const eventsOfType = (eventType: DanubeEvent["type"]) => events.filter(({ type }) => type === eventType).length;
 
 /** Creates `count` subscriptions concurrently. Returns the list of messages that each one receives. */
 async function subscribe(count: number): Promise<string[][]> {
@@ -51,11 +51,11 @@ test("serves 150 subscriptions and a producer behind a proxy that allows 100 str
   proxy = await limitStreams(broker.urls[0] as string, 100);
   start(proxy.url);
   const { send } = await danube.createProducer({ topic, order: "none" });
-  const got = await subscribe(150);
+  const result = await subscribe(150);
   const sent = Array.from({ length: 5 }, (_, i) => `order ${i}`);
   await Promise.all(sent.map((text) => send(text)));
-  await expect.poll(() => got.filter((texts) => texts.length === sent.length)).toHaveLength(150);
-  expect([happened("disconnected"), happened("retrying")]).toEqual([0, 0]);
+  await expect.poll(() => result.filter((texts) => texts.length === sent.length)).toHaveLength(150);
+  expect([eventsOfType("disconnected"), eventsOfType("retrying")]).toEqual([0, 0]);
   expect([danube.status().connections.length, proxy.open().length]).toEqual([2, 2]);
 });
 
@@ -63,20 +63,20 @@ test("opens a connection per subscription if the proxy allows only one concurren
   proxy = await limitStreams(broker.urls[0] as string, 1);
   start(proxy.url);
   const { send } = await danube.createProducer({ topic });
-  const got = await subscribe(3);
+  const result = await subscribe(3);
   const all = async (...sent: string[]) => {
     await send(sent.at(-1) as string);
-    await expect.poll(() => got).toEqual(Array(3).fill(sent));
+    await expect.poll(() => result).toEqual(Array(3).fill(sent));
   };
   await all("first");
   expect(proxy.open()).toHaveLength(4);
-  proxy.leave();
+  proxy.sendGoaway();
   await all("first", "second");
-  expect([happened("attached"), happened("disconnected")]).toEqual([3, 0]);
+  expect([eventsOfType("attached"), eventsOfType("disconnected")]).toEqual([3, 0]);
   proxy.cut();
-  await expect.poll(() => happened("attached")).toBe(4);
+  await expect.poll(() => eventsOfType("attached")).toBe(4);
   await all("first", "second", "third");
-  expect([happened("attached"), happened("disconnected")]).toEqual([4, 1]);
+  expect([eventsOfType("attached"), eventsOfType("disconnected")]).toEqual([4, 1]);
 });
 
 test("queues 10,000 concurrent sends on one connection without retries or duplicates", async () => {
@@ -86,7 +86,7 @@ test("queues 10,000 concurrent sends on one connection without retries or duplic
   const { send } = await danube.createProducer({ topic, order: "none", maxInFlight: 10_000 });
   await Promise.all(Array.from({ length: 10_000 }, () => send("order")));
   expect(broker.messages(topic)).toHaveLength(10_000);
-  expect([proxy.open().length, happened("disconnected"), happened("retrying")]).toEqual([1, 0, 0]);
+  expect([proxy.open().length, eventsOfType("disconnected"), eventsOfType("retrying")]).toEqual([1, 0, 0]);
 });
 
 test.each([
@@ -98,14 +98,14 @@ test.each([
   const { send } = await danube.createProducer({ topic, order: "none" });
   broker.fault({ rpc: "SendMessage", delayMs: 200, times: 100 });
   await Promise.all(Array.from({ length: 100 }, () => send("order")));
-  expect([broker.messages(topic).length, happened("disconnected")]).toEqual([100, 0]);
+  expect([broker.messages(topic).length, eventsOfType("disconnected")]).toEqual([100, 0]);
 });
 
 test("keeps sending when the proxy changes its stream limit", async () => {
   proxy = await limitStreams(broker.urls[0] as string, 4);
   start(proxy.url);
   const { send } = await danube.createProducer({ topic });
-  const got = await subscribe(5);
+  const result = await subscribe(5);
   await proxy.allow(0);
   const sending = send("none");
   await new Promise((resolve) => setTimeout(resolve, 3_000));
@@ -114,9 +114,9 @@ test("keeps sending when the proxy changes its stream limit", async () => {
     await proxy.allow(allowed);
     sent.push(String(allowed));
     await Promise.all([sending, send(String(allowed))]);
-    await expect.poll(() => got).toEqual(Array(5).fill(sent));
+    await expect.poll(() => result).toEqual(Array(5).fill(sent));
   }
-  expect([happened("disconnected"), happened("retrying"), happened("attached")]).toEqual([0, 0, 5]);
+  expect([eventsOfType("disconnected"), eventsOfType("retrying"), eventsOfType("attached")]).toEqual([0, 0, 5]);
 });
 
 test("reconnects after a NAT drops several connections", async () => {
@@ -124,11 +124,11 @@ test("reconnects after a NAT drops several connections", async () => {
   const relay = await startRelay(proxy.url);
   start(relay.url, { attemptTimeoutMs: 1_000 });
   const { send } = await danube.createProducer({ topic });
-  const got = await subscribe(5);
+  const result = await subscribe(5);
   await send("before");
-  await expect.poll(() => got).toEqual(Array(5).fill(["before"]));
+  await expect.poll(() => result).toEqual(Array(5).fill(["before"]));
   relay.forget();
   await send("after");
-  await expect.poll(() => got).toEqual(Array(5).fill(["before", "after"]));
+  await expect.poll(() => result).toEqual(Array(5).fill(["before", "after"]));
   await relay.close();
 });

@@ -14,7 +14,7 @@ const hostile = new Proxy(Object.create(null), {
   },
 });
 
-const misdeeds: Record<string, () => unknown> = {
+const faultyCallbacks: Record<string, () => unknown> = {
   throws: () => {
     throw new Error("no");
   },
@@ -44,11 +44,11 @@ const misdeeds: Record<string, () => unknown> = {
 const topic = "/default/functions";
 let broker: EmbeddedBroker;
 const uncaught: unknown[] = [];
-const note = (problem: unknown) => uncaught.push(problem);
+const recordProblem = (problem: unknown) => uncaught.push(problem);
 
 beforeAll(async () => {
-  process.on("unhandledRejection", note);
-  process.on("uncaughtException", note);
+  process.on("unhandledRejection", recordProblem);
+  process.on("uncaughtException", recordProblem);
   // The client logs callback failures here.
   vi.spyOn(console, "error").mockImplementation(() => {});
   broker = await startBroker({ brokers: 2, loadMs: 10 });
@@ -63,30 +63,30 @@ afterEach(async () => {
 afterAll(async () => {
   await broker.close();
   vi.restoreAllMocks();
-  process.off("unhandledRejection", note);
-  process.off("uncaughtException", note);
+  process.off("unhandledRejection", recordProblem);
+  process.off("uncaughtException", recordProblem);
 });
 
 const limits = { attemptTimeoutMs: 200, createTimeoutMs: 400, sendTimeoutMs: 400, backoff: () => 5 };
 
 /** Asserts that `call` resolves, or rejects with a DanubeError or TypeError. */
-async function ended(what: string, call: Promise<unknown>): Promise<void> {
-  const late = new Promise((_, reject) => setTimeout(() => reject(new Error(`${what} did not settle`)), 20_000));
+async function ended(label: string, call: Promise<unknown>): Promise<void> {
+  const late = new Promise((_, reject) => setTimeout(() => reject(new Error(`${label} did not settle`)), 20_000));
   const reason = await Promise.race([call, late]).then(
     () => undefined,
     (error: unknown) => ({ error }),
   );
   if (reason && !isDanubeError(reason.error) && !(reason.error instanceof TypeError)) {
     expect.fail(
-      `${what} rejected with ${Object.prototype.toString.call(reason.error)} ${(reason.error as Error)?.stack}`,
+      `${label} rejected with ${Object.prototype.toString.call(reason.error)} ${(reason.error as Error)?.stack}`,
     );
   }
 }
 
 /** Exercises the client's producer and registry operations, then closes it. */
-async function use(options: Partial<ConnectOptions>, wanted: Partial<ProducerOptions> = {}): Promise<void> {
+async function use(options: Partial<ConnectOptions>, requested: Partial<ProducerOptions> = {}): Promise<void> {
   const danube: Danube = connect({ brokers: broker.urls, onEvent: () => {}, ...limits, ...options });
-  const created = danube.createProducer({ topic, partitions: 2, ...wanted });
+  const created = danube.createProducer({ topic, partitions: 2, ...requested });
   await Promise.all([
     ended("createProducer", created),
     ended("ready()", danube.ready()),
@@ -102,45 +102,46 @@ async function use(options: Partial<ConnectOptions>, wanted: Partial<ProducerOpt
   await danube.close({ timeoutMs: 0 });
 }
 
-describe.each(Object.entries(misdeeds))("a callback that %s", (_, misdeed) => {
-  const mischief = misdeed as () => never;
+describe.each(Object.entries(faultyCallbacks))("a callback that %s", (_, misbehave) => {
+  const faultyCallback = misbehave as () => never;
 
-  test.concurrent("a faulty onEvent listener does not hang the client", () => use({ onEvent: mischief }));
-  test.concurrent("a faulty token function does not hang the client", () => use({ token: mischief }));
-  test.concurrent("a faulty mapBrokerUrl function does not hang the client", () => use({ mapBrokerUrl: mischief }));
-  test.concurrent("a faulty interceptor does not hang the client", () => use({ interceptors: [mischief] }));
+  test.concurrent("a faulty onEvent listener does not hang the client", () => use({ onEvent: faultyCallback }));
+  test.concurrent("a faulty token function does not hang the client", () => use({ token: faultyCallback }));
+  test.concurrent("a faulty mapBrokerUrl function does not hang the client", () =>
+    use({ mapBrokerUrl: faultyCallback }));
+  test.concurrent("a faulty interceptor does not hang the client", () => use({ interceptors: [faultyCallback] }));
   test.concurrent("a faulty interceptor handler does not hang the client", () =>
-    use({ interceptors: [() => mischief] }));
-  test.concurrent("a faulty transport factory does not hang the client", () => use({ transport: mischief }));
+    use({ interceptors: [() => faultyCallback] }));
+  test.concurrent("a faulty transport factory does not hang the client", () => use({ transport: faultyCallback }));
   test.concurrent("faulty transport methods do not hang the client", () =>
-    use({ transport: () => ({ unary: mischief, stream: mischief }) }));
+    use({ transport: () => ({ unary: faultyCallback, stream: faultyCallback }) }));
   test.concurrent("a faulty transport close() method does not hang the client", async () => {
     const unary = () => Promise.reject(new Error("only ends"));
-    await use({ transport: () => ({ unary, stream: unary, close: mischief }) });
+    await use({ transport: () => ({ unary, stream: unary, close: faultyCallback }) });
   });
   test.concurrent("an invalid response from a custom transport does not hang the client", async () => {
-    const answer = async () => ({ message: misdeed() }) as never;
-    await use({ transport: () => ({ unary: answer, stream: answer }) });
+    const respond = async () => ({ message: misbehave() }) as never;
+    await use({ transport: () => ({ unary: respond, stream: respond }) });
   });
   test.concurrent("a faulty schema codec does not hang the client", async () => {
-    await use({}, { schema: { subject: undefined, encode: mischief } });
-    await use({}, { schema: { subject: undefined, encode: () => new Uint8Array(1), prepare: mischief } });
+    await use({}, { schema: { subject: undefined, encode: faultyCallback } });
+    await use({}, { schema: { subject: undefined, encode: () => new Uint8Array(1), prepare: faultyCallback } });
   });
 
   test.concurrent("a faulty backoff function does not hang the client", async () => {
     broker.fault({ rpc: "SendMessage", drop: "request" });
-    await use({ backoff: mischief });
+    await use({ backoff: faultyCallback });
   });
 
   test.concurrent("a faulty route, key or attributes callback does not hang the producer", async () => {
     // A long timeout, because creating the producers must succeed even on a slow machine.
     const danube = connect({ brokers: broker.urls, onEvent: () => {}, ...limits, createTimeoutMs: 20_000 });
-    const routed = await danube.createProducer({ topic, partitions: 2, route: mischief });
+    const routed = await danube.createProducer({ topic, partitions: 2, route: faultyCallback });
     const { writable, send } = await danube.createProducer({ topic, partitions: 2 });
     const calls = [
       routed.send("x"),
-      writable({ key: mischief }).getWriter().write("x"),
-      writable({ attributes: mischief }).getWriter().write("x"),
+      writable({ key: faultyCallback }).getWriter().write("x"),
+      writable({ attributes: faultyCallback }).getWriter().write("x"),
     ];
     // The caller receives whatever these functions throw, so any rejection is accepted.
     await Promise.all(

@@ -5,11 +5,11 @@ import avsc from "avsc";
 import * as calls from "../../gen/danube/danube_api_wire.ts";
 import type { Table } from "../../src/cli/produce/columns.ts";
 import { parseKeyFrom } from "../../src/cli/produce/key-from.ts";
-import { type Format, messagesOf } from "../../src/cli/produce/messages.ts";
-import { recordObjects } from "../../src/cli/produce/record-objects.ts";
+import { type Format, splitMessages } from "../../src/cli/produce/messages.ts";
+import { createRecordConverter } from "../../src/cli/produce/record-objects.ts";
 import { type AvroEncoding, avro } from "../../src/schema/avro/avro.ts";
 import { parseExact } from "../../src/schema/long-numbers.ts";
-import { createWebFrames, isTrailer } from "../../src/transport/fetch/grpc-web-frames.ts";
+import { createWebFrameParser, isTrailer } from "../../src/transport/fetch/grpc-web-frames.ts";
 import { failureOf } from "../../src/transport/fetch/grpc-web-trailer.ts";
 import { receiveMessages } from "../../src/wire/delivered-message.ts";
 import type { Random } from "../unit/support/random.ts";
@@ -19,12 +19,12 @@ import { mutate, split } from "./mutate.ts";
 export type Target = (random: Random) => boolean | Promise<boolean>;
 
 /** Runtime errors that indicate a missing input check. The Avro reader's own index check is not one of them. */
-const accidental =
+const runtimeErrorPattern =
   /Cannot read properties|is not (a function|iterable)|Invalid (array|string|typed array) length|(?<! index -?\d+ is )out of range|outside/;
 
 function rejection(error: unknown): string {
   assert.ok(error instanceof Error);
-  if (error instanceof assert.AssertionError || accidental.test(error.message)) {
+  if (error instanceof assert.AssertionError || runtimeErrorPattern.test(error.message)) {
     throw error;
   }
   return "rejected";
@@ -76,7 +76,7 @@ function containerParts(): Target {
     Buffer.from(JSON.stringify(node)),
     avro("s", { schema: node, encoding: "datum" }).encode(tree),
   ];
-  const sized = (bytes: Uint8Array | string) => avsc.Type.forSchema("bytes").toBuffer(Buffer.from(bytes));
+  const lengthPrefixed = (bytes: Uint8Array | string) => avsc.Type.forSchema("bytes").toBuffer(Buffer.from(bytes));
   const sync = Buffer.alloc(16);
   return (random) => {
     const [schema, data] =
@@ -84,11 +84,11 @@ function containerParts(): Target {
     const codec = random.pick(["null", "deflate"]);
     const header = [
       Buffer.from("Obj\x01\x04"),
-      ...["avro.schema", schema, "avro.codec", codec].map(sized),
+      ...["avro.schema", schema, "avro.codec", codec].map(lengthPrefixed),
       Buffer.of(0),
       sync,
     ];
-    const block = [Buffer.of(2), sized(codec === "null" ? data : deflateRawSync(data)), sync];
+    const block = [Buffer.of(2), lengthPrefixed(codec === "null" ? data : deflateRawSync(data)), sync];
     return outcome(() => decode?.(Buffer.concat([...header, ...block]))) !== "rejected";
   };
 }
@@ -137,8 +137,8 @@ const response = Buffer.concat([
 const grpcWeb: Target = (random) => {
   const data = mutate(response, random);
   const framesIn = (chunks: Uint8Array[]) => {
-    const parser = createWebFrames("http://broker.test", 2 ** 20, false);
-    const frames = chunks.flatMap((chunk) => parser.push(chunk).map((one) => Buffer.from(one)));
+    const parser = createWebFrameParser("http://broker.test", 2 ** 20, false);
+    const frames = chunks.flatMap((chunk) => parser.push(chunk).map((record) => Buffer.from(record)));
     parser.end();
     failureOf("http://broker.test", new Headers(), frames.find(isTrailer));
     return frames;
@@ -163,7 +163,7 @@ async function recordsOf(
   async function* stream(): AsyncGenerator<Uint8Array> {
     yield* chunks;
   }
-  const reading = {
+  const readOptions = {
     format,
     delimiter: undefined,
     encoding: "binary",
@@ -174,12 +174,12 @@ async function recordsOf(
     isData: true,
     table,
     maxBytes: 2 ** 20,
-    say() {},
+    log() {},
   };
   const records: (Buffer | undefined)[] = [];
   let problems = 0;
   try {
-    for await (const group of messagesOf({ name: "file", chunks: stream(), size: undefined }, reading, {
+    for await (const group of splitMessages({ name: "file", chunks: stream(), size: undefined }, readOptions, {
       skipped: 0,
       sent: 0,
     })) {
@@ -209,7 +209,7 @@ const tables = [",", ";", "\t", "|"].map((separator) =>
 const csv: Target = async (random) => {
   const table: Table = { hasHeader: true, wantsNames: true };
   const records = await recordsOf(split(mutate(random.pick(tables), random), random), "csv", table);
-  const objectOf = recordObjects(table, (name) => (/^(number|integer|date|array)$/.test(name) ? [name] : []));
+  const objectOf = createRecordConverter(table, (name) => (/^(number|integer|date|array)$/.test(name) ? [name] : []));
   const objects = records.slice(0, 100).map((record) => record && outcome(() => objectOf(record)));
   for (const object of objects) {
     if (object instanceof Uint8Array) {
@@ -227,11 +227,11 @@ const jsonSplitting: Target = async (random) => {
   const data = mutate(values, random);
   const records = await recordsOf([data], "json", {});
   assert.deepEqual(await recordsOf(split(data, random), "json", {}), records);
-  const whole = outcome(() => JSON.parse(new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(data)));
-  if (Array.isArray(whole)) {
+  const expected = outcome(() => JSON.parse(new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(data)));
+  if (Array.isArray(expected)) {
     assert.deepEqual(
       records.map((record) => JSON.parse(String(record))),
-      whole,
+      expected,
     );
   }
   return records.every(Boolean);

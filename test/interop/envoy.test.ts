@@ -115,8 +115,8 @@ describe.each(["socket", "node"] as const)("over %s", (transport) => {
 test("neither loses nor duplicates messages when Envoy drains connections every 0.4 s", async () => {
   const ages = ["common_http_protocol_options: { max_connection_duration: 0.4s }", "drain_timeout: 0.1s"];
   const { broker, url } = await start({}, ages);
-  const counted = await countConnections(Number(new URL(url).port));
-  const danube = connect({ brokers: counted.url, transport: "socket", mapBrokerUrl: () => counted.url });
+  const counter = await countConnections(Number(new URL(url).port));
+  const danube = connect({ brokers: counter.url, transport: "socket", mapBrokerUrl: () => counter.url });
   closing.push(() => danube.close({ timeoutMs: 0 }));
   const { send } = await danube.createProducer({ topic, order: "none" });
   const end = performance.now() + 5_000;
@@ -128,7 +128,7 @@ test("neither loses nor duplicates messages when Envoy drains connections every 
   };
   await Promise.all(Array.from({ length: 16 }, sender));
   expect(sent).toBeGreaterThan(500);
-  expect(counted.connections()).toBeGreaterThan(8);
+  expect(counter.connections()).toBeGreaterThan(8);
   const numbers = broker.messages(topic).map(({ text }) => Number(text));
   expect(numbers.sort((a, b) => a - b)).toEqual(Array.from({ length: sent }, (_, i) => i + 1));
 });
@@ -138,12 +138,12 @@ async function countConnections(port: number) {
   let connections = 0;
   const server = createServer((socket) => {
     connections++;
-    const onward = createConnection(port, "127.0.0.1");
-    for (const one of [socket, onward]) {
-      one.on("error", () => {});
-      one.once("close", () => void (one === socket ? onward : socket).destroy());
+    const upstream = createConnection(port, "127.0.0.1");
+    for (const side of [socket, upstream]) {
+      side.on("error", () => {});
+      side.once("close", () => void (side === socket ? upstream : socket).destroy());
     }
-    socket.pipe(onward).pipe(socket);
+    socket.pipe(upstream).pipe(socket);
   });
   closing.push(async () => void server.close());
   await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));

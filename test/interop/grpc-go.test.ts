@@ -69,7 +69,7 @@ test("sends fewer keepalive pings after the server enforces its ping limit", asy
   const { post } = await serve();
   /** Advances the keepalive clock by `seconds`, leaving time for pings to be acknowledged. */
   const quiet = async (seconds: number) => {
-    for (let gone = 0; gone < seconds; gone += 0.5) {
+    for (let elapsed = 0; elapsed < seconds; elapsed += 0.5) {
       vi.advanceTimersByTime(500);
       await sleep(20);
     }

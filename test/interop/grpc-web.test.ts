@@ -52,8 +52,8 @@ test("publishes ordered and concurrent messages through a gRPC-Web proxy", async
   const inOrder = await danube.createProducer({ topic, dispatch: "reliable" });
   await Promise.all(texts(50).map((text) => inOrder.send(text, { attributes: { from: "fetch" } })));
   expect(broker.messages(topic).map(({ text }) => text)).toEqual(texts(50));
-  const atOnce = await danube.createProducer({ topic: `${topic}-2`, order: "none" });
-  await Promise.all(texts(500).map((text) => atOnce.send(text)));
+  const unordered = await danube.createProducer({ topic: `${topic}-2`, order: "none" });
+  await Promise.all(texts(500).map((text) => unordered.send(text)));
   expect(new Set(broker.messages(`${topic}-2`).map(({ text }) => text))).toEqual(new Set(texts(500)));
   await expect.poll(() => warnings).toEqual([expect.stringMatching(/^SUBSCRIPTION_MISSING/)]);
 });
@@ -98,10 +98,10 @@ describe("proxy allowlists", () => {
     const creating = [..."abcdefghijkl"].map((name) =>
       client(url).danube.createProducer({ topic: `${topic}-${name}` }),
     );
-    const ends = await Promise.allSettled(creating);
-    const refused = ends.flatMap((end) => (end.status === "rejected" ? [end.reason as DanubeError] : []));
-    expect(refused.length).toBeGreaterThan(0);
-    for (const error of refused) {
+    const results = await Promise.allSettled(creating);
+    const rejected = results.flatMap((end) => (end.status === "rejected" ? [end.reason as DanubeError] : []));
+    expect(rejected.length).toBeGreaterThan(0);
+    for (const error of rejected) {
       expect(error).toMatchObject({
         code: "PERMISSION_DENIED",
         message: expect.stringContaining("RBAC: access denied"),
@@ -119,7 +119,7 @@ describe("proxy allowlists", () => {
 
   test("grants CORS access only to listed origins", async () => {
     const { url } = await start({}, { origins: ["https://a.test", "https://b.test"] });
-    const asked = async (origin: string) => {
+    const preflight = async (origin: string) => {
       const { headers } = await fetch(`${url}/danube.HealthCheck/HealthCheck`, {
         method: "OPTIONS",
         headers: { origin, "access-control-request-method": "POST", "access-control-request-headers": "x-grpc-web" },
@@ -135,17 +135,17 @@ describe("proxy allowlists", () => {
       "x-grpc-web",
       "x-user-agent",
     ];
-    expect(await asked("https://a.test")).toEqual({ granted: "https://a.test", allowed: names });
-    expect(await asked("https://b.test")).toMatchObject({ granted: "https://b.test" });
-    expect(await asked("https://a.test.evil")).toMatchObject({ granted: null });
-    const answer = await fetch(`${url}/danube.HealthCheck/HealthCheck`, {
+    expect(await preflight("https://a.test")).toEqual({ granted: "https://a.test", allowed: names });
+    expect(await preflight("https://b.test")).toMatchObject({ granted: "https://b.test" });
+    expect(await preflight("https://a.test.evil")).toMatchObject({ granted: null });
+    const response = await fetch(`${url}/danube.HealthCheck/HealthCheck`, {
       method: "POST",
       headers: { origin: "https://a.test", "content-type": "application/grpc-web+proto" },
       body: new Uint8Array(5),
     });
     const exposed = ["grpc-status", "grpc-message", "grpc-status-details-bin", "error-message-bin"];
-    expect(answer.headers.get("access-control-expose-headers")?.split(",")).toEqual(exposed);
-    expect(answer.headers.get("access-control-allow-origin")).toBe("https://a.test");
+    expect(response.headers.get("access-control-expose-headers")?.split(",")).toEqual(exposed);
+    expect(response.headers.get("access-control-allow-origin")).toBe("https://a.test");
   });
 });
 
@@ -153,13 +153,13 @@ describe("requests that the proxy forwards", () => {
   const ok = Uint8Array.of(0, 0, 0, 0, 0);
 
   /** Starts the proxy in front of a fake broker that records request headers. */
-  async function noting(): Promise<{ url: string; host: string; asked: IncomingHttpHeaders[] }> {
-    const asked: IncomingHttpHeaders[] = [];
+  async function startRecordingServer(): Promise<{ url: string; host: string; requests: IncomingHttpHeaders[] }> {
+    const requests: IncomingHttpHeaders[] = [];
     const server = createServer();
     server.on("stream", (stream, headers) => {
       stream.on("error", () => {});
       stream.resume();
-      asked.push(headers);
+      requests.push(headers);
       stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
       stream.once("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
       stream.end(ok);
@@ -170,28 +170,28 @@ describe("requests that the proxy forwards", () => {
     const port = await freePort();
     const envoy = await startGrpcWebEnvoy(port, [`http://${host}`]);
     closing.push(envoy.end);
-    return { url: `http://127.0.0.1:${port}`, host, asked };
+    return { url: `http://127.0.0.1:${port}`, host, requests };
   }
 
   const post = async (url: string, headers: Record<string, string>, path = "/danube.HealthCheck/HealthCheck") => {
     const init = { method: "POST", headers: { "content-type": "application/grpc-web+proto", ...headers }, body: ok };
-    const answer = await fetch(url + path, init);
-    return [answer.status, await answer.arrayBuffer()][0];
+    const response = await fetch(url + path, init);
+    return [response.status, await response.arrayBuffer()][0];
   };
 
   test("strips the x-danube-internal-broker header", async () => {
-    const { url, host, asked } = await noting();
+    const { url, host, requests } = await startRecordingServer();
     const forged = { "x-danube-internal-broker": "broker-1", "X-Danube-Internal-Broker": "broker-1" };
     expect(await post(url, forged)).toBe(200);
     expect(await post(url, { ...forged, "x-danube-broker-url": `http://${host}`, authorization: "Bearer x" })).toBe(
       200,
     );
-    expect(asked.map((headers) => headers["x-danube-internal-broker"])).toEqual([undefined, undefined]);
-    expect(asked[1]).toMatchObject({ authorization: "Bearer x", "content-type": "application/grpc" });
+    expect(requests.map((headers) => headers["x-danube-internal-broker"])).toEqual([undefined, undefined]);
+    expect(requests[1]).toMatchObject({ authorization: "Bearer x", "content-type": "application/grpc" });
   });
 
   test("forwards only RPCs that match the allowlists", async () => {
-    const { url, host, asked } = await noting();
+    const { url, host, requests } = await startRecordingServer();
     const to = (broker: string) => ({ "x-danube-broker-url": broker });
     const other = await freePort();
     expect(await post(url, to(`http://127.0.0.1:${other}`))).toBe(403);
@@ -205,9 +205,9 @@ describe("requests that the proxy forwards", () => {
     // A browser sends this content type without a CORS preflight.
     expect(await post(url, { "content-type": "text/plain" })).toBe(403);
     expect((await fetch(`${url}/danube.HealthCheck/HealthCheck`)).status).toBe(403);
-    expect(asked).toEqual([]);
+    expect(requests).toEqual([]);
     expect(await post(url, to(`http://${host}/`))).toBe(200);
-    expect(asked.length).toBe(1);
+    expect(requests.length).toBe(1);
   });
 });
 

@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import type { CallFailure } from "../../src/transport/call-failure.ts";
 import type { TlsOptions } from "../../src/transport/transport-options.ts";
 import { freePort, type Program, startProgram } from "./programs.ts";
-import { type Answer, digestOf, openSession } from "./session.ts";
+import { digestOf, openSession, type ResponseSummary } from "./session.ts";
 
 // Tests against nghttpd, the nghttp2 server, with HTTP/2 settings that brokers do not use.
 
@@ -35,8 +35,8 @@ afterEach(async () => {
 async function serve(options: readonly string[], tls?: TlsOptions) {
   const port = await freePort();
   const keys = tls ? [join(certificates, "server.key"), join(certificates, "server.pem")] : [];
-  const where = ["--address=127.0.0.1", `--htdocs=${documents}`, ...(tls ? [] : ["--no-tls"])];
-  server = await startProgram("nghttpd", [...where, ...options, String(port), ...keys], port);
+  const serverArgs = ["--address=127.0.0.1", `--htdocs=${documents}`, ...(tls ? [] : ["--no-tls"])];
+  server = await startProgram("nghttpd", [...serverArgs, ...options, String(port), ...keys], port);
   const session = openSession(`${tls ? "https" : "http"}://127.0.0.1:${port}`, tls);
   closing.push(session.close);
   return session;
@@ -57,25 +57,25 @@ describe.each(Object.entries(settings))("%s", (_, options) => {
     const { post } = await serve(options);
     const bodies = [0, 10, 200_000].map((size) => Buffer.alloc(size, "x"));
     const paths = ["/big", "/small", "/none"];
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 200 }, (_, i) =>
         post(paths[i % 3] as string, { body: bodies[(i >> 2) % 3] as Uint8Array, slowMs: i % 30 === 0 ? 1 : 0 }),
       ),
     );
-    const isRight = (answer: Answer, path: string | undefined) => {
-      const whole = path === "/big" ? big : Buffer.from("hi");
-      const body = path === "/none" ? answer.status === "404" : answer.digest === digestOf(whole);
-      return body && answer.trailer.join(": ") === (options.includes(trailer) ? "grpc-status: 0" : "");
+    const isExpected = (response: ResponseSummary, path: string | undefined) => {
+      const expected = path === "/big" ? big : Buffer.from("hi");
+      const body = path === "/none" ? response.status === "404" : response.digest === digestOf(expected);
+      return body && response.trailer.join(": ") === (options.includes(trailer) ? "grpc-status: 0" : "");
     };
-    expect(answers.filter((answer, i) => !isRight(answer, paths[i % 3]))).toEqual([]);
+    expect(responses.filter((response, i) => !isExpected(response, paths[i % 3]))).toEqual([]);
   });
 });
 
 test("sends 100 concurrent request bodies that exceed the flow-control window", async () => {
   const { post } = await serve(["--echo-upload", "-w12", "-b20"]);
   const bodies = Array.from({ length: 100 }, (_, i) => Buffer.alloc((i * i * 37) % 400_000, `number ${i};`));
-  const answers = await Promise.all(bodies.map((body) => post("/echo", { body })));
-  expect(answers.map(({ bytes, digest }) => [bytes, digest])).toEqual(
+  const responses = await Promise.all(bodies.map((body) => post("/echo", { body })));
+  expect(responses.map(({ bytes, digest }) => [bytes, digest])).toEqual(
     bodies.map((body) => [body.length, digestOf(body)]),
   );
 });
@@ -99,8 +99,8 @@ describe("TLS", () => {
   test("negotiates h2 via ALPN", async () => {
     // nghttpd closes connections that do not negotiate h2.
     const { post } = await serve(["--trailer=grpc-status: 0"], { ca });
-    const answers = await Promise.all(Array.from({ length: 50 }, (_, i) => post(i % 2 ? "/small" : "/big")));
-    expect(answers.map(({ bytes }) => bytes)).toEqual(answers.map((_, i) => (i % 2 ? 2 : big.length)));
+    const responses = await Promise.all(Array.from({ length: 50 }, (_, i) => post(i % 2 ? "/small" : "/big")));
+    expect(responses.map(({ bytes }) => bytes)).toEqual(responses.map((_, i) => (i % 2 ? 2 : big.length)));
   });
 
   test("presents a client certificate if the server requires one", async () => {

@@ -22,10 +22,10 @@ export async function startProgram(command: string, args: readonly string[], por
   };
   child.stdout.on("data", collect);
   child.stderr.on("data", collect);
-  let over: string | undefined;
+  let exitReason: string | undefined;
   const ended = new Promise<void>((resolve) => {
-    const end = (how: string) => {
-      over ??= how;
+    const end = (reason: string) => {
+      exitReason ??= reason;
       resolve();
     };
     child.once("error", (error) => end(`${error.message}; .ci/programs installs it`));
@@ -34,10 +34,10 @@ export async function startProgram(command: string, args: readonly string[], por
   // Do not leave the process running if the test is interrupted.
   const kill = () => void child.kill("SIGKILL");
   process.once("exit", kill);
-  for (const end = performance.now() + 20_000; !(await listens(port)); ) {
-    if (over !== undefined || performance.now() > end) {
+  for (const end = performance.now() + 20_000; !(await isListening(port)); ) {
+    if (exitReason !== undefined || performance.now() > end) {
       kill();
-      throw new Error(`${command} is not listening on port ${port}: ${over ?? "timed out"}\n${output}`);
+      throw new Error(`${command} is not listening on port ${port}: ${exitReason ?? "timed out"}\n${output}`);
     }
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
@@ -66,7 +66,7 @@ export async function freePort(): Promise<number> {
   }
 }
 
-function listens(port: number): Promise<boolean> {
+function isListening(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, "127.0.0.1");
     socket.once("connect", () => {
@@ -89,7 +89,9 @@ export function startEnvoy(port: number, urls: readonly string[], settings: read
   const config = readFileSync(new URL("envoy.yaml", import.meta.url), "utf8")
     .replace("<PORT>", String(port))
     .replace("<BROKERS>", endpoints.join(", "))
-    .replace(/^( +)codec_type:.*$/m, (line, indent) => [line, ...settings.map((one) => indent + one)].join("\n"));
+    .replace(/^( +)codec_type:.*$/m, (line, indent) =>
+      [line, ...settings.map((setting) => indent + setting)].join("\n"),
+    );
   // Hot restart would share state with other Envoy processes on this machine.
   const options = ["--disable-hot-restart", "--concurrency", "1", "--log-level", "warning"];
   return startProgram("envoy", ["--config-yaml", config, ...options], port);
@@ -137,7 +139,7 @@ export function startGrpcWebEnvoy(
     const form = Object.keys(forms).find((start) => line.includes(start));
     return form === undefined
       ? [line]
-      : (forms[form] as readonly Record<string, string>[]).map((one) => fill(line, one));
+      : (forms[form] as readonly Record<string, string>[]).map((entry) => fill(line, entry));
   });
   const options = ["--disable-hot-restart", "--concurrency", "1", "--log-level", "error"];
   return startProgram("envoy", ["--config-yaml", filled.join("\n"), ...options], port);

@@ -3,13 +3,13 @@ import { sleep } from "../../src/lib/timers.ts";
 import type { CallFailure } from "../../src/transport/call-failure.ts";
 import { dialNode } from "../../src/transport/dial/node.ts";
 import { prepareFields } from "../../src/transport/http2/hpack/encoder.ts";
-import { createQuiets } from "../../src/transport/socket/keepalive.ts";
+import { createPingIntervals } from "../../src/transport/socket/keepalive.ts";
 import { startRequest } from "../../src/transport/socket/request.ts";
 import { createSocketSession } from "../../src/transport/socket/session.ts";
 import type { TlsOptions } from "../../src/transport/transport-options.ts";
 
 /** Summary of a response. */
-export interface Answer {
+export interface ResponseSummary {
   status: string | undefined;
   bytes: number;
   /** SHA-256 of the body. */
@@ -17,7 +17,7 @@ export interface Answer {
   trailer: string[];
 }
 
-interface Asked {
+interface PostOptions {
   body?: Uint8Array;
   /** Additional headers, as alternating names and values. */
   fields?: string[];
@@ -26,7 +26,7 @@ interface Asked {
 }
 
 export interface OpenSession {
-  post(path: string, asked?: Asked): Promise<Answer>;
+  post(path: string, options?: PostOptions): Promise<ResponseSummary>;
   close(): void;
 }
 
@@ -38,40 +38,43 @@ export function openSession(url: string, tls?: TlsOptions): OpenSession {
     url,
     options: { tls },
     dial: dialNode,
-    quiet: createQuiets()(url),
+    pingInterval: createPingIntervals()(url),
   });
   const post = (
     path: string,
-    { body = new Uint8Array(), fields: more = [], slowMs = 0 }: Asked = {},
-  ): Promise<Answer> =>
+    { body = new Uint8Array(), fields: extraFields = [], slowMs = 0 }: PostOptions = {},
+  ): Promise<ResponseSummary> =>
     new Promise((resolve, reject) => {
       const hash = createHash("sha256");
-      const answer: Answer = { status: undefined, bytes: 0, digest: "", trailer: [] };
-      let reading: Promise<void> = Promise.resolve();
-      const over = () => resolve({ ...answer, digest: hash.digest("hex") });
+      const response: ResponseSummary = { status: undefined, bytes: 0, digest: "", trailer: [] };
+      let readLoop: Promise<void> = Promise.resolve();
+      const finish = () => resolve({ ...response, digest: hash.digest("hex") });
       const fields = [":method", "POST", ":scheme", scheme, ":path", path, ":authority", host];
       const running = startRequest(session, {
         // Adds a header that varies between requests and does not fit in small frames or HPACK tables.
-        head: { prepared: prepareFields(fields), rest: ["x-long", `${path}-${body.length},`.repeat(20), ...more] },
+        head: {
+          prepared: prepareFields(fields),
+          rest: ["x-long", `${path}-${body.length},`.repeat(20), ...extraFields],
+        },
         body,
         onHeaders(fields, end) {
           if (fields[0] === ":status") {
-            answer.status = fields[1];
+            response.status = fields[1];
           } else {
-            answer.trailer = [...fields];
+            response.trailer = [...fields];
           }
           if (end) {
-            over();
+            finish();
           }
         },
         onData(bytes, end) {
-          answer.bytes += bytes.length;
+          response.bytes += bytes.length;
           hash.update(bytes);
-          reading = reading
+          readLoop = readLoop
             .then(() => (slowMs > 0 ? sleep(slowMs) : undefined))
             .then(() => running.consume(bytes.length));
           if (end) {
-            over();
+            finish();
           }
         },
         onFailure: (failure: CallFailure) => reject(failure),
@@ -80,7 +83,7 @@ export function openSession(url: string, tls?: TlsOptions): OpenSession {
   return { post, close: () => session.close() };
 }
 
-/** Computes {@link Answer.digest} for a complete body. */
+/** Computes {@link ResponseSummary.digest} for a complete body. */
 export function digestOf(body: Uint8Array): string {
   return createHash("sha256").update(body).digest("hex");
 }

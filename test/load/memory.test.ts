@@ -57,10 +57,10 @@ test("3,000 idle subscriptions use less than 8 KiB each", async () => {
   expect(await bytesEach()).toBeLessThan(8_192);
   const [before, since] = [await calls("HealthCheck"), performance.now()];
   await new Promise((resolve) => setTimeout(resolve, 3_000));
-  const asked = (await calls("HealthCheck")) - before;
-  expect(asked).toBeGreaterThan(0);
+  const healthChecks = (await calls("HealthCheck")) - before;
+  expect(healthChecks).toBeGreaterThan(0);
   // Health checks run four times per second, in batches of 13.
-  expect(asked).toBeLessThanOrEqual(13 * (1 + Math.ceil((performance.now() - since) / 250)));
+  expect(healthChecks).toBeLessThanOrEqual(13 * (1 + Math.ceil((performance.now() - since) / 250)));
   await end();
 });
 
@@ -82,12 +82,12 @@ test("uses the same amount of memory per topic for 100 and 2,000 topics", async 
   // Garbage collection is sometimes late, so retry. A real leak fails every attempt.
   for (let turn = 0; turn < 3; turn++) {
     // Use the same total number of topics, so that fixed overhead has the same weight in both.
-    const [one, other] = [await held(large.topics / small.topics, small), await held(1, large)];
+    const [first, other] = [await held(large.topics / small.topics, small), await held(1, large)];
     // Below 500 bytes the measurement is invalid: older garbage was collected during it.
-    if (one.idle > 500 && other.sent <= 1.2 * one.sent && other.idle <= 1.2 * one.idle) {
+    if (first.idle > 500 && other.sent <= 1.2 * first.sent && other.idle <= 1.2 * first.idle) {
       return;
     }
-    measured.push(`${other.sent} and ${one.sent} bytes after sending, ${other.idle} and ${one.idle} when idle`);
+    measured.push(`${other.sent} and ${first.sent} bytes after sending, ${other.idle} and ${first.idle} when idle`);
   }
   expect.fail(measured.join("; "));
 });

@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { delimiter, dirname, join, resolve } from "node:path";
-import { environment, must, printing, run } from "../../scripts/run.ts";
+import { environment, expectOutput, run, runOrThrow } from "../../scripts/run.ts";
 import { installRuntime } from "../versions/install.ts";
 
 export const programs: string = resolve("test/package");
@@ -39,7 +39,7 @@ const managers: readonly { add: Command; once?: Command; call?: string }[] = [
 ];
 
 /** Installs on Node 20 with each manager's `engines` check enabled. Yarn 1 enables it by default. */
-export async function byEachManager(folder: string, tarball: string): Promise<void> {
+export async function checkPackageManagers(folder: string, tarball: string): Promise<void> {
   const { name } = manifest();
   const registry = await serve(tarball);
   try {
@@ -47,20 +47,24 @@ export async function byEachManager(folder: string, tarball: string): Promise<vo
     const tried = managers.map(async ({ add, once, call }, i) => {
       const home = join(folder, `manager-${i}`);
       const env = settings(home, registry.url);
-      const [project, elsewhere] = [join(home, "project"), join(home, "elsewhere")];
-      mkdirSync(elsewhere, { recursive: true });
+      const [project, otherFolder] = [join(home, "project"), join(home, "elsewhere")];
+      mkdirSync(otherFolder, { recursive: true });
       mkdirSync(project);
       writeFileSync(join(project, "package.json"), JSON.stringify({ private: true, type: "module" }));
       // A lockfile makes Yarn 4 treat the folder as a standalone project.
       writeFileSync(join(project, "yarn.lock"), "");
       cpSync(join(programs, "main.mjs"), join(project, "main.mjs"));
       const [program, ...args] = add;
-      await must(program, [...args, name], { cwd: project, env });
-      await printing("hello", "node", ["main.mjs"], { cwd: project, env });
+      await runOrThrow(program, [...args, name], { cwd: project, env });
+      await expectOutput("hello", "node", ["main.mjs"], { cwd: project, env });
       if (once) {
         const [runner, ...options] = once;
-        const told = `Run \`${call} ${name} --help\` for usage`;
-        await printing(told, runner, [...options, name, "no-such-command"], { cwd: elsewhere, env, code: 2 });
+        const expectedText = `Run \`${call} ${name} --help\` for usage`;
+        await expectOutput(expectedText, runner, [...options, name, "no-such-command"], {
+          cwd: otherFolder,
+          env,
+          code: 2,
+        });
       }
     });
     await Promise.all(tried);
@@ -90,21 +94,25 @@ function settings(home: string, registry: string): Record<string, string> {
 
 /** Starts a registry that serves the packed package, and forwards other requests to the configured registry. */
 async function serve(tarball: string): Promise<{ url: string; close(): void }> {
-  const own = manifest();
+  const packageJson = manifest();
   const file = readFileSync(tarball);
   const integrity = `sha512-${createHash("sha512").update(file).digest("base64")}`;
-  const usual = (await run("npm", ["config", "get", "registry"])).output.trim().replace(/\/$/, "");
+  const defaultRegistry = (await run("npm", ["config", "get", "registry"])).output.trim().replace(/\/$/, "");
   const server = createServer(async ({ url: path = "", headers: { host, accept = "*/*" } }, response) => {
     if (path === "/client.tgz") {
       response.end(file);
-    } else if (decodeURIComponent(path) === `/${own.name}`) {
-      const versions = { [own.version]: { ...own, dist: { tarball: `http://${host}/client.tgz`, integrity } } };
+    } else if (decodeURIComponent(path) === `/${packageJson.name}`) {
+      const versions = {
+        [packageJson.version]: { ...packageJson, dist: { tarball: `http://${host}/client.tgz`, integrity } },
+      };
       // Yarn ignores versions that are less than a day old.
-      const time = { [own.version]: "2026-01-01T00:00:00Z" };
-      response.end(JSON.stringify({ name: own.name, "dist-tags": { latest: own.version }, time, versions }));
+      const time = { [packageJson.version]: "2026-01-01T00:00:00Z" };
+      response.end(
+        JSON.stringify({ name: packageJson.name, "dist-tags": { latest: packageJson.version }, time, versions }),
+      );
     } else {
-      const answer = await fetch(usual + path, { headers: { accept } }).catch(() => undefined);
-      response.writeHead(answer?.status ?? 502).end(await answer?.bytes());
+      const reply = await fetch(defaultRegistry + path, { headers: { accept } }).catch(() => undefined);
+      response.writeHead(reply?.status ?? 502).end(await reply?.bytes());
     }
   });
   await new Promise<void>((listening) => void server.listen(0, "127.0.0.1", listening));
@@ -112,36 +120,45 @@ async function serve(tarball: string): Promise<{ url: string; close(): void }> {
 }
 
 /** Tests the package with the lowest or newest dependency and peer versions that package.json allows. */
-export async function besides(which: "lowest" | "newest", folder: string, tarball: string): Promise<void> {
+export async function checkWithPeerVersions(
+  bound: "lowest" | "newest",
+  folder: string,
+  tarball: string,
+): Promise<void> {
   const { dependencies, peerDependencies } = manifest();
-  const cwd = join(folder, which);
+  const cwd = join(folder, bound);
   mkdirSync(cwd);
   writeFileSync(join(cwd, "package.json"), JSON.stringify({ private: true, type: "module" }));
   for (const file of ["dependencies.mjs", "types.ts"]) {
     cpSync(join(programs, file), join(cwd, file));
   }
   const versions = Object.entries({ ...dependencies, ...peerDependencies }).map(
-    ([name, range]) => `${name}@${which === "lowest" ? range.replace(/^\^/, "") : range}`,
+    ([name, range]) => `${name}@${bound === "lowest" ? range.replace(/^\^/, "") : range}`,
   );
-  await must("npm", ["install", tarball, ...versions], { cwd });
-  await must("tsc", ["--noEmit", "--strict", "--module", "nodenext", "--lib", "es2023,dom", "types.ts"], { cwd });
-  await printing("json, avro and protobuf over socket and node, and a .proto file", "node", ["dependencies.mjs"], {
+  await runOrThrow("npm", ["install", tarball, ...versions], { cwd });
+  await runOrThrow("tsc", ["--noEmit", "--strict", "--module", "nodenext", "--lib", "es2023,dom", "types.ts"], { cwd });
+  await expectOutput("json, avro and protobuf over socket and node, and a .proto file", "node", ["dependencies.mjs"], {
     cwd,
   });
 }
 
 /** The package pins Connect, so an application with another version ends up with two. */
-export async function besideOwnConnect(version: string, folder: string, tarball: string): Promise<void> {
+export async function checkWithUserConnect(version: string, folder: string, tarball: string): Promise<void> {
   const cwd = join(folder, "own-connect");
   mkdirSync(cwd);
   writeFileSync(join(cwd, "package.json"), JSON.stringify({ private: true, type: "module" }));
   cpSync(join(programs, "own-connect.mts"), join(cwd, "own-connect.mts"));
   const connect = [`@connectrpc/connect@${version}`, `@connectrpc/connect-node@${version}`];
-  await must("npm", ["install", "--prefer-offline", tarball, ...connect], { cwd });
-  await printing(`connect@${manifest().dependencies["@connectrpc/connect"]}`, "npm", ["ls", "@connectrpc/connect"], {
-    cwd,
-  });
+  await runOrThrow("npm", ["install", "--prefer-offline", tarball, ...connect], { cwd });
+  await expectOutput(
+    `connect@${manifest().dependencies["@connectrpc/connect"]}`,
+    "npm",
+    ["ls", "@connectrpc/connect"],
+    {
+      cwd,
+    },
+  );
   const nodeTypes = ["--types", "node", "--typeRoots", resolve("node_modules/@types"), "--skipLibCheck"];
-  await must("tsc", ["--noEmit", "--strict", "--module", "nodenext", ...nodeTypes, "own-connect.mts"], { cwd });
-  await printing("works beside another Connect", "node", ["own-connect.mts"], { cwd });
+  await runOrThrow("tsc", ["--noEmit", "--strict", "--module", "nodenext", ...nodeTypes, "own-connect.mts"], { cwd });
+  await expectOutput("works beside another Connect", "node", ["own-connect.mts"], { cwd });
 }

@@ -7,9 +7,16 @@ import { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
 import { pack } from "../../scripts/pack.ts";
-import { must, printing, run } from "../../scripts/run.ts";
+import { expectOutput, run, runOrThrow } from "../../scripts/run.ts";
 import { installRuntime } from "../versions/install.ts";
-import { besideOwnConnect, besides, byEachManager, node20, programs, tools } from "./installation.ts";
+import {
+  checkPackageManagers,
+  checkWithPeerVersions,
+  checkWithUserConnect,
+  node20,
+  programs,
+  tools,
+} from "./installation.ts";
 
 const toolbox = dirname(tools);
 const command = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
@@ -22,7 +29,7 @@ interface Project {
 }
 
 const folder = mkdtempSync(join(tmpdir(), "danube-package-"));
-const plain: Project = { folder: join(folder, "plain"), validating: false };
+const plainProject: Project = { folder: join(folder, "plain"), validating: false };
 const validating: Project = { folder: join(folder, "validating"), validating: true };
 const bundlers = ["esbuild-cjs", "esbuild-esm", "vite7", "vite8", "rollup", "webpack", "bun build", "deno bundle"];
 const tarball = await pack(folder);
@@ -30,38 +37,39 @@ const tarball = await pack(folder);
 beforeAll(install, 600_000);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test("publint --strict reports no problems", () => must("node", [join(toolbox, "lint.mjs"), tarball]));
+test("publint --strict reports no problems", () => runOrThrow("node", [join(toolbox, "lint.mjs"), tarball]));
 
-test("attw reports no problems", () => must("node", [join(tools, "@arethetypeswrong/cli/dist/index.js"), tarball]));
+test("attw reports no problems", () =>
+  runOrThrow("node", [join(tools, "@arethetypeswrong/cli/dist/index.js"), tarball]));
 
 // These tests run concurrently, because they wait for downloads.
-test.concurrent("installs on Node 20 with each package manager", () => byEachManager(folder, tarball));
+test.concurrent("installs on Node 20 with each package manager", () => checkPackageManagers(folder, tarball));
 
 test.concurrent("installs from git with npm and with Bun", () => fromGit(join(folder, "git")));
 
-test.concurrent("reports that Node 20 is required when run on Node 18", () => onOldNode(plain));
+test.concurrent("reports that Node 20 is required when run on Node 18", () => onOldNode(plainProject));
 
-test.concurrent.each(["lowest", "newest"] as const)("works with the %s allowed versions of its dependencies", (which) =>
-  besides(which, folder, tarball),
+test.concurrent.each(["lowest", "newest"] as const)("works with the %s allowed versions of its dependencies", (bound) =>
+  checkWithPeerVersions(bound, folder, tarball),
 );
 
 test.concurrent("works in an application that depends on Connect 2.3.2", () =>
-  besideOwnConnect("2.3.2", folder, tarball));
+  checkWithUserConnect("2.3.2", folder, tarball));
 
-test("runs on Deno, Bun and every supported Node version", () => onRuntimes(plain));
+test("runs on Deno, Bun and every supported Node version", () => onRuntimes(plainProject));
 
 test.each(["node", node20])("loads a single instance of the package for import and require on %s", (node) =>
-  printing("all exist once", node, ["once.mjs"], { cwd: plain.folder }),
+  expectOutput("all exist once", node, ["once.mjs"], { cwd: plainProject.folder }),
 );
 
-test("type-checks with TypeScript 5.9 and 7 in every module resolution mode", () => types(plain));
+test("type-checks with TypeScript 5.9 and 7 in every module resolution mode", () => types(plainProject));
 
-test("exports traces and metrics through the OpenTelemetry SDK", () => observed(plain));
+test("exports traces and metrics through the OpenTelemetry SDK", () => observed(plainProject));
 
-test("works in CommonJS tests under jest", () => jest(plain));
+test("works in CommonJS tests under jest", () => jest(plainProject));
 
 describe.each([
-  ["without the optional packages", plain],
+  ["without the optional packages", plainProject],
   ["with an optional package", validating],
 ])("%s", (_, project) => {
   test.each(bundlers)("publishes from a bundle made with %s", (bundler) => bundled(project, bundler));
@@ -70,7 +78,7 @@ describe.each([
 });
 
 test.each(["esbuild-page", "vite7-page", "vite8-page"])("bundles for browsers with %s", async (bundler) => {
-  await bundle(plain, bundler, "page.js");
+  await bundle(plainProject, bundler, "page.js");
 });
 
 async function install(): Promise<void> {
@@ -78,23 +86,23 @@ async function install(): Promise<void> {
   const pinned = () => readFileSync(join(toolbox, "package-lock.json"), "utf8");
   const marker = join(tools, ".pinned");
   if (!existsSync(marker) || readFileSync(marker, "utf8") !== pinned()) {
-    await must("npm", ["ci", "--ignore-scripts", "--prefer-offline"], { cwd: toolbox });
+    await runOrThrow("npm", ["ci", "--ignore-scripts", "--prefer-offline"], { cwd: toolbox });
     writeFileSync(marker, pinned());
   }
-  mkdirSync(plain.folder);
-  writeFileSync(join(plain.folder, "package.json"), JSON.stringify({ private: true, type: "module" }));
-  await must("npm", ["install", "--prefer-offline", tarball], { cwd: plain.folder });
+  mkdirSync(plainProject.folder);
+  writeFileSync(join(plainProject.folder, "package.json"), JSON.stringify({ private: true, type: "module" }));
+  await runOrThrow("npm", ["install", "--prefer-offline", tarball], { cwd: plainProject.folder });
   for (const file of globSync("*.{js,mjs,cjs,ts,html}", { cwd: programs, exclude: ["*.test.ts"] }).concat(
     "wrangler.json",
   )) {
-    cpSync(join(programs, file), join(plain.folder, file));
+    cpSync(join(programs, file), join(plainProject.folder, file));
   }
   for (const optional of ["@cfworker", "@opentelemetry", "avsc"]) {
-    if (existsSync(join(plain.folder, "node_modules", optional))) {
+    if (existsSync(join(plainProject.folder, "node_modules", optional))) {
       throw new Error(`optional dependency ${optional} was unexpectedly installed`);
     }
   }
-  cpSync(plain.folder, validating.folder, { recursive: true });
+  cpSync(plainProject.folder, validating.folder, { recursive: true });
   const library = "node_modules/@cfworker/json-schema";
   cpSync(library, join(validating.folder, library), { recursive: true });
 }
@@ -119,7 +127,7 @@ async function fromGit(folder: string): Promise<void> {
   );
   rmSync(join(repository, "package-lock.json"));
   const git = (...args: string[]) =>
-    must("git", ["-c", "user.name=test", "-c", "user.email=test@localhost", ...args], { cwd: repository });
+    runOrThrow("git", ["-c", "user.name=test", "-c", "user.email=test@localhost", ...args], { cwd: repository });
   await git("init", "--quiet");
   await git("add", "--all");
   await git("commit", "--quiet", "--message", "All");
@@ -134,30 +142,30 @@ async function fromGit(folder: string): Promise<void> {
     mkdirSync(project);
     writeFileSync(join(project, "package.json"), JSON.stringify({ private: true, type: "module" }));
     cpSync(join(programs, "main.mjs"), join(project, "main.mjs"));
-    await must(installer, [...args, `git+file://${repository}`], { cwd: project });
+    await runOrThrow(installer, [...args, `git+file://${repository}`], { cwd: project });
     for (const runtime of runtimes) {
-      await printing(arrived, runtime, ["main.mjs"], { cwd: project });
+      await expectOutput(arrived, runtime, ["main.mjs"], { cwd: project });
     }
   }
 }
 
 async function onRuntimes({ folder: cwd }: Project): Promise<void> {
   const deno = ["run", "-A", "--node-modules-dir=manual", "--no-config"];
-  await printing(arrived, "node", ["main.mjs"], { cwd });
-  await printing(arrived, node20, ["main.mjs"], { cwd });
-  await printing(arrived, "deno", [...deno, "main.mjs"], { cwd });
-  await printing(arrived, "bun", ["main.mjs"], { cwd });
-  await printing("function", node20, ["-p", "typeof require('@danube-messaging/client').connect"], { cwd });
-  await printing("every line arrived, once and in order", "node", [command, "quickstart"], { cwd });
+  await expectOutput(arrived, "node", ["main.mjs"], { cwd });
+  await expectOutput(arrived, node20, ["main.mjs"], { cwd });
+  await expectOutput(arrived, "deno", [...deno, "main.mjs"], { cwd });
+  await expectOutput(arrived, "bun", ["main.mjs"], { cwd });
+  await expectOutput("function", node20, ["-p", "typeof require('@danube-messaging/client').connect"], { cwd });
+  await expectOutput("every line arrived, once and in order", "node", [command, "quickstart"], { cwd });
 }
 
 async function onOldNode({ folder: cwd }: Project): Promise<void> {
   const node18 = await installRuntime("node", "18.20.8");
-  const told = "requires Node 20 or later; found Node 18.";
-  await printing(told, node18, ["main.mjs"], { cwd, code: 1 });
-  await printing(told, node18, [command, "quickstart"], { cwd, code: 1 });
+  const expectedText = "requires Node 20 or later; found Node 18.";
+  await expectOutput(expectedText, node18, ["main.mjs"], { cwd, code: 1 });
+  await expectOutput(expectedText, node18, [command, "quickstart"], { cwd, code: 1 });
   const required = "needs Node 20.19, 22.12 or later; found Node 18.";
-  await printing(required, node18, ["-e", "require('@danube-messaging/client')"], { cwd, code: 1 });
+  await expectOutput(required, node18, ["-e", "require('@danube-messaging/client')"], { cwd, code: 1 });
 }
 
 async function types({ folder }: Project): Promise<void> {
@@ -199,10 +207,10 @@ async function types({ folder }: Project): Promise<void> {
 }
 
 /** Type-checks and runs a program that uses the OpenTelemetry SDK. */
-async function observed({ folder: plain }: Project): Promise<void> {
-  const cwd = join(plain, "../observed");
+async function observed({ folder: projectFolder }: Project): Promise<void> {
+  const cwd = join(projectFolder, "../observed");
   const scope = "@opentelemetry";
-  cpSync(plain, cwd, { recursive: true });
+  cpSync(projectFolder, cwd, { recursive: true });
   cpSync(join(tools, scope), join(cwd, "node_modules", scope), { recursive: true });
   const compilerOptions = {
     strict: true,
@@ -214,16 +222,16 @@ async function observed({ folder: plain }: Project): Promise<void> {
     checkJs: true,
   };
   writeFileSync(join(cwd, "tsconfig.json"), JSON.stringify({ compilerOptions, files: ["telemetry.mjs"] }));
-  await must("tsc", ["-p", cwd]);
-  await printing("send > process > ack; 2 sent, 2 consumed", "node", ["telemetry.mjs"], { cwd });
+  await runOrThrow("tsc", ["-p", cwd]);
+  await expectOutput("send > process > ack; 2 sent, 2 consumed", "node", ["telemetry.mjs"], { cwd });
 }
 
 async function jest({ folder: cwd }: Project): Promise<void> {
-  await must("node", ["--experimental-vm-modules", join(tools, "jest/bin/jest.js"), "--rootDir", cwd], { cwd });
+  await runOrThrow("node", ["--experimental-vm-modules", join(tools, "jest/bin/jest.js"), "--rootDir", cwd], { cwd });
   // Uses the configuration from the docs, with the path of the locally installed preset.
   const [, recipe = ""] = /## Jest.*?```json\n(.*?)```/s.exec(readFileSync("docs/testing.md", "utf8")) ?? [];
   const config = recipe.replace('"@babel/preset-env"', JSON.stringify(join(tools, "@babel/preset-env"))).trim();
-  await must(node20, [join(tools, "jest/bin/jest.js"), "--rootDir", cwd, "--config", config], { cwd });
+  await runOrThrow(node20, [join(tools, "jest/bin/jest.js"), "--rootDir", cwd, "--config", config], { cwd });
 }
 
 /** Bundles a program and returns the output folder, from which no packages can be resolved. */
@@ -235,18 +243,18 @@ async function bundle({ folder: cwd }: Project, bundler: string, file: string): 
     "deno bundle": ["deno", "bundle", "--node-modules-dir=manual", file, "-o", main],
   };
   const [name, ...args] = commands[bundler] ?? ["node", join(toolbox, "bundle.mjs"), bundler, file, out];
-  await must(name, args, { cwd });
+  await runOrThrow(name, args, { cwd });
   return out;
 }
 
 /** The expected output: an installed validator is bundled, and a missing one is reported as UNSUPPORTED. */
-const wanted = ({ validating }: Project) => `1 sent, ${validating ? "SCHEMA_REJECTED" : "UNSUPPORTED"}`;
+const expected = ({ validating }: Project) => `1 sent, ${validating ? "SCHEMA_REJECTED" : "UNSUPPORTED"}`;
 
 async function bundled(project: Project, bundler: string): Promise<void> {
   await using broker = await startBrokerProcess();
   const out = await bundle(project, bundler, "program.js");
   const [main = ""] = globSync(join(out, "main.{mjs,cjs}"));
-  await printing(wanted(project), "node", [main], { cwd: out, env: { DANUBE_URL: broker.urls.join() } });
+  await expectOutput(expected(project), "node", [main], { cwd: out, env: { DANUBE_URL: broker.urls.join() } });
 }
 
 async function onWorkers(project: Project): Promise<void> {
@@ -254,16 +262,16 @@ async function onWorkers(project: Project): Promise<void> {
   const out = mkdtempSync(join(project.folder, "../out-"));
   const wrangler = join(tools, "wrangler/bin/wrangler.js");
   const env = { WRANGLER_SEND_METRICS: "false" };
-  await must("node", [wrangler, "deploy", "--dry-run", "--outdir", out], { cwd: project.folder, env });
+  await runOrThrow("node", [wrangler, "deploy", "--dry-run", "--outdir", out], { cwd: project.folder, env });
   const worker = new Miniflare({
     modules: [{ type: "ESModule", path: "worker.js", contents: readFileSync(join(out, "worker.js"), "utf8") }],
     compatibilityDate: "2026-07-01",
     bindings: { DANUBE_URL: broker.urls.join() },
   });
   try {
-    const told = await (await worker.dispatchFetch("http://worker.invalid/")).text();
-    if (told !== wanted(project)) {
-      throw new Error(`unexpected Worker response: expected ${wanted(project)}, received ${told}`);
+    const body = await (await worker.dispatchFetch("http://worker.invalid/")).text();
+    if (body !== expected(project)) {
+      throw new Error(`unexpected Worker response: expected ${expected(project)}, received ${body}`);
     }
   } finally {
     await worker.dispose();

@@ -41,7 +41,7 @@ export class Orders {
 }
 
 /** `api` stands for `@opentelemetry/api`, which is not installed here. */
-export function watched<Context>(api: Parameters<typeof openTelemetry<Context>>[0]): OpenTelemetry<Context> {
+export function createTelemetry<Context>(api: Parameters<typeof openTelemetry<Context>>[0]): OpenTelemetry<Context> {
   const telemetry = openTelemetry(api);
   connect({ brokers: [], telemetry });
   // @ts-expect-error: telemetry requires the result of openTelemetry(), not the function

@@ -2,7 +2,7 @@ import { globSync, statSync } from "node:fs";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import type { Plugin } from "vitest/config";
-import { must } from "../../scripts/run.ts";
+import { runOrThrow } from "../../scripts/run.ts";
 
 const inputs = ["{src,gen}/**/*.ts", "package*.json", "tsconfig*.json", "rollup.config.js", "scripts/build.js"];
 /** A file that the build writes after the bundles. */
@@ -13,7 +13,7 @@ export default async function build(): Promise<void> {
   const modifiedAt = (file: string) => statSync(file, { throwIfNoEntry: false })?.ctimeMs ?? 0;
   const builtAt = modifiedAt(lateOutput);
   if (globSync(inputs).some((file) => modifiedAt(file) >= builtAt)) {
-    await must(process.execPath, ["scripts/build.js"]);
+    await runOrThrow(process.execPath, ["scripts/build.js"]);
   }
 }
 

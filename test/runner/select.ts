@@ -11,12 +11,12 @@ export interface SelectedRun extends Run {
   suite: Suite;
 }
 
-/** The runs of a suite that match the options. `which` can also be `"quick"`, `"extended"`, `"all"`, or a list. */
-export function selectRuns(which: string, selection: Selection = {}): SelectedRun[] {
-  const wanted = which.split(",");
+/** The runs of a suite that match the options. `filter` can also be `"quick"`, `"extended"`, `"all"`, or a list. */
+export function selectRuns(filter: string, selection: Selection = {}): SelectedRun[] {
+  const selectors = filter.split(",");
   return Object.entries(suites).flatMap(([suiteName, suite]) =>
     suite.runs
-      .filter(({ tier = "extended" }) => [suiteName, tier, "all"].some((word) => wanted.includes(word)))
+      .filter(({ tier = "extended" }) => [suiteName, tier, "all"].some((selector) => selectors.includes(selector)))
       .filter((run) => matches(run, selection))
       .map((run) => ({ ...run, name: nameOf(suiteName, run), suite })),
   );

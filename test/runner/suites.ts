@@ -58,7 +58,7 @@ const onEachRuntime = (run: Parameters = {}, rest: Omit<Run, "run"> = {}): Run[]
 const onNodeByDefault = (run: Parameters = {}): Run[] =>
   runtimes.map((runtime) => ({ run: { runtime, ...run }, ...(runtime !== "node" && { onlyWith: "runtime" }) }));
 
-const once: Run[] = [{ run: {} }];
+const singleRun: Run[] = [{ run: {} }];
 
 /** On real brokers, `--generation` states which version they are. */
 function onRealBrokers(runs: Run[]): Run[] {
@@ -71,7 +71,7 @@ function onRealBrokers(runs: Run[]): Run[] {
 }
 
 /** One run per runtime. A runtime without a tier runs only if `--generation` selects it. */
-const inTiers = (run: Parameters, tiers: { [runtime in Runtime]?: Run["tier"] }): Run[] =>
+const tieredRuns = (run: Parameters, tiers: { [runtime in Runtime]?: Run["tier"] }): Run[] =>
   runtimes.map((runtime) => {
     const tier = tiers[runtime];
     return { run: { runtime, ...run }, ...(tier ? { tier } : { onlyWith: "generation" }) };
@@ -80,13 +80,13 @@ const inTiers = (run: Parameters, tiers: { [runtime in Runtime]?: Run["tier"] })
 // The runtime affects the transport, not the protocol. The default runs therefore cover every pair of runtime,
 // transport and version (0.15 or 0.19), but not every triple. The other configurations run on Node.
 const contractRuns: Run[] = [
-  ...inTiers({ generation: "0.19", brokers: 3 }, { node: "quick", bun: "quick" }),
-  ...inTiers({ generation: "0.15", brokers: 3 }, { node: "extended", deno: "quick" }),
-  ...inTiers({ generation: "0.19", brokers: 3, transport: "node" }, { deno: "extended" }),
-  ...inTiers({ generation: "0.15", brokers: 3, transport: "node" }, { node: "extended", bun: "extended" }),
-  ...(["0.17", "0.15"] as const).flatMap((generation) => inTiers({ generation, brokers: 1 }, { node: "extended" })),
+  ...tieredRuns({ generation: "0.19", brokers: 3 }, { node: "quick", bun: "quick" }),
+  ...tieredRuns({ generation: "0.15", brokers: 3 }, { node: "extended", deno: "quick" }),
+  ...tieredRuns({ generation: "0.19", brokers: 3, transport: "node" }, { deno: "extended" }),
+  ...tieredRuns({ generation: "0.15", brokers: 3, transport: "node" }, { node: "extended", bun: "extended" }),
+  ...(["0.17", "0.15"] as const).flatMap((generation) => tieredRuns({ generation, brokers: 1 }, { node: "extended" })),
   ...(["0.7", "0.6", "0.5", "0.4"] as const).flatMap((generation) =>
-    inTiers({ generation, brokers: 3 }, { node: "extended" }),
+    tieredRuns({ generation, brokers: 3 }, { node: "extended" }),
   ),
 ];
 
@@ -132,24 +132,24 @@ export const suites: Readonly<Record<string, Suite>> = {
     stage: 0,
     buildsOnDemand: true,
     test: { include: ["test/simulation/lifetime/*.test.ts"], isolate: false },
-    runs: once,
+    runs: singleRun,
   },
-  load: { stage: 0, test: { include: ["test/load/*.test.ts"], setupFiles: fakeTime }, runs: once },
-  shell: { stage: 0, test: { include: ["test/shell/*.test.ts"] }, runs: once },
+  load: { stage: 0, test: { include: ["test/load/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
+  shell: { stage: 0, test: { include: ["test/shell/*.test.ts"] }, runs: singleRun },
   package: {
     stage: 1,
     test: { include: ["test/package/*.test.ts"], testTimeout: 600_000, maxConcurrency: 2 },
-    runs: once,
+    runs: singleRun,
   },
-  workers: { stage: 1, test: { include: ["test/workers/*.test.ts"] }, runs: once },
+  workers: { stage: 1, test: { include: ["test/workers/*.test.ts"] }, runs: singleRun },
   versions: { stage: 1, test: { include: ["test/versions/*.test.ts"], maxConcurrency: 4 }, runs: onEachRuntime() },
   runtimes: { stage: 1, test: { include: ["test/runtimes/*.test.ts"] }, runs: onEachRuntime() },
   examples: {
     stage: 1,
     test: { include: ["test/examples/*.test.ts", "packages/*/*.test.ts"], exclude: ["**/producer-page.test.ts"] },
-    runs: [...once, ...onEachRuntime({}, { include: ["test/examples/producer-page.test.ts"] })],
+    runs: [...singleRun, ...onEachRuntime({}, { include: ["test/examples/producer-page.test.ts"] })],
   },
-  doctest: { stage: 1, test: { include: ["test/docs/*.test.ts"], maxConcurrency: 2 }, runs: once },
+  doctest: { stage: 1, test: { include: ["test/docs/*.test.ts"], maxConcurrency: 2 }, runs: singleRun },
   proxies: {
     stage: 0,
     executesOnRuntime: true,
@@ -162,7 +162,7 @@ export const suites: Readonly<Record<string, Suite>> = {
       ...onEachRuntime(overGrpcWeb),
     ],
   },
-  browser: { stage: 1, test: { include: ["test/browser/*.test.ts"] }, runs: once },
+  browser: { stage: 1, test: { include: ["test/browser/*.test.ts"] }, runs: singleRun },
   "contract-edge": {
     stage: 1,
     test: { include: ["test/contract-edge/*.test.ts"] },
@@ -206,5 +206,5 @@ export const suites: Readonly<Record<string, Suite>> = {
     test: { include: ["test/errors/*.test.ts"], maxConcurrency: 16 },
     runs: [...onNodeByDefault(), { run: { runtime: "node", transport: "node" } }],
   },
-  soak: { stage: 0, test: { include: ["test/soak/*.test.ts"], testTimeout: 330_000 }, runs: once },
+  soak: { stage: 0, test: { include: ["test/soak/*.test.ts"], testTimeout: 330_000 }, runs: singleRun },
 };

@@ -59,8 +59,8 @@ export async function controlledBrokers(): Promise<ControlledBrokers> {
   const control = listen((socket) => {
     socket.on("error", () => {});
     socket.on("data", async (line) => {
-      const answer = await commands[line.toString().trim()]?.();
-      socket.end(`${String(answer)}\n`);
+      const response = await commands[line.toString().trim()]?.();
+      socket.end(`${String(response)}\n`);
     });
   });
 

@@ -13,16 +13,16 @@ const advertised = variable("DANUBE_TEST_ADVERTISED").split(",");
 const silentSeed = variable("DANUBE_TEST_SILENT_URL");
 
 /** Sends a command to the control port. Resolves after the connection has closed. */
-export function command(words: string): Promise<string> {
+export function command(commandLine: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = dial({ host: "127.0.0.1", port: Number(new URL(variable("DANUBE_TEST_CONTROL")).port) });
-    let answer = "";
+    let response = "";
     socket.on("data", (chunk) => {
-      answer += chunk.toString();
+      response += chunk.toString();
     });
     socket.on("error", reject);
-    socket.once("close", () => resolve(answer.trim()));
-    socket.write(`${words}\n`);
+    socket.once("close", () => resolve(response.trim()));
+    socket.write(`${commandLine}\n`);
   });
 }
 
@@ -49,17 +49,17 @@ const codeOf = (promise: Promise<unknown>) =>
     (error: { code?: string; stack?: string }) => error.code ?? String(error.stack),
   );
 
-function same(what: string, is: unknown, wanted: unknown): void {
-  if (JSON.stringify(is) !== JSON.stringify(wanted)) {
-    throw new Error(`${what}: expected ${JSON.stringify(wanted)}, received ${JSON.stringify(is)}`);
+function assertEqual(label: string, is: unknown, expected: unknown): void {
+  if (JSON.stringify(is) !== JSON.stringify(expected)) {
+    throw new Error(`${label}: expected ${JSON.stringify(expected)}, received ${JSON.stringify(is)}`);
   }
 }
 
-/** Stops the brokers while `work` runs, and restarts them afterwards. */
-async function away(work: () => Promise<void>): Promise<void> {
+/** Stops the brokers while `fn` runs, and restarts them afterwards. */
+async function duringOutage(fn: () => Promise<void>): Promise<void> {
   await command("kill");
   try {
-    await work();
+    await fn();
   } finally {
     await command("restart");
   }
@@ -79,7 +79,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     const danube = await client();
     await danube.ready();
     const producer = await danube.createProducer({ topic: topic(), schema: text("handles"), partitions: 2 });
-    await Promise.all(["a", "b", "c"].map((word) => producer.send(word)));
+    await Promise.all(["a", "b", "c"].map((text) => producer.send(text)));
     await producer.close();
     await danube.close();
   },
@@ -88,7 +88,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     const danube = await client();
     const { send } = await danube.createProducer({ topic: topic(), dispatch: "reliable" });
     await send("before");
-    await away(async () => {});
+    await duringOutage(async () => {});
     await send("after");
     await danube.close();
   },
@@ -97,21 +97,21 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     const danube = await client();
     const { send } = await danube.createProducer({ topic: topic(), dispatch: "reliable" });
     await send("before");
-    await away(async () => {
+    await duringOutage(async () => {
       const codes = [codeOf(send("1")), codeOf(send("2"))];
       await sleep(150);
       await danube.close({ timeoutMs: 0 });
-      same("the sends", await Promise.all(codes), ["CLOSED", "CLOSED"]);
+      assertEqual("the sends", await Promise.all(codes), ["CLOSED", "CLOSED"]);
     });
   },
 
   async "closes cleanly while createProducer() waits for a broker"() {
-    await away(async () => {
+    await duringOutage(async () => {
       const danube = await client();
       const code = codeOf(danube.createProducer({ topic: topic() }));
       await sleep(150);
       await danube.close();
-      same("createProducer", await code, "CLOSED");
+      assertEqual("createProducer", await code, "CLOSED");
     });
   },
 
@@ -121,7 +121,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     const codes = Array.from({ length: 100 }, (_, i) => codeOf(send(String(i))));
     await danube.close({ timeoutMs: 0 });
     const settled = new Set(await Promise.all(codes));
-    same(
+    assertEqual(
       "unexpected error codes",
       [...settled].filter((code) => code !== "CLOSED" && code !== "none"),
       [],
@@ -134,10 +134,10 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     await send("before");
     await command("silence");
     try {
-      same("the send", await codeOf(send("into silence")), "TIMEOUT");
+      assertEqual("the send", await codeOf(send("into silence")), "TIMEOUT");
       const code = codeOf(send("again"));
       await danube.close({ timeoutMs: 50 });
-      same("the send", await code, "CLOSED");
+      assertEqual("the send", await code, "CLOSED");
     } finally {
       await command("speak");
     }
@@ -148,7 +148,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     const codes = [codeOf(danube.createProducer({ topic: topic() })), codeOf(danube.ready())];
     await sleep(100);
     await danube.close();
-    same("the calls", await Promise.all(codes), ["CLOSED", "CLOSED"]);
+    assertEqual("the calls", await Promise.all(codes), ["CLOSED", "CLOSED"]);
   },
 
   async "closes cleanly during a TLS handshake"() {
@@ -156,14 +156,14 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     const codes = [codeOf(danube.createProducer({ topic: topic() })), codeOf(danube.schemas.subjects())];
     await sleep(100);
     await danube.close();
-    same("the calls", await Promise.all(codes), ["CLOSED", "CLOSED"]);
+    assertEqual("the calls", await Promise.all(codes), ["CLOSED", "CLOSED"]);
   },
 
   async "closes cleanly immediately after calls have started"() {
     const danube = await client();
     const codes = [danube.createProducer({ topic: topic() }), danube.ready(), danube.schemas.subjects()].map(codeOf);
     await danube.close();
-    same("the calls", await Promise.all(codes), ["CLOSED", "CLOSED", "CLOSED"]);
+    assertEqual("the calls", await Promise.all(codes), ["CLOSED", "CLOSED", "CLOSED"]);
   },
 
   async "closes cleanly after createProducer() was aborted"() {
@@ -172,7 +172,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     const code = codeOf(danube.createProducer({ topic: topic(), signal: aborted.signal }));
     await sleep(20);
     aborted.abort();
-    same("createProducer", await code, "CANCELED");
+    assertEqual("createProducer", await code, "CANCELED");
     await danube.close();
   },
 
@@ -181,7 +181,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     const codes = [danube.createProducer({ topic: topic() }), danube.ready(), danube.schemas.subjects()].map(codeOf);
     await sleep(20);
     await danube.close();
-    same("the calls", await Promise.all(codes), ["CLOSED", "CLOSED", "CLOSED"]);
+    assertEqual("the calls", await Promise.all(codes), ["CLOSED", "CLOSED", "CLOSED"]);
   },
 
   async "closes cleanly when close() is called repeatedly"() {
@@ -189,19 +189,19 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     const producer = await danube.createProducer({ topic: topic() });
     const code = codeOf(producer.send("x"));
     await Promise.all([producer.close(), danube.close(), danube.close({ timeoutMs: 1_000 }), producer.close()]);
-    same("the send", await code, "none");
+    assertEqual("the send", await code, "none");
     await danube.close({ timeoutMs: 0 });
   },
 
   async "closes cleanly after consuming"() {
     const { danube, send, subscription } = await consumer();
-    await Promise.all(["a", "b", "c"].map((word) => send(word)));
+    await Promise.all(["a", "b", "c"].map((text) => send(text)));
     const { handled } = await subscription.run(() => {}, {
       limit: 2,
       forMs: 20_000,
       signal: new AbortController().signal,
     });
-    same("handled", handled, 2);
+    assertEqual("handled", handled, 2);
     for await (const _ of subscription.messages({ limit: 1, forMs: 20_000 }));
     await danube.close();
   },
@@ -215,7 +215,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     await waiting;
     await sleep(20);
     await danube.close({ timeoutMs: 200 });
-    same("run", (await running).reason, "stopped");
+    assertEqual("run", (await running).reason, "stopped");
   },
 
   async "closes cleanly while a nacked message waits for redelivery"() {
@@ -230,11 +230,11 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
   async "closes cleanly while a subscription's broker is unavailable"() {
     const { danube, subscription } = await consumer();
     const loop = subscription[Symbol.asyncIterator]().next();
-    await away(async () => {
+    await duringOutage(async () => {
       await sleep(300);
       await danube.close({ timeoutMs: 200 });
     });
-    same("the loop", (await loop).done, true);
+    assertEqual("the loop", (await loop).done, true);
   },
 
   async "closes cleanly when a handler calls close() repeatedly"() {
@@ -244,7 +244,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
       await Promise.all([subscription.close(), subscription.close({ timeoutMs: 0 })]);
       await Promise.all([danube.close(), danube.close({ timeoutMs: 0 })]);
     });
-    same("handled", handled, 1);
+    assertEqual("handled", handled, 1);
   },
 
   async "closes cleanly after an exception in a consumer loop"() {
@@ -255,8 +255,8 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
         throw Object.assign(new Error("thrown"), { code: "thrown" });
       }
     };
-    same("the loop", await codeOf(fail(subscription)), "thrown");
-    same("the batch", await codeOf(fail(subscription.batches())), "thrown");
+    assertEqual("the loop", await codeOf(fail(subscription)), "thrown");
+    assertEqual("the batch", await codeOf(fail(subscription.batches())), "thrown");
     await danube.close();
   },
 
@@ -271,7 +271,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     try {
       aborted.abort();
       const outcome = await code;
-      same("subscribe", outcome === "none" ? "CANCELED" : outcome, "CANCELED");
+      assertEqual("subscribe", outcome === "none" ? "CANCELED" : outcome, "CANCELED");
       await danube.close({ timeoutMs: 0 });
     } finally {
       await command("speak");
@@ -283,6 +283,6 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     const code = codeOf(danube.subscribe({ topic: topic(), subscription: "s" }));
     await sleep(20);
     await danube.close();
-    same("subscribe", await code, "CLOSED");
+    assertEqual("subscribe", await code, "CLOSED");
   },
 };

@@ -12,20 +12,20 @@ const sockets = new Set<Socket>();
 // Only Node publishes to this channel.
 channel("net.client.socket").subscribe((message) => sockets.add((message as { socket: Socket }).socket));
 const problems: unknown[] = [];
-const note = (problem: unknown) => problems.push(problem);
-process.on("unhandledRejection", note);
-process.on("uncaughtException", note);
+const recordProblem = (problem: unknown) => problems.push(problem);
+process.on("unhandledRejection", recordProblem);
+process.on("uncaughtException", recordProblem);
 
 /** The client releases its resources immediately. */
-const patienceMs = 500;
+const releaseTimeoutMs = 500;
 /** On a busy machine, brokers may take longer to notice a closed connection. */
-const brokersPatienceMs = 10_000;
+const brokerTimeoutMs = 10_000;
 
 /** Lists the client's open resources and any uncaught errors. */
-function left(): string[] {
+function listOpenHandles(): string[] {
   const resources = process.getActiveResourcesInfo?.() ?? [];
   return [
-    ...[...timers.values()].map((where) => `a timer set ${where}`),
+    ...[...timers.values()].map((location) => `a timer set ${location}`),
     ...[...sockets].filter(({ closed }) => !closed).map(() => "a socket"),
     // Filtered, because stdout is an active resource too.
     ...resources.filter((name) => /Timeout|TCP|TLS|HTTP/.test(name)),
@@ -33,22 +33,22 @@ function left(): string[] {
   ];
 }
 
-async function check(work: (context: TestContext) => Promise<void>): Promise<void> {
-  await work({ runtime: "Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node" });
-  await gone(patienceMs, left);
-  await gone(brokersPatienceMs, async () => {
+async function check(fn: (context: TestContext) => Promise<void>): Promise<void> {
+  await fn({ runtime: "Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node" });
+  await waitUntilReleased(releaseTimeoutMs, listOpenHandles);
+  await waitUntilReleased(brokerTimeoutMs, async () => {
     const connections = await command("connections");
     return connections === "0" ? [] : [`${connections} open connections at the brokers`];
   });
 }
 
-/** Throws if `look` still returns entries after `withinMs`. */
-async function gone(withinMs: number, look: () => string[] | Promise<string[]>): Promise<void> {
+/** Throws if `listHandles` still returns entries after `withinMs`. */
+async function waitUntilReleased(withinMs: number, listHandles: () => string[] | Promise<string[]>): Promise<void> {
   const until = Date.now() + withinMs;
-  let found = await look();
+  let found = await listHandles();
   while (found.length > 0 && Date.now() < until) {
     await new Promise((resolve) => setImmediate(resolve));
-    found = await look();
+    found = await listHandles();
   }
   if (found.length > 0) {
     throw new Error(`leaked: ${found.join("\n")}`);
@@ -58,17 +58,17 @@ async function gone(withinMs: number, look: () => string[] | Promise<string[]>):
 /** Tracks the active timers and where each was created. */
 function watchTimers(): Map<unknown, string> {
   const set = new Map<unknown, string>();
-  for (const [start, end, again] of [
+  for (const [start, end, repeats] of [
     ["setTimeout", "clearTimeout", false],
     ["setInterval", "clearInterval", true],
   ] as const) {
     const { [start]: begin, [end]: stop } = globalThis;
-    const watched = (work: (...args: unknown[]) => void, ...rest: unknown[]) => {
+    const trackedTimer = (fn: (...args: unknown[]) => void, ...rest: unknown[]) => {
       const run = (...args: unknown[]) => {
-        if (!again) {
+        if (!repeats) {
           set.delete(timer);
         }
-        work(...args);
+        fn(...args);
       };
       const timer: unknown = (begin as (...all: unknown[]) => unknown)(run, ...rest);
       set.set(timer, new Error().stack?.split("\n").slice(2, 5).join(" ") ?? "somewhere");
@@ -78,7 +78,7 @@ function watchTimers(): Map<unknown, string> {
       set.delete(timer);
       stop(timer);
     };
-    Object.assign(globalThis, { [start]: watched, [end]: unwatched });
+    Object.assign(globalThis, { [start]: trackedTimer, [end]: unwatched });
   }
   return set;
 }
@@ -90,19 +90,19 @@ const { Deno } = globalThis as unknown as { Deno?: DenoTest };
 const entries = Object.entries(cases);
 
 if (Deno) {
-  for (const [name, work] of entries) {
+  for (const [name, fn] of entries) {
     const sanitize = { sanitizeOps: true, sanitizeResources: true, sanitizeExit: true };
-    Deno.test({ name, ...sanitize, fn: () => check(work) });
+    Deno.test({ name, ...sanitize, fn: () => check(fn) });
   }
 } else {
-  for (const [i, [name, work]] of entries.entries()) {
-    const wrong = await check(work).then(
+  for (const [i, [name, fn]] of entries.entries()) {
+    const failure = await check(fn).then(
       () => undefined,
       (error: Error) => error,
     );
-    console.log(`${wrong ? "not ok" : "ok"} ${i + 1} - ${name}`);
-    if (wrong) {
-      console.log(String(wrong.stack));
+    console.log(`${failure ? "not ok" : "ok"} ${i + 1} - ${name}`);
+    if (failure) {
+      console.log(String(failure.stack));
       process.exitCode = 1;
     }
   }

@@ -24,7 +24,7 @@ const { send } = await danube.createProducer({ topic });
 const found: (string | undefined)[] = [];
 
 /** Records the active span in a nested function, before and after an await. */
-async function look(): Promise<void> {
+async function recordActiveSpan(): Promise<void> {
   const now = api.trace.getActiveSpan()?.spanContext().spanId;
   await new Promise((resolve) => setTimeout(resolve, 10));
   found.push(now, api.trace.getActiveSpan()?.spanContext().spanId);
@@ -34,14 +34,16 @@ for (const text of ["a", "b", "c", "d"]) {
   await send(text);
 }
 for await (const _ of orders.messages({ limit: 2 })) {
-  await look();
+  await recordActiveSpan();
 }
-await orders.run(look, { limit: 2 });
+await orders.run(recordActiveSpan, { limit: 2 });
 await danube.close();
 await broker.close();
 
 const processed = exporter.getFinishedSpans().filter(({ name }) => name === `process ${topic}`);
-const wanted = processed.flatMap((span) => [span.spanContext().spanId, span.spanContext().spanId]);
+const expected = processed.flatMap((span) => [span.spanContext().spanId, span.spanContext().spanId]);
 const isOutside = api.trace.getActiveSpan() === undefined;
-console.log(isOutside && wanted.length === 8 && String(found) === String(wanted) ? "in context" : { wanted, found });
+console.log(
+  isOutside && expected.length === 8 && String(found) === String(expected) ? "in context" : { wanted: expected, found },
+);
 await sdk.shutdown();

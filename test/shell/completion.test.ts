@@ -4,23 +4,25 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { danube } from "../../src/cli/commands.ts";
-import { bash } from "../../src/cli/completion/bash.ts";
-import { type Place, placesOf } from "../../src/cli/completion/command-tree.ts";
-import { fish } from "../../src/cli/completion/fish.ts";
-import { zsh } from "../../src/cli/completion/zsh.ts";
+import { rootCommand } from "../../src/cli/commands.ts";
+import { generateBashScript } from "../../src/cli/completion/bash.ts";
+import { type CommandNode, loadCommandNodes } from "../../src/cli/completion/command-tree.ts";
+import { generateFishScript } from "../../src/cli/completion/fish.ts";
+import { generateZshScript } from "../../src/cli/completion/zsh.ts";
 import { shell } from "../unit/support/command.ts";
-import { world } from "../unit/support/fixture.ts";
+import { createFixture } from "../unit/support/fixture.ts";
 import { folderWith } from "../unit/support/folder.ts";
 
-let places: Place[];
+let places: CommandNode[];
 let folder: string;
 beforeAll(async () => {
-  places = await placesOf(danube);
+  places = await loadCommandNodes(rootCommand);
   folder = await mkdtemp(join(tmpdir(), "danube-completion-"));
   await writeFile(join(folder, "my schema.avsc"), "");
   await Promise.all(
-    Object.entries({ bash, fish, zsh }).map(([name, script]) => writeFile(join(folder, name), script(places))),
+    Object.entries({ bash: generateBashScript, fish: generateFishScript, zsh: generateZshScript }).map(
+      ([name, script]) => writeFile(join(folder, name), script(places)),
+    ),
   );
 });
 afterAll(() => rm(folder, { recursive: true }));
@@ -65,16 +67,18 @@ describe("zsh", () => {
   test("completes commands and their options", () => {
     // Stub the zsh functions that would display completions on a terminal.
     const stubs = "compdef() {}; _describe() { print -rl -- $known }; _arguments() { state=command; print -rl -- $@ }";
-    const shown = (name: string) => printed("zsh", `${stubs}; source ./zsh; ${name}`);
-    expect(shown("_danube")).toContain("schema:manage the schema registry");
-    expect(shown("_danube_schema")).toContainEqual(expect.stringMatching(/^register:/));
-    expect(shown("_danube_broker")).toContainEqual(expect.stringMatching(/^--mode\[.*\]:MODE:\(standalone cluster\)$/));
-    expect(shown("_danube_consume")).toContainEqual(expect.stringMatching(/^--tls-ca\[.*\]:FILE:_files$/));
+    const completionsOf = (name: string) => printed("zsh", `${stubs}; source ./zsh; ${name}`);
+    expect(completionsOf("_danube")).toContain("schema:manage the schema registry");
+    expect(completionsOf("_danube_schema")).toContainEqual(expect.stringMatching(/^register:/));
+    expect(completionsOf("_danube_broker")).toContainEqual(
+      expect.stringMatching(/^--mode\[.*\]:MODE:\(standalone cluster\)$/),
+    );
+    expect(completionsOf("_danube_consume")).toContainEqual(expect.stringMatching(/^--tls-ca\[.*\]:FILE:_files$/));
   });
 });
 
 test("completes topic and subscription names for the official CLI's commands", async () => {
-  const { broker, danube } = await world();
+  const { broker, danube } = await createFixture();
   for (const subscription of ["billing", "$(false)"]) {
     await danube.subscribe({ topic: "/default/orders", subscription, create: { dispatch: "reliable", partitions: 2 } });
   }

@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { json } from "../../src/entries/main.ts";
 import { broker, environment, newTopic, subscribed, subscriptionsOf, texts } from "../unit/support/cli-broker.ts";
 import { shell } from "../unit/support/command.ts";
-import { world } from "../unit/support/fixture.ts";
+import { createFixture } from "../unit/support/fixture.ts";
 
 test("round-trips arbitrary bytes through produce and consume --raw", async () => {
   const topic = await newTopic();
@@ -47,19 +47,19 @@ describe("consume with a pipe as standard output", () => {
     "exits quietly when the downstream command exits: %s",
     async (reader) => {
       const topic = await newTopic();
-      const work = `danube consume ${topic} --subscription work`;
-      await shell(`${work} --for 1ms`, environment());
+      const consumeCommand = `danube consume ${topic} --subscription work`;
+      await shell(`${consumeCommand} --for 1ms`, environment());
       const jobs = Array.from({ length: 12 }, (_, i) => `job ${i}`);
       for (const job of jobs) {
         await broker.publish(topic, job);
       }
-      const first = await shell(`set -o pipefail; ${work} | ${reader}`, environment());
+      const first = await shell(`set -o pipefail; ${consumeCommand} | ${reader}`, environment());
       expect(first).toEqual({
         code: 0,
         stdout: "job 0\njob 1\njob 2\n",
         stderr: `subscribed to ${topic} as work (shared); press Ctrl-C to stop\n`,
       });
-      const next = await shell(`${work} --count 9 | cat`, environment());
+      const next = await shell(`${consumeCommand} --count 9 | cat`, environment());
       expect(next.stdout.trimEnd().split("\n")).toEqual(jobs.slice(3));
     },
   );
@@ -77,18 +77,18 @@ describe("consume with a pipe as standard output", () => {
 
   test("exits after the --for duration even if the pipe is never read", async () => {
     const topic = await newTopic();
-    const work = `danube consume ${topic} --subscription work --quiet`;
-    const ended = shell(`{ ${work} --for 2s; echo "ended with $?" >&2; } | sleep 8`, environment());
+    const consumeCommand = `danube consume ${topic} --subscription work --quiet`;
+    const ended = shell(`{ ${consumeCommand} --for 2s; echo "ended with $?" >&2; } | sleep 8`, environment());
     await subscribed(topic);
     await broker.publish(topic, "one");
     expect((await ended).stderr).toBe("ended with 0\n");
-    expect((await shell(`${work} --count 1`, environment())).stdout).toBe("one\n");
+    expect((await shell(`${consumeCommand} --count 1`, environment())).stdout).toBe("one\n");
   });
 });
 
 test("copies messages and their metadata to another cluster", async () => {
   const topic = "/default/orders";
-  const [from, to] = [await world({ brokers: 3 }), await world()];
+  const [from, to] = [await createFixture({ brokers: 3 }), await createFixture()];
   const versions = ["a", "b"].map((title) => json("orders", { schema: { title }, register: "evolve" }));
   // Make the version numbers differ in the target cluster.
   await to.danube.schemas.register("orders", { type: "json_schema", definition: { title: "b" } });
@@ -131,12 +131,12 @@ describe("unwritable standard output", () => {
 describe("unwritable standard error", () => {
   test.each(["2>&-", "2>/dev/full", "2>&1 | true"])(
     "publishes all lines and exits with the correct code: %s",
-    async (where) => {
+    async (redirect) => {
       const topic = await newTopic();
       const produce = `danube produce ${topic} --broker ${broker.urls[0]}`;
-      expect(await shell(`set -o pipefail; printf 'a\\nb\\n' | ${produce} ${where}`)).toMatchObject({ code: 0 });
+      expect(await shell(`set -o pipefail; printf 'a\\nb\\n' | ${produce} ${redirect}`)).toMatchObject({ code: 0 });
       expect(texts(topic)).toEqual(["a", "b"]);
-      expect(await shell(`set -o pipefail; printf 'a\\n' | ${produce} --key-from field:2 ${where}`)).toMatchObject({
+      expect(await shell(`set -o pipefail; printf 'a\\n' | ${produce} --key-from field:2 ${redirect}`)).toMatchObject({
         code: 1,
       });
     },
@@ -147,10 +147,10 @@ test("escapes control characters on a terminal unless --raw is set", async () =>
   const topic = await newTopic();
   const onTerminal = (options: string) =>
     shell(`script -qec "$NODE $MAIN consume ${topic} --count 1 ${options}" /dev/null`, environment());
-  const shown = onTerminal("");
+  const output = onTerminal("");
   await subscribed(topic);
   await broker.publish(topic, "\x1b[2J gone \x9b");
-  expect((await shown).stdout.split("\r\n")).toEqual([
+  expect((await output).stdout.split("\r\n")).toEqual([
     `subscribed to ${topic} from the next message; press Ctrl-C to stop`,
     "\\x1b[2J gone \\x9b",
     `1 message from ${topic}`,

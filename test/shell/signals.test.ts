@@ -17,9 +17,11 @@ describe("consume", () => {
   test("does not suspend on SIGTSTP", async () => {
     const topic = await newTopic();
     const { child, ended } = await consuming(topic, "--count", "1");
-    const told = new Promise((resolve) => child.stderr.on("data", (text) => /would block/.test(text) && resolve(text)));
+    const warned = new Promise((resolve) =>
+      child.stderr.on("data", (text) => /would block/.test(text) && resolve(text)),
+    );
     const stopping = setInterval(() => child.kill("SIGTSTP"), 200);
-    await told;
+    await warned;
     clearInterval(stopping);
     await broker.publish(topic, "one");
     expect(await ended).toMatchObject({ code: 0, stdout: "one\n" });
@@ -85,8 +87,8 @@ test("the broker command allows gRPC-Web requests from the --web-origin origin",
 });
 
 test('"schema register" exits on SIGINT while waiting for standard input', async () => {
-  const words = ["schema", "register", "orders", "--type", "avro"];
-  const { child, ended } = start(words, environment());
+  const args = ["schema", "register", "orders", "--type", "avro"];
+  const { child, ended } = start(args, environment());
   child.stdin.write("{");
   // Wait for startup to finish and reading to begin. An earlier signal also terminates the process.
   await new Promise((resolve) => setTimeout(resolve, 1_000));

@@ -3,7 +3,7 @@ import type { Danube } from "../../src/entries/main.ts";
 import type { BrokerFault, BrokerOptions } from "../../src/entries/testing.ts";
 import { isWithin, type Version } from "../../src/protocol/features.ts";
 import { faultRanges } from "../../src/testing/broker-faults.ts";
-import { type Connection, connectionOver } from "../unit/support/grpc-consumers.ts";
+import { type Connection, createConnection } from "../unit/support/grpc-consumers.ts";
 import type { Application } from "./harness/process.ts";
 import type { SimulatedCluster, Simulation } from "./harness/simulation.ts";
 
@@ -30,14 +30,14 @@ export function allBugsOf(version: Version): BrokerFault[] {
 }
 
 /** A timeout that expires before a stream renewal (25 s) or a redelivery (30 s) can hide a bug. */
-export const soon = 10_000;
+export const shortWaitMs = 10_000;
 
 /** The time after which a real cluster reassigns the topics of a failed broker. */
 export const failoverMs = 30_000;
 
 /** Returns the index of the broker that a topic or partition is assigned to. */
 export function ownerOf(cluster: SimulatedCluster, topic: string): number {
-  const state = cluster.topics().find((one) => one.topic === topic);
+  const state = cluster.topics().find((info) => info.topic === topic);
   // A standalone broker serves its topics without an assignment.
   const owner = state?.owner ?? state?.servedBy[0];
   if (owner === undefined) {
@@ -50,5 +50,5 @@ export function ownerOf(cluster: SimulatedCluster, topic: string): number {
 export function connectGrpc(sim: Simulation, url: string | undefined): Connection {
   const app = sim.spawn();
   const transport = app.modules.createTransport(url as string);
-  return connectionOver(transport, { cut: () => app.link.reset(), sleep: (ms) => app.sleep(ms) });
+  return createConnection(transport, { cut: () => app.link.reset(), sleep: (ms) => app.sleep(ms) });
 }

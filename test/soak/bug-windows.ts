@@ -14,26 +14,26 @@ const backlogMs = 10_000;
 
 /** The periods in which broker bugs excuse a subscription's losses: from just before a trigger until it resumes. */
 export class BugWindows {
-  readonly #ofBrokers: readonly BugTrigger[];
-  readonly #own: BugTrigger[] = [];
+  readonly #brokerTriggers: readonly BugTrigger[];
+  readonly #localTriggers: BugTrigger[] = [];
   readonly #resumedAt: number[] = [];
 
-  /** `ofBrokers` is a live list that grows as faults are injected. */
-  constructor(ofBrokers: readonly BugTrigger[]) {
-    this.#ofBrokers = ofBrokers;
+  /** `brokerTriggers` is a live list that grows as faults are injected. */
+  constructor(brokerTriggers: readonly BugTrigger[]) {
+    this.#brokerTriggers = brokerTriggers;
   }
 
   /** Adds a trigger that concerns only this subscription. */
   trigger(bug: BugTrigger["bug"], topic?: string): void {
-    this.#own.push({ bug, topic, at: Date.now() });
+    this.#localTriggers.push({ bug, topic, at: Date.now() });
   }
 
   /** Records that a bug stalled the subscription on this topic, so that it had to be recreated. */
   renewed(topic: string): void {
-    const triggers = [...this.#ofBrokers, ...this.#own.filter((trigger) => trigger.topic === topic)];
+    const triggers = [...this.#brokerTriggers, ...this.#localTriggers.filter((trigger) => trigger.topic === topic)];
     const cause = triggers.findLast((trigger) => (trigger.topic ?? topic) === topic);
     if (cause) {
-      this.#own.push({ bug: cause.bug, topic, at: Date.now() });
+      this.#localTriggers.push({ bug: cause.bug, topic, at: Date.now() });
     }
   }
 
@@ -44,7 +44,7 @@ export class BugWindows {
 
   /** Returns the bug whose window includes `time`. */
   bugAt(topic: string, time: number): BugTrigger["bug"] | undefined {
-    return [...this.#ofBrokers, ...this.#own].find((trigger) => {
+    return [...this.#brokerTriggers, ...this.#localTriggers].find((trigger) => {
       const end = this.#resumedAt.find((at) => at >= trigger.at) ?? Number.POSITIVE_INFINITY;
       return (trigger.topic ?? topic) === topic && time >= trigger.at - backlogMs && time <= end;
     })?.bug;

@@ -4,7 +4,7 @@ import type { Order, OrderPipeline } from "./order-pipeline.ts";
 export interface DrillOptions {
   /** The URL of every broker. */
   urls: readonly string[];
-  disrupt(how: "kill" | "restart", broker: number): Promise<unknown>;
+  disrupt(action: "kill" | "restart", broker: number): Promise<unknown>;
   /** Whether a pipeline that does not recover passes, provided that `health()` reports a reason. */
   mayStall?: boolean;
   now(): number;
@@ -88,14 +88,14 @@ export async function runDrill(
   }
 
   await warmUp();
-  for (const how of ["kill", "restart"] as const) {
+  for (const action of ["kill", "restart"] as const) {
     const i = busiestBroker();
-    log(`${how} broker ${i}, with ${pipeline.topicsAt(urls[i]).join(", ")}`);
-    const [tookMs] = await Promise.all([recoveredAfter(now()), disrupt(how, i)]);
+    log(`${action} broker ${i}, with ${pipeline.topicsAt(urls[i]).join(", ")}`);
+    const [tookMs] = await Promise.all([recoveredAfter(now()), disrupt(action, i)]);
     const reasons = pipeline.reasons();
     log(tookMs === undefined ? `not recovered: ${reasons.join("\n")}` : `recovered after ${tookMs} ms`);
     if (tookMs === undefined && !(mayStall && reasons.length > 0)) {
-      findings.push(`new orders did not complete within ${recoveryMs} ms of a ${how}`);
+      findings.push(`new orders did not complete within ${recoveryMs} ms of a ${action}`);
     } else {
       passed++;
     }

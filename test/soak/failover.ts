@@ -51,7 +51,7 @@ const pipeline = await startPipeline({
 });
 const { passed, findings } = await runDrill(pipeline, {
   urls,
-  disrupt: (how, i) => promisify(execFile)("sh", ["-c", { kill, restart }[how], how, String(i)]),
+  disrupt: (action, i) => promisify(execFile)("sh", ["-c", { kill, restart }[action], action, String(i)]),
   mayStall: isWithoutAdmin,
   now: Date.now,
   sleep,

@@ -1,11 +1,11 @@
 import { sleep } from "../../src/lib/timers.ts";
 import type { Random } from "../unit/support/random.ts";
-import type { World } from "./fixture.ts";
+import type { Fixture } from "./fixture.ts";
 import type { Relay } from "./relay.ts";
-import type { Troubles } from "./round.ts";
+import type { FaultInjector } from "./round.ts";
 
 /** A temporary fault in brokers or in the network path to them. */
-interface Trouble {
+interface Fault {
   readonly name: string;
   /** The affected brokers, which no other fault may target at the same time. */
   readonly brokers: readonly number[];
@@ -14,8 +14,8 @@ interface Trouble {
 }
 
 /** The state of the round that a fault is chosen for. */
-interface Scene {
-  readonly world: World;
+interface FaultContext {
+  readonly fixture: Fixture;
   /** The topics and partitions being published to, which can be moved between brokers. */
   readonly topics: readonly string[];
   /** The brokers without an active fault. */
@@ -23,26 +23,26 @@ interface Scene {
   readonly random: Random;
 }
 
-type Draw = (scene: Scene) => Trouble | undefined;
+type FaultGenerator = (context: FaultContext) => Fault | undefined;
 
 /** How long a fault waits for matching traffic. */
 const waitMs = 3_000;
 
-const some = (random: Random, from: number, to: number) => from + random.below(to - from);
+const randomBetween = (random: Random, from: number, to: number) => from + random.below(to - from);
 
 /** Creates a fault that targets one broker or its relay. */
-function toOne(make: (i: number, scene: Scene) => Omit<Trouble, "brokers">): Draw {
-  return (scene) => {
-    const i = scene.random.pick(scene.free);
-    return i === undefined ? undefined : { brokers: [i], ...make(i, scene) };
+function toOne(create: (i: number, context: FaultContext) => Omit<Fault, "brokers">): FaultGenerator {
+  return (context) => {
+    const i = context.random.pick(context.free);
+    return i === undefined ? undefined : { brokers: [i], ...create(i, context) };
   };
 }
 
 /** Creates a temporary network fault in one relay. */
-function toRelay(name: string, begin: (relay: Relay) => unknown, end: (relay: Relay) => unknown): Draw {
-  return toOne((i, { world, random }) => {
-    const relay = world.relays[i] as Relay;
-    const ms = some(random, 200, 2_500);
+function toRelay(name: string, begin: (relay: Relay) => unknown, end: (relay: Relay) => unknown): FaultGenerator {
+  return toOne((i, { fixture, random }) => {
+    const relay = fixture.relays[i] as Relay;
+    const ms = randomBetween(random, 200, 2_500);
     return {
       name: `${name} ${i} for ${ms} ms`,
       async run() {
@@ -54,7 +54,7 @@ function toRelay(name: string, begin: (relay: Relay) => unknown, end: (relay: Re
   });
 }
 
-const always: readonly Draw[] = [
+const commonFaults: readonly FaultGenerator[] = [
   toRelay(
     "freeze the connections to",
     (relay) => relay.freeze(true),
@@ -70,62 +70,62 @@ const always: readonly Draw[] = [
     (relay) => relay.slow(20_000),
     (relay) => relay.slow(undefined),
   ),
-  toOne((i, { world }) => ({ name: `cut the connections to ${i}`, run: async () => world.relays[i]?.cut() })),
-  toOne((i, { world, random }) => {
-    const way = random.pick(["request", "response"] as const);
+  toOne((i, { fixture }) => ({ name: `cut the connections to ${i}`, run: async () => fixture.relays[i]?.cut() })),
+  toOne((i, { fixture, random }) => {
+    const direction = random.pick(["request", "response"] as const);
     const bytes = random.below(3_000);
     return {
-      name: `cut a ${way} of ${i} after ${bytes} bytes`,
+      name: `cut a ${direction} of ${i} after ${bytes} bytes`,
       async run() {
-        world.relays[i]?.cutWithin(way, bytes);
+        fixture.relays[i]?.cutWithin(direction, bytes);
         await sleep(waitMs);
-        world.relays[i]?.cutWithin(way, Number.POSITIVE_INFINITY);
+        fixture.relays[i]?.cutWithin(direction, Number.POSITIVE_INFINITY);
       },
     };
   }),
-  ({ world, topics, free, random }) => {
+  ({ fixture, topics, free, random }) => {
     const topic = random.pick(topics);
-    const brokers = world.unloadsAlone ? [...world.relays.keys()] : [];
+    const brokers = fixture.unloadsAlone ? [...fixture.relays.keys()] : [];
     return free.length < brokers.length
       ? undefined
-      : { name: `unload ${topic}`, brokers, run: () => world.unload(topic) };
+      : { name: `unload ${topic}`, brokers, run: () => fixture.unload(topic) };
   },
 ];
 
 /** Suspends a broker process. Only for real brokers. */
-const hangs: readonly Draw[] = [
-  toOne((i, { world, random }) => {
-    const ms = some(random, 200, 4_000);
+const hangs: readonly FaultGenerator[] = [
+  toOne((i, { fixture, random }) => {
+    const ms = randomBetween(random, 200, 4_000);
     return {
       name: `stop ${i} for ${ms} ms`,
       async run() {
-        world.stop?.(i);
+        fixture.stop?.(i);
         await sleep(ms);
-        world.resume?.(i);
+        fixture.resume?.(i);
       },
     };
   }),
 ];
 
 /** Kills brokers. Only for brokers that can be restarted. */
-const deaths: readonly Draw[] = [
-  toOne((i, { world, random }) => {
-    const ms = random.pick([0, some(random, 100, 700), some(random, 900, 2_500)]);
-    return { name: `kill ${i} for ${ms} ms`, run: () => killFor(world, [i], ms) };
+const crashFaults: readonly FaultGenerator[] = [
+  toOne((i, { fixture, random }) => {
+    const ms = random.pick([0, randomBetween(random, 100, 700), randomBetween(random, 900, 2_500)]);
+    return { name: `kill ${i} for ${ms} ms`, run: () => killFor(fixture, [i], ms) };
   }),
-  ({ world, free, random }) => {
-    if (free.length < world.relays.length) {
+  ({ fixture, free, random }) => {
+    if (free.length < fixture.relays.length) {
       return undefined;
     }
-    const ms = some(random, 0, 1_500);
-    return { name: `kill all for ${ms} ms`, brokers: free, run: () => killFor(world, free, ms) };
+    const ms = randomBetween(random, 0, 1_500);
+    return { name: `kill all for ${ms} ms`, brokers: free, run: () => killFor(fixture, free, ms) };
   },
 ];
 
-async function killFor(world: World, which: readonly number[], ms: number): Promise<void> {
-  await Promise.all(which.map((i) => world.kill?.(i)));
+async function killFor(fixture: Fixture, indexes: readonly number[], ms: number): Promise<void> {
+  await Promise.all(indexes.map((i) => fixture.kill?.(i)));
   await sleep(ms);
-  await Promise.all(which.map((i) => world.restart?.(i)));
+  await Promise.all(indexes.map((i) => fixture.restart?.(i)));
 }
 
 // biome-ignore format: frequent calls are repeated so that they fail more often
@@ -135,22 +135,22 @@ const callsThatFail = [
 ] as const;
 
 /** Injects RPC faults. Only for embedded brokers. */
-const onDemand: readonly Draw[] = [
-  ({ world, random }) => {
+const onDemand: readonly FaultGenerator[] = [
+  ({ fixture, random }) => {
     const rpc = random.pick(callsThatFail);
-    const how = random.pick([
+    const fault = random.pick([
       { drop: "request" },
       { drop: "response" },
       { code: 14, message: "upstream connect error or disconnect/reset before headers" },
       { delayMs: 1_200 },
     ] as const);
-    const times = some(random, 1, 6);
-    const name = `${times} times ${rpc}: ${JSON.stringify(how)}`;
+    const times = randomBetween(random, 1, 6);
+    const name = `${times} times ${rpc}: ${JSON.stringify(fault)}`;
     return {
       name,
       brokers: [],
       async run() {
-        const end = world.embedded?.fault({ rpc, times, ...how });
+        const end = fixture.embedded?.fault({ rpc, times, ...fault });
         await sleep(waitMs);
         end?.();
       },
@@ -159,39 +159,39 @@ const onDemand: readonly Draw[] = [
 ];
 
 /** Picks the next fault. Returns `undefined` if it cannot be applied right now. */
-function drawTrouble(scene: Scene): Trouble | undefined {
-  const { world, random } = scene;
+function pickFault(context: FaultContext): Fault | undefined {
+  const { fixture, random } = context;
   const possible = [
-    ...always,
-    ...(world.stop ? hangs : []),
-    ...(world.kill ? deaths : []),
-    ...(world.embedded ? onDemand : []),
+    ...commonFaults,
+    ...(fixture.stop ? hangs : []),
+    ...(fixture.kill ? crashFaults : []),
+    ...(fixture.embedded ? onDemand : []),
   ];
-  return random.pick(possible)(scene);
+  return random.pick(possible)(context);
 }
 
 /** Injects random faults for `ms` milliseconds. Faults can overlap, but each broker has at most one at a time. */
-export function randomTroubles(world: World, random: Random, ms: number): Troubles {
-  return async (topics, note) => {
+export function randomFaults(fixture: Fixture, random: Random, ms: number): FaultInjector {
+  return async (topics, logLine) => {
     const end = Date.now() + ms;
     const busy = new Set<number>();
     const open: Promise<void>[] = [];
-    const suffer = async (trouble: Trouble): Promise<void> => {
-      note(trouble.name);
-      for (const i of trouble.brokers) {
+    const injectFault = async (fault: Fault): Promise<void> => {
+      logLine(fault.name);
+      for (const i of fault.brokers) {
         busy.add(i);
       }
-      await trouble.run().catch((error) => note(`${trouble.name}: ${String(error)}`));
-      for (const i of trouble.brokers) {
+      await fault.run().catch((error) => logLine(`${fault.name}: ${String(error)}`));
+      for (const i of fault.brokers) {
         busy.delete(i);
       }
     };
     while (Date.now() < end) {
       await sleep(100 + random.below(900));
-      const free = [...world.relays.keys()].filter((i) => !busy.has(i));
-      const trouble = drawTrouble({ world, topics, free, random });
-      if (trouble) {
-        open.push(suffer(trouble));
+      const free = [...fixture.relays.keys()].filter((i) => !busy.has(i));
+      const fault = pickFault({ fixture, topics, free, random });
+      if (fault) {
+        open.push(injectFault(fault));
       }
     }
     await Promise.all(open);

@@ -1,11 +1,11 @@
 import type { DanubeError, SubscribeOptions } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import type { BugTrigger } from "./bug-windows.ts";
-import type { Received } from "./ledger.ts";
+import type { ReceivedMessage } from "./ledger.ts";
 import { type Relay, startRelay } from "./relay.ts";
 
 /** A cluster, its relays, and the faults that can be injected into both. */
-export interface World {
+export interface Fixture {
   /** One relay per broker, in broker order. */
   readonly relays: readonly Relay[];
   /** The relay URLs that clients connect to. */
@@ -27,7 +27,7 @@ export interface World {
   /** Whether the broker may hold the last messages until the next publish. */
   readonly stalls?: boolean | undefined;
   /** Whether the error shows that a known broker bug caused the failure. */
-  isTheirs?(error: DanubeError): boolean;
+  isBrokerBug?(error: DanubeError): boolean;
   /** The actions so far that trigger a known bug. Omitted for brokers without bugs. */
   readonly triggers?: readonly BugTrigger[];
   /** Subscribe options that enable repairs, for brokers that break subscriptions. */
@@ -35,14 +35,14 @@ export interface World {
   /** The embedded broker, for RPC fault injection. Omitted for real brokers. */
   readonly embedded?: EmbeddedBroker | undefined;
   /** Starts receiving messages from these topics, which must exist. */
-  watch(topics: readonly string[]): Promise<Watch>;
+  watch(topics: readonly string[]): Promise<TopicWatcher>;
   close(): Promise<void>;
 }
 
 /** A consumer of some topics. */
-export interface Watch {
+export interface TopicWatcher {
   /** The messages received so far. */
-  received(): Received[];
+  received(): ReceivedMessage[];
   /**
    * Counts the messages in the brokers' logs, from the offsets of new messages that `publish` sends. Computed on
    * demand, because it requires extra consumers.
@@ -52,7 +52,7 @@ export interface Watch {
 }
 
 /** Starts a relay for each broker, and maps broker addresses to the relays. */
-export async function relaysTo(urls: readonly string[]): Promise<Pick<World, "relays" | "urls" | "mapBrokerUrl">> {
+export async function relaysTo(urls: readonly string[]): Promise<Pick<Fixture, "relays" | "urls" | "mapBrokerUrl">> {
   const relays = await Promise.all(urls.map((url) => startRelay(url)));
   const byBroker = new Map(urls.map((url, i) => [url, (relays[i] as Relay).url]));
   return {
@@ -66,11 +66,11 @@ export async function relaysTo(urls: readonly string[]): Promise<Pick<World, "re
  * Three embedded brokers in this process. Every message that they accept counts as received. With `web`, every relay
  * leads to the gRPC-Web gateway.
  */
-export async function embeddedWorld(options: BrokerOptions = {}): Promise<World> {
+export async function createEmbeddedFixture(options: BrokerOptions = {}): Promise<Fixture> {
   const broker = await startBroker({ brokers: 3, failoverMs: 800, loadMs: 20, ...options });
-  const way = await relaysTo(broker.urls.map((url) => broker.webUrl ?? url));
+  const relayed = await relaysTo(broker.urls.map((url) => broker.webUrl ?? url));
   return {
-    ...way,
+    ...relayed,
     embedded: broker,
     kill: (i) => broker.kill(i),
     restart: (i) => broker.restart(i),
@@ -81,7 +81,7 @@ export async function embeddedWorld(options: BrokerOptions = {}): Promise<World>
     }),
     async close() {
       await broker.close();
-      await Promise.all(way.relays.map((relay) => relay.close()));
+      await Promise.all(relayed.relays.map((relay) => relay.close()));
     },
   };
 }

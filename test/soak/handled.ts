@@ -1,12 +1,12 @@
 import type { Message } from "@danube-messaging/client";
 import type { BugWindows } from "./bug-windows.ts";
-import type { Accepted } from "./ledger.ts";
+import type { AcceptedSend } from "./ledger.ts";
 
 /** One attempt to handle a message. */
 interface Handling {
   /** The subscription object that delivered the message. Opening and closing one simulates a process restart. */
   readonly consumer: Consumer;
-  readonly begunAt: number;
+  readonly startedAt: number;
   endedAt?: number;
   isHandled?: boolean;
 }
@@ -18,11 +18,11 @@ export interface Consumer {
   closedAt?: number;
   isKeyShared?: boolean;
   /** Whether close() was given enough time to acknowledge handled messages. */
-  isClosedWell?: boolean;
+  isClosedCleanly?: boolean;
 }
 
 /** A message in a broker's log. */
-interface Logged {
+interface MessageRecord {
   readonly topic: string;
   readonly offset: number;
   readonly publishedAt: number;
@@ -32,10 +32,10 @@ interface Logged {
 }
 
 /** The scope of the ordering guarantee: a partition, a key within a partition, or none. */
-export type Strand = "partition" | "key" | undefined;
+export type OrderScope = "partition" | "key" | undefined;
 
-/** The results of one subscription. `wrong` must be empty. */
-export interface HandledAccount {
+/** The results of one subscription. `violations` must be empty. */
+export interface HandlingReport {
   /** Number of distinct messages that the broker accepted. */
   accepted: number;
   /** Number of duplicates that the broker accepted of messages with a deduplication ID. */
@@ -46,31 +46,31 @@ export interface HandledAccount {
   repeats: number;
   /** Number of handler calls that failed or were aborted. */
   failures: number;
-  wrong: string[];
+  violations: string[];
 }
 
 /**
  * Tracks the messages of one subscription from the broker's log to their handlers, across all consumers. Messages are
- * identified by offset, so one that was published twice counts as two. With `isMarked` (the producer uses
+ * identified by offset, so one that was published twice counts as two. With `isDeduplicated` (the producer uses
  * `deduplicate`), it counts as one and must be handled once.
  */
 export class HandledLedger {
-  readonly #strand: Strand;
+  readonly #orderScope: OrderScope;
   readonly #elapsed: () => number;
-  readonly #isMarked: boolean;
+  readonly #isDeduplicated: boolean;
   readonly #bugs: BugWindows | undefined;
-  readonly #messages = new Map<string, Logged>();
-  readonly #newest = new Map<string, Logged>();
-  readonly #wrong: string[] = [];
+  readonly #messages = new Map<string, MessageRecord>();
+  readonly #newest = new Map<string, MessageRecord>();
+  readonly #violations: string[] = [];
   #handled = 0;
   #failures = 0;
 
   /** Pass `bugs` only for brokers with known bugs. */
-  constructor(strand: Strand, elapsed: () => number, isMarked = false, bugs?: BugWindows) {
+  constructor(orderScope: OrderScope, elapsed: () => number, isDeduplicated = false, bugs?: BugWindows) {
     this.#bugs = bugs;
-    this.#strand = strand;
+    this.#orderScope = orderScope;
     this.#elapsed = elapsed;
-    this.#isMarked = isMarked;
+    this.#isDeduplicated = isDeduplicated;
   }
 
   /** Number of distinct messages handled. */
@@ -81,41 +81,41 @@ export class HandledLedger {
   /** Records the start of a handler. Returns a function that records its end and whether it succeeded. */
   begin(consumer: Consumer, message: Message): (isHandled: boolean) => void {
     const topic = message.partition === undefined ? message.topic : `${message.topic}-part-${message.partition}`;
-    const known = this.#of(topic, message);
-    const before = known.handlings.filter((one) => one.consumer === consumer);
-    const handling: Handling = { consumer, begunAt: this.#elapsed() };
-    known.handlings.push(handling);
+    const record = this.#getOrCreateRecord(topic, message);
+    const before = record.handlings.filter((handling) => handling.consumer === consumer);
+    const handling: Handling = { consumer, startedAt: this.#elapsed() };
+    record.handlings.push(handling);
     if (before.some(({ isHandled }) => isHandled)) {
-      this.#note(known, "was redelivered to a consumer that had already handled it");
+      this.#addViolation(record, "was redelivered to a consumer that had already handled it");
     } else if (before.some(({ endedAt }) => endedAt === undefined)) {
-      this.#note(known, "was redelivered to a consumer that was still handling it");
+      this.#addViolation(record, "was redelivered to a consumer that was still handling it");
     }
     return (isHandled) => {
       handling.endedAt = this.#elapsed();
       handling.isHandled = isHandled;
       if (!isHandled) {
         this.#failures++;
-      } else if (known.handlings.filter((one) => one.isHandled).length === 1) {
+      } else if (record.handlings.filter((handling) => handling.isHandled).length === 1) {
         this.#handled++;
-        this.#inOrder(known);
+        this.#checkOrder(record);
       }
     };
   }
 
-  #of(topic: string, message: Message): Logged {
+  #getOrCreateRecord(topic: string, message: Message): MessageRecord {
     const offset = message.offset ?? -1;
     const text = message.text();
     const name = this.#nameOf(topic, offset, text);
-    let known = this.#messages.get(name);
-    if (!known) {
-      known = { topic, offset, publishedAt: message.publishedAt.getTime(), key: message.key, text, handlings: [] };
-      this.#messages.set(name, known);
+    let record = this.#messages.get(name);
+    if (!record) {
+      record = { topic, offset, publishedAt: message.publishedAt.getTime(), key: message.key, text, handlings: [] };
+      this.#messages.set(name, record);
     }
-    return known;
+    return record;
   }
 
   #nameOf(topic: string, offset: number, text: string): string {
-    if (this.#isMarked) {
+    if (this.#isDeduplicated) {
       return `${topic} #${text}`;
     }
     // Offsets restart at 0 after a log is lost.
@@ -123,7 +123,7 @@ export class HandledLedger {
   }
 
   /** Returns the accepted messages that were not handled. */
-  missing(accepted: readonly Accepted[]): Accepted[] {
+  missing(accepted: readonly AcceptedSend[]): AcceptedSend[] {
     const handled = new Set(
       [...this.#messages.values()]
         .filter(({ handlings }) => handlings.some(({ isHandled }) => isHandled))
@@ -133,18 +133,18 @@ export class HandledLedger {
   }
 
   /** For brokers with bugs: checks that every acknowledged message was handled, unless a bug excuses its loss. */
-  accountOf(accepted: readonly Accepted[]): HandledAccount {
-    const wrong = [...this.#wrong];
+  reportFor(accepted: readonly AcceptedSend[]): HandlingReport {
+    const violations = [...this.#violations];
     const messages = [...this.#messages.values()];
-    const known = new Map(messages.map((message) => [message.text, message]));
+    const byText = new Map(messages.map((message) => [message.text, message]));
     const excused: Record<string, number> = {};
     for (const { text, topic, at } of this.missing(accepted)) {
       const bug = this.#bugs?.bugAt(topic, at);
-      const message = known.get(text);
+      const message = byText.get(text);
       if (bug) {
         excused[bug] = (excused[bug] ?? 0) + 1;
       } else {
-        wrong.push(
+        violations.push(
           `#${text} (${topic}) was accepted but not handled: ${message ? historyOf(message) : "never delivered"}`,
         );
       }
@@ -153,34 +153,34 @@ export class HandledLedger {
       (sum, { handlings }) => sum + Math.max(0, handlings.filter(({ isHandled }) => isHandled).length - 1),
       0,
     );
-    return { accepted: accepted.length, copies: 0, excused, repeats, failures: this.#failures, wrong };
+    return { accepted: accepted.length, copies: 0, excused, repeats, failures: this.#failures, violations };
   }
 
-  #inOrder(message: Logged): void {
-    if (this.#strand === undefined) {
+  #checkOrder(message: MessageRecord): void {
+    if (this.#orderScope === undefined) {
       return;
     }
-    const strand = this.#strand === "key" ? `${message.topic} ${message.key ?? ""}` : message.topic;
-    const newest = this.#newest.get(strand);
-    const isOfNewLog = this.#bugs && newest && message.publishedAt > newest.publishedAt;
-    if (!newest || newest.offset <= message.offset || isOfNewLog) {
-      this.#newest.set(strand, message);
+    const orderKey = this.#orderScope === "key" ? `${message.topic} ${message.key ?? ""}` : message.topic;
+    const newest = this.#newest.get(orderKey);
+    const isFromNewLog = this.#bugs && newest && message.publishedAt > newest.publishedAt;
+    if (!newest || newest.offset <= message.offset || isFromNewLog) {
+      this.#newest.set(orderKey, message);
     } else if (!this.#bugs?.bugAt(message.topic, Date.now())) {
-      this.#note(message, `was handled out of order, behind offset ${newest.offset}`);
+      this.#addViolation(message, `was handled out of order, behind offset ${newest.offset}`);
     }
   }
 
-  #note(message: Logged, what: string): void {
-    this.#wrong.push(`${nameOf(message)} ${what}: ${historyOf(message)}`);
+  #addViolation(message: MessageRecord, description: string): void {
+    this.#violations.push(`${nameOf(message)} ${description}: ${historyOf(message)}`);
   }
 
   /**
-   * Compares the handled messages with the log. `calmFrom` holds the first offset of the fault-free phase, in which
+   * Compares the handled messages with the log. `faultFreeFrom` holds the first offset of the fault-free phase, in which
    * each message must be handled once. The exception is a closing consumer's last message on each partition.
    */
-  account(log: ReadonlyMap<string, readonly string[]>, calmFrom: ReadonlyMap<string, number>): HandledAccount {
-    const wrong = [...this.#wrong];
-    const left = new Set<string>();
+  report(log: ReadonlyMap<string, readonly string[]>, faultFreeFrom: ReadonlyMap<string, number>): HandlingReport {
+    const violations = [...this.#violations];
+    const remaining = new Set<string>();
     let accepted = 0;
     let copies = 0;
     let repeats = 0;
@@ -197,20 +197,25 @@ export class HandledLedger {
         const message = this.#messages.get(name);
         const handlings = message?.handlings.filter(({ isHandled }) => isHandled) ?? [];
         if (!message || handlings.length === 0) {
-          const what = `#${text} (${topic}, offset ${offset}) was accepted but not handled`;
-          wrong.push(`${what}: ${message ? historyOf(message) : "never delivered"}`);
+          const description = `#${text} (${topic}, offset ${offset}) was accepted but not handled`;
+          violations.push(`${description}: ${message ? historyOf(message) : "never delivered"}`);
           continue;
         }
         if (message.text !== text) {
-          wrong.push(`${nameOf(message)} is #${text} in the log: ${historyOf(message)}`);
+          violations.push(`${nameOf(message)} is #${text} in the log: ${historyOf(message)}`);
         }
         repeats += handlings.length - 1;
         // If close() does not wait for handlers, they may finish after the next consumer has received the message.
         const [first, second] = handlings;
-        if (this.#isMarked && first && second && (first.endedAt ?? 0) < (first.consumer.closedAt ?? second.begunAt)) {
-          wrong.push(`${nameOf(message)} was handled again: ${historyOf(message)}`);
+        if (
+          this.#isDeduplicated &&
+          first &&
+          second &&
+          (first.endedAt ?? 0) < (first.consumer.closedAt ?? second.startedAt)
+        ) {
+          violations.push(`${nameOf(message)} was handled again: ${historyOf(message)}`);
         }
-        if (offset < (calmFrom.get(topic) ?? Number.POSITIVE_INFINITY)) {
+        if (offset < (faultFreeFrom.get(topic) ?? Number.POSITIVE_INFINITY)) {
           continue;
         }
         for (const { consumer, endedAt = 0 } of handlings.slice(0, -1)) {
@@ -219,27 +224,29 @@ export class HandledLedger {
             continue;
           }
           const last = `${consumer.name} ${topic}`;
-          if (!consumer.isClosedWell || left.has(last)) {
-            wrong.push(`${nameOf(message)} was unexpectedly handled ${handlings.length} times: ${historyOf(message)}`);
+          if (!consumer.isClosedCleanly || remaining.has(last)) {
+            violations.push(
+              `${nameOf(message)} was unexpectedly handled ${handlings.length} times: ${historyOf(message)}`,
+            );
           }
-          left.add(last);
+          remaining.add(last);
         }
       }
     }
-    return { accepted, copies, excused: {}, repeats, failures: this.#failures, wrong };
+    return { accepted, copies, excused: {}, repeats, failures: this.#failures, violations };
   }
 }
 
-function nameOf({ text, topic, offset, key }: Logged): string {
+function nameOf({ text, topic, offset, key }: MessageRecord): string {
   return `#${text} (${topic}, offset ${offset}${key === undefined ? "" : `, ${key}`})`;
 }
 
 /** Describes each attempt to handle the message. Times are milliseconds, as in the round's log. */
-function historyOf({ handlings }: Logged): string {
+function historyOf({ handlings }: MessageRecord): string {
   return handlings
-    .map(({ consumer: { name, closedAt }, begunAt, endedAt, isHandled }) => {
+    .map(({ consumer: { name, closedAt }, startedAt, endedAt, isHandled }) => {
       const end = endedAt === undefined ? "being handled" : `${isHandled ? "handled" : "failed"} at ${endedAt}`;
-      return `${name} received it at ${begunAt}, ${end}${closedAt === undefined ? "" : `, closed at ${closedAt}`}`;
+      return `${name} received it at ${startedAt}, ${end}${closedAt === undefined ? "" : `, closed at ${closedAt}`}`;
     })
     .join("; ");
 }

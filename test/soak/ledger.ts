@@ -1,7 +1,7 @@
 import type { DanubeError, DanubeEvent, MessageId, Order, Resend } from "@danube-messaging/client";
 
 /** A message that a broker has acknowledged. */
-export interface Accepted {
+export interface AcceptedSend {
   readonly text: string;
   /** The topic, or the partition. */
   readonly topic: string;
@@ -11,22 +11,22 @@ export interface Accepted {
 }
 
 /** A message passed to `send`. */
-interface Sent {
+interface SendRecord {
   readonly n: number;
   readonly key: string | undefined;
   state: "pending" | "acknowledged" | DanubeError;
 }
 
 /** A received message. */
-export interface Received {
+export interface ReceivedMessage {
   /** The topic, or the partition. */
   topic: string;
   /** The payload. */
   text: string;
 }
 
-/** The results of one topic. `lost` and `wrong` must be empty. */
-export interface Account {
+/** The results of one topic. `lost` and `violations` must be empty. */
+export interface SendReport {
   sent: number;
   acknowledged: number;
   failed: Record<"not-sent" | "unknown" | "rejected", number>;
@@ -38,7 +38,7 @@ export interface Account {
   lost: number[];
   /** Number of lost messages that are in the broker's log but were not delivered. */
   undelivered: number;
-  wrong: string[];
+  violations: string[];
 }
 
 /**
@@ -46,8 +46,8 @@ export interface Account {
  * payload is the message's number.
  */
 export class Ledger {
-  readonly #accepted: Accepted[] = [];
-  readonly #sent: Sent[] = [];
+  readonly #accepted: AcceptedSend[] = [];
+  readonly #sent: SendRecord[] = [];
   readonly #order: Order;
   readonly #resend: Resend;
   #resent = 0;
@@ -65,7 +65,7 @@ export class Ledger {
 
   /** Tracks the message that was just sent. Never rejects. */
   async follow(sending: Promise<MessageId>, key?: string): Promise<void> {
-    const message: Sent = { n: this.#sent.length, key, state: "pending" };
+    const message: SendRecord = { n: this.#sent.length, key, state: "pending" };
     this.#sent.push(message);
     this.#pending++;
     const sentAt = Date.now();
@@ -81,7 +81,7 @@ export class Ledger {
   }
 
   /** Records an event for this topic or one of its partitions. */
-  note(event: DanubeEvent): void {
+  recordEvent(event: DanubeEvent): void {
     if (event.type === "retrying" && event.error.outcome === "unknown") {
       this.#resent++;
     }
@@ -97,14 +97,14 @@ export class Ledger {
   }
 
   /** The acknowledged messages. */
-  accepted(): readonly Accepted[] {
+  accepted(): readonly AcceptedSend[] {
     return this.#accepted;
   }
 
   /** `received` lists the consumed messages in order of arrival. */
-  account(received: readonly Received[]): Account {
+  report(received: readonly ReceivedMessage[]): SendReport {
     const times = new Map<number, number>();
-    const wrong: string[] = [];
+    const violations: string[] = [];
     const failed = { "not-sent": 0, unknown: 0, rejected: 0 };
     const lost: number[] = [];
     let acknowledged = 0;
@@ -112,7 +112,7 @@ export class Ledger {
     for (const { text } of received) {
       const n = Number(text);
       if (this.#sent[n] === undefined || String(n) !== text) {
-        wrong.push(`${JSON.stringify(text)} was received but never sent`);
+        violations.push(`${JSON.stringify(text)} was received but never sent`);
       }
       times.set(n, (times.get(n) ?? 0) + 1);
     }
@@ -120,28 +120,28 @@ export class Ledger {
       const count = times.get(n) ?? 0;
       duplicates += Math.max(0, count - 1);
       if (state === "pending") {
-        wrong.push(`#${n} is not settled`);
+        violations.push(`#${n} is not settled`);
       } else if (state === "acknowledged") {
         acknowledged++;
         if (count === 0) {
           lost.push(n);
         }
       } else if (state.outcome === undefined || state.code === undefined) {
-        wrong.push(`#${n} failed with ${String(state)}, which has no outcome`);
+        violations.push(`#${n} failed with ${String(state)}, which has no outcome`);
       } else {
         failed[state.outcome]++;
         if (state.outcome !== "unknown" && count > 0) {
-          wrong.push(`#${n} was received despite outcome ${state.outcome} (${state.code})`);
+          violations.push(`#${n} was received despite outcome ${state.outcome} (${state.code})`);
         }
       }
       if (this.#resend === "never" && count > 1) {
-        wrong.push(`#${n} was received ${count} times despite resend: "never"`);
+        violations.push(`#${n} was received ${count} times despite resend: "never"`);
       }
     }
     if (duplicates > this.#resent) {
-      wrong.push(`${duplicates} duplicates, but only ${this.#resent} retries after an unknown outcome`);
+      violations.push(`${duplicates} duplicates, but only ${this.#resent} retries after an unknown outcome`);
     }
-    wrong.push(...this.#disorder(received));
+    violations.push(...this.#findOrderViolations(received));
     return {
       sent: this.#sent.length,
       acknowledged,
@@ -150,15 +150,15 @@ export class Ledger {
       resent: this.#resent,
       lost,
       undelivered: 0,
-      wrong,
+      violations,
     };
   }
 
   /** Checks that acknowledged messages first arrive in send order. Failed sends may arrive late. */
-  #disorder(received: readonly Received[]): string[] {
+  #findOrderViolations(received: readonly ReceivedMessage[]): string[] {
     const newest = new Map<string, number>();
     const seen = new Set<number>();
-    const wrong: string[] = [];
+    const violations: string[] = [];
     for (const { topic, text } of this.#order === "none" ? [] : received) {
       const message = this.#sent[Number(text)];
       if (!message || seen.has(message.n) || message.state !== "acknowledged") {
@@ -166,13 +166,13 @@ export class Ledger {
       }
       seen.add(message.n);
       // Messages without a key are ordered as if they shared one key.
-      const strand = this.#order === "key" ? `${topic} ${message.key ?? ""}` : topic;
-      const before = newest.get(strand) ?? -1;
+      const orderKey = this.#order === "key" ? `${topic} ${message.key ?? ""}` : topic;
+      const before = newest.get(orderKey) ?? -1;
       if (message.n < before) {
-        wrong.push(`#${message.n} arrived out of order, after #${before}`);
+        violations.push(`#${message.n} arrived out of order, after #${before}`);
       }
-      newest.set(strand, Math.max(before, message.n));
+      newest.set(orderKey, Math.max(before, message.n));
     }
-    return wrong;
+    return violations;
   }
 }

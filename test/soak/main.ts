@@ -28,11 +28,11 @@ import { sleep } from "../../src/lib/timers.ts";
 import type { BrokerGeneration } from "../../src/testing/generations.ts";
 import { realBrokers } from "../real-brokers.ts";
 import { seeded } from "../unit/support/random.ts";
-import { randomTroubles } from "./faults.ts";
-import { embeddedWorld, type World } from "./fixture.ts";
-import { manners } from "./publisher.ts";
-import { ways } from "./read-modes.ts";
-import { realWorld } from "./real-cluster.ts";
+import { randomFaults } from "./faults.ts";
+import { createEmbeddedFixture, type Fixture } from "./fixture.ts";
+import { producerConfigs } from "./publisher.ts";
+import { readModes } from "./read-modes.ts";
+import { createRealFixture } from "./real-cluster.ts";
 import { runRound } from "./round.ts";
 
 const { values } = parseArgs({
@@ -59,11 +59,11 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 
 const pem = (name: string) => readFileSync(new URL(`../certs/${name}`, import.meta.url), "utf8");
 const pids = values.pids?.split(",").map(Number);
-const world = await createWorld();
+const fixture = await createFixture();
 let listener = (_: DanubeEvent) => {};
 const danube = connect({
-  brokers: world.urls,
-  mapBrokerUrl: world.mapBrokerUrl,
+  brokers: fixture.urls,
+  mapBrokerUrl: fixture.mapBrokerUrl,
   // Over HTTP/1.1, a burst of sends opens hundreds of connections, which can take more than a second.
   attemptTimeoutMs: realBrokers || values.transport === "fetch" ? 5_000 : 1_000,
   backoff: { maxMs: 500 },
@@ -90,21 +90,21 @@ const sums = {
   repeats: 0,
   failures: 0,
 };
-let atBrokers = 0;
+let totalAcknowledged = 0;
 for (let seed = Number(values.seed); Date.now() < end && findings.length === 0; seed++) {
   const random = seeded(seed);
   const name = `soak-${realBrokers ? Date.now().toString(36) : seed}`;
   const listen = (to: typeof listener) => {
     listener = to;
   };
-  const { accounts, handled, acknowledged, log } = await runRound(
-    { danube, world, random, name, manners, ways, settleMs: 100_000, listen },
-    randomTroubles(world, random, realBrokers ? 20_000 : 6_000),
+  const { reports, handled, acknowledged, log } = await runRound(
+    { danube, fixture, random, name, producerConfigs, readModes, settleMs: 100_000, listen },
+    randomFaults(fixture, random, realBrokers ? 20_000 : 6_000),
   );
   sums.rounds++;
-  atBrokers += acknowledged;
-  for (const [manner, account] of Object.entries(accounts)) {
-    const { sent, acknowledged, failed, duplicates, resent, lost, undelivered, wrong } = account;
+  totalAcknowledged += acknowledged;
+  for (const [configName, report] of Object.entries(reports)) {
+    const { sent, acknowledged, failed, duplicates, resent, lost, undelivered, violations } = report;
     sums.sent += sent;
     sums.acknowledged += acknowledged;
     sums.unknown += failed.unknown;
@@ -115,16 +115,16 @@ for (let seed = Number(values.seed); Date.now() < end && findings.length === 0; 
     sums.lost += lost.length - undelivered;
     sums.undelivered += undelivered;
     const missing = undelivered === lost.length ? [] : lost;
-    for (const what of [...missing.map((n) => `#${n} was acknowledged but not received`), ...wrong]) {
-      findings.push(`seed ${seed}, ${manner}: ${what}`);
+    for (const violation of [...missing.map((n) => `#${n} was acknowledged but not received`), ...violations]) {
+      findings.push(`seed ${seed}, ${configName}: ${violation}`);
     }
   }
-  for (const [subscription, { accepted, copies, excused, repeats, failures, wrong }] of Object.entries(handled)) {
+  for (const [subscription, { accepted, copies, excused, repeats, failures, violations }] of Object.entries(handled)) {
     sums.toHandle += accepted;
     sums.copies += copies;
     sums.repeats += repeats;
     sums.failures += failures;
-    findings.push(...wrong.map((what) => `seed ${seed}, ${subscription}: ${what}`));
+    findings.push(...violations.map((violation) => `seed ${seed}, ${subscription}: ${violation}`));
     for (const [bug, count] of Object.entries(excused)) {
       sums.excused += count;
       console.log(`${subscription}: ${count} of ${accepted} messages were lost to ${bug}`);
@@ -137,13 +137,13 @@ for (let seed = Number(values.seed); Date.now() < end && findings.length === 0; 
 }
 const { counters, producers } = danube.status();
 await danube.close();
-if (producers.length > 0 || counters.messagesAcknowledged !== BigInt(atBrokers)) {
+if (producers.length > 0 || counters.messagesAcknowledged !== BigInt(totalAcknowledged)) {
   findings.push(
-    `expected ${atBrokers} acknowledged messages and no producers in status(), found ${counters.messagesAcknowledged} and ${producers.length}`,
+    `expected ${totalAcknowledged} acknowledged messages and no producers in status(), found ${counters.messagesAcknowledged} and ${producers.length}`,
   );
 }
 // A throttled relay forwards its buffered data before it closes the connection.
-for (const { url, connections } of world.relays) {
+for (const { url, connections } of fixture.relays) {
   for (let waits = 0; connections() > 0 && waits < 100; waits++) {
     await sleep(100);
   }
@@ -151,18 +151,18 @@ for (const { url, connections } of world.relays) {
     findings.push(`${connections()} connections to ${url} are still open after close()`);
   }
 }
-await world.close();
+await fixture.close();
 for (const finding of findings.slice(0, 50)) {
   console.log(`WRONG: ${finding}`);
 }
 console.log(`${sums.rounds} passed, ${findings.length} failed`);
 process.exitCode = findings.length > 0 ? 1 : 0;
 
-function createWorld(): Promise<World> {
+function createFixture(): Promise<Fixture> {
   if (realBrokers) {
-    return realWorld({ ...realBrokers, pids });
+    return createRealFixture({ ...realBrokers, pids });
   }
-  return embeddedWorld({
+  return createEmbeddedFixture({
     generation: values.generation as BrokerGeneration,
     web: values.transport === "fetch",
     ...(values.tls && { tls: { cert: pem("server.pem"), key: pem("server.key") } }),

@@ -4,8 +4,8 @@ import { connectAdmin } from "@danube-messaging/client/admin";
 import { openReader, type Reader } from "@danube-messaging/client/testing";
 import { sleep } from "../../src/lib/timers.ts";
 import type { BugTrigger } from "./bug-windows.ts";
-import { relaysTo, type Watch, type World } from "./fixture.ts";
-import type { Received } from "./ledger.ts";
+import { type Fixture, relaysTo, type TopicWatcher } from "./fixture.ts";
+import type { ReceivedMessage } from "./ledger.ts";
 
 export interface RealOptions {
   /** Every broker of the cluster, at the address that it advertises. */
@@ -23,8 +23,8 @@ const blocked =
 const isBlockedTopic = ({ code, message }: DanubeError) => code === "TIMEOUT" && blocked.test(message);
 
 /** A cluster of real brokers on this machine, behind relays. The verifying readers bypass the relays. */
-export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<World> {
-  const way = await relaysTo(urls);
+export async function createRealFixture({ urls, adminUrl, pids }: RealOptions): Promise<Fixture> {
+  const relayed = await relaysTo(urls);
   const admin = adminUrl === undefined ? undefined : connectAdmin({ url: adminUrl });
   const triggers: BugTrigger[] = [];
   const stopped = new Map<number, number>();
@@ -42,7 +42,7 @@ export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<
   // If a consumer reconnects while its broker is suspended, the broker skips the messages sent in the meantime.
   const awake = () => [...stopped.values()].every((until) => until < Date.now());
   // Topics that have moved, and whose consumers have received nothing since.
-  const away = new Map<string, number>();
+  const movedAt = new Map<string, number>();
   // Never leave a broker suspended when this process exits.
   process.on("exit", () => {
     for (const i of pids?.keys() ?? []) {
@@ -50,7 +50,7 @@ export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<
     }
   });
   return {
-    ...way,
+    ...relayed,
     ...stopping,
     triggers,
     // A new subscription reads from a 256-message buffer, and the broker drops the overflow. A resumed process
@@ -61,13 +61,13 @@ export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<
     stalls: true,
     unloadsAlone: true,
     // Even without faults, a Subscribe can deadlock its topic, which then ignores Subscribe and SendMessage.
-    isTheirs: isBlockedTopic,
+    isBrokerBug: isBlockedTopic,
     async unload(topic) {
       // A subscription loses its cursor if the topic moves while it has no consumer.
-      if (away.has(topic)) {
+      if (movedAt.has(topic)) {
         throw new Error("the consumer has not reconnected since the last move");
       }
-      away.set(topic, Date.now());
+      movedAt.set(topic, Date.now());
       if (admin) {
         triggers.push({ bug: "resumed-subscription-stops", topic, at: Date.now() });
         await admin.topics.unload(topic);
@@ -76,23 +76,23 @@ export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<
       await sleep(2_000);
     },
     async watch(topics) {
-      const watches = await Promise.all(
+      const watchers = await Promise.all(
         topics.map((topic) =>
           watchTopic(urls, topic, {
             awake,
-            back: (openedAt) => (away.get(topic) ?? 0) < openedAt && away.delete(topic),
+            onReconnect: (openedAt) => (movedAt.get(topic) ?? 0) < openedAt && movedAt.delete(topic),
           }),
         ),
       );
       return {
-        received: () => watches.flatMap((watch) => watch.received()),
+        received: () => watchers.flatMap((watcher) => watcher.received()),
         logged: (publish) => countLogged(urls, topics, publish),
-        close: async () => void (await Promise.all(watches.map((watch) => watch.close()))),
+        close: async () => void (await Promise.all(watchers.map((watcher) => watcher.close()))),
       };
     },
     async close() {
       await admin?.close();
-      await Promise.all(way.relays.map((relay) => relay.close()));
+      await Promise.all(relayed.relays.map((relay) => relay.close()));
     },
   };
 }
@@ -104,9 +104,9 @@ const silenceMs = 10_000;
 async function watchTopic(
   urls: readonly string[],
   topic: string,
-  { awake, back }: { awake(): boolean; back(openedAt: number): void },
-): Promise<Watch> {
-  const received: Received[] = [];
+  { awake, onReconnect }: { awake(): boolean; onReconnect(openedAt: number): void },
+): Promise<TopicWatcher> {
+  const received: ReceivedMessage[] = [];
   // Skips redeliveries. A message that was published twice has two offsets, so it still counts twice.
   const offsets = new Set<bigint>();
   let closed = false;
@@ -115,7 +115,7 @@ async function watchTopic(
   let openedAt = Date.now();
   let reader: Reader | undefined = await open();
 
-  const reading = (async () => {
+  const readLoop = (async () => {
     while (!closed) {
       try {
         if (!reader) {
@@ -124,7 +124,7 @@ async function watchTopic(
         }
         // After a move, the old stream may stay open without delivering messages.
         for (const { text, offset } of await reader.take(1, silenceMs)) {
-          back(openedAt);
+          onReconnect(openedAt);
           if (!offsets.has(offset)) {
             offsets.add(offset);
             received.push({ topic, text });
@@ -144,7 +144,7 @@ async function watchTopic(
     received: () => received,
     async close() {
       closed = true;
-      await reading;
+      await readLoop;
     },
   };
 }

@@ -1,20 +1,20 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import { listenAgain, listenAnywhere } from "../../src/testing/ports.ts";
+import { listenOnFreePort, listenWithRetry } from "../../src/testing/ports.ts";
 
 /** A TCP relay that injects network faults in front of an embedded or real broker. */
 export interface Relay {
   /** The URL that clients connect to. */
   readonly url: string;
   /** Holds all traffic but keeps connections open, like a suspended process (SIGSTOP) or an unplugged cable. */
-  freeze(on: boolean): void;
+  freeze(enabled: boolean): void;
   /** Silently drops the traffic of existing connections, like a NAT or load balancer. New connections work. */
   forget(): void;
   /** Closes existing connections and refuses new ones. */
-  refuse(on: boolean): Promise<void>;
+  refuse(enabled: boolean): Promise<void>;
   /** Closes all connections immediately. */
   cut(): void;
   /** Cuts a connection mid-chunk once `bytes` more bytes have passed in the given direction. */
-  cutWithin(way: Way, bytes: number): void;
+  cutWithin(direction: Direction, bytes: number): void;
   /** Limits the bandwidth per connection and direction. `undefined` removes the limit. */
   slow(bytesPerSecond: number | undefined): void;
   /** Number of open connections. */
@@ -23,39 +23,39 @@ export interface Relay {
 }
 
 /** `"request"`: from the client to the broker. */
-type Way = "request" | "response";
+type Direction = "request" | "response";
 
 interface State {
   frozen: boolean;
   bytesPerSecond: number | undefined;
   /** Number of bytes that may still pass in each direction before a connection is cut. */
-  readonly left: Map<Way, number>;
+  readonly remainingBytes: Map<Direction, number>;
 }
 
 export async function startRelay(broker: string): Promise<Relay> {
   const { protocol, hostname, port: brokerPort } = new URL(broker);
-  const state: State = { frozen: false, bytesPerSecond: undefined, left: new Map() };
+  const state: State = { frozen: false, bytesPerSecond: undefined, remainingBytes: new Map() };
   const pipes = new Set<Pipe>();
-  let server = await listenAnywhere(listen);
+  let server = await listenOnFreePort(listen);
   const { port } = server.address() as AddressInfo;
 
-  function listen(on: number): Promise<Server> {
+  function listen(listenPort: number): Promise<Server> {
     const listening = createServer((client) => {
       const upstream = connect(Number(brokerPort), hostname);
       const both = [new Pipe("request", client, upstream, state), new Pipe("response", upstream, client, state)];
       for (const pipe of both) {
         pipes.add(pipe);
         pipe.onEnd = () => {
-          for (const one of both) {
-            pipes.delete(one);
-            one.end();
+          for (const pipe of both) {
+            pipes.delete(pipe);
+            pipe.end();
           }
         };
       }
     });
     return new Promise((resolve, reject) => {
       listening.once("error", reject);
-      listening.listen(on, "127.0.0.1", () => resolve(listening));
+      listening.listen(listenPort, "127.0.0.1", () => resolve(listening));
     });
   }
 
@@ -73,10 +73,10 @@ export async function startRelay(broker: string): Promise<Relay> {
 
   return {
     url: `${protocol}//127.0.0.1:${port}`,
-    freeze(on) {
-      state.frozen = on;
+    freeze(enabled) {
+      state.frozen = enabled;
       for (const pipe of pipes) {
-        pipe.go();
+        pipe.flush();
       }
     },
     forget() {
@@ -84,15 +84,15 @@ export async function startRelay(broker: string): Promise<Relay> {
         pipe.forget();
       }
     },
-    async refuse(on) {
-      if (on) {
+    async refuse(enabled) {
+      if (enabled) {
         await stop();
       } else {
-        server = await listenAgain(() => listen(port));
+        server = await listenWithRetry(() => listen(port));
       }
     },
     cut,
-    cutWithin: (way, bytes) => void state.left.set(way, bytes),
+    cutWithin: (direction, bytes) => void state.remainingBytes.set(direction, bytes),
     slow(bytesPerSecond) {
       state.bytesPerSecond = bytesPerSecond;
     },
@@ -104,19 +104,19 @@ export async function startRelay(broker: string): Promise<Relay> {
 /** One direction of a connection. Forwards chunks manually, because `pipe()` cannot stop in the middle of a chunk. */
 class Pipe {
   onEnd = (): void => {};
-  readonly #way: Way;
+  readonly #direction: Direction;
   readonly #from: Socket;
   readonly #to: Socket;
   readonly #state: State;
   readonly #waiting: Buffer[] = [];
   #busy: ReturnType<typeof setTimeout> | undefined = undefined;
   /** Whether the source has closed. The close is propagated after all buffered data. */
-  #over = false;
+  #isEnded = false;
   #ended = false;
-  #forgotten = false;
+  #isBlackholed = false;
 
-  constructor(way: Way, from: Socket, to: Socket, state: State) {
-    this.#way = way;
+  constructor(direction: Direction, from: Socket, to: Socket, state: State) {
+    this.#direction = direction;
     this.#from = from;
     this.#to = to;
     this.#state = state;
@@ -125,23 +125,23 @@ class Pipe {
     // HTTP/2 does not use half-closed TCP connections.
     for (const event of ["end", "close"]) {
       from.on(event, () => {
-        this.#over = true;
-        this.go();
+        this.#isEnded = true;
+        this.flush();
       });
     }
-    to.on("drain", () => this.go());
+    to.on("drain", () => this.flush());
     from.on("data", (chunk: Buffer) => {
       this.#waiting.push(chunk);
-      this.go();
+      this.flush();
     });
   }
 
   forget(): void {
-    this.#forgotten = true;
+    this.#isBlackholed = true;
   }
 
-  go(): void {
-    if (this.#forgotten) {
+  flush(): void {
+    if (this.#isBlackholed) {
       this.#waiting.length = 0;
     }
     while (!this.#ended && !this.#state.frozen && !this.#busy && !this.#to.writableNeedDrain) {
@@ -149,9 +149,9 @@ class Pipe {
       if (!chunk) {
         break;
       }
-      this.#pass(chunk);
+      this.#forward(chunk);
     }
-    if (this.#over && !this.#state.frozen && this.#waiting.length === 0) {
+    if (this.#isEnded && !this.#state.frozen && this.#waiting.length === 0) {
       this.onEnd();
     } else if (!this.#ended) {
       // Stop reading while data is held, so that the sender sees backpressure.
@@ -160,25 +160,25 @@ class Pipe {
     }
   }
 
-  #pass(chunk: Buffer): void {
-    const { left, bytesPerSecond } = this.#state;
-    const allowed = left.get(this.#way);
+  #forward(chunk: Buffer): void {
+    const { remainingBytes, bytesPerSecond } = this.#state;
+    const allowed = remainingBytes.get(this.#direction);
     if (allowed !== undefined && chunk.length > allowed) {
-      left.delete(this.#way);
+      remainingBytes.delete(this.#direction);
       this.#to.write(chunk.subarray(0, allowed), () => this.onEnd());
       this.#waiting.length = 0;
       this.#busy = setTimeout(() => this.onEnd(), 1_000);
       return;
     }
     if (allowed !== undefined) {
-      left.set(this.#way, allowed - chunk.length);
+      remainingBytes.set(this.#direction, allowed - chunk.length);
     }
     this.#to.write(chunk);
     if (bytesPerSecond !== undefined) {
       this.#busy = setTimeout(
         () => {
           this.#busy = undefined;
-          this.go();
+          this.flush();
         },
         (chunk.length / bytesPerSecond) * 1_000,
       );

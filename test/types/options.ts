@@ -17,17 +17,17 @@ export function reads(options: ConnectOptions): Danube {
   const ca: string | Uint8Array | (string | Uint8Array)[] | undefined = options.tls?.ca;
   const { cert, key }: TlsOptions = options.tls ?? {};
   dial(options.tls);
-  const either: ConnectOptions | string = Math.random() < 0.5 ? options : "http://localhost:6650";
-  connect(either);
+  const optionsOrUrl: ConnectOptions | string = Math.random() < 0.5 ? options : "http://localhost:6650";
+  connect(optionsOrUrl);
   return connect({ ...options, transport: (url, { tls }) => transport(url, { tls: { ca, cert, key, ...tls } }) });
 }
 
 export function functions(brokers: string): void {
   connect({ brokers, tls: { ca: () => read("ca.pem"), serverName: "broker" } });
   connect({ brokers, tls: async () => ({ ca: await read("ca.pem") }) });
-  const kept: ConnectOptions<TlsSource> = { brokers, tls: { ca: () => read("ca.pem") } };
-  connect(kept);
+  const typedOptions: ConnectOptions<TlsSource> = { brokers, tls: { ca: () => read("ca.pem") } };
+  connect(typedOptions);
   // @ts-expect-error: code that reads ConnectOptions does not expect a function
-  const values: ConnectOptions = kept;
+  const values: ConnectOptions = typedOptions;
   connect(values);
 }

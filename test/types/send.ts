@@ -17,7 +17,7 @@ import { protobuf } from "@danube-messaging/client/protobuf";
 import { type StreamMessage, StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
 
 type Equal<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
-const same = <A, B>(_: Equal<A, B>): void => {};
+const assertSameType = <A, B>(_: Equal<A, B>): void => {};
 
 interface Order {
   id: string;
@@ -27,28 +27,28 @@ interface Order {
 export async function types(danube: Danube): Promise<void> {
   const topic = "/default/types";
 
-  const plain = await danube.createProducer({ topic });
-  same<typeof plain, Producer<Uint8Array | string | BinaryData>>(true);
-  plain satisfies Producer<Uint8Array | string>;
-  await plain.send(new ArrayBuffer(1));
+  const plainProducer = await danube.createProducer({ topic });
+  assertSameType<typeof plainProducer, Producer<Uint8Array | string | BinaryData>>(true);
+  plainProducer satisfies Producer<Uint8Array | string>;
+  await plainProducer.send(new ArrayBuffer(1));
   // @ts-expect-error: a Blob has to be awaited
-  await plain.send(new Blob());
-  same<Awaited<ReturnType<typeof plain.send>>, MessageId>(true);
-  await plain.send("text");
-  await plain.send(new Uint8Array());
+  await plainProducer.send(new Blob());
+  assertSameType<Awaited<ReturnType<typeof plainProducer.send>>, MessageId>(true);
+  await plainProducer.send("text");
+  await plainProducer.send(new Uint8Array());
   // @ts-expect-error: a number is not a payload
-  await plain.send(5);
+  await plainProducer.send(5);
   // @ts-expect-error: an object requires a schema
-  await plain.send({ id: "1" });
+  await plainProducer.send({ id: "1" });
 
   // @ts-expect-error: encoding an Order requires a schema
   await danube.createProducer<Order>({ topic });
   // @ts-expect-error: a producer without a schema accepts only bytes and strings
-  const wrong: Producer<Order> = plain;
+  const invalid: Producer<Order> = plainProducer;
   // @ts-expect-error: text() does not accept numbers
   const schemaOfMore: Schema<string | number> = text("subject");
   await danube.createProducer<string | number>({ topic, schema: schemaOfMore });
-  await wrong.close();
+  await invalid.close();
 
   const raw = await danube.createProducer({ topic, schema: bytes("subject") });
   await raw.send(new Uint8Array());
@@ -60,11 +60,11 @@ export async function types(danube: Danube): Promise<void> {
   // @ts-expect-error: text() requires a string
   await sendText(new Uint8Array());
 
-  const whole = await danube.createProducer({ topic, schema: int64("subject") });
-  await whole.send(1n);
-  await whole.send(1);
+  const int64Producer = await danube.createProducer({ topic, schema: int64("subject") });
+  await int64Producer.send(1n);
+  await int64Producer.send(1);
   // @ts-expect-error: int64() does not accept a string
-  await whole.send("1");
+  await int64Producer.send("1");
 
   const real = await danube.createProducer({ topic, schema: double("subject") });
   await real.send(0.5);
@@ -72,7 +72,7 @@ export async function types(danube: Danube): Promise<void> {
   await real.send(1n);
 
   const orders = await danube.createProducer({ topic, schema: json<Order>("orders", { schema: { type: "object" } }) });
-  same<typeof orders, Producer<Order>>(true);
+  assertSameType<typeof orders, Producer<Order>>(true);
   await orders.send({ id: "1", total: 2 });
   // @ts-expect-error: the total is missing
   await orders.send({ id: "1" });
@@ -94,17 +94,17 @@ export async function types(danube: Danube): Promise<void> {
   // @ts-expect-error: producerName must be a string
   await messages.send({ producerName: 1 });
   const schema = protobuf("messages", StreamMessageSchema);
-  same<ReturnType<NonNullable<typeof schema.decode>>, StreamMessage>(true);
+  assertSameType<ReturnType<NonNullable<typeof schema.decode>>, StreamMessage>(true);
 
   const rows: Schema<string[]> = { subject: "rows", encode: (row) => new TextEncoder().encode(row.join(",")) };
-  const own = await danube.createProducer({ topic, schema: rows });
-  await own.send(["a", "b"]);
+  const customProducer = await danube.createProducer({ topic, schema: rows });
+  await customProducer.send(["a", "b"]);
   // @ts-expect-error: the row must contain strings
-  await own.send([1]);
+  await customProducer.send([1]);
 
   const lines = orders.writable({ key: (order) => order.id });
-  same<typeof lines, WritableStream<Order>>(true);
-  new ReadableStream<string>().pipeTo(plain.writable<string>({ key: (line) => line.slice(0, 1) }));
+  assertSameType<typeof lines, WritableStream<Order>>(true);
+  new ReadableStream<string>().pipeTo(plainProducer.writable<string>({ key: (line) => line.slice(0, 1) }));
 
   // @ts-expect-error: a misspelt option
   await danube.createProducer({ topic, partition: 3 });

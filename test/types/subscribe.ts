@@ -18,7 +18,7 @@ import { z } from "zod";
 import { type StreamMessage, StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
 
 type Equal<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
-const same = <A, B>(_: Equal<A, B>): void => {};
+const assertSameType = <A, B>(_: Equal<A, B>): void => {};
 
 interface Order {
   id: string;
@@ -34,51 +34,51 @@ export async function webApis(danube: Danube): Promise<void> {
 export async function payloads(danube: Danube): Promise<void> {
   const names = { topic: "/default/types", subscription: "s" };
 
-  const plain = await danube.subscribe(names);
-  same<typeof plain, Subscription<Uint8Array>>(true);
+  const plainSubscription = await danube.subscribe(names);
+  assertSameType<typeof plainSubscription, Subscription<Uint8Array>>(true);
 
   const orders = await danube.subscribe({ ...names, schema: json<Order>("orders") });
-  same<typeof orders, Subscription<Order>>(true);
+  assertSameType<typeof orders, Subscription<Order>>(true);
   for await (const message of orders) {
-    same<typeof message, Message<Order>>(true);
-    same<typeof message.payload, Order>(true);
-    same<ReturnType<typeof message.text>, string>(true);
-    same<ReturnType<typeof message.json>, unknown>(true);
+    assertSameType<typeof message, Message<Order>>(true);
+    assertSameType<typeof message.payload, Order>(true);
+    assertSameType<ReturnType<typeof message.text>, string>(true);
+    assertSameType<ReturnType<typeof message.json>, unknown>(true);
     message.json<Order>().total.toFixed();
     // @ts-expect-error: messages are read-only
     message.payload = { id: "1", total: 1 };
   }
   const withDefault = z.object({ total: z.number().default(0) });
   const sent = await danube.subscribe({ ...names, schema: json("orders", { schema: withDefault, validate: false }) });
-  same<typeof sent, Subscription<{ total?: number | undefined }>>(true);
+  assertSameType<typeof sent, Subscription<{ total?: number | undefined }>>(true);
   const validated = await danube.subscribe({
     ...names,
     schema: json("orders", { schema: withDefault }),
   });
-  same<typeof validated, Subscription<{ total: number }>>(true);
+  assertSameType<typeof validated, Subscription<{ total: number }>>(true);
   for await (const batch of orders.batches({ limit: 10 })) {
-    same<typeof batch, Message<Order>[]>(true);
+    assertSameType<typeof batch, Message<Order>[]>(true);
   }
 
-  same<typeof of.text, Subscription<string>>(true);
-  same<typeof of.int64, Subscription<bigint>>(true);
-  same<typeof of.double, Subscription<number>>(true);
-  same<typeof of.avro, Subscription<Order>>(true);
-  same<typeof of.protobuf, Subscription<StreamMessage>>(true);
-  same<typeof of.own, Subscription<number>>(true);
-  const of = {
+  assertSameType<typeof subscriptions.text, Subscription<string>>(true);
+  assertSameType<typeof subscriptions.int64, Subscription<bigint>>(true);
+  assertSameType<typeof subscriptions.double, Subscription<number>>(true);
+  assertSameType<typeof subscriptions.avro, Subscription<Order>>(true);
+  assertSameType<typeof subscriptions.protobuf, Subscription<StreamMessage>>(true);
+  assertSameType<typeof subscriptions.own, Subscription<number>>(true);
+  const subscriptions = {
     bytes: await danube.subscribe({ ...names, schema: bytes() }),
     text: await danube.subscribe({ ...names, schema: text("t") }),
     int64: await danube.subscribe({ ...names, schema: int64("i") }),
     double: await danube.subscribe({ ...names, schema: double("d") }),
     avro: await danube.subscribe({ ...names, schema: avro<Order>("a", { schema: "{}", encoding: "datum" }) }),
     protobuf: await danube.subscribe({ ...names, schema: protobuf("p", StreamMessageSchema) }),
-    own: await danube.subscribe({ ...names, schema: { decode: (given: Uint8Array) => given.length } }),
+    own: await danube.subscribe({ ...names, schema: { decode: (input: Uint8Array) => input.length } }),
   };
 }
 
 export async function handlers(orders: Subscription<Order>, handle: Handler<Order>): Promise<void> {
-  same<Awaited<ReturnType<typeof orders.run>>, RunResult>(true);
+  assertSameType<Awaited<ReturnType<typeof orders.run>>, RunResult>(true);
   await orders.run(handle, { concurrency: 8, order: "key", retries: (_error, attempt) => attempt < 3 && 100 });
   // A handler may return any value.
   await orders.run(({ payload }) => payload.total, { limit: 1 });
@@ -88,20 +88,28 @@ export async function handlers(orders: Subscription<Order>, handle: Handler<Orde
 }
 
 export function options(danube: Danube): void {
-  const kept: SubscribeOptions<Order> = { topic: "/default/t", subscription: "s", schema: json<Order>("orders") };
-  void danube.subscribe({ ...kept, partitions: { share: 0, of: 3 }, create: { dispatch: "reliable", partitions: 3 } });
-  void danube.subscribe({ ...kept, partitions: [0, 2], type: "exclusive", ack: "manual" });
-  void danube.subscribe({ ...kept, deadLetter: "/default/dead" });
+  const typedOptions: SubscribeOptions<Order> = {
+    topic: "/default/t",
+    subscription: "s",
+    schema: json<Order>("orders"),
+  };
   void danube.subscribe({
-    ...kept,
+    ...typedOptions,
+    partitions: { share: 0, of: 3 },
+    create: { dispatch: "reliable", partitions: 3 },
+  });
+  void danube.subscribe({ ...typedOptions, partitions: [0, 2], type: "exclusive", ack: "manual" });
+  void danube.subscribe({ ...typedOptions, deadLetter: "/default/dead" });
+  void danube.subscribe({
+    ...typedOptions,
     deadLetter: ({ payload, deadLetter }) => payload.total + (deadLetter?.attempts ?? 0),
   });
-  void danube.subscribe({ ...kept, type: "key-shared", keys: ["eu-*"] });
-  void danube.subscribe({ ...kept, type: "failover" });
+  void danube.subscribe({ ...typedOptions, type: "key-shared", keys: ["eu-*"] });
+  void danube.subscribe({ ...typedOptions, type: "failover" });
   // @ts-expect-error: keys must be an array
-  void danube.subscribe({ ...kept, type: "key-shared", keys: "eu-*" });
+  void danube.subscribe({ ...typedOptions, type: "key-shared", keys: "eu-*" });
   // @ts-expect-error: subscription is required
   void danube.subscribe({ topic: "/default/t" });
   // @ts-expect-error: unknown subscription type
-  void danube.subscribe({ ...kept, type: "single" });
+  void danube.subscribe({ ...typedOptions, type: "single" });
 }

@@ -4,8 +4,8 @@ import { startBroker } from "../../src/entries/testing.ts";
 
 test.each([[undefined], [[undefined]], [{ brokers: undefined }], [{ brokers: [undefined] }], ["undefined"]])(
   "connect(%j) suggests checking for an unset environment variable",
-  (given) => {
-    expect(() => connect(given as never)).toThrow("environment variable");
+  (input) => {
+    expect(() => connect(input as never)).toThrow("environment variable");
   },
 );
 

@@ -68,38 +68,38 @@ describe("DanubeError", () => {
   });
 
   test("includes the message and a summary of the cause in its JSON form", () => {
-    const inJson = (error: DanubeError) => JSON.parse(JSON.stringify(error));
-    const told = { name: "DanubeError", code: "TIMEOUT", message: "x", retryable: true };
-    expect(inJson(new DanubeError("TIMEOUT", "x"))).toEqual(told);
+    const jsonRoundTrip = (error: DanubeError) => JSON.parse(JSON.stringify(error));
+    const expected = { name: "DanubeError", code: "TIMEOUT", message: "x", retryable: true };
+    expect(jsonRoundTrip(new DanubeError("TIMEOUT", "x"))).toEqual(expected);
     const cause = new DanubeError("UNAVAILABLE", "below", { cause: new Error("further below") });
-    expect(inJson(new DanubeError("TIMEOUT", "x", { cause, outcome: "unknown" }))).toEqual({
-      ...told,
+    expect(jsonRoundTrip(new DanubeError("TIMEOUT", "x", { cause, outcome: "unknown" }))).toEqual({
+      ...expected,
       outcome: "unknown",
       cause: { name: "DanubeError", code: "UNAVAILABLE", message: "below" },
     });
     const lost = new CallFailure("lost", "the connection was lost");
-    expect(inJson(new DanubeError("TIMEOUT", "x", { cause: lost })).cause).toEqual({
+    expect(jsonRoundTrip(new DanubeError("TIMEOUT", "x", { cause: lost })).cause).toEqual({
       name: "CallFailure",
       message: "the connection was lost",
     });
     class Special extends DanubeError {
       readonly extra: number = 1;
     }
-    expect(inJson(new Special("TIMEOUT", "x"))).toEqual({ ...told, extra: 1 });
+    expect(jsonRoundTrip(new Special("TIMEOUT", "x"))).toEqual({ ...expected, extra: 1 });
   });
 
   test("omits third-party error messages from its JSON form", () => {
-    const told = (cause: unknown) => {
+    const serializeCause = (cause: unknown) => {
       const text = JSON.stringify(new DanubeError("UNAUTHENTICATED", "the token function failed", { cause }));
       expect(text).not.toContain("hunter2");
       return JSON.parse(text).cause;
     };
-    const words = "client_secret=hunter2";
-    expect(told(new TypeError(words, { cause: new Error(words) }))).toEqual({ name: "TypeError" });
-    const refused = Object.assign(new Error(words), { code: "ECONNREFUSED", config: { data: words } });
-    expect(told(refused)).toEqual({ name: "Error", code: "ECONNREFUSED" });
-    for (const odd of [words, { message: words }, null, 1n, Symbol(words), Object.create(null), () => words]) {
-      expect(told(odd)).toEqual(expect.any(Object));
+    const secret = "client_secret=hunter2";
+    expect(serializeCause(new TypeError(secret, { cause: new Error(secret) }))).toEqual({ name: "TypeError" });
+    const connectionRefused = Object.assign(new Error(secret), { code: "ECONNREFUSED", config: { data: secret } });
+    expect(serializeCause(connectionRefused)).toEqual({ name: "Error", code: "ECONNREFUSED" });
+    for (const value of [secret, { message: secret }, null, 1n, Symbol(secret), Object.create(null), () => secret]) {
+      expect(serializeCause(value)).toEqual(expect.any(Object));
     }
   });
 });
@@ -108,11 +108,11 @@ describe("two copies of the module", () => {
   test("recognizes errors created by another copy of the module", async () => {
     const copy = await secondCopy();
     expect(copy.DanubeError).not.toBe(DanubeError);
-    const [ours, theirs] = [new DanubeError("CLOSED", "x"), new copy.DanubeError("CLOSED", "x")];
-    expect(theirs instanceof DanubeError).toBe(true);
-    expect(ours instanceof copy.DanubeError).toBe(true);
-    expect(isDanubeError(theirs)).toBe(true);
-    expect(copy.isDanubeError(ours)).toBe(true);
+    const [localError, foreignError] = [new DanubeError("CLOSED", "x"), new copy.DanubeError("CLOSED", "x")];
+    expect(foreignError instanceof DanubeError).toBe(true);
+    expect(localError instanceof copy.DanubeError).toBe(true);
+    expect(isDanubeError(foreignError)).toBe(true);
+    expect(copy.isDanubeError(localError)).toBe(true);
   });
 
   test("instanceof with a subclass matches only instances of that subclass", async () => {

@@ -87,25 +87,25 @@ describe("incidents", () => {
 
 describe("with a listener", () => {
   test("delivers events to the listener instead of the console", () => {
-    const heard: DanubeEvent[] = [];
-    const log = createEventLog((event) => heard.push(event));
+    const received: DanubeEvent[] = [];
+    const log = createEventLog((event) => received.push(event));
     const events = [connected(1), warning("one"), connected(1), warning("one"), connected(2)];
     events.forEach(log.emit);
-    expect(heard).toEqual([connected(1), warning("one"), connected(1), connected(2)]);
-    expect(log.recent()).toEqual(heard);
+    expect(received).toEqual([connected(1), warning("one"), connected(1), connected(2)]);
+    expect(log.recent()).toEqual(received);
     expect(warn).not.toHaveBeenCalled();
   });
 
   test("logs listener exceptions and keeps delivering events", () => {
-    const heard: DanubeEvent[] = [];
+    const received: DanubeEvent[] = [];
     const failure = new Error("in the listener");
     const log = createEventLog((event) => {
-      heard.push(event);
+      received.push(event);
       throw failure;
     });
     expect(() => log.emit(connected(1))).not.toThrow();
     log.emit(connected(2));
-    expect(heard).toHaveLength(2);
+    expect(received).toHaveLength(2);
     expect(error.mock.calls.map(([, reason]) => reason)).toEqual([failure, failure]);
     expect(log.recent()).toHaveLength(2);
   });

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { avro } from "../../src/entries/avro.ts";
 import { json, type Message, type PayloadDecoder } from "../../src/entries/main.ts";
 import { run } from "./support/command.ts";
-import { world } from "./support/fixture.ts";
+import { createFixture } from "./support/fixture.ts";
 import { folderWith } from "./support/folder.ts";
 
 const topic = "/default/t";
@@ -20,7 +20,7 @@ describe("the library", () => {
   const readPayload: Handler = ({ payload }) => payload;
 
   async function statusAfter(payload: string, schema: PayloadDecoder<unknown> | undefined, handler: Handler) {
-    const { broker, danube } = await world();
+    const { broker, danube } = await createFixture();
     await broker.createTopic(topic);
     const subscription = await danube.subscribe({ topic, subscription: "s", schema });
     await broker.publish(topic, payload);
@@ -88,7 +88,7 @@ describe("the CLI", () => {
     ["enum E { A = 0; } E id = 1", `{"id":"${secret}"}`],
     ["repeated int32 id = 1", `{"id":"${secret}"}`],
   ])("omits the invalid value from the error for the Protobuf field %s", async (field, line) => {
-    const { broker } = await world();
+    const { broker } = await createFixture();
     const folder = folderWith({ "m.proto": `syntax = "proto3"; message M { ${field}; }` });
     const args = ["produce", topic, "-b", broker.adminUrl, "--schema", "protobuf:s", "--schema-file", "m.proto"];
     const { code, stderr } = await run(args, line, {}, folder);
@@ -97,7 +97,7 @@ describe("the CLI", () => {
   });
 
   test("prints no control characters from names or payloads", async () => {
-    const { broker, danube } = await world();
+    const { broker, danube } = await createFixture();
     const subscription = `${red}a\u009b\u202eb`;
     await broker.createTopic(topic);
     await (await danube.subscribe({ topic, subscription, type: "shared" })).close();

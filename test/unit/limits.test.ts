@@ -4,14 +4,14 @@ import { createStallMonitor } from "../../src/cluster/health/stall-monitor.ts";
 import { HandledIds } from "../../src/consumer/deduplication/handled-ids.ts";
 import type { Delivery } from "../../src/consumer/delivery.ts";
 import type { Message } from "../../src/entries/main.ts";
-import { createKnownProducers } from "../../src/producer/cache/memory-cache.ts";
-import { createGrowthWatches } from "../../src/producer/diagnostics/growth-watcher.ts";
+import { createProducerMemoryCache } from "../../src/producer/cache/memory-cache.ts";
+import { createGrowthWatchers } from "../../src/producer/diagnostics/growth-watcher.ts";
 import { SendStalls } from "../../src/producer/diagnostics/send-stalls.ts";
 import type { ResolvedProducerOptions } from "../../src/producer/options.ts";
 import { createSharedRoutes } from "../../src/producer/routing.ts";
 import { epochOf } from "../../src/protocol/subscription-epochs.ts";
-import { numbered } from "../contract/consumers/collect.ts";
-import { texts, warningsOf, world } from "./support/fixture.ts";
+import { numberedTexts } from "../contract/consumers/collect.ts";
+import { createFixture, texts, warningsOf } from "./support/fixture.ts";
 
 // Exceeds each internal limit slightly. An eviction may cost time or a duplicate, but never a message or its order.
 // docs/contributing/architecture.md lists the limits, including those that are tested elsewhere.
@@ -21,7 +21,7 @@ const billing = { topic, subscription: "billing", create: { dispatch: "reliable"
 const range = (length: number) => Array.from({ length }, (_, i) => i);
 
 test("delivers concurrent replies to 101 reply topics", async () => {
-  const { danube, broker } = await world({ maxUnackedMessages: 300 });
+  const { danube, broker } = await createFixture({ maxUnackedMessages: 300 });
   const orders = await danube.subscribe(billing);
   const replyTopics = range(101).map((i) => `/default/to-${i}-replies`);
   await Promise.all(replyTopics.map((name) => broker.createTopic(name)));
@@ -34,17 +34,17 @@ test("delivers concurrent replies to 101 reply topics", async () => {
 });
 
 test("resolves 201 concurrent requests", async () => {
-  const { danube } = await world();
+  const { danube } = await createFixture();
   void (await danube.subscribe(billing)).run(({ reply, text }) => reply(text()));
   const { request } = await danube.createRequester({ topic });
-  const replies = await Promise.all(numbered(201).map((text) => request(text)));
-  expect(replies.map(({ text }) => text())).toEqual(numbered(201));
+  const replies = await Promise.all(numberedTexts(201).map((text) => request(text)));
+  expect(replies.map(({ text }) => text())).toEqual(numberedTexts(201));
 });
 
 test("preserves the order of more than 1,000 queued messages with the same key", async () => {
-  const { danube, broker } = await world({ maxUnackedMessages: 2_000 });
+  const { danube, broker } = await createFixture({ maxUnackedMessages: 2_000 });
   const orders = await danube.subscribe(billing);
-  for (const text of numbered(1_002)) {
+  for (const text of numberedTexts(1_002)) {
     await broker.publish(topic, text, { key: "busy" });
   }
   await broker.publish(topic, "other", { key: "other" });
@@ -55,57 +55,57 @@ test("preserves the order of more than 1,000 queued messages with the same key",
     handled.push(text());
   };
   await orders.run(handler, { concurrency: 2, limit: 1_003 });
-  expect(handled.filter((text) => text !== "other")).toEqual(numbered(1_002));
+  expect(handled.filter((text) => text !== "other")).toEqual(numberedTexts(1_002));
   expect(handled).toContain("other");
 });
 
 test("evicts the oldest in-process checkpoint when there are more than 1,000", async () => {
-  const { danube, broker } = await world({ generation: "0.15", maxUnackedMessages: 2_000 });
+  const { danube, broker } = await createFixture({ generation: "0.15", maxUnackedMessages: 2_000 });
   const options = { ...billing, type: "exclusive", ack: "manual" } as const;
   const first = await danube.subscribe(options);
-  for (const text of numbered(1_001)) {
+  for (const text of numberedTexts(1_001)) {
     await broker.publish(topic, text);
   }
   await first.run(({ text }, { checkpoint }) => checkpoint(text()), { limit: 1_001 });
   await first.close({ timeoutMs: 0 });
-  const again: (string | undefined)[] = [];
+  const redelivered: (string | undefined)[] = [];
   const second = await danube.subscribe({ ...options, ack: "auto" });
-  await second.run(({ checkpoint }) => again.push(checkpoint?.text()), { limit: 1_001 });
-  expect(again).toEqual([undefined, ...numbered(1_000, 1)]);
+  await second.run(({ checkpoint }) => redelivered.push(checkpoint?.text()), { limit: 1_001 });
+  expect(redelivered).toEqual([undefined, ...numberedTexts(1_000, 1)]);
 });
 
 test("loses no messages when redeliveries exceed the client's tracking limit", async () => {
-  const { danube, broker } = await world({ faults: ["cursor-is-stored-late"], maxUnackedMessages: 100 });
+  const { danube, broker } = await createFixture({ faults: ["cursor-is-stored-late"], maxUnackedMessages: 100 });
   const orders = await danube.subscribe({ ...billing, type: "exclusive" });
   await broker.moveTopic(topic, 0);
   // A Subscribe that arrives while the topic has no owner is retried, so the count varies.
   await expect.poll(() => broker.calls("Subscribe") > 1 && orders.status().ready, { timeout: 10_000 }).toBe(true);
   const handled: string[] = [];
   void orders.run(({ text }) => handled.push(text()));
-  for (const text of numbered(2_001)) {
+  for (const text of numberedTexts(2_001)) {
     await broker.publish(topic, text);
   }
   await broker.acknowledged(topic, "billing", 30_000);
   await broker.restart(0);
   await broker.publish(topic, "last");
   await expect.poll(() => handled.at(-1), { timeout: 30_000 }).toBe("last");
-  expect([...new Set(handled)]).toEqual([...numbered(2_001), "last"]);
+  expect([...new Set(handled)]).toEqual([...numberedTexts(2_001), "last"]);
 });
 
 test("acknowledges messages from more than 100 producers", async () => {
-  const { danube, broker } = await world();
+  const { danube, broker } = await createFixture();
   const orders = await danube.subscribe(billing);
-  for (const name of numbered(101)) {
+  for (const name of numberedTexts(101)) {
     await (await danube.createProducer({ topic, name })).send(name);
   }
-  expect(await texts(orders, 101)).toEqual(numbered(101));
+  expect(await texts(orders, 101)).toEqual(numberedTexts(101));
   await broker.acknowledged(topic, "billing");
   expect(warningsOf(danube)).toEqual([]);
 });
 
 test("remembers at least 50,000 and at most 100,000 deduplication IDs", () => {
   const handled = new HandledIds(topic, "limits", "cluster");
-  const deliveries = range(100_001).map((i) => ({ givenId: `row ${i}` }) as Delivery);
+  const deliveries = range(100_001).map((i) => ({ customId: `row ${i}` }) as Delivery);
   const keyOf = (delivery: Delivery) => handled.keyOf(delivery) as string;
   for (const delivery of deliveries) {
     handled.add(delivery, keyOf(delivery));
@@ -117,7 +117,7 @@ test("remembers at least 50,000 and at most 100,000 deduplication IDs", () => {
 test("a Worker request remembers 10,000 deduplication IDs whose Ack is unconfirmed", () => {
   const handled = new HandledIds(topic, "unconfirmed", "cluster", new Map());
   const source = { isReliable: () => true };
-  const deliveries = range(10_001).map((i) => ({ givenId: `row ${i}`, source }) as Delivery);
+  const deliveries = range(10_001).map((i) => ({ customId: `row ${i}`, source }) as Delivery);
   const keyOf = (delivery: Delivery) => handled.keyOf(delivery) as string;
   for (const delivery of deliveries) {
     handled.add(delivery, keyOf(delivery));
@@ -132,13 +132,13 @@ test("assigns a new epoch to a subscription that was evicted from the epoch cach
 });
 
 test("evicts the oldest cached producer when there are more than 1,000", () => {
-  const known = createKnownProducers();
+  const knownProducers = createProducerMemoryCache();
   const schema = {};
   const optionsOf = (i: number) => ({ topic: `/default/t${i}`, schema }) as ResolvedProducerOptions;
   for (const i of range(1_001)) {
-    known.add(optionsOf(i), { partitions: 0, producers: [] });
+    knownProducers.add(optionsOf(i), { partitions: 0, producers: [] });
   }
-  expect([0, 1, 1_000].map((i) => known.find(optionsOf(i)) !== undefined)).toEqual([false, true, true]);
+  expect([0, 1, 1_000].map((i) => knownProducers.find(optionsOf(i)) !== undefined)).toEqual([false, true, true]);
 });
 
 test("restarts an evicted rotation at partition 0, and routes a key to the same partition", () => {
@@ -152,14 +152,14 @@ test("restarts an evicted rotation at partition 0, and routes a key to the same 
 });
 
 test("evicts the oldest growth check of cached producers when there are more than 1,000", () => {
-  const watchGrowth = createGrowthWatches();
-  const watchOf = (i: number) =>
+  const watchGrowth = createGrowthWatchers();
+  const createWatcher = (i: number) =>
     watchGrowth(
       { topic: `/default/t${i}`, partitions: 2, purpose: undefined },
       { partitions: 2, all: [], isCached: true },
     );
-  const watches = range(1_001).map(watchOf);
-  expect([1, 0].map((i) => watchOf(i) === watches[i])).toEqual([true, false]);
+  const watchers = range(1_001).map(createWatcher);
+  expect([1, 0].map((i) => createWatcher(i) === watchers[i])).toEqual([true, false]);
 });
 
 test("evicts the oldest send stall when there are more than 10,000, and does not warn about each one", () => {

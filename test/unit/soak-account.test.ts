@@ -8,7 +8,7 @@ import { acceptedBy } from "../soak/violations.ts";
 
 const topic = "/default/orders";
 
-function account(triggers: BugTrigger[] = []) {
+function setUp(triggers: BugTrigger[] = []) {
   const bugs = new BugWindows(triggers);
   const ledger = new HandledLedger("partition", () => 0, false, bugs);
   const handle = (offset: number) =>
@@ -22,33 +22,33 @@ function account(triggers: BugTrigger[] = []) {
 }
 
 test("reports a stalled subscription even while a known broker bug is active", async () => {
-  const { bugs, ledger } = account([{ bug: "stopped-broker-skips-messages", topic, at: Date.now() }]);
+  const { bugs, ledger } = setUp([{ bug: "stopped-broker-skips-messages", topic, at: Date.now() }]);
   const accepted = Array.from({ length: 1_000 }, (_, i) => ({ text: String(i), topic, sentAt: 0, at: Date.now() }));
-  const truth = acceptedBy({ topics: [topic], accepted: () => accepted, nudge() {} }, ledger, bugs);
-  expect(await truth.settled(300, () => false)).toEqual([expect.stringContaining("did not resume")]);
+  const oracle = acceptedBy({ topics: [topic], accepted: () => accepted, nudge() {} }, ledger, bugs);
+  expect(await oracle.settled(300, () => false)).toEqual([expect.stringContaining("did not resume")]);
 });
 
 test("attributes message loss to a known broker bug only within the bug's topic and time window", () => {
   const at = Date.now();
-  const { bugs, ledger } = account([{ bug: "resumed-subscription-stops", topic, at }]);
+  const { bugs, ledger } = setUp([{ bug: "resumed-subscription-stops", topic, at }]);
   bugs.resumed();
-  const { excused, wrong } = ledger.accountOf([
+  const { excused, violations } = ledger.reportFor([
     { text: "before", topic, sentAt: 0, at: at - 11_000 },
     { text: "inside", topic, sentAt: 0, at },
     { text: "elsewhere", topic: "/default/other", sentAt: 0, at },
     { text: "after", topic, sentAt: 0, at: at + 60_000 },
   ]);
   expect(excused).toEqual({ "resumed-subscription-stops": 1 });
-  expect(wrong.map((text) => text.split(" ")[0])).toEqual(["#before", "#elsewhere", "#after"]);
+  expect(violations.map((text) => text.split(" ")[0])).toEqual(["#before", "#elsewhere", "#after"]);
 });
 
 test("reports out-of-order messages only while no known broker bug is active", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const { bugs, ledger, handle } = account([{ bug: "resumed-subscription-stops", topic, at: Date.now() }]);
+  const { bugs, ledger, handle } = setUp([{ bug: "resumed-subscription-stops", topic, at: Date.now() }]);
   [2, 1].forEach(handle);
   bugs.resumed();
   vi.advanceTimersByTime(1);
   [4, 3].forEach(handle);
-  expect(ledger.accountOf([]).wrong).toEqual([expect.stringMatching(/^#3 .* behind offset 4/)]);
+  expect(ledger.reportFor([]).violations).toEqual([expect.stringMatching(/^#3 .* behind offset 4/)]);
 });

@@ -17,7 +17,7 @@ import { createTestContext, createTestMessage, openReader, startBroker } from ".
 import * as web from "../../src/entries/web.ts";
 import * as webFull from "../../src/entries/web-full.ts";
 import { nodeTransports } from "../../src/transport/tables/node.ts";
-import { world } from "./support/fixture.ts";
+import { createFixture } from "./support/fixture.ts";
 
 vi.mock("cloudflare:sockets", () => ({ connect: undefined }));
 
@@ -39,7 +39,7 @@ const clients = {
 };
 
 async function setUp(kind: keyof typeof clients) {
-  const { broker, admin } = await world();
+  const { broker, admin } = await createFixture();
   const brokers = broker.urls;
   const danube = clients[kind](brokers);
   onTestFinished(() => danube.close({ timeoutMs: 0 }));
@@ -243,7 +243,7 @@ function acceptedTypes(report: string): string[] {
   const interfaces = new Set([...report.matchAll(/^(?:export )?interface (\w+)/gm)].map(([, name]) => name));
   const found: string[] = [];
   let owner = "";
-  for (const line of report.split("\n").filter((one) => !/^\s*(\/\/|\/?\*)/.test(one))) {
+  for (const line of report.split("\n").filter((line) => !/^\s*(\/\/|\/?\*)/.test(line))) {
     owner = /^(?:export )?(?:interface|class|type|function) (\w+)/.exec(line)?.[1] ?? owner;
     const member = /^ {4}(?:readonly )?(\w+)/.exec(line)?.[1];
     // The OpenTelemetry report describes the API that the client calls.

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { must } from "../../scripts/run.ts";
+import { runOrThrow } from "../../scripts/run.ts";
 import { executableOf, type Runtime } from "../../scripts/runtimes.ts";
 
 const cache = resolve("node_modules/.cache/runtimes");
@@ -13,7 +13,7 @@ export async function installRuntime(runtime: Runtime, version: string): Promise
     const draft = mkdtempSync(`${project}-`);
     const manifest = { private: true, dependencies: { [runtime]: version }, allowScripts: { [runtime]: true } };
     writeFileSync(join(draft, "package.json"), JSON.stringify(manifest));
-    await must("npm", ["install", "--prefer-offline"], { cwd: draft });
+    await runOrThrow("npm", ["install", "--prefer-offline"], { cwd: draft });
     // Another test file may have installed the same version meanwhile.
     if (existsSync(project)) {
       rmSync(draft, { recursive: true });

@@ -1,7 +1,7 @@
 import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pack } from "../../scripts/pack.ts";
-import { must } from "../../scripts/run.ts";
+import { runOrThrow } from "../../scripts/run.ts";
 
 /** The optional packages that the programs import. */
 const packages = ["zod", "avsc", "@cfworker/json-schema"];
@@ -17,7 +17,7 @@ export async function createNpmProject(folder: string): Promise<string> {
   cpSync("test/released", join(project, "released"), { recursive: true });
   writeFileSync(join(project, "package.json"), JSON.stringify({ private: true, type: "module" }));
   const versions = packages.map((name) => `${name}@${devDependencies[name]}`);
-  await must("npm", ["install", "--prefer-offline", await pack(folder), ...versions], { cwd: project });
+  await runOrThrow("npm", ["install", "--prefer-offline", await pack(folder), ...versions], { cwd: project });
 
   const compilerOptions = {
     strict: true,
@@ -30,7 +30,7 @@ export async function createNpmProject(folder: string): Promise<string> {
     skipLibCheck: true,
   };
   writeFileSync(join(project, "released/tsconfig.json"), JSON.stringify({ compilerOptions }));
-  await must("tsc", ["-p", join(project, "released")]);
+  await runOrThrow("tsc", ["-p", join(project, "released")]);
   return project;
 }
 

@@ -8,8 +8,8 @@ import { delimiter, dirname, join, posix } from "node:path";
 import process from "node:process";
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
 import { MsgIDSchema } from "../../gen/danube/danube_api_pb.ts";
-import { jsrManifest } from "../../scripts/checks/manifests.ts";
-import { type Finished, run } from "../../scripts/run.ts";
+import { readJsrManifest } from "../../scripts/checks/manifests.ts";
+import { type RunResult, run } from "../../scripts/run.ts";
 import { executableOf, type Runtime } from "../../scripts/runtimes.ts";
 import { avro } from "../../src/entries/avro.ts";
 import { protobuf } from "../../src/entries/protobuf.ts";
@@ -62,17 +62,17 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     }
   });
 
-  function exec(args: string[], cwd = project, timeoutMs = 120_000): Promise<Finished> {
+  function exec(args: string[], cwd = project, timeoutMs = 120_000): Promise<RunResult> {
     return run(executable, args, { cwd, env, timeoutMs });
   }
 
   /** Runs a program with the options of `connect`. The time limit is below that of the client's longest timers. */
-  function start(file: string, options: object = {}, permissions = ["--allow-net"], cwd = project): Promise<Finished> {
+  function start(file: string, options: object = {}, permissions = ["--allow-net"], cwd = project): Promise<RunResult> {
     const flags = runtime === "deno" ? ["run", "--no-prompt", ...permissions] : [];
     return exec([...flags, file, JSON.stringify(options)], cwd, 40_000);
   }
 
-  async function succeeds(running: Promise<Finished>): Promise<string> {
+  async function succeeds(running: Promise<RunResult>): Promise<string> {
     const { code, output } = await running;
     expect(code, output).toBe(0);
     return output;
@@ -146,7 +146,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     const proxy = await connectProxy(() => Number(new URL(String(broker.urls[0])).port));
     const options = { brokers: broker.urls, tls: { ca }, proxy: `http://127.0.0.1:${proxy.port}` };
     await succeeds(start("round-trip.mjs", options).finally(proxy.close));
-    expect(proxy.asked).not.toEqual([]);
+    expect(proxy.requests).not.toEqual([]);
   });
 
   test.concurrent("reconnects a producer and a consumer after a broker restart", async () => {
@@ -220,10 +220,10 @@ describe.each(versions)(`${runtime} %s`, (version) => {
       symlinkSync(executable, join(bin, runtime));
       symlinkSync("/bin/sh", join(bin, "sh"));
       // Under npm, Bun uses these variables to locate Node.
-      const bare = { ...env, PATH: bin, NODE: undefined, npm_node_execpath: undefined };
+      const minimalEnv = { ...env, PATH: bin, NODE: undefined, npm_node_execpath: undefined };
       const commands = readFileSync("README.md", "utf8").match(/^.* quickstart$/gm);
       const command = String(commands?.find((line) => line.startsWith(runtime)));
-      const running = run("sh", ["-c", command], { cwd: createClone(bin), env: bare });
+      const running = run("sh", ["-c", command], { cwd: createClone(bin), env: minimalEnv });
       expect(await succeeds(running)).toContain("every line arrived, once and in order");
     });
   }
@@ -279,7 +279,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   if (runtime === "deno" && (version === versions[0] || version === versions.at(-1))) {
     // Deno type-checks the sources of a linked package, with its own TypeScript and Node types and the user's options.
     test('every entry point and the examples in docs/testing.md pass "deno check"', async () => {
-      const { name, exports } = jsrManifest();
+      const { name, exports } = readJsrManifest();
       const entryPoints = Object.keys(exports).map((path) => posix.join(name, path));
       const examples = writeDocsTests(project).map((file) => `./${file}`);
       const imports = [...entryPoints, ...examples].map((specifier) => `import "${specifier}";`);

@@ -6,15 +6,15 @@ import { startWorker } from "./workerd.ts";
 test("preserves message order for 300 concurrent requests during a broker restart", async () => {
   const [worker, broker] = await Promise.all([startWorker("flusher.ts"), startBroker({ generation: "0.19" })]);
   onTestFinished(async () => void (await Promise.all([worker.close(), broker.close()])));
-  const ask = (step: Step) => worker.ask(step);
+  const request = (step: Step) => worker.request(step);
   await broker.createTopic("/default/orders");
-  await ask({ create: broker.urls[0] as string });
+  await request({ create: broker.urls[0] as string });
   await broker.kill(0);
 
   const names = Array.from({ length: 300 }, (_, i) => `order-${i}`);
-  const outcomes = Promise.all(names.map((send) => ask({ send })));
-  await expect.poll(() => ask({ count: true }), { timeout: 50_000 }).toBe(names.length);
-  await ask({ release: true });
+  const outcomes = Promise.all(names.map((send) => request({ send })));
+  await expect.poll(() => request({ count: true }), { timeout: 50_000 }).toBe(names.length);
+  await request({ release: true });
   await broker.restart(0);
 
   expect(new Set(await outcomes)).toEqual(new Set(["acknowledged"]));

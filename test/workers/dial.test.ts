@@ -2,7 +2,7 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { refusingPort } from "../refusing-port.ts";
-import type { Dialling, Told } from "./dialler.ts";
+import type { DialResult, DialScript } from "./dialler.ts";
 import { pem, startWorker, type Worker } from "./workerd.ts";
 
 // Tests the Workers byte stream in workerd, and the events that it emits for each connection outcome.
@@ -23,7 +23,7 @@ afterEach(async () => {
   expect(await worker.problems()).toEqual([]);
 });
 
-const dial = (dialling: Dialling) => worker.ask<Told>(dialling);
+const dial = (dialing: DialScript) => worker.request<DialResult>(dialing);
 
 /** Starts a server that calls `greet` for each connection. */
 async function listen(greet: (socket: Socket) => void, certificate?: string): Promise<string> {
@@ -45,10 +45,10 @@ const echo = (socket: Socket) => void socket.pipe(socket);
 
 test('emits a single "unreachable" error for a refused connection', async () => {
   const url = `http://127.0.0.1:${await refusingPort()}`;
-  const told = await dial({ url, first: [10, 1_000_000] });
-  expect(told.words).toEqual(["close unreachable"]);
-  expect(told.failure).toMatch(/^cannot connect to http:\/\/127.0.0.1:\d+: [^()]*$/);
-  expect(told.failure).toContain(url);
+  const result = await dial({ url, first: [10, 1_000_000] });
+  expect(result.words).toEqual(["close unreachable"]);
+  expect(result.failure).toMatch(/^cannot connect to http:\/\/127.0.0.1:\d+: [^()]*$/);
+  expect(result.failure).toContain(url);
 });
 
 test("reports an unknown host as unreachable", async () => {
@@ -99,8 +99,8 @@ test("reports a TLS connection to a plaintext server as unreachable", async () =
 });
 
 test("destroy() closes the connection without an error", async () => {
-  const mute = (await listen((socket) => socket.pause())).replace("http", "https");
-  expect((await dial({ url: mute, first: [1, "destroy", 1] })).words).toEqual(["close undefined"]);
+  const unresponsiveUrl = (await listen((socket) => socket.pause())).replace("http", "https");
+  expect((await dial({ url: unresponsiveUrl, first: [1, "destroy", 1] })).words).toEqual(["close undefined"]);
   const url = await listen(() => {});
   expect((await dial({ url, on: { open: [1, "destroy", "destroy", "end", 1] } })).words).toEqual([
     "open",
@@ -149,25 +149,25 @@ test("write() signals backpressure when the peer does not read", async () => {
 });
 
 test('emits "drain" once after flushing buffered writes', async () => {
-  let got = 0;
+  let receivedBytes = 0;
   let changed = 0;
   const url = await listen((socket) => {
     socket.pause();
     setTimeout(() => socket.resume(), 100);
     socket.on("data", (bytes) => {
-      got += bytes.length;
+      receivedBytes += bytes.length;
       changed += bytes.filter((byte) => byte !== 0).length;
     });
     socket.once("end", () => socket.end());
   });
-  const on: Dialling["on"] = { open: [...Array(100).fill(100_000)], drain: [1_000, "end", 1_000] };
+  const on: DialScript["on"] = { open: [...Array(100).fill(100_000)], drain: [1_000, "end", 1_000] };
   const { words, writes, taken } = await dial({ url, on });
   expect(words).toEqual(["open", "drain", "close undefined"]);
   // Includes the write after end(), which is discarded. No buffer is released for reuse before it is sent.
   expect({ taken, changed }).toEqual({ taken: 102, changed: 0 });
   expect(writes.slice(0, 4)).toEqual([true, true, false, false]);
   // Neither the write after drain nor the discarded write after end() signals backpressure.
-  expect([writes.slice(-2), got]).toEqual([[true, true], 10_001_000]);
+  expect([writes.slice(-2), receivedBytes]).toEqual([[true, true], 10_001_000]);
 });
 
 test("receives 30 MB sent in one burst", async () => {
@@ -179,13 +179,13 @@ test("receives 30 MB sent in one burst", async () => {
     socket.end(() => (sent = socket.bytesWritten));
   });
   const { words } = await dial({ url, withinMs: 20_000 });
-  const length = words.reduce((sum, word) => sum + (word.startsWith("bytes ") ? word.length - 6 : 0), 0);
+  const length = words.reduce((sum, event) => sum + (event.startsWith("bytes ") ? event.length - 6 : 0), 0);
   expect([words[0], words.at(-1), length, sent]).toEqual(["open", "close undefined", 30_000_000, 30_000_000]);
 });
 
 test("keeps the data of 20 concurrent connections separate", async () => {
   const url = await listen(echo);
   const all = Array.from({ length: 20 }, (_, i) => dial({ url, first: [i + 1], on: { bytes: ["end"] } }));
-  const words = (await Promise.all(all)).map((told) => told.words);
-  expect(words).toEqual(words.map((_, i) => ["open", `bytes ${"\0".repeat(i + 1)}`, "close undefined"]));
+  const events = (await Promise.all(all)).map((result) => result.words);
+  expect(events).toEqual(events.map((_, i) => ["open", `bytes ${"\0".repeat(i + 1)}`, "close undefined"]));
 });

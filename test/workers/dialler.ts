@@ -5,21 +5,21 @@ import type { ByteStream } from "../../src/transport/dial/byte-stream.ts";
 import { dialWorkerd } from "../../src/transport/dial/workerd.ts";
 
 /** An action on the stream: write this number of bytes, `end` or `destroy`. */
-export type Deed = number | "end" | "destroy";
+export type StreamAction = number | "end" | "destroy";
 
-export interface Dialling {
+export interface DialScript {
   url: string;
   /** Actions to perform immediately. */
-  first?: Deed[];
+  first?: StreamAction[];
   /** Actions to perform on the first event of each kind. */
-  on?: Partial<Record<"open" | "drain" | "bytes" | "close", Deed[]>>;
+  on?: Partial<Record<"open" | "drain" | "bytes" | "close", StreamAction[]>>;
   /** Time to wait for the stream to close before responding. Default 2,000. */
   withinMs?: number;
   /** Time that the request stays open after the stream closes, to catch late events. Default 50. */
   lingerMs?: number;
 }
 
-export interface Told {
+export interface DialResult {
   /** The events that the stream emitted. */
   words: string[];
   /** The return values of `write`. */
@@ -34,57 +34,57 @@ const problems: string[] = [];
 addEventListener("unhandledrejection", (event) => problems.push(String(event.reason?.stack ?? event.reason)));
 addEventListener("error", (event) => problems.push(event.message));
 
-function dial({ url, first = [], on = {}, withinMs = 2_000, lingerMs = 50 }: Dialling): Promise<Told> {
+function dial({ url, first = [], on = {}, withinMs = 2_000, lingerMs = 50 }: DialScript): Promise<DialResult> {
   return new Promise((resolve) => {
-    const told: Told = { words: [], writes: [], taken: 0 };
+    const result: DialResult = { words: [], writes: [], taken: 0 };
     const done = new Set<string>();
     let written: Uint8Array[] = [];
-    const looking = setInterval(() => {
-      if (stream.isTaken()) {
-        told.taken += written.length;
+    const pollTimer = setInterval(() => {
+      if (stream.isFlushed()) {
+        result.taken += written.length;
         // Overwrites the buffers, so that the peer detects any that were released too early.
         written.forEach((bytes) => void bytes.fill(255));
         written = [];
       }
     }, 1);
     const end = () => {
-      clearInterval(looking);
-      resolve(told);
+      clearInterval(pollTimer);
+      resolve(result);
     };
-    const act = (deeds: Deed[]) => {
-      const words = told.words.length;
-      for (const deed of deeds) {
-        if (deed === "end" || deed === "destroy") {
-          stream[deed]();
+    const act = (actions: StreamAction[]) => {
+      const eventCount = result.words.length;
+      for (const action of actions) {
+        if (action === "end" || action === "destroy") {
+          stream[action]();
         } else {
-          const bytes = new Uint8Array(deed);
+          const bytes = new Uint8Array(action);
           written.push(bytes);
-          told.writes.push(stream.write(bytes));
+          result.writes.push(stream.write(bytes));
         }
       }
-      if (told.words.length > words) {
-        told.words.push("event emitted synchronously during a call");
+      if (result.words.length > eventCount) {
+        result.words.push("event emitted synchronously during a call");
       }
     };
-    const tell = (word: string, kind: keyof NonNullable<Dialling["on"]>) => {
-      told.words.push(word);
+    const record = (event: string, kind: keyof NonNullable<DialScript["on"]>) => {
+      result.words.push(event);
       if (!done.has(kind)) {
         done.add(kind);
         act(on[kind] ?? []);
       }
     };
     const stream: ByteStream = dialWorkerd(url, undefined, {
-      onOpen: () => tell("open", "open"),
-      onBytes: (bytes) => tell(`bytes ${new TextDecoder().decode(bytes)}`, "bytes"),
-      onDrain: () => tell("drain", "drain"),
+      onOpen: () => record("open", "open"),
+      onBytes: (bytes) => record(`bytes ${new TextDecoder().decode(bytes)}`, "bytes"),
+      onDrain: () => record("drain", "drain"),
       onClose(failure) {
-        told.failure = failure?.message;
-        tell(`close ${failure instanceof CallFailure ? failure.kind : failure}`, "close");
+        result.failure = failure?.message;
+        record(`close ${failure instanceof CallFailure ? failure.kind : failure}`, "close");
         setTimeout(end, lingerMs);
       },
     });
-    if (told.words.length > 0) {
-      told.words.push("event emitted before dialWorkerd() returned");
+    if (result.words.length > 0) {
+      result.words.push("event emitted before dialWorkerd() returned");
     }
     act(first);
     setTimeout(end, withinMs);
@@ -92,7 +92,7 @@ function dial({ url, first = [], on = {}, withinMs = 2_000, lingerMs = 50 }: Dia
 }
 
 // Workers cannot open sockets outside a request.
-let atStart: Told | undefined;
+let atStart: DialResult | undefined;
 const stream = dialWorkerd("http://nobody.invalid:6650", undefined, {
   onOpen() {},
   onBytes() {},
@@ -110,7 +110,7 @@ export default {
     if (request.method === "GET") {
       return Response.json(problems);
     }
-    const dialling = (await request.json()) as Dialling;
-    return Response.json(dialling.url === "at start" ? atStart : await dial(dialling));
+    const dialing = (await request.json()) as DialScript;
+    return Response.json(dialing.url === "at start" ? atStart : await dial(dialing));
   },
 };

@@ -35,7 +35,7 @@ test.each(["0.15", "0.19"] as const)("the README's publisher and consumer run in
   await using broker = await startBroker({ generation });
   const [publisher = "", consumer = ""] = blocksOf("README.md").map(({ code }) => code);
   const publishing = await readmeWorker(publisher, broker.urls.join());
-  expect(await publishing.ask({})).toEqual(["message 1 of first_producer is in /default/first_topic"]);
+  expect(await publishing.request({})).toEqual(["message 1 of first_producer is in /default/first_topic"]);
   const consuming = await readmeWorker(consumer.replace(/console\.log.*/, "$& messages.stop();"), broker.urls.join());
-  expect(await consuming.ask({})).toEqual(["Hello Danube", { source: "readme" }]);
+  expect(await consuming.request({})).toEqual(["Hello Danube", { source: "readme" }]);
 });

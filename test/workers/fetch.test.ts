@@ -4,7 +4,7 @@ import { startBroker } from "@danube-messaging/client/testing";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { bundle } from "../bundle.ts";
 import { refusingPort } from "../refusing-port.ts";
-import type { Answer } from "./publisher.ts";
+import type { PublishResult } from "./publisher.ts";
 import { pem, serveWorker, type Worker } from "./workerd.ts";
 
 // Errors of the fetch transport in a Worker. The contract suite covers successful calls, through Envoy.
@@ -27,7 +27,7 @@ afterEach(async () => {
 
 async function failureAt(url: string) {
   const options = { brokers: url, transport: "fetch" as const };
-  const { error } = await worker.ask<Answer>({
+  const { error } = await worker.request<PublishResult>({
     options,
     producer: { topic: "/default/t" },
     messages: [],
@@ -71,8 +71,8 @@ test("fails with PROTOCOL on an HTML response", async () => {
 
 test("does not follow HTTP redirects", async () => {
   let followed = 0;
-  const elsewhere = await serve((_, response) => response.end(String(++followed)));
-  const url = await serve((_, response) => response.writeHead(307, { location: elsewhere }).end());
+  const otherServer = await serve((_, response) => response.end(String(++followed)));
+  const url = await serve((_, response) => response.writeHead(307, { location: otherServer }).end());
   expect(await failureAt(url)).toMatch(
     /^PROTOCOL: .* responded with HTTP 307 \(a redirect to .*, which is not followed\)/,
   );

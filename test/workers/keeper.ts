@@ -12,7 +12,7 @@ import {
 } from "@danube-messaging/client";
 
 /** The JSON body of a request. */
-export interface Errand {
+export interface Job {
   /** The name of the client to reuse. It is created on first use. */
   client: string;
   options: ConnectOptions;
@@ -40,7 +40,7 @@ export interface Errand {
   object?: string;
 }
 
-export interface Done {
+export interface JobResult {
   ids: { partition: number | undefined; session: string; sequence: string }[];
   partitions?: number;
   status?: Record<string, unknown>;
@@ -55,10 +55,10 @@ addEventListener("error", (event) => problems.push(event.message));
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 // connect() performs no I/O, so it is allowed outside a request. createProducer() is not.
-const outside = connect("http://nobody.invalid:6650");
-let toldOutside: unknown;
-outside.createProducer({ topic: "/default/outside" }).catch((error) => {
-  toldOutside = described(error);
+const globalClient = connect("http://nobody.invalid:6650");
+let globalScopeResult: unknown;
+globalClient.createProducer({ topic: "/default/outside" }).catch((error) => {
+  globalScopeResult = described(error);
 });
 
 /** Returns a request handler with its own set of reused clients, producers and schemas. */
@@ -67,7 +67,7 @@ function createKeeper() {
   const producers = new Map<string, Producer>();
   const schemas = new Map<string, ReturnType<typeof text>>();
 
-  function connected({ options, map, cached }: Errand): Danube {
+  function connected({ options, map, cached }: Job): Danube {
     return connect({
       ...options,
       ...(map && { mapBrokerUrl: (url) => map[url] ?? url }),
@@ -75,13 +75,13 @@ function createKeeper() {
     });
   }
 
-  function clientOf(errand: Errand): Danube {
-    const client = clients.get(errand.client) ?? connected(errand);
-    clients.set(errand.client, client);
+  function clientOf(job: Job): Danube {
+    const client = clients.get(job.client) ?? connected(job);
+    clients.set(job.client, client);
     return client;
   }
 
-  function optionsOf({ producer, subject }: Errand): ProducerOptions {
+  function optionsOf({ producer, subject }: Job): ProducerOptions {
     const schema = subject === undefined ? undefined : (schemas.get(subject) ?? text(subject));
     if (subject !== undefined && schema) {
       schemas.set(subject, schema);
@@ -89,27 +89,27 @@ function createKeeper() {
     return { ...(producer as ProducerOptions), ...(schema && { schema: schema as never }) };
   }
 
-  async function producerOf(danube: Danube, errand: Errand): Promise<Producer> {
-    if (errand.keeps !== "producer") {
-      return danube.createProducer(optionsOf(errand));
+  async function producerOf(danube: Danube, job: Job): Promise<Producer> {
+    if (job.keeps !== "producer") {
+      return danube.createProducer(optionsOf(job));
     }
-    const key = JSON.stringify([errand.client, errand.producer]);
-    const made = producers.get(key) ?? (await danube.createProducer(optionsOf(errand)));
+    const key = JSON.stringify([job.client, job.producer]);
+    const instance = producers.get(key) ?? (await danube.createProducer(optionsOf(job)));
     // A concurrent request may have created one in the meantime.
-    const producer = producers.get(key) ?? made;
+    const producer = producers.get(key) ?? instance;
     producers.set(key, producer);
     return producer;
   }
 
-  return async (errand: Errand): Promise<Done> => {
-    const { producer, keeps, messages = [], pauseMs, reuses, status, closes } = errand;
-    const done: Done = { ids: [] };
+  return async (job: Job): Promise<JobResult> => {
+    const { producer, keeps, messages = [], pauseMs, reuses, status, closes } = job;
+    const done: JobResult = { ids: [] };
     const buffer = new Uint8Array(8);
     try {
-      await using own = new AsyncDisposableStack();
-      const danube = keeps === "nothing" ? own.use(connected(errand)) : clientOf(errand);
+      await using stack = new AsyncDisposableStack();
+      const danube = keeps === "nothing" ? stack.use(connected(job)) : clientOf(job);
       if (producer) {
-        const { send, partitions, close } = await producerOf(danube, errand);
+        const { send, partitions, close } = await producerOf(danube, job);
         done.partitions = partitions;
         for (const message of messages) {
           if (pauseMs !== undefined) {
@@ -141,14 +141,14 @@ function createKeeper() {
   };
 }
 
-function described(error: unknown): NonNullable<Done["error"]> {
+function described(error: unknown): NonNullable<JobResult["error"]> {
   const { name, message } = error as Error;
   return isDanubeError(error)
     ? { name, code: error.code, outcome: error.outcome, message }
     : { name, code: undefined, outcome: undefined, message };
 }
 
-const keeper = createKeeper();
+const runJob = createKeeper();
 let store: CacheStore | undefined;
 
 interface Env {
@@ -164,21 +164,21 @@ export class Keeper {
   readonly #run = createKeeper();
 
   async fetch(request: Request): Promise<Response> {
-    return Response.json(await this.#run((await request.json()) as Errand));
+    return Response.json(await this.#run((await request.json()) as Job));
   }
 }
 
 export default {
   async fetch(request: Request, { OBJECTS, OWNERS }: Env): Promise<Response> {
     if (request.method !== "POST") {
-      return Response.json(new URL(request.url).pathname === "/outside" ? toldOutside : problems);
+      return Response.json(new URL(request.url).pathname === "/outside" ? globalScopeResult : problems);
     }
     store = OWNERS;
-    const errand = (await request.json()) as Errand;
-    if (errand.object === undefined) {
-      return Response.json(await keeper(errand));
+    const job = (await request.json()) as Job;
+    if (job.object === undefined) {
+      return Response.json(await runJob(job));
     }
-    const body = JSON.stringify(errand);
-    return OBJECTS.get(OBJECTS.idFromName(errand.object)).fetch("http://object.test/", { method: "POST", body });
+    const body = JSON.stringify(job);
+    return OBJECTS.get(OBJECTS.idFromName(job.object)).fetch("http://object.test/", { method: "POST", body });
   },
 };

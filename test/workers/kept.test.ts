@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import type { Done, Errand } from "./keeper.ts";
+import type { Job, JobResult } from "./keeper.ts";
 import { createWire, type Wire } from "./wire.ts";
 import { pem, startWorker, type Worker } from "./workerd.ts";
 
@@ -30,53 +30,53 @@ async function cluster(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
 }
 
 /** Returns a function that sends requests to the Worker, using a client that no other test shares. */
-function errands(brokers: readonly string[] | string, more: Partial<Errand> = {}) {
+function createJobRunner(brokers: readonly string[] | string, overrides: Partial<Job> = {}) {
   const client = `client ${++clients}`;
-  return (errand: Partial<Errand> = {}, signal?: AbortSignal) => {
-    const producer = { topic, ...more.producer, ...errand.producer };
-    return worker.ask<Done>({ client, options: { brokers }, ...more, ...errand, producer }, signal);
+  return (job: Partial<Job> = {}, signal?: AbortSignal) => {
+    const producer = { topic, ...overrides.producer, ...job.producer };
+    return worker.request<JobResult>({ client, options: { brokers }, ...overrides, ...job, producer }, signal);
   };
 }
 
-/** Runs `work` `count` times, with a concurrency of `lanes`. */
-async function inLanes<T>(count: number, lanes: number, work: (i: number) => Promise<T>): Promise<T[]> {
+/** Runs `fn` `count` times, with a concurrency of `concurrency`. */
+async function mapConcurrently<T>(count: number, concurrency: number, fn: (i: number) => Promise<T>): Promise<T[]> {
   const results: T[] = [];
   let next = 0;
-  const lane = async () => {
+  const runWorker = async () => {
     while (next < count) {
       const i = next++;
-      results[i] = await work(i);
+      results[i] = await fn(i);
     }
   };
-  await Promise.all(Array.from({ length: lanes }, lane));
+  await Promise.all(Array.from({ length: concurrency }, runWorker));
   return results;
 }
 
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => String(i + 1));
-const keeping: NonNullable<Errand["keeps"]>[] = ["client", "producer", "nothing"];
+const reuseModes: NonNullable<Job["keeps"]>[] = ["client", "producer", "nothing"];
 
 describe.each<[string, BrokerOptions]>([
   ["h2c", {}],
   ["TLS", { tls: { cert: pem("server.pem"), key: pem("server.key") } }],
 ])("over %s", (_, brokerOptions) => {
-  test.each(keeping)("serves 200 requests during a broker restart (reusing: %s)", async (keeps) => {
+  test.each(reuseModes)("serves 200 requests during a broker restart (reusing: %s)", async (reuseMode) => {
     const broker = await cluster(brokerOptions);
     const producer = { topic, dispatch: "reliable" } as const;
-    const ask = errands(broker.urls, { keeps, producer });
-    let answered = 0;
-    const answers = inLanes(200, 20, async (i) => {
-      const done = await ask({ messages: [String(i + 1)] });
-      answered++;
+    const runJob = createJobRunner(broker.urls, { keeps: reuseMode, producer });
+    let responseCount = 0;
+    const responses = mapConcurrently(200, 20, async (i) => {
+      const done = await runJob({ messages: [String(i + 1)] });
+      responseCount++;
       return done;
     });
-    while (answered < 60) {
+    while (responseCount < 60) {
       await sleep(5);
     }
     const owner = broker.topics()[0]?.owner ?? 0;
     await broker.kill(owner);
     await sleep(100);
     await broker.restart(owner);
-    const all = await answers;
+    const all = await responses;
     expect(all.filter(({ error }) => error && !error.code)).toEqual([]);
     const receipts = all.flatMap(({ ids }, i) => (ids.length > 0 ? [String(i + 1)] : []));
     expect(receipts).toEqual(upTo(200));
@@ -91,7 +91,7 @@ describe.each([
   ["TLS", true],
 ])("round trips over %s", (_, tls) => {
   // The relay withholds the broker's SETTINGS until the first call, so the client must not wait for them.
-  async function counted(broker: EmbeddedBroker): Promise<{ wire: Wire; options: Partial<Errand> }> {
+  async function tapBroker(broker: EmbeddedBroker): Promise<{ wire: Wire; options: Partial<Job> }> {
     const wire = createWire();
     closing.push(wire.close);
     const urls = await Promise.all(broker.urls.map((url) => wire.relay(url, tls)));
@@ -99,73 +99,78 @@ describe.each([
     return { wire, options: { options: { brokers: urls[0] as string, tls: tls ? {} : undefined }, map } };
   }
 
-  async function count(wire: Wire, work: () => Promise<Done>): Promise<{ dials: number; turns: number }> {
+  async function count(wire: Wire, fn: () => Promise<JobResult>): Promise<{ dials: number; turns: number }> {
     wire.reset();
-    expect(await work()).not.toHaveProperty("error");
+    expect(await fn()).not.toHaveProperty("error");
     return { dials: wire.dials(), turns: wire.turns() };
   }
 
   test("the first send takes three round trips, and later sends take one", async () => {
     const broker = await cluster({ brokers: 1 });
-    const { wire, options } = await counted(broker);
-    const others = errands(broker.urls);
+    const { wire, options } = await tapBroker(broker);
+    const others = createJobRunner(broker.urls);
     expect(await others({ messages: ["the topic is there"] })).not.toHaveProperty("error");
-    const ask = errands([], options);
-    expect(await count(wire, () => ask({ messages: ["cold"] }))).toEqual({ dials: 1, turns: 3 });
-    expect(await count(wire, () => ask({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
-    expect(await count(wire, () => ask({ messages: ["warm"], keeps: "producer" }))).toEqual({ dials: 1, turns: 1 });
-    expect(await count(wire, () => ask({ messages: ["two", "more"], keeps: "producer" }))).toEqual({
+    const runJob = createJobRunner([], options);
+    expect(await count(wire, () => runJob({ messages: ["cold"] }))).toEqual({ dials: 1, turns: 3 });
+    expect(await count(wire, () => runJob({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
+    expect(await count(wire, () => runJob({ messages: ["warm"], keeps: "producer" }))).toEqual({ dials: 1, turns: 1 });
+    expect(await count(wire, () => runJob({ messages: ["two", "more"], keeps: "producer" }))).toEqual({
       dials: 1,
       turns: 2,
     });
-    expect(await count(wire, () => ask({ messages: ["cold"], keeps: "nothing" }))).toEqual({ dials: 1, turns: 3 });
+    expect(await count(wire, () => runJob({ messages: ["cold"], keeps: "nothing" }))).toEqual({ dials: 1, turns: 3 });
   });
 
   test("the first send to a new topic takes an extra round trip to query partitions", async () => {
     const broker = await cluster({ brokers: 1, mode: "standalone" });
-    const { wire, options } = await counted(broker);
-    expect(await count(wire, () => errands([], options)({ messages: ["cold"] }))).toEqual({ dials: 1, turns: 4 });
+    const { wire, options } = await tapBroker(broker);
+    expect(await count(wire, () => createJobRunner([], options)({ messages: ["cold"] }))).toEqual({
+      dials: 1,
+      turns: 4,
+    });
   });
 
   test("connects directly to the topic's owner after the first redirect", async () => {
     const broker = await cluster();
-    const others = errands(broker.urls);
+    const others = createJobRunner(broker.urls);
     expect(await others({ messages: ["the topic is there"] })).not.toHaveProperty("error");
     if (broker.topics()[0]?.owner === 0) {
       await broker.moveTopic(topic, 1);
       expect(await others({ messages: ["and there"] })).not.toHaveProperty("error");
     }
-    const { wire, options } = await counted(broker);
-    const ask = errands([], options);
-    expect(await count(wire, () => ask({ messages: ["cold"] }))).toEqual({ dials: 2, turns: 4 });
-    expect(await count(wire, () => ask({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
+    const { wire, options } = await tapBroker(broker);
+    const runJob = createJobRunner([], options);
+    expect(await count(wire, () => runJob({ messages: ["cold"] }))).toEqual({ dials: 2, turns: 4 });
+    expect(await count(wire, () => runJob({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
   });
 
   test("later sends take one round trip even with a schema and partitions", async () => {
     const broker = await cluster({ brokers: 1, mode: "standalone" });
-    const { wire, options } = await counted(broker);
-    const ask = errands([], { ...options, subject: "words", producer: { topic, partitions: 3 } });
-    expect(await ask({ messages: ["cold"] })).not.toHaveProperty("error");
-    expect(await count(wire, () => ask({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
+    const { wire, options } = await tapBroker(broker);
+    const runJob = createJobRunner([], { ...options, subject: "words", producer: { topic, partitions: 3 } });
+    expect(await runJob({ messages: ["cold"] })).not.toHaveProperty("error");
+    expect(await count(wire, () => runJob({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
     const messages = [0, 1, 2].flatMap((i) => broker.messages(`${topic}-part-${i}`));
     expect(messages.map(({ schemaVersion }) => schemaVersion)).toEqual([1, 1]);
   });
 
   test("a new client sends in one round trip if the producer is cached in Workers KV", async () => {
     const broker = await cluster();
-    const { wire, options } = await counted(broker);
-    expect(await errands([], { ...options, cached: true })({ messages: ["cold"] })).not.toHaveProperty("error");
+    const { wire, options } = await tapBroker(broker);
+    expect(await createJobRunner([], { ...options, cached: true })({ messages: ["cold"] })).not.toHaveProperty("error");
     // The cache entry is written in the background during a request.
-    await errands([], { ...options, cached: true })({ pauseMs: 50 });
-    const ask = errands([], { ...options, cached: true });
-    expect(await count(wire, () => ask({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
+    await createJobRunner([], { ...options, cached: true })({ pauseMs: 50 });
+    const runJob = createJobRunner([], { ...options, cached: true });
+    expect(await count(wire, () => runJob({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
   });
 
   test("a Durable Object uses one connection for all of its requests", async () => {
     const broker = await cluster({ brokers: 1 });
-    const { wire, options } = await counted(broker);
-    const ask = errands([], { ...options, object: `object ${tls}`, keeps: "producer" });
-    await inLanes(100, 10, async (i) => expect(await ask({ messages: [String(i)] })).not.toHaveProperty("error"));
+    const { wire, options } = await tapBroker(broker);
+    const runJob = createJobRunner([], { ...options, object: `object ${tls}`, keeps: "producer" });
+    await mapConcurrently(100, 10, async (i) =>
+      expect(await runJob({ messages: [String(i)] })).not.toHaveProperty("error"),
+    );
     expect(wire.dials()).toBe(1);
     expect(broker.messages(topic)).toHaveLength(100);
   });
@@ -173,9 +178,9 @@ describe.each([
 
 test("1,000 requests register only one producer per partition on the broker", async () => {
   const broker = await cluster({ brokers: 1 });
-  const ask = errands(broker.urls, { producer: { topic, partitions: 2 } });
-  await inLanes(1_000, 50, async (i) =>
-    expect(await ask({ messages: [`${i}`], keeps: keeping[i % 3] ?? "client" })).not.toHaveProperty("error"),
+  const runJob = createJobRunner(broker.urls, { producer: { topic, partitions: 2 } });
+  await mapConcurrently(1_000, 50, async (i) =>
+    expect(await runJob({ messages: [`${i}`], keeps: reuseModes[i % 3] ?? "client" })).not.toHaveProperty("error"),
   );
   const producers = broker.topics().map(({ topic, producers }) => [topic, producers.map(({ name }) => name)]);
   expect(producers.sort()).toEqual([0, 1].map((i) => [`${topic}-part-${i}`, [`danube-js-${i}`]]));
@@ -188,8 +193,8 @@ test("1,000 requests register only one producer per partition on the broker", as
 describe("concurrent requests", () => {
   test("a shared producer sends each message exactly once", async () => {
     const broker = await cluster();
-    const ask = errands(broker.urls, { keeps: "producer", pauseMs: 3, reuses: true });
-    const all = await inLanes(40, 40, (i) => ask({ messages: upTo(5).map((n) => `${i}.${n}`) }));
+    const runJob = createJobRunner(broker.urls, { keeps: "producer", pauseMs: 3, reuses: true });
+    const all = await mapConcurrently(40, 40, (i) => runJob({ messages: upTo(5).map((n) => `${i}.${n}`) }));
     expect(all.map(({ error, ids }) => [error, ids.length])).toEqual(all.map(() => [undefined, 5]));
     const ids = all.flatMap((done) => done.ids.map(({ session, sequence }) => `${session} ${sequence}`));
     expect(new Set(ids).size).toBe(200);
@@ -202,32 +207,32 @@ describe("concurrent requests", () => {
 
   test("20 concurrent requests create a new topic only once", async () => {
     const broker = await cluster({ loadMs: 200 });
-    const ask = errands(broker.urls);
-    const all = await inLanes(20, 20, (i) => ask({ messages: [String(i)] }));
+    const runJob = createJobRunner(broker.urls);
+    const all = await mapConcurrently(20, 20, (i) => runJob({ messages: [String(i)] }));
     expect(all.filter(({ error }) => error)).toEqual([]);
     expect(broker.topics().map(({ servedBy }) => servedBy.length)).toEqual([1]);
     expect(broker.messages(topic)).toHaveLength(20);
   });
 
-  test.each(keeping)("aborted requests do not affect other requests (reusing: %s)", async (keeps) => {
+  test.each(reuseModes)("aborted requests do not affect other requests (reusing: %s)", async (reuseMode) => {
     const broker = await cluster({ brokers: 1 });
-    const ask = errands(broker.urls, { keeps });
-    expect(await ask({ messages: ["first"] })).not.toHaveProperty("error");
+    const runJob = createJobRunner(broker.urls, { keeps: reuseMode });
+    expect(await runJob({ messages: ["first"] })).not.toHaveProperty("error");
     const end = broker.fault({ rpc: "SendMessage", times: 10, delayMs: 300 });
-    const given = inLanes(10, 10, async (i) => {
-      const gone = new AbortController();
-      const asked = ask({ messages: [`gone ${i}`], pauseMs: 20 }, gone.signal);
-      setTimeout(() => gone.abort(), 20 + 20 * i);
-      return asked.then(
+    const canceled = mapConcurrently(10, 10, async (i) => {
+      const controller = new AbortController();
+      const pending = runJob({ messages: [`gone ${i}`], pauseMs: 20 }, controller.signal);
+      setTimeout(() => controller.abort(), 20 + 20 * i);
+      return pending.then(
         () => "answered",
         () => "given up",
       );
     });
     await sleep(100);
-    const others = await inLanes(40, 10, (i) => ask({ messages: [`other ${i}`] }));
+    const others = await mapConcurrently(40, 10, (i) => runJob({ messages: [`other ${i}`] }));
     end();
     expect(others.filter(({ error }) => error)).toEqual([]);
-    expect(await given).toContain("given up");
+    expect(await canceled).toContain("given up");
     const texts = broker.messages(topic).map(({ text }) => text);
     expect(texts.filter((text) => text.startsWith("other"))).toHaveLength(40);
   });
@@ -236,19 +241,19 @@ describe("concurrent requests", () => {
 describe("stale cached state", () => {
   test("follows a topic that moved between requests", async () => {
     const broker = await cluster();
-    for (const keeps of keeping) {
-      const ask = errands(broker.urls, { keeps, producer: { topic, dispatch: "reliable" } });
-      expect(await ask({ messages: ["before"] })).not.toHaveProperty("error");
+    for (const reuseMode of reuseModes) {
+      const runJob = createJobRunner(broker.urls, { keeps: reuseMode, producer: { topic, dispatch: "reliable" } });
+      expect(await runJob({ messages: ["before"] })).not.toHaveProperty("error");
       await broker.moveTopic(topic, ((broker.topics()[0]?.owner ?? 0) + 1) % 3);
-      expect(await ask({ messages: ["after"] })).not.toHaveProperty("error");
+      expect(await runJob({ messages: ["after"] })).not.toHaveProperty("error");
     }
     expect(broker.messages(topic)).toHaveLength(6);
   });
 
   test("recreates the producer after a broker restart and after a failover", async () => {
     const broker = await cluster();
-    const ask = errands(broker.urls, { keeps: "producer", status: true });
-    const lost = async () => (await ask({ messages: ["one"] })).status?.["counters"] as Record<string, number>;
+    const runJob = createJobRunner(broker.urls, { keeps: "producer", status: true });
+    const lost = async () => (await runJob({ messages: ["one"] })).status?.["counters"] as Record<string, number>;
     expect(await lost()).toMatchObject({ ownersLost: 0, messagesAcknowledged: "1" });
     const owner = broker.topics()[0]?.owner ?? 0;
     await broker.kill(owner);
@@ -260,32 +265,35 @@ describe("stale cached state", () => {
 
   test("a new client discovers added partitions", async () => {
     const broker = await cluster({ brokers: 1 });
-    const ask = errands(broker.urls);
-    expect(await ask({ producer: { topic, partitions: 2 }, messages: ["one"] })).not.toHaveProperty("error");
-    expect((await ask({ messages: ["two"] })).partitions).toBe(2);
-    const grown = await errands(broker.urls)({ producer: { topic, partitions: 3, grow: true }, messages: ["three"] });
+    const runJob = createJobRunner(broker.urls);
+    expect(await runJob({ producer: { topic, partitions: 2 }, messages: ["one"] })).not.toHaveProperty("error");
+    expect((await runJob({ messages: ["two"] })).partitions).toBe(2);
+    const grown = await createJobRunner(broker.urls)({
+      producer: { topic, partitions: 3, grow: true },
+      messages: ["three"],
+    });
     expect(grown.partitions).toBe(3);
     // An outdated partition count keeps working, as it does for any producer that predates the change.
-    expect(await ask({ producer: { topic, partitions: 2 }, messages: ["four"] })).not.toHaveProperty("error");
-    expect((await ask({ producer: { topic, partitions: 3 }, messages: ["five"] })).partitions).toBe(3);
+    expect(await runJob({ producer: { topic, partitions: 2 }, messages: ["four"] })).not.toHaveProperty("error");
+    expect((await runJob({ producer: { topic, partitions: 3 }, messages: ["five"] })).partitions).toBe(3);
     // A new client queries the partition count.
-    expect((await errands(broker.urls)({ messages: ["six"] })).partitions).toBe(3);
+    expect((await createJobRunner(broker.urls)({ messages: ["six"] })).partitions).toBe(3);
   });
 
   test("reports a rejected token as UNAUTHENTICATED", async () => {
     const broker = await cluster({ brokers: 1, tokens: ["the-first-token"] });
-    const ask = errands([], { options: { brokers: broker.urls, token: "the-first-token" } });
-    expect(await ask({ messages: ["one"] })).not.toHaveProperty("error");
-    const refused = await errands([], { options: { brokers: broker.urls, token: "another-token" } })({
+    const runJob = createJobRunner([], { options: { brokers: broker.urls, token: "the-first-token" } });
+    expect(await runJob({ messages: ["one"] })).not.toHaveProperty("error");
+    const rejected = await createJobRunner([], { options: { brokers: broker.urls, token: "another-token" } })({
       messages: ["x"],
     });
-    expect(refused.error).toMatchObject({ name: "DanubeError", code: "UNAUTHENTICATED" });
+    expect(rejected.error).toMatchObject({ name: "DanubeError", code: "UNAUTHENTICATED" });
   });
 });
 
 describe("client lifecycle", () => {
   test("rejects network calls outside a request with a descriptive error", async () => {
-    expect(await worker.look("/outside")).toMatchObject({
+    expect(await worker.get("/outside")).toMatchObject({
       name: "DanubeError",
       code: "UNAVAILABLE",
       message: expect.stringMatching(/outside a request/),
@@ -294,9 +302,11 @@ describe("client lifecycle", () => {
 
   test("status() aggregates counters across all requests", async () => {
     const broker = await cluster({ brokers: 1 });
-    const ask = errands(broker.urls, { keeps: "producer" });
-    await inLanes(60, 30, async (i) => expect(await ask({ messages: [`${i}`] })).not.toHaveProperty("error"));
-    const { status } = await ask({ status: true, messages: ["last"] });
+    const runJob = createJobRunner(broker.urls, { keeps: "producer" });
+    await mapConcurrently(60, 30, async (i) =>
+      expect(await runJob({ messages: [`${i}`] })).not.toHaveProperty("error"),
+    );
+    const { status } = await runJob({ status: true, messages: ["last"] });
     expect(status).toMatchObject({
       state: "open",
       counters: { messagesAcknowledged: "61", messagesFailed: "0" },
@@ -308,10 +318,10 @@ describe("client lifecycle", () => {
 
   test("a long-running request keeps sending while other requests finish", async () => {
     const broker = await cluster({ brokers: 1 });
-    const ask = errands(broker.urls, { keeps: "producer" });
-    expect(await ask({ messages: ["first"] })).not.toHaveProperty("error");
-    const long = ask({ messages: upTo(10), pauseMs: 400, status: true });
-    await inLanes(60, 6, async (i) => expect(await ask({ messages: [`${i}`] })).not.toHaveProperty("error"));
+    const runJob = createJobRunner(broker.urls, { keeps: "producer" });
+    expect(await runJob({ messages: ["first"] })).not.toHaveProperty("error");
+    const long = runJob({ messages: upTo(10), pauseMs: 400, status: true });
+    await mapConcurrently(60, 6, async (i) => expect(await runJob({ messages: [`${i}`] })).not.toHaveProperty("error"));
     const { ids, error, status } = await long;
     expect([error, ids.length]).toEqual([undefined, 10]);
     expect(status).toMatchObject({ counters: { messagesAcknowledged: "71" } });
@@ -320,10 +330,10 @@ describe("client lifecycle", () => {
   test("rejects sends with CLOSED in later requests after close()", async () => {
     const broker = await cluster({ brokers: 1 });
     for (const closes of ["producer", "client"] as const) {
-      const ask = errands(broker.urls, { keeps: "producer", producer: { topic, name: closes } });
-      expect(await ask({ messages: ["one"], closes })).not.toHaveProperty("error");
+      const runJob = createJobRunner(broker.urls, { keeps: "producer", producer: { topic, name: closes } });
+      expect(await runJob({ messages: ["one"], closes })).not.toHaveProperty("error");
       for (let i = 0; i < 2; i++) {
-        expect((await ask({ messages: ["two"] })).error).toMatchObject({ code: "CLOSED", outcome: "not-sent" });
+        expect((await runJob({ messages: ["two"] })).error).toMatchObject({ code: "CLOSED", outcome: "not-sent" });
       }
     }
     expect(broker.messages(topic)).toHaveLength(2);

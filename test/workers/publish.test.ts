@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectOptions } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, openReader, startBroker } from "@danube-messaging/client/testing";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import type { Answer, Order } from "./publisher.ts";
+import type { Order, PublishResult } from "./publisher.ts";
 import { relay } from "./relay.ts";
 import { pem, startWorker, type Worker } from "./workerd.ts";
 
@@ -28,11 +28,11 @@ async function cluster(options: BrokerOptions): Promise<EmbeddedBroker> {
   return broker;
 }
 
-const ask = (order: Partial<Order> & Pick<Order, "options">) =>
-  worker.ask<Answer>({ producer: { topic: "/default/worker" }, messages: [], ...order });
+const request = (order: Partial<Order> & Pick<Order, "options">) =>
+  worker.request<PublishResult>({ producer: { topic: "/default/worker" }, messages: [], ...order });
 
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => String(i + 1));
-const sequences = ({ ids }: Answer) => ids.map(({ sequence }) => sequence);
+const sequences = ({ ids }: PublishResult) => ids.map(({ sequence }) => sequence);
 
 describe.each<[string, BrokerOptions]>([
   ["h2c", {}],
@@ -48,17 +48,17 @@ describe.each<[string, BrokerOptions]>([
   });
 
   test("publishes messages in order", async () => {
-    expect(await ask({ options, messages: ["first"] })).toEqual({ ids: [{ topic, sequence: "1" }] });
+    expect(await request({ options, messages: ["first"] })).toEqual({ ids: [{ topic, sequence: "1" }] });
     const reader = await openReader({ ...options, tls: brokerOptions.tls && { ca: pem("ca.pem") } }, topic);
     closing.push(reader.close);
-    const { ids, error } = await ask({ options, messages: ["one", "two", "drei ✓"] });
+    const { ids, error } = await request({ options, messages: ["one", "two", "drei ✓"] });
     expect([error, ids.length]).toEqual([undefined, 3]);
     expect((await reader.take(3)).map(({ text }) => text)).toEqual(["one", "two", "drei ✓"]);
   });
 
   test("publishes to a reliable partitioned topic with a named producer", async () => {
     const producer = { topic, name: "edge", partitions: 3, dispatch: "reliable" } as const;
-    const { ids, error } = await ask({ options, producer, messages: upTo(6) });
+    const { ids, error } = await request({ options, producer, messages: upTo(6) });
     const first = ids[0]?.partition ?? 0;
     expect([error, ids.map(({ partition }) => partition)]).toEqual([undefined, upTo(6).map((_, i) => (first + i) % 3)]);
     const states = broker.topics().map(({ topic, dispatch, producers }) => [topic, dispatch, producers[0]?.name]);
@@ -67,35 +67,35 @@ describe.each<[string, BrokerOptions]>([
 
   test("validates messages against a JSON Schema", async () => {
     const schema = { subject: "orders", schema: { type: "object", required: ["id"] } };
-    const { ids, error } = await ask({ options, schema, messages: [{ id: 1 }, { name: "none" }] });
+    const { ids, error } = await request({ options, schema, messages: [{ id: 1 }, { name: "none" }] });
     expect([ids.length, error?.code]).toEqual([1, "SCHEMA_REJECTED"]);
     expect(broker.messages(topic).map(({ text, schemaVersion }) => [text, schemaVersion])).toEqual([['{"id":1}', 1]]);
   });
 
   test("publishes a 1 MiB message", async () => {
     const message = "0123456789abcdef".repeat(65_536);
-    expect(sequences(await ask({ options, messages: [message] }))).toEqual(["1"]);
+    expect(sequences(await request({ options, messages: [message] }))).toEqual(["1"]);
     expect(broker.messages(topic)[0]?.text).toBe(message);
   });
 
   test("publishes 64 messages concurrently", async () => {
-    const answer = await ask({ options, producer: { topic, order: "none" }, messages: upTo(64), atOnce: true });
-    expect(sequences(answer).sort()).toEqual(upTo(64).sort());
+    const response = await request({ options, producer: { topic, order: "none" }, messages: upTo(64), atOnce: true });
+    expect(sequences(response).sort()).toEqual(upTo(64).sort());
     const texts = broker.messages(topic).map(({ text }) => text);
     expect(texts.sort()).toEqual(upTo(64).sort());
   });
 
   test("serves 20 concurrent requests, each with its own client", async () => {
-    const answers = await Promise.all(
-      upTo(20).map((i) => ask({ options, producer: { topic, name: `request-${i}` }, messages: [i, i] })),
+    const responses = await Promise.all(
+      upTo(20).map((i) => request({ options, producer: { topic, name: `request-${i}` }, messages: [i, i] })),
     );
-    expect(answers.map(sequences)).toEqual(upTo(20).map(() => ["1", "2"]));
+    expect(responses.map(sequences)).toEqual(upTo(20).map(() => ["1", "2"]));
     const texts = broker.messages(topic).map(({ text }) => text);
     expect(texts.sort()).toEqual([...upTo(20), ...upTo(20)].sort());
   });
 
   test("loses no messages when the topic's owner restarts during a request", async () => {
-    const answer = ask({ options, producer: { topic, dispatch: "reliable" }, messages: upTo(100), pauseMs: 10 });
+    const response = request({ options, producer: { topic, dispatch: "reliable" }, messages: upTo(100), pauseMs: 10 });
     while (broker.messages(topic).length < 20) {
       await sleep(20);
     }
@@ -103,7 +103,7 @@ describe.each<[string, BrokerOptions]>([
     await broker.kill(owner);
     await sleep(300);
     await broker.restart(owner);
-    expect(await answer).toMatchObject({ ids: { length: 100 } });
+    expect(await response).toMatchObject({ ids: { length: 100 } });
     expect([...new Set(broker.messages(topic).map(({ text }) => text))]).toEqual(upTo(100));
   });
 });
@@ -111,26 +111,26 @@ describe.each<[string, BrokerOptions]>([
 describe("connections", () => {
   test("close() closes the connection before the request ends", async () => {
     const broker = await cluster({ brokers: 1 });
-    const way = await relay(broker.urls[0] as string);
-    closing.push(way.close);
-    const answer = ask({ options: { brokers: way.url }, messages: ["one"], lingerMs: 1_000 });
-    let answered = false;
-    void answer.then(() => (answered = true));
+    const proxy = await relay(broker.urls[0] as string);
+    closing.push(proxy.close);
+    const response = request({ options: { brokers: proxy.url }, messages: ["one"], lingerMs: 1_000 });
+    let hasResponded = false;
+    void response.then(() => (hasResponded = true));
     while (broker.messages("/default/worker").length < 1) {
       await sleep(10);
     }
     await sleep(200);
-    expect([answered, way.opened(), way.open()]).toEqual([false, 1, 0]);
-    expect(sequences(await answer)).toEqual(["1"]);
+    expect([hasResponded, proxy.opened(), proxy.open()]).toEqual([false, 1, 0]);
+    expect(sequences(await response)).toEqual(["1"]);
   });
 
   test("the connection of an unclosed client is closed when the request ends", async () => {
     const broker = await cluster({ brokers: 1 });
-    const way = await relay(broker.urls[0] as string);
-    closing.push(way.close);
-    const answer = await ask({ options: { brokers: way.url }, messages: ["one"], leavesOpen: true });
+    const proxy = await relay(broker.urls[0] as string);
+    closing.push(proxy.close);
+    const response = await request({ options: { brokers: proxy.url }, messages: ["one"], leavesOpen: true });
     await sleep(200);
-    expect([sequences(answer), way.opened(), way.open()]).toEqual([["1"], 1, 0]);
+    expect([sequences(response), proxy.opened(), proxy.open()]).toEqual([["1"], 1, 0]);
   });
 });
 
@@ -139,7 +139,7 @@ describe("errors", () => {
     const broker = await cluster({ brokers: 1 });
     await broker.close();
     const [url] = broker.urls;
-    const { error } = await ask({ options: { brokers: broker.urls }, onlyReady: true });
+    const { error } = await request({ options: { brokers: broker.urls }, onlyReady: true });
     expect(error).toMatchObject({ name: "DanubeError", code: "UNAVAILABLE" });
     expect(error?.message).toContain(`cannot connect to ${url}`);
     expect(error?.message).not.toContain("certificate");
@@ -148,7 +148,7 @@ describe("errors", () => {
   test("reports an untrusted certificate as UNAVAILABLE, with a certificate hint", async () => {
     // Issued by a trusted CA, but for another host.
     const broker = await cluster({ brokers: 1, tls: { cert: pem("client.pem"), key: pem("client.key") } });
-    const { error } = await ask({ options: { brokers: broker.urls }, onlyReady: true });
+    const { error } = await request({ options: { brokers: broker.urls }, onlyReady: true });
     expect(error).toMatchObject({ name: "DanubeError", code: "UNAVAILABLE" });
     expect(error?.message).toMatch(
       /cannot connect to https:.*certificate may also be untrusted or issued for another host/,
@@ -156,12 +156,15 @@ describe("errors", () => {
   });
 
   test("fails if only one side of the connection uses TLS", async () => {
-    const plain = await cluster({ brokers: 1 });
-    const options = { brokers: (plain.urls[0] as string).replace("http:", "https:") };
-    expect((await ask({ options, onlyReady: true })).error?.code).toBe("UNAVAILABLE");
+    const plaintextBroker = await cluster({ brokers: 1 });
+    const options = { brokers: (plaintextBroker.urls[0] as string).replace("http:", "https:") };
+    expect((await request({ options, onlyReady: true })).error?.code).toBe("UNAVAILABLE");
     const secure = await cluster({ brokers: 1, tls: { cert: pem("server.pem"), key: pem("server.key") } });
-    const without = { brokers: (secure.urls[0] as string).replace("https:", "http:"), attemptTimeoutMs: 2_000 };
-    const { error } = await ask({ options: without, onlyReady: true });
+    const plaintextOptions = {
+      brokers: (secure.urls[0] as string).replace("https:", "http:"),
+      attemptTimeoutMs: 2_000,
+    };
+    const { error } = await request({ options: plaintextOptions, onlyReady: true });
     expect(error?.message).toContain("if it requires TLS, use an https:// URL");
   });
 
@@ -179,13 +182,13 @@ describe("errors", () => {
       /"tls.serverName" is not supported by this transport/,
     ],
   ])("rejects the unsupported setting %s with a TypeError", async (_, options, message) => {
-    const { error } = await ask({ options });
+    const { error } = await request({ options });
     expect(error).toMatchObject({ name: "TypeError", message: expect.stringMatching(message) });
   });
 
   test.each(["auto", "socket"] as const)("the %s transport accepts an empty tls object", async (transport) => {
     const broker = await cluster({ brokers: 1, tls: { cert: pem("server.pem"), key: pem("server.key") } });
     const brokers = broker.urls.map((url) => url.replace("https://", ""));
-    expect(await ask({ options: { brokers, tls: {}, transport }, onlyReady: true })).toEqual({ ids: [] });
+    expect(await request({ options: { brokers, tls: {}, transport }, onlyReady: true })).toEqual({ ids: [] });
   });
 });

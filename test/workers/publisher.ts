@@ -21,7 +21,7 @@ export interface Order {
   lingerMs?: number;
 }
 
-export interface Answer {
+export interface PublishResult {
   ids: { topic: string; partition: number | undefined; sequence: string }[];
   error?: { name: string; code: string | undefined; message: string; causes: string };
 }
@@ -33,9 +33,9 @@ addEventListener("error", (event) => problems.push(event.message));
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-async function publish(order: Order): Promise<Answer> {
+async function publish(order: Order): Promise<PublishResult> {
   const { producer, schema, messages, atOnce = false, pauseMs = 0 } = order;
-  const ids: Answer["ids"] = [];
+  const ids: PublishResult["ids"] = [];
   try {
     await using clients = new AsyncDisposableStack();
     const danube = connect(order.options);
@@ -68,7 +68,7 @@ async function publish(order: Order): Promise<Answer> {
   return { ids };
 }
 
-function described(error: unknown): NonNullable<Answer["error"]> {
+function described(error: unknown): NonNullable<PublishResult["error"]> {
   const { name, message, cause } = error as Error;
   return { name, code: isDanubeError(error) ? error.code : undefined, message, causes: causesOf(cause) };
 }

@@ -18,13 +18,13 @@ export async function relay(to: string): Promise<Relay> {
     opened++;
     sockets.add(socket);
     const other = connect(Number(port), hostname);
-    for (const [one, another] of [
+    for (const [source, peer] of [
       [socket, other],
       [other, socket],
     ] as const) {
-      one.on("error", () => {});
-      one.on("close", () => another.destroy());
-      one.pipe(another);
+      source.on("error", () => {});
+      source.on("close", () => peer.destroy());
+      source.pipe(peer);
     }
     socket.on("close", () => sockets.delete(socket));
   });

@@ -1,6 +1,6 @@
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Reading } from "./subscriber.ts";
+import type { ReadRequest } from "./subscriber.ts";
 import { startWorker, type Worker } from "./workerd.ts";
 
 // Workers that consume over their own sockets, in workerd.
@@ -8,13 +8,13 @@ import { startWorker, type Worker } from "./workerd.ts";
 const topic = "/default/orders";
 let worker: Worker;
 let broker: EmbeddedBroker;
-let ask: (reading?: Partial<Reading>) => Promise<string[]>;
+let request: (readRequest?: Partial<ReadRequest>) => Promise<string[]>;
 
 beforeAll(async () => {
   broker = await startBroker({ brokers: 3 });
   await broker.createTopic(topic, { dispatch: "reliable" });
   worker = await startWorker("subscriber.ts", { durableObjects: { OBJECTS: "Subscriber" } });
-  ask = (reading) => worker.ask({ brokers: [...broker.urls], topic, ...reading });
+  request = (readRequest) => worker.request({ brokers: [...broker.urls], topic, ...readRequest });
 }, 30_000);
 
 afterAll(async () => {
@@ -30,24 +30,24 @@ async function publish(texts: readonly string[]): Promise<void> {
 }
 
 test("each request resumes consuming where the previous request stopped", async () => {
-  expect(await ask({ forMs: 1 })).toEqual([]);
+  expect(await request({ forMs: 1 })).toEqual([]);
   await publish(["1", "2", "3", "4", "5"]);
-  expect(await ask({ limit: 2 })).toEqual(["1", "2"]);
-  expect(await ask({ limit: 3 })).toEqual(["3", "4", "5"]);
+  expect(await request({ limit: 2 })).toEqual(["1", "2"]);
+  expect(await request({ limit: 3 })).toEqual(["3", "4", "5"]);
   await broker.acknowledged(topic, "requests");
 });
 
 test("a Durable Object keeps consuming between requests", async () => {
   const object = "one";
-  expect(await ask({ object })).toEqual([]);
+  expect(await request({ object })).toEqual([]);
   await publish(["a", "b"]);
   await broker.acknowledged(topic, "object");
-  expect(await ask({ object })).toEqual(["a", "b"]);
+  expect(await request({ object })).toEqual(["a", "b"]);
   const owner = broker.topics()[0]?.owner ?? 0;
   await broker.moveTopic(topic, (owner + 1) % 3);
   await publish(["c"]);
   await broker.acknowledged(topic, "object");
-  expect(await ask({ object, closes: true })).toEqual(["a", "b", "c"]);
+  expect(await request({ object, closes: true })).toEqual(["a", "b", "c"]);
   await publish(["d"]);
-  expect(await ask({ object })).toEqual(["a", "b", "c"]);
+  expect(await request({ object })).toEqual(["a", "b", "c"]);
 });

@@ -2,7 +2,7 @@
 import { connect, type Danube } from "@danube-messaging/client/edge/full";
 
 /** The JSON body of a request. */
-export interface Reading {
+export interface ReadRequest {
   brokers: string[];
   topic: string;
   /** Closes the subscription after `limit` messages or `forMs`, whichever is first. */
@@ -19,7 +19,7 @@ addEventListener("unhandledrejection", (event) => problems.push(String(event.rea
 
 let shared: Danube | undefined;
 
-async function readSome({ brokers, topic, limit, forMs = 5_000 }: Reading): Promise<string[]> {
+async function readSome({ brokers, topic, limit, forMs = 5_000 }: ReadRequest): Promise<string[]> {
   shared ??= connect({ brokers });
   await using subscription = await shared.subscribe({ topic, subscription: "requests", type: "exclusive" });
   const texts: string[] = [];
@@ -36,7 +36,7 @@ export class Subscriber {
   #subscribed: Promise<void> | undefined;
 
   async fetch(request: Request): Promise<Response> {
-    const { brokers, topic, closes } = (await request.json()) as Reading;
+    const { brokers, topic, closes } = (await request.json()) as ReadRequest;
     this.#danube ??= connect({ brokers });
     this.#subscribed ??= this.#subscribe(this.#danube, topic);
     await this.#subscribed;
@@ -64,11 +64,11 @@ export default {
     if (request.method !== "POST") {
       return Response.json(problems);
     }
-    const reading = (await request.json()) as Reading;
-    if (reading.object === undefined) {
-      return Response.json(await readSome(reading));
+    const readRequest = (await request.json()) as ReadRequest;
+    if (readRequest.object === undefined) {
+      return Response.json(await readSome(readRequest));
     }
-    const init = { method: "POST", body: JSON.stringify(reading) };
-    return OBJECTS.get(OBJECTS.idFromName(reading.object)).fetch("http://object.test/", init);
+    const init = { method: "POST", body: JSON.stringify(readRequest) };
+    return OBJECTS.get(OBJECTS.idFromName(readRequest.object)).fetch("http://object.test/", init);
   },
 };

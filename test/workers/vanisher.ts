@@ -81,8 +81,8 @@ const actions: Record<Order["action"], (danube: Danube, order: Order, memory: Me
     return await price(requester);
   },
   async requestAndCloseClient(_: Danube, { brokers, topic }: Order) {
-    await using own = connectTo(brokers);
-    return await price(await own.createRequester({ topic }));
+    await using localClient = connectTo(brokers);
+    return await price(await localClient.createRequester({ topic }));
   },
   requestAndLeak: async (danube: Danube, { topic }: Order) => price(await danube.createRequester({ topic })),
   async requestAndKeep(danube: Danube, { topic }: Order, memory: Memory) {

@@ -24,20 +24,20 @@ export function createWire(): Wire {
   const closing: (() => void)[] = [];
   let dials = 0;
   let turns = 0;
-  let underWay = 0;
+  let inFlight = 0;
 
-  function carry(socket: Socket, to: URL): void {
+  function forward(socket: Socket, to: URL): void {
     dials++;
     let preface = prefaceText.length;
     let held: Uint8Array[] | undefined = [];
     const other = connect(Number(to.port), to.hostname);
     other.pause();
-    let begun = 0;
+    let startCount = 0;
     const requests = createFrameReader((type, flags) => {
       if (type === HEADERS) {
-        turns += underWay === 0 ? 1 : 0;
-        underWay++;
-        begun++;
+        turns += inFlight === 0 ? 1 : 0;
+        inFlight++;
+        startCount++;
       }
       if (type === DATA && (flags & END_STREAM) !== 0 && held) {
         other.write(Buffer.concat(held));
@@ -45,10 +45,10 @@ export function createWire(): Wire {
         other.resume();
       }
     });
-    const answers = createFrameReader((type, flags) => {
+    const readResponses = createFrameReader((type, flags) => {
       if (type === HEADERS && (flags & END_STREAM) !== 0) {
-        underWay--;
-        begun--;
+        inFlight--;
+        startCount--;
       }
     });
     socket.on("data", (chunk) => {
@@ -60,20 +60,20 @@ export function createWire(): Wire {
       }
     });
     other.on("data", (chunk) => {
-      answers(chunk);
+      readResponses(chunk);
       socket.write(chunk);
     });
-    for (const [one, another] of [
+    for (const [source, peer] of [
       [socket, other],
       [other, socket],
     ] as const) {
-      one.setNoDelay(true);
-      one.on("error", () => {});
-      one.on("end", () => another.end());
-      one.on("close", () => {
-        another.destroy();
-        underWay -= begun;
-        begun = 0;
+      source.setNoDelay(true);
+      source.on("error", () => {});
+      source.on("end", () => peer.end());
+      source.on("close", () => {
+        peer.destroy();
+        inFlight -= startCount;
+        startCount = 0;
       });
     }
     closing.push(() => socket.destroy());
@@ -81,7 +81,7 @@ export function createWire(): Wire {
 
   return {
     async relay(to, tls = false) {
-      const onSocket = (socket: Socket) => carry(socket, new URL(to));
+      const onSocket = (socket: Socket) => forward(socket, new URL(to));
       const server = tls
         ? createTlsServer({ cert: pem("server.pem"), key: pem("server.key") }, onSocket)
         : createServer({ allowHalfOpen: true }, onSocket);

@@ -9,9 +9,9 @@ export const pem = (name: string): string => readFileSync(new URL(name, certific
 /** A Worker in workerd. */
 export interface Worker {
   /** Sends `order` as a JSON request, and returns the parsed response. */
-  ask<A>(order: unknown, signal?: AbortSignal): Promise<A>;
+  request<A>(order: unknown, signal?: AbortSignal): Promise<A>;
   /** Sends a GET request, and returns the parsed response. */
-  look<A>(path: string): Promise<A>;
+  get<A>(path: string): Promise<A>;
   /** Returns uncaught errors and errors that workerd logged. */
   problems(): Promise<string[]>;
   close(): Promise<void>;
@@ -39,7 +39,7 @@ export async function serveWorker(code: string, bindings: Bindings = {}): Promis
   // miniflare reads this variable when it is imported.
   process.env["NODE_EXTRA_CA_CERTS"] = fileURLToPath(new URL("ca.pem", certificates));
   const { Miniflare } = await import("miniflare");
-  let complaints = "";
+  let errorOutput = "";
   const miniflare = new Miniflare({
     modules: true,
     script: code,
@@ -48,7 +48,7 @@ export async function serveWorker(code: string, bindings: Bindings = {}): Promis
     handleRuntimeStdio(stdout: Readable, stderr: Readable) {
       for (const stream of [stdout, stderr]) {
         stream.on("data", (chunk: Buffer) => {
-          complaints += chunk.toString();
+          errorOutput += chunk.toString();
         });
       }
     },
@@ -63,11 +63,11 @@ export async function serveWorker(code: string, bindings: Bindings = {}): Promis
     return JSON.parse(text);
   };
   return {
-    ask: (order, signal) => fetch({ method: "POST", body: JSON.stringify(order), ...(signal && { signal }) }),
-    look: (path) => fetch({ method: "GET" }, path),
+    request: (order, signal) => fetch({ method: "POST", body: JSON.stringify(order), ...(signal && { signal }) }),
+    get: (path) => fetch({ method: "GET" }, path),
     async problems() {
       // workerd also logs failed connections, which are not errors in the Worker.
-      const lines = complaints
+      const lines = errorOutput
         .split("\n")
         .filter((line) => /uncaught|unhandled|promise|hang|hung|different request/i.test(line));
       return [...((await fetch({ method: "GET" })) as string[]), ...lines];

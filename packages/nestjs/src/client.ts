@@ -59,7 +59,7 @@ interface Session {
   readonly connection: Connection;
   readonly producer: (topic: string) => Promise<Producer>;
   readonly requester: (topic: string) => Promise<Requester>;
-  readonly emitting: Set<Promise<unknown>>;
+  readonly pendingEmits: Set<Promise<unknown>>;
 }
 
 /**
@@ -82,18 +82,18 @@ export class DanubeClient extends ClientProxy {
     rejectTopicOption('"producer"', options.producer);
     rejectTopicOption('"requester"', options.requester);
     this.#options = options;
-    this.#session = this.#open();
+    this.#session = this.#createSession();
   }
 
-  #open(): Session {
+  #createSession(): Session {
     const { namespace: _, producer, requester, ...options } = this.#options;
     const connection = new Connection(options, this._status$, this.#listeners, "connect");
     const { danube } = connection;
     return {
       connection,
-      producer: once((topic) => danube.createProducer({ dispatch: "reliable", ...producer, topic })),
-      requester: once((topic) => danube.createRequester({ ...requester, topic })),
-      emitting: new Set(),
+      producer: memoizeByTopic((topic) => danube.createProducer({ dispatch: "reliable", ...producer, topic })),
+      requester: memoizeByTopic((topic) => danube.createRequester({ ...requester, topic })),
+      pendingEmits: new Set(),
     };
   }
 
@@ -103,7 +103,7 @@ export class DanubeClient extends ClientProxy {
    */
   async connect(): Promise<Danube> {
     if (this.#session.connection.isClosed) {
-      this.#session = this.#open();
+      this.#session = this.#createSession();
     }
     this.#session.connection.watch();
     return this.#session.connection.danube;
@@ -111,10 +111,10 @@ export class DanubeClient extends ClientProxy {
 
   /** Waits for pending events to be published, then closes the client. */
   async close(): Promise<void> {
-    const { connection, emitting } = this.#session;
+    const { connection, pendingEmits } = this.#session;
     // Nest dispatches an event a few microtasks after emit() returns.
     await new Promise((resolve) => setTimeout(resolve));
-    await Promise.allSettled(emitting);
+    await Promise.allSettled(pendingEmits);
     await connection.close();
   }
 
@@ -142,10 +142,10 @@ export class DanubeClient extends ClientProxy {
   }
 
   protected async dispatchEvent<T>(packet: ReadPacket): Promise<T> {
-    const { topic, payload, options } = this.#messageOf(packet);
-    const { connection, producer, emitting } = this.#session;
+    const { topic, payload, options } = this.#toMessage(packet);
+    const { connection, producer, pendingEmits } = this.#session;
     const sending = producer(topic).then(({ send }) => send(payload, options));
-    emitting.add(sending);
+    pendingEmits.add(sending);
     sending.then(
       () => connection.onResponse(),
       (error) => {
@@ -154,16 +154,16 @@ export class DanubeClient extends ClientProxy {
         this.#listeners.emit("error", error);
       },
     );
-    return sending.finally(() => emitting.delete(sending)) as Promise<T>;
+    return sending.finally(() => pendingEmits.delete(sending)) as Promise<T>;
   }
 
   protected publish(packet: ReadPacket, callback: (packet: WritePacket) => void): () => void {
-    const { topic, payload, options } = this.#messageOf(packet);
+    const { topic, payload, options } = this.#toMessage(packet);
     const { connection, requester } = this.#session;
-    const over = new AbortController();
+    const controller = new AbortController();
     const attributes = { ...options.attributes, [outcomeAttribute]: "1" };
     requester(topic)
-      .then(({ request }) => request(payload, { ...options, attributes, signal: over.signal }))
+      .then(({ request }) => request(payload, { ...options, attributes, signal: controller.signal }))
       .then(({ attributes, json }) => {
         connection.onResponse();
         const { values, err } = outcomeAttribute in attributes ? json<Outcome>() : { values: [json()] };
@@ -173,11 +173,11 @@ export class DanubeClient extends ClientProxy {
         callback({ err, isDisposed: true });
       })
       .catch((err) => callback({ err }));
-    return () => over.abort();
+    return () => controller.abort();
   }
 
-  #messageOf({ pattern, data: given, metadata }: ReadPacket): { topic: string; payload: string; options: SendOptions } {
-    const { data, options } = given instanceof DanubeRecord ? given : new DanubeRecord(given);
+  #toMessage({ pattern, data: input, metadata }: ReadPacket): { topic: string; payload: string; options: SendOptions } {
+    const { data, options } = input instanceof DanubeRecord ? input : new DanubeRecord(input);
     const attributes: Record<string, string> = { ...metadata, ...options.attributes };
     // If inherited from a request, this attribute would make an event handler reply instead of failing.
     if (options.controlAttributes === "drop") {
@@ -189,12 +189,12 @@ export class DanubeClient extends ClientProxy {
 }
 
 /** Caches the result of `create` for each topic. Failures are not cached. */
-function once<T>(create: (topic: string) => Promise<T>): (topic: string) => Promise<T> {
-  const made = new Map<string, Promise<T>>();
+function memoizeByTopic<T>(create: (topic: string) => Promise<T>): (topic: string) => Promise<T> {
+  const cache = new Map<string, Promise<T>>();
   return (topic) => {
-    const one = made.get(topic) ?? create(topic);
-    made.set(topic, one);
-    one.catch(() => made.delete(topic));
-    return one;
+    const promise = cache.get(topic) ?? create(topic);
+    cache.set(topic, promise);
+    promise.catch(() => cache.delete(topic));
+    return promise;
   };
 }

@@ -24,9 +24,9 @@ export interface Outcome {
  * Rejects the `topic` option, which the pattern's topic would silently replace. The client rejects all other unknown
  * options when they are passed on to it.
  */
-export function rejectTopicOption(what: string, options: object | undefined): void {
+export function rejectTopicOption(label: string, options: object | undefined): void {
   if (options && "topic" in options) {
-    throw new TypeError(`unknown property "topic" in ${what}; the pattern determines the topic`);
+    throw new TypeError(`unknown property "topic" in ${label}; the pattern determines the topic`);
   }
 }
 

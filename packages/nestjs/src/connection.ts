@@ -2,7 +2,7 @@ import { connect, type Danube } from "@danube-messaging/client";
 import type { Subject } from "rxjs";
 import type { CommonOptions } from "./common.ts";
 
-const probeEveryMs = 2_000;
+const probeIntervalMs = 2_000;
 
 type Listener = (error?: unknown) => void;
 
@@ -36,7 +36,7 @@ export class Connection {
    */
   watch(): void {
     if (this.#timer === undefined) {
-      this.#timer = setInterval(() => void this.#probe(), probeEveryMs);
+      this.#timer = setInterval(() => void this.#probe(), probeIntervalMs);
       // Not all runtimes have `unref`.
       (this.#timer as { unref?(): void }).unref?.();
       void this.#probe();
@@ -88,22 +88,22 @@ export class Connection {
 
 /** The listeners registered with `on`. */
 export class Listeners {
-  readonly #all: { event: string; listener: Listener }[] = [];
+  readonly #entries: { event: string; listener: Listener }[] = [];
 
   get size(): number {
-    return this.#all.length;
+    return this.#entries.length;
   }
 
   add(event: string, listener: Listener): void {
-    this.#all.push({ event, listener });
+    this.#entries.push({ event, listener });
   }
 
   emit(event: string, error?: unknown): void {
-    for (const { listener } of this.#all.filter((one) => one.event === event)) {
+    for (const { listener } of this.#entries.filter((entry) => entry.event === event)) {
       try {
         listener(error);
-      } catch (thrown) {
-        console.error(`danube: a listener for "${event}" threw an error`, thrown);
+      } catch (listenerError) {
+        console.error(`danube: a listener for "${event}" threw an error`, listenerError);
       }
     }
   }

@@ -20,7 +20,7 @@ export class DanubeContext extends BaseRpcContext<[Message<unknown>, HandlerCont
    * NestJS dispatch hook added. It excludes internal attributes, whose names start with `x-danube-` or `x-nest-`.
    */
   getMetadata(): Record<string, string> | undefined {
-    const own = Object.entries(this.message.attributes).filter(([name]) => !/^x-(danube|nest)-/.test(name));
-    return own.length > 0 ? Object.fromEntries(own) : undefined;
+    const entries = Object.entries(this.message.attributes).filter(([name]) => !/^x-(danube|nest)-/.test(name));
+    return entries.length > 0 ? Object.fromEntries(entries) : undefined;
   }
 }

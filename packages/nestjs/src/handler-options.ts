@@ -12,11 +12,11 @@ export type DanubeHandlerOptions = Partial<Omit<SubscribeOptions<unknown>, "topi
   Pick<RunOptions, "concurrency" | "order" | "retries" | "handlerTimeoutMs">;
 
 /** Merges the options of a pattern's handlers, which share one subscription. Throws a `TypeError` on a conflict. */
-export function optionsOf(route: string, first: MessageHandler): DanubeHandlerOptions {
+export function mergeHandlerOptions(route: string, first: MessageHandler): DanubeHandlerOptions {
   const merged: Record<string, unknown> = {};
   for (let handler: MessageHandler | undefined = first; handler; handler = handler.next as MessageHandler | undefined) {
     for (const [name, value] of Object.entries(handler.extras?.["danube"] ?? {})) {
-      if (name in merged && !isSame(merged[name], value)) {
+      if (name in merged && !isDeepEqual(merged[name], value)) {
         throw new TypeError(
           `conflicting values for "${name}": the handlers for pattern ${route} share one subscription`,
         );
@@ -28,10 +28,10 @@ export function optionsOf(route: string, first: MessageHandler): DanubeHandlerOp
   return merged;
 }
 
-function isSame(a: unknown, b: unknown): boolean {
+function isDeepEqual(a: unknown, b: unknown): boolean {
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null || a === b) {
     return a === b;
   }
   const names = new Set([...Object.keys(a), ...Object.keys(b)]);
-  return [...names].every((name) => isSame(a[name as keyof object], b[name as keyof object]));
+  return [...names].every((name) => isDeepEqual(a[name as keyof object], b[name as keyof object]));
 }

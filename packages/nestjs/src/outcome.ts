@@ -6,7 +6,7 @@ import type { DanubeContext } from "./context.ts";
 const replyAttribute = "x-danube-reply-to";
 const deadlineAttribute = "x-danube-deadline-ms";
 /** Maximum tolerated clock skew: how far the local clock may be ahead of the caller's. */
-const skewMs = 2_000;
+const maxClockSkewMs = 2_000;
 const maxTimerMs = 2 ** 31 - 1;
 
 export function isRequest({ attributes }: Message<unknown>): boolean {
@@ -16,7 +16,7 @@ export function isRequest({ attributes }: Message<unknown>): boolean {
 /** Returns the time in milliseconds until the caller times out. Returns `undefined` for events, which never expire. */
 function remainingMs(message: Message<unknown>): number | undefined {
   const deadline = Number(message.attributes[deadlineAttribute]);
-  const ms = Math.min(deadline - message.publishedAt.getTime(), deadline + skewMs - Date.now());
+  const ms = Math.min(deadline - message.publishedAt.getTime(), deadline + maxClockSkewMs - Date.now());
   return isRequest(message) && ms < maxTimerMs ? Math.max(0, ms) : undefined;
 }
 
@@ -30,7 +30,7 @@ export function collect(result: Observable<unknown>, { message, signal }: Danube
   return new Promise<Outcome | undefined>((resolve, reject) => {
     const subscription = result.subscribe({
       next: (value) => void values.push(value),
-      error: (error) => resolve({ values, err: transferable(error) }),
+      error: (error) => resolve({ values, err: toSerializableError(error) }),
       complete: () => resolve({ values }),
     });
     const ms = remainingMs(message);
@@ -38,11 +38,11 @@ export function collect(result: Observable<unknown>, { message, signal }: Danube
     const onAbort = () => reject(signal.reason);
     signal.addEventListener("abort", onAbort);
     // Even if the signal has already aborted, accept a result that is available immediately.
-    const lastTurn = signal.aborted ? setTimeout(onAbort) : undefined;
+    const abortTimer = signal.aborted ? setTimeout(onAbort) : undefined;
     cleanUp = () => {
       subscription.unsubscribe();
       clearTimeout(timer);
-      clearTimeout(lastTurn);
+      clearTimeout(abortTimer);
       signal.removeEventListener("abort", onAbort);
     };
   }).finally(() => cleanUp());
@@ -52,13 +52,13 @@ export function collect(result: Observable<unknown>, { message, signal }: Danube
  * Converts an error to a serializable value. Nest's transports serialize only enumerable fields, so an error that has
  * no enumerable fields would arrive as `{}`.
  */
-function transferable(error: unknown): unknown {
+function toSerializableError(error: unknown): unknown {
   const isEmpty = !error || (error instanceof Error && Object.keys(error).length === 0);
   return isEmpty ? { status: "error", message: String(error) } : error;
 }
 
 /** Replies to a `DanubeClient` with an outcome. Sends a generic error if the outcome is oversized or unserializable. */
-export async function replyWith(
+export async function replyWithOutcome(
   { reply }: Message<unknown>,
   outcome: Outcome,
   logError: (error: unknown) => void,

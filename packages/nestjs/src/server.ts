@@ -11,8 +11,8 @@ import {
 } from "./common.ts";
 import { Connection, Listeners } from "./connection.ts";
 import { DanubeContext } from "./context.ts";
-import { type DanubeHandlerOptions, optionsOf } from "./handler-options.ts";
-import { collect, isRequest, replyWith } from "./outcome.ts";
+import { type DanubeHandlerOptions, mergeHandlerOptions } from "./handler-options.ts";
+import { collect, isRequest, replyWithOutcome } from "./outcome.ts";
 
 /** Options for {@link DanubeServer}. Includes all options of the Danube client's `connect()` function. */
 export interface DanubeServerOptions extends CommonOptions {
@@ -35,13 +35,13 @@ export interface DanubeServerOptions extends CommonOptions {
 type Events = { listening: () => void; close: () => void; error: (error: unknown) => void };
 
 /** The initial delay before resuming a consumer that stopped after handler failures. It doubles on each new failure. */
-const firstResumeMs = 5_000;
-const maxResumeMs = 60_000;
+const initialResumeDelayMs = 5_000;
+const maxResumeDelayMs = 60_000;
 
 /** Matches the wildcard syntax of NATS, MQTT, RabbitMQ and Redis. */
 const wildcard = /\*|(^|[./])[#+>]($|[./])/;
 
-const plainJson = {
+const jsonDecoder = {
   decode(bytes: Uint8Array): unknown {
     try {
       return JSON.parse(new TextDecoder().decode(bytes));
@@ -53,7 +53,7 @@ const plainJson = {
 };
 
 /** Whether an event handler has succeeded without a result. Nest merges the results of a pattern's event handlers. */
-function onlyListens({ isEventHandler, next }: MessageHandler, { values, err }: Outcome): boolean {
+function isEmptyEventOutcome({ isEventHandler, next }: MessageHandler, { values, err }: Outcome): boolean {
   const isEmpty = (value: unknown) => value === undefined || value === null;
   return Boolean(isEventHandler) && !err && (next !== undefined || values.every(isEmpty));
 }
@@ -92,7 +92,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     rejectTopicOption('"consumer"', consumer);
     this.#options = { onEvent: (event) => event.type === "warning" && this.logger.warn(event.message), ...options };
     this.#namespace = namespace;
-    this.#defaults = { subscription, schema: plainJson, create: { dispatch: "reliable" }, ...consumer };
+    this.#defaults = { subscription, schema: jsonDecoder, create: { dispatch: "reliable" }, ...consumer };
     this.#connection = this.#connect();
   }
 
@@ -132,12 +132,12 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
           throw new TypeError(`cannot derive a topic name from pattern ${route}: it must contain a letter or digit`);
         }
         // Validate the options before any consumer starts.
-        optionsOf(route, handler);
+        mergeHandlerOptions(route, handler);
         routes.set(topic, route);
       }
       // Subscribe in sorted order, because brokers reject a new topic whose name is a prefix of an existing topic name.
       for (const topic of [...routes.keys()].sort()) {
-        await this.#read(topic, routes.get(topic) as string);
+        await this.#consume(topic, routes.get(topic) as string);
       }
     } catch (error) {
       await this.close();
@@ -178,20 +178,20 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     return this.#connection.danube as T;
   }
 
-  async #read(topic: string, route: string): Promise<void> {
+  async #consume(topic: string, route: string): Promise<void> {
     const connection = this.#connection;
     const handler = this.messageHandlers.get(route) as MessageHandler;
     // Requests are not retried here: the caller decides whether to retry.
-    const ofRequests = handler.isEventHandler ? {} : ({ concurrency: 10, order: "none", retries: 0 } as const);
-    const all = { ...this.#defaults, ...ofRequests, ...optionsOf(route, handler) };
-    const { concurrency, order, retries, handlerTimeoutMs, ...options } = all;
+    const requestDefaults = handler.isEventHandler ? {} : ({ concurrency: 10, order: "none", retries: 0 } as const);
+    const mergedOptions = { ...this.#defaults, ...requestDefaults, ...mergeHandlerOptions(route, handler) };
+    const { concurrency, order, retries, handlerTimeoutMs, ...options } = mergedOptions;
     const { run } = await connection.danube.subscribe({ ...options, topic });
-    let resumeMs = firstResumeMs;
+    let resumeDelayMs = initialResumeDelayMs;
 
     const handle = async (message: Message<unknown>, context: HandlerContext) => {
       await this.#handle(handler, new DanubeContext([message, context, route]), options.replies !== false);
       this.#failures.delete(topic);
-      resumeMs = firstResumeMs;
+      resumeDelayMs = initialResumeDelayMs;
     };
     const start = async () => {
       try {
@@ -199,18 +199,18 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
       } catch (error) {
         this.#onStopped(topic, error as Error);
         if (isDanubeError(error) && error.code === "HANDLER_FAILED" && !connection.isClosed) {
-          this.#after(resumeMs, start);
-          resumeMs = Math.min(2 * resumeMs, maxResumeMs);
+          this.#scheduleResume(resumeDelayMs, start);
+          resumeDelayMs = Math.min(2 * resumeDelayMs, maxResumeDelayMs);
         }
       }
     };
     void start();
   }
 
-  #after(ms: number, work: () => unknown): void {
+  #scheduleResume(ms: number, callback: () => unknown): void {
     const timer = setTimeout(() => {
       this.#resumeTimers.delete(timer);
-      work();
+      callback();
     }, ms);
     this.#resumeTimers.add(timer);
   }
@@ -224,26 +224,26 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     }
   }
 
-  async #handle(handler: MessageHandler, context: DanubeContext, answers: boolean): Promise<void> {
+  async #handle(handler: MessageHandler, context: DanubeContext, repliesEnabled: boolean): Promise<void> {
     const { message } = context;
-    const outcome = await this.#call(handler, context);
-    const isAwaited = answers && isRequest(message);
+    const outcome = await this.#invokeHandler(handler, context);
+    const expectsReply = repliesEnabled && isRequest(message);
     if (!outcome) {
       return;
     }
-    if (isAwaited && outcomeAttribute in message.attributes) {
-      if (onlyListens(handler, outcome)) {
-        this.#warnOfEmptyReply(context.getPattern());
+    if (expectsReply && outcomeAttribute in message.attributes) {
+      if (isEmptyEventOutcome(handler, outcome)) {
+        this.#warnEmptyReply(context.getPattern());
       }
-      await replyWith(message, outcome, (error) => this.logger.error(error));
+      await replyWithOutcome(message, outcome, (error) => this.logger.error(error));
     } else if (outcome.err) {
       throw new Error((outcome.err as Partial<Error>).message ?? JSON.stringify(outcome.err), { cause: outcome.err });
-    } else if (isAwaited && !handler.isEventHandler) {
+    } else if (expectsReply && !handler.isEventHandler) {
       await message.reply(JSON.stringify(outcome.values.at(-1) ?? null));
     }
   }
 
-  #warnOfEmptyReply(pattern: string): void {
+  #warnEmptyReply(pattern: string): void {
     if (!this.#warnedPatterns.has(pattern)) {
       this.#warnedPatterns.add(pattern);
       const problem = `the @EventPattern handler for pattern ${pattern} replied to a request without a value, so the caller may receive null instead of another service's reply`;
@@ -257,7 +257,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
    * Invokes a handler and collects its outcome. Nest's `handleEvent` is not used, because it does not wait for
    * observables to complete, so messages would be acknowledged too early.
    */
-  async #call(handler: MessageHandler, context: DanubeContext): Promise<Outcome | undefined> {
+  async #invokeHandler(handler: MessageHandler, context: DanubeContext): Promise<Outcome | undefined> {
     const { payload } = context.message;
     const call = async () => {
       try {

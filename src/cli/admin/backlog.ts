@@ -33,11 +33,13 @@ export async function readBacklogs(admin: Admin, topic: string, options: Backlog
       "cannot read backlogs: the brokers do not expose metrics; set ports.prometheus in the broker configuration",
     );
   }
-  const known = (await Promise.all(urls.map((url) => fetchMetrics(url, options.timeoutMs)))).flatMap(backlogsIn);
+  const backlogs = (await Promise.all(urls.map((url) => fetchMetrics(url, options.timeoutMs)))).flatMap(parseBacklogs);
   return subscriptions.flatMap((subscription) =>
     partitions.map((partition) => {
-      const found = known.find((one) => one.topic === partition.topic && one.subscription === subscription);
-      return { topic: partition.topic, subscription, backlog: found?.backlog ?? null };
+      const entry = backlogs.find(
+        (candidate) => candidate.topic === partition.topic && candidate.subscription === subscription,
+      );
+      return { topic: partition.topic, subscription, backlog: entry?.backlog ?? null };
     }),
   );
 }
@@ -46,9 +48,11 @@ export async function readBacklogs(admin: Admin, topic: string, options: Backlog
  * Returns the metrics URLs of the brokers that currently own the topic, because a former owner may report stale values.
  * If the owner is unknown, as in standalone mode, returns the URLs of all brokers.
  */
-function metricsUrls(brokers: readonly BrokerSummary[], serving: readonly (string | undefined)[]): string[] {
+function metricsUrls(brokers: readonly BrokerSummary[], ownerIds: readonly (string | undefined)[]): string[] {
   return brokers
-    .filter(({ id, metricsAddress }) => metricsAddress !== "" && (serving.includes(id) || serving.includes(undefined)))
+    .filter(
+      ({ id, metricsAddress }) => metricsAddress !== "" && (ownerIds.includes(id) || ownerIds.includes(undefined)),
+    )
     .map(
       ({ url, metricsAddress }) => `http://${adminAddressOf({ adminAddr: metricsAddress, brokerAddr: url })}/metrics`,
     );
@@ -56,31 +60,31 @@ function metricsUrls(brokers: readonly BrokerSummary[], serving: readonly (strin
 
 async function fetchMetrics(url: string, timeoutMs: number): Promise<string> {
   try {
-    const answer = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
-    if (!answer.ok) {
-      throw new Error(`HTTP ${answer.status}`);
+    const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
+    if (!response.ok) {
+      throw new Error(`HTTP ${response.status}`);
     }
-    return await answer.text();
+    return await response.text();
   } catch (error) {
     const { message, cause } = error as Error;
-    const why = cause instanceof Error ? cause.message : message;
-    const problem = `cannot read broker metrics at ${url}: ${why}`;
+    const reason = cause instanceof Error ? cause.message : message;
+    const problem = `cannot read broker metrics at ${url}: ${reason}`;
     throw new DanubeError("UNAVAILABLE", `${problem}; pass --metrics to use another URL`, { cause: error });
   }
 }
 
 /** Extracts backlogs from metrics in the Prometheus text format. */
-function backlogsIn(metrics: string): Backlog[] {
+function parseBacklogs(metrics: string): Backlog[] {
   return metrics.split("\n").flatMap((line) => {
     const [, labels, value] = /^danube_subscription_lag_messages\{(.*)\}\s+(\S+)/.exec(line) ?? [];
     if (labels === undefined) {
       return [];
     }
-    const named = [...labels.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)].map(([, name = "", text = ""]) => [
+    const labelPairs = [...labels.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)].map(([, name = "", text = ""]) => [
       name,
       text.replace(/\\(.)/g, (_, escaped: string) => (escaped === "n" ? "\n" : escaped)),
     ]);
-    const { topic = "", subscription = "" } = Object.fromEntries(named) as Record<string, string>;
+    const { topic = "", subscription = "" } = Object.fromEntries(labelPairs) as Record<string, string>;
     return [{ topic, subscription, backlog: Number(value) }];
   });
 }

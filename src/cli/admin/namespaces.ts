@@ -1,14 +1,14 @@
-import { type Command, command, type Listed } from "../command.ts";
+import { type Command, defineCommand, type WithSummary } from "../command.ts";
 import { print, toJson } from "../output.ts";
-import { table } from "../table.ts";
+import { formatTable } from "../table.ts";
 import { adminOptions, withAdmin } from "./connection.ts";
 import { remove, removeOptions } from "./remove.ts";
 
-export const list: Listed<Command> = {
+export const list: WithSummary<Command> = {
   summary: "list namespaces",
-  ...command({
+  ...defineCommand({
     name: "namespaces list",
-    about: "List all namespaces.",
+    description: "List all namespaces.",
     options: adminOptions,
     async run(values) {
       const namespaces = (await withAdmin(values, (admin) => admin.namespaces.list())).toSorted();
@@ -18,12 +18,12 @@ export const list: Listed<Command> = {
   }),
 };
 
-export const describe: Listed<Command> = {
+export const describe: WithSummary<Command> = {
   summary: "show the limits of a namespace",
-  ...command({
+  ...defineCommand({
     name: "namespaces describe",
     arguments: ["NAMESPACE"],
-    about: "Show the limits of a namespace, as set in the broker configuration.",
+    description: "Show the limits of a namespace, as set in the broker configuration.",
     options: adminOptions,
     async run(values, [namespace = ""]) {
       const policies = await withAdmin(values, (admin) => admin.namespaces.policies(namespace));
@@ -31,18 +31,18 @@ export const describe: Listed<Command> = {
         name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`),
         limit === 0 ? "none" : String(limit),
       ]);
-      print(values.json ? toJson({ namespace, ...policies }) : table(["LIMIT", "VALUE"], rows));
+      print(values.json ? toJson({ namespace, ...policies }) : formatTable(["LIMIT", "VALUE"], rows));
       return 0;
     },
   }),
 };
 
-export const create: Listed<Command> = {
+export const create: WithSummary<Command> = {
   summary: "create a namespace",
-  ...command({
+  ...defineCommand({
     name: "namespaces create",
     arguments: ["NAMESPACE"],
-    about: "Create a namespace. Does nothing if it already exists.",
+    description: "Create a namespace. Does nothing if it already exists.",
     options: adminOptions,
     async run(values, [namespace = ""]) {
       const created = await withAdmin(values, (admin) => admin.namespaces.create(namespace));
@@ -52,18 +52,18 @@ export const create: Listed<Command> = {
   }),
 };
 
-export const deleteNamespace: Listed<Command> = {
+export const deleteNamespace: WithSummary<Command> = {
   summary: "delete an empty namespace",
-  ...command({
+  ...defineCommand({
     name: "namespaces delete",
     arguments: ["NAMESPACE"],
-    about: "Delete a namespace that has no topics. Does nothing if it does not exist.",
+    description: "Delete a namespace that has no topics. Does nothing if it does not exist.",
     options: removeOptions,
     run: (values, [namespace = ""]) =>
       remove(values, {
-        of: { namespace },
+        names: { namespace },
         find: async (admin) => ((await admin.namespaces.list()).includes(namespace) ? namespace : undefined),
-        loss: () => "after which no topics can be created in it",
+        describeImpact: () => "after which no topics can be created in it",
         remove: (admin) => admin.namespaces.delete(namespace),
       }),
   }),

@@ -1,32 +1,32 @@
 import process from "node:process";
 import type { Admin, FailurePolicy } from "../../admin/admin.ts";
 import { isUnavailableFeature } from "../../cluster/routing/admin-query.ts";
-import { adviceOf } from "../../consumer/diagnostics/explain.ts";
-import { beginSubscription } from "../../consumer/provisioning/create-subscription.ts";
-import { keepsNothing, unlessHeld } from "../../consumer/provisioning/subscription-setup.ts";
+import { formatAdvice } from "../../consumer/diagnostics/explain.ts";
+import { createSubscription } from "../../consumer/provisioning/create-subscription.ts";
+import { ignoreExclusiveConflict, noRetentionError } from "../../consumer/provisioning/subscription-setup.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
-import { getsAll, subscriptionTypes } from "../../protocol/subscription-type.ts";
-import { type Command, command, type Listed } from "../command.ts";
-import { withNearAdmin } from "../companion-admin.ts";
-import { accessOf, connectTo, namedBrokers } from "../connection.ts";
+import { isSingleConsumer, subscriptionTypes } from "../../protocol/subscription-type.ts";
+import { type Command, defineCommand, type WithSummary } from "../command.ts";
+import { withCompanionAdmin } from "../companion-admin.ts";
+import { configuredBrokers, connectClient, resolveAccess } from "../connection.ts";
 import type { Values } from "../options.ts";
 import { print, printError, toJson } from "../output.ts";
-import { plain, table } from "../table.ts";
-import { UsageError, wholeNumber } from "../usage.ts";
+import { formatTable, toSingleLine } from "../table.ts";
+import { parseInteger, UsageError } from "../usage.ts";
 import { readBacklogs } from "./backlog.ts";
 import { adminOptions, withAdmin } from "./connection.ts";
 import { remove, removeOptions } from "./remove.ts";
 
-export const list: Listed<Command> = {
+export const list: WithSummary<Command> = {
   summary: "list the subscriptions of a topic",
-  ...command({
+  ...defineCommand({
     name: "subscriptions list",
     arguments: ["TOPIC"],
-    about: "List the subscriptions of a topic.",
+    description: "List the subscriptions of a topic.",
     options: adminOptions,
     async run(values, [topic = ""]) {
       const { subscriptions } = await withAdmin(values, (admin) => admin.topics.describe(topic));
-      for (const line of values.json ? [toJson(subscriptions)] : subscriptions.map(plain)) {
+      for (const line of values.json ? [toJson(subscriptions)] : subscriptions.map(toSingleLine)) {
         print(line);
       }
       return 0;
@@ -34,12 +34,12 @@ export const list: Listed<Command> = {
   }),
 };
 
-export const backlog: Listed<Command> = {
+export const backlog: WithSummary<Command> = {
   summary: "show the backlog of each subscription of a topic",
-  ...command({
+  ...defineCommand({
     name: "subscriptions backlog",
     arguments: ["TOPIC"],
-    about: `Show the backlog of each subscription of a reliable topic, according to broker metrics. Brokers report a backlog only
+    description: `Show the backlog of each subscription of a reliable topic, according to broker metrics. Brokers report a backlog only
 after the first acknowledgement, and update it only while a consumer is connected. An unknown backlog is shown as "?".`,
     options: {
       metrics: {
@@ -52,43 +52,43 @@ after the first acknowledgement, and update it only while a consumer is connecte
     },
     async run(values, [topic = ""]) {
       const { metrics } = values;
-      const { mapBrokerUrl } = accessOf(values, []);
-      const timeoutMs = wholeNumber("timeout-ms", values["timeout-ms"], 1) ?? 10_000;
-      const found = await withAdmin(values, (admin) =>
+      const { mapBrokerUrl } = resolveAccess(values, []);
+      const timeoutMs = parseInteger("timeout-ms", values["timeout-ms"], 1) ?? 10_000;
+      const backlogs = await withAdmin(values, (admin) =>
         readBacklogs(admin, topic, { metrics, mapBrokerUrl, timeoutMs }),
       );
-      const rows = found.map((one) => [one.topic, one.subscription, String(one.backlog ?? "?")]);
-      print(values.json ? toJson(found) : table(["TOPIC", "SUBSCRIPTION", "BACKLOG"], rows));
+      const rows = backlogs.map((entry) => [entry.topic, entry.subscription, String(entry.backlog ?? "?")]);
+      print(values.json ? toJson(backlogs) : formatTable(["TOPIC", "SUBSCRIPTION", "BACKLOG"], rows));
       return 0;
     },
   }),
 };
 
-export const explain: Listed<Command> = {
+export const explain: WithSummary<Command> = {
   summary: "diagnose why a subscription receives no messages",
-  ...command({
+  ...defineCommand({
     name: "subscriptions explain",
     arguments: ["TOPIC", "SUBSCRIPTION"],
-    about: "Show the broker's diagnosis of a subscription, with suggested fixes. Requires Danube 0.17 or later.",
+    description: "Show the broker's diagnosis of a subscription, with suggested fixes. Requires Danube 0.17 or later.",
     options: adminOptions,
     async run(values, [topic = "", subscription = ""]) {
-      const found = await withAdmin(values, (admin) => admin.subscriptions.explain(topic, subscription));
-      const lines = found.flatMap((one) => [
-        adviceOf(one.topic, one),
-        ...[one.diagnosis, ...one.suggestions].map((words) => `  broker: ${words}`),
+      const diagnoses = await withAdmin(values, (admin) => admin.subscriptions.explain(topic, subscription));
+      const lines = diagnoses.flatMap((entry) => [
+        formatAdvice(entry.topic, entry),
+        ...[entry.diagnosis, ...entry.suggestions].map((text) => `  broker: ${text}`),
       ]);
-      print(values.json ? toJson(found) : lines.join("\n"));
+      print(values.json ? toJson(diagnoses) : lines.join("\n"));
       return 0;
     },
   }),
 };
 
-export const create: Listed<Command> = {
+export const create: WithSummary<Command> = {
   summary: "create a subscription to retain messages for future consumers",
-  ...command({
+  ...defineCommand({
     name: "subscriptions create",
     arguments: ["TOPIC", "SUBSCRIPTION"],
-    about: `Create a subscription on a reliable topic before its first consumer connects, so that brokers retain messages published from now on.
+    description: `Create a subscription on a reliable topic before its first consumer connects, so that brokers retain messages published from now on.
 Does not affect an existing subscription or its consumers.
 
   danube topics create /default/orders --reliable
@@ -104,46 +104,52 @@ Does not affect an existing subscription or its consumers.
     },
     async run(values, [topic = "", subscription = ""]) {
       const { type = "shared", admin: adminUrl = process.env["DANUBE_ADMIN_URL"] || undefined } = values;
-      if (adminUrl !== undefined && namedBrokers(values) === undefined) {
+      if (adminUrl !== undefined && configuredBrokers(values) === undefined) {
         throw new UsageError("--broker is required: subscriptions are created on the client port, not the admin port");
       }
-      const created = await withNearAdmin({ ...values, adminTimeoutMs: values["timeout-ms"] }, async (admin) => {
-        const missing = await partitionsWithout(admin, topic, subscription);
-        const doubtful = missing.length === 0 ? await partitionsInDoubt(admin, topic, subscription) : [];
-        const wanted = [...missing, ...doubtful];
-        if (wanted.length === 0) {
+      const created = await withCompanionAdmin({ ...values, adminTimeoutMs: values["timeout-ms"] }, async (admin) => {
+        const missing = await findMissingPartitions(admin, topic, subscription);
+        const unconfirmed = missing.length === 0 ? await findUnconfirmedPartitions(admin, topic, subscription) : [];
+        const toCreate = [...missing, ...unconfirmed];
+        if (toCreate.length === 0) {
           return false;
         }
-        if (!getsAll(type)) {
-          await refuseForgetful(admin, topic, subscription);
+        if (!isSingleConsumer(type)) {
+          await checkRetainsBacklog(admin, topic, subscription);
         }
-        const danube = await connectTo(values);
+        const danube = await connectClient(values);
         try {
           const options = { topic, subscription, type };
-          await beginSubscription(
+          await createSubscription(
             danube,
-            wanted[0] === undefined ? options : { ...options, partitions: wanted as number[] },
-          ).catch((error) => (doubtful.length > 0 ? unlessHeld(error) : Promise.reject(error)));
+            toCreate[0] === undefined ? options : { ...options, partitions: toCreate as number[] },
+          ).catch((error) => (unconfirmed.length > 0 ? ignoreExclusiveConflict(error) : Promise.reject(error)));
         } finally {
           await danube.close();
         }
         return missing.length > 0;
       });
-      const what = created ? `created, ${type}` : "already exists";
-      print(values.json ? toJson({ subscription, topic, created }) : `${subscription} of ${topic}: ${what}`);
+      const status = created ? `created, ${type}` : "already exists";
+      print(values.json ? toJson({ subscription, topic, created }) : `${subscription} of ${topic}: ${status}`);
       return 0;
     },
   }),
 };
 
 /** Returns the partitions on which the subscription does not exist. `undefined` represents a non-partitioned topic. */
-async function partitionsWithout(admin: Admin, topic: string, subscription: string): Promise<(number | undefined)[]> {
+async function findMissingPartitions(
+  admin: Admin,
+  topic: string,
+  subscription: string,
+): Promise<(number | undefined)[]> {
   const { dispatch, partitions } = await admin.topics.describe(topic);
   if (dispatch !== "reliable") {
     throw new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable and does not store messages`);
   }
-  const kept = await Promise.all(partitions.map((one) => admin.subscriptions.exists(one.topic, subscription)));
-  return kept.flatMap((isKept, i) => (isKept ? [] : [partitions[i]?.topic === topic ? undefined : i]));
+  const existence = await Promise.all(
+    partitions.map((partition) => admin.subscriptions.exists(partition.topic, subscription)),
+  );
+  return existence.flatMap((exists, i) => (exists ? [] : [partitions[i]?.topic === topic ? undefined : i]));
 }
 
 /**
@@ -151,7 +157,11 @@ async function partitionsWithout(admin: Admin, topic: string, subscription: stri
  * subscription even if only its failure policy exists, in which case no messages are retained. For a non-empty
  * partition, this function only prints a warning, because creating the subscription there could deliver a message.
  */
-async function partitionsInDoubt(admin: Admin, topic: string, subscription: string): Promise<(number | undefined)[]> {
+async function findUnconfirmedPartitions(
+  admin: Admin,
+  topic: string,
+  subscription: string,
+): Promise<(number | undefined)[]> {
   const [diagnoses, ranges] = await Promise.all([
     admin.subscriptions.explain(topic, subscription),
     admin.topics.timeRange(topic),
@@ -162,19 +172,19 @@ async function partitionsInDoubt(admin: Admin, topic: string, subscription: stri
       return [];
     }
     if (last && backlog > last.offset) {
-      const fix = "if the subscription has only a failure policy, no messages are retained until a consumer connects";
-      printError(`danube: ${name} reports no cursor for ${subscription}: ${fix}`);
+      const hint = "if the subscription has only a failure policy, no messages are retained until a consumer connects";
+      printError(`danube: ${name} reports no cursor for ${subscription}: ${hint}`);
     }
     return last ? [] : [name === topic ? undefined : i];
   });
 }
 
 /** Rejects if the broker is older than Danube 0.10. Such brokers are detected by their lack of failure policies. */
-async function refuseForgetful(admin: Admin, topic: string, subscription: string): Promise<void> {
+async function checkRetainsBacklog(admin: Admin, topic: string, subscription: string): Promise<void> {
   try {
     await admin.subscriptions.failurePolicy(topic, subscription);
   } catch (error) {
-    throw isDanubeError(error) && error.code === "UNSUPPORTED" ? keepsNothing(subscription) : error;
+    throw isDanubeError(error) && error.code === "UNSUPPORTED" ? noRetentionError(subscription) : error;
   }
 }
 
@@ -210,72 +220,78 @@ const policyOptions = {
   },
 } as const;
 
-export const policy: Listed<Command> = {
+export const policy: WithSummary<Command> = {
   summary: "show or set the failure policy of a subscription",
-  ...command({
+  ...defineCommand({
     name: "subscriptions policy",
     arguments: ["TOPIC", "SUBSCRIPTION"],
-    about: `Show or set how the broker handles unacknowledged messages of a subscription on a reliable topic. Omitted settings keep their current values.
+    description: `Show or set how the broker handles unacknowledged messages of a subscription on a reliable topic. Omitted settings keep their current values.
 Set the policy before the first consumer connects, because brokers read the policy only at that time.
 
   danube subscriptions policy /default/orders billing --ack-timeout-ms 600000`,
     options: { ...policyOptions, ...adminOptions },
     async run(values, [topic = "", subscription = ""]) {
-      const changes = changesIn(values);
-      const found = await withAdmin(values, async (admin) => {
+      const changes = parsePolicyChanges(values);
+      const failurePolicy = await withAdmin(values, async (admin) => {
         // Check that the topic exists, because brokers report "no policy" instead of an error for a missing topic.
         await admin.topics.describe(topic);
-        const before = await admin.subscriptions.failurePolicy(topic, subscription);
+        const current = await admin.subscriptions.failurePolicy(topic, subscription);
         if (Object.keys(changes).length === 0) {
-          return before;
+          return current;
         }
-        await admin.subscriptions.setFailurePolicy(topic, subscription, { ...before, ...changes });
+        await admin.subscriptions.setFailurePolicy(topic, subscription, { ...current, ...changes });
         return admin.subscriptions.failurePolicy(topic, subscription);
       });
-      const rows = Object.entries(found ?? {}).flatMap(([name, value]) =>
+      const rows = Object.entries(failurePolicy ?? {}).flatMap(([name, value]) =>
         value === undefined ? [] : [[name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`), String(value)]],
       );
-      const none = `${subscription}: no policy set; broker defaults apply`;
-      print(values.json ? toJson(found ?? null) : found ? table(["SETTING", "VALUE"], rows) : none);
+      const noPolicyMessage = `${subscription}: no policy set; broker defaults apply`;
+      print(
+        values.json
+          ? toJson(failurePolicy ?? null)
+          : failurePolicy
+            ? formatTable(["SETTING", "VALUE"], rows)
+            : noPolicyMessage,
+      );
       return 0;
     },
   }),
 };
 
 /** The policy settings specified on the command line. */
-function changesIn(values: Values<typeof policyOptions>): Partial<FailurePolicy> {
+function parsePolicyChanges(values: Values<typeof policyOptions>): Partial<FailurePolicy> {
   const { backoff, poison, "dead-letter": deadLetterTopic } = values;
   if (poison !== undefined && deadLetterTopic !== undefined) {
     throw new UsageError("--poison and --dead-letter are mutually exclusive");
   }
-  const number = (option: keyof typeof policyOptions, min: number) => wholeNumber(option, values[option], min);
+  const integerOption = (option: keyof typeof policyOptions, min: number) => parseInteger(option, values[option], min);
   const changes = {
-    ackTimeoutMs: number("ack-timeout-ms", 1),
-    maxRedeliveryCount: number("redeliveries", 0),
-    baseRedeliveryDelayMs: number("delay-ms", 0),
-    maxRedeliveryDelayMs: number("max-delay-ms", 0),
+    ackTimeoutMs: integerOption("ack-timeout-ms", 1),
+    maxRedeliveryCount: integerOption("redeliveries", 0),
+    baseRedeliveryDelayMs: integerOption("delay-ms", 0),
+    maxRedeliveryDelayMs: integerOption("max-delay-ms", 0),
     backoffStrategy: backoff,
     poisonPolicy: deadLetterTopic === undefined ? poison : "dead-letter",
   };
-  const given = Object.fromEntries(Object.entries(changes).filter(([, value]) => value !== undefined));
-  return changes.poisonPolicy === undefined ? given : { ...given, deadLetterTopic };
+  const specified = Object.fromEntries(Object.entries(changes).filter(([, value]) => value !== undefined));
+  return changes.poisonPolicy === undefined ? specified : { ...specified, deadLetterTopic };
 }
 
-export const unsubscribe: Listed<Command> = {
+export const unsubscribe: WithSummary<Command> = {
   summary: "delete a subscription and its cursor",
-  ...command({
+  ...defineCommand({
     name: "subscriptions unsubscribe",
     arguments: ["TOPIC", "SUBSCRIPTION"],
-    about: `Delete a subscription that has no consumers. A new subscription with the same name starts at the next published message. Does nothing if the subscription does not exist.`,
+    description: `Delete a subscription that has no consumers. A new subscription with the same name starts at the next published message. Does nothing if the subscription does not exist.`,
     options: removeOptions,
     run: (values, [topic = "", subscription = ""]) =>
       remove(values, {
-        of: { subscription, topic },
+        names: { subscription, topic },
         find: async (admin) =>
           (await admin.topics.describe(topic)).subscriptions.includes(subscription) ||
           // Brokers truncate listed subscription names at the first slash, so also check for a failure policy.
           (await admin.subscriptions.failurePolicy(topic, subscription)),
-        loss: () => "including its cursor, so its unacknowledged messages will never be delivered",
+        describeImpact: () => "including its cursor, so its unacknowledged messages will never be delivered",
         remove: (admin) => admin.subscriptions.unsubscribe(topic, subscription),
       }),
   }),

@@ -1,60 +1,65 @@
 import type { TopicDescription, TopicSummary } from "../../admin/admin.ts";
-import { isDeadLetters, namespaceOf } from "../../admin/find-topics.ts";
-import { type Command, command, type Listed } from "../command.ts";
+import { isDeadLetterTopic, namespaceOf } from "../../admin/find-topics.ts";
+import { type Command, defineCommand, type WithSummary } from "../command.ts";
 import { print, toJson } from "../output.ts";
-import { count } from "../progress.ts";
-import { table } from "../table.ts";
-import { UsageError, wholeNumber } from "../usage.ts";
+import { formatCount } from "../progress.ts";
+import { formatTable } from "../table.ts";
+import { parseInteger, UsageError } from "../usage.ts";
 import { adminOptions, withAdmin } from "./connection.ts";
 import { remove, removeOptions } from "./remove.ts";
 
-export const list: Listed<Command> = {
+export const list: WithSummary<Command> = {
   summary: "list topics",
-  ...command({
+  ...defineCommand({
     name: "topics list",
     arguments: ["[NAMESPACE]"],
-    about: "List all topics, or the topics of one namespace.",
+    description: "List all topics, or the topics of one namespace.",
     options: adminOptions,
     async run(values, [namespace]) {
       const topics = await withAdmin(values, async (admin) => {
         const namespaces = namespace === undefined ? await admin.namespaces.list() : [namespace];
-        const found = await Promise.all(namespaces.map((one) => admin.topics.list({ namespace: one })));
-        return grouped(found.flat());
+        const topicLists = await Promise.all(namespaces.map((name) => admin.topics.list({ namespace: name })));
+        return groupByTopic(topicLists.flat());
       });
-      const rows = topics.map((one) => [one.topic, one.dispatch, partitionsOf(one), brokersOf(one)]);
-      print(values.json ? toJson(topics) : table(["TOPIC", "DISPATCH", "PARTITIONS", "BROKERS"], rows));
+      const rows = topics.map((listing) => [
+        listing.topic,
+        listing.dispatch,
+        formatPartitionCount(listing),
+        formatBrokers(listing),
+      ]);
+      print(values.json ? toJson(topics) : formatTable(["TOPIC", "DISPATCH", "PARTITIONS", "BROKERS"], rows));
       return 0;
     },
   }),
 };
 
-export const describe: Listed<Command> = {
+export const describe: WithSummary<Command> = {
   summary: "show a topic's dispatch mode, partitions and subscriptions",
-  ...command({
+  ...defineCommand({
     name: "topics describe",
     arguments: ["TOPIC"],
-    about: "Show a topic's dispatch mode, partitions, brokers and subscriptions.",
+    description: "Show a topic's dispatch mode, partitions, brokers and subscriptions.",
     options: adminOptions,
     async run(values, [topic = ""]) {
-      const found = await withAdmin(values, (admin) => admin.topics.describe(topic));
+      const description = await withAdmin(values, (admin) => admin.topics.describe(topic));
       const rows = [
-        ["dispatch", found.dispatch],
-        ["partitions", partitionsOf(found) || "none"],
-        ["brokers", brokersOf(found) || "not reported in standalone mode"],
-        ["subscriptions", found.subscriptions.join(", ") || "none"],
+        ["dispatch", description.dispatch],
+        ["partitions", formatPartitionCount(description) || "none"],
+        ["brokers", formatBrokers(description) || "not reported in standalone mode"],
+        ["subscriptions", description.subscriptions.join(", ") || "none"],
       ];
-      print(values.json ? toJson(found) : table(["topic", topic], rows));
+      print(values.json ? toJson(description) : formatTable(["topic", topic], rows));
       return 0;
     },
   }),
 };
 
-export const create: Listed<Command> = {
+export const create: WithSummary<Command> = {
   summary: "create a topic",
-  ...command({
+  ...defineCommand({
     name: "topics create",
     arguments: ["TOPIC"],
-    about: `Create a topic, or its missing partitions. Does nothing if the topic already exists. TOPIC has the form /namespace/topic.
+    description: `Create a topic, or its missing partitions. Does nothing if the topic already exists. TOPIC has the form /namespace/topic.
 
   danube topics create /default/orders --reliable --partitions 4`,
     options: {
@@ -68,7 +73,7 @@ export const create: Listed<Command> = {
         throw new UsageError("--reliable and --non-reliable are mutually exclusive");
       }
       const dispatch = values.reliable ? "reliable" : "non-reliable";
-      const partitions = wholeNumber("partitions", values.partitions, 1);
+      const partitions = parseInteger("partitions", values.partitions, 1);
       const created = await withAdmin(values, (admin) => admin.topics.create(topic, { dispatch, partitions }));
       print(
         values.json ? toJson({ topic, created }) : `${topic}: ${created ? `created, ${dispatch}` : "already exists"}`,
@@ -78,41 +83,44 @@ export const create: Listed<Command> = {
   }),
 };
 
-export const deleteTopic: Listed<Command> = {
+export const deleteTopic: WithSummary<Command> = {
   summary: "delete a topic, with its messages and subscriptions",
-  ...command({
+  ...defineCommand({
     name: "topics delete",
     arguments: ["TOPIC"],
-    about: "Delete a topic, with its messages and subscriptions. Does nothing if the topic does not exist.",
+    description: "Delete a topic, with its messages and subscriptions. Does nothing if the topic does not exist.",
     options: removeOptions,
     run: (values, [topic = ""]) =>
       remove(values, {
-        of: { topic },
+        names: { topic },
         async find(admin) {
-          const found = await admin.topics.describe(topic);
-          const all = await admin.topics.list({ namespace: namespaceOf(topic) });
+          const description = await admin.topics.describe(topic);
+          const summaries = await admin.topics.list({ namespace: namespaceOf(topic) });
           return {
-            ...found,
-            deadLetters: all.filter((one) => isDeadLetters(topic, one.topic)).map((one) => one.topic),
+            ...description,
+            deadLetters: summaries
+              .filter((summary) => isDeadLetterTopic(topic, summary.topic))
+              .map((summary) => summary.topic),
           };
         },
-        loss({ partitions, subscriptions, deadLetters }) {
-          const parts = partitions.length > 1 ? `${count(partitions.length, "partition")} and ` : "";
-          const names = subscriptions.length > 0 ? `, and the subscriptions ${subscriptions.join(", ")}` : "";
-          const letters = deadLetters.length > 0 ? `, and the dead letters in ${deadLetters.join(", ")}` : "";
-          return `with ${parts}all messages${names}${letters}`;
+        describeImpact({ partitions, subscriptions, deadLetters }) {
+          const partitionsText = partitions.length > 1 ? `${formatCount(partitions.length, "partition")} and ` : "";
+          const subscriptionsText =
+            subscriptions.length > 0 ? `, and the subscriptions ${subscriptions.join(", ")}` : "";
+          const deadLettersText = deadLetters.length > 0 ? `, and the dead letters in ${deadLetters.join(", ")}` : "";
+          return `with ${partitionsText}all messages${subscriptionsText}${deadLettersText}`;
         },
         remove: (admin) => admin.topics.delete(topic),
       }),
   }),
 };
 
-export const unload: Listed<Command> = {
+export const unload: WithSummary<Command> = {
   summary: "move a topic to another broker",
-  ...command({
+  ...defineCommand({
     name: "topics unload",
     arguments: ["TOPIC"],
-    about: `Move a reliable topic to another broker in the cluster. Producers and consumers reconnect automatically.
+    description: `Move a reliable topic to another broker in the cluster. Producers and consumers reconnect automatically.
 
 Non-reliable topics cannot be moved; they are reassigned when their broker stops.`,
     options: {
@@ -127,24 +135,24 @@ Non-reliable topics cannot be moved; they are reassigned when their broker stops
   }),
 };
 
-type Listing = Omit<TopicDescription, "subscriptions">;
+type TopicListing = Omit<TopicDescription, "subscriptions">;
 
 /** Groups partitions by topic. Brokers list each partition as a separate topic. */
-function grouped(all: readonly TopicSummary[]): Listing[] {
-  const topics = new Map<string, Listing>();
-  for (const one of all) {
-    const topic = one.topic.replace(/-part-\d+$/, "");
-    const known = topics.get(topic) ?? { topic, dispatch: one.dispatch, partitions: [] };
-    known.partitions.push(one);
-    topics.set(topic, known);
+function groupByTopic(summaries: readonly TopicSummary[]): TopicListing[] {
+  const topics = new Map<string, TopicListing>();
+  for (const summary of summaries) {
+    const topic = summary.topic.replace(/-part-\d+$/, "");
+    const listing = topics.get(topic) ?? { topic, dispatch: summary.dispatch, partitions: [] };
+    listing.partitions.push(summary);
+    topics.set(topic, listing);
   }
   return [...topics.values()].sort((a, b) => (a.topic < b.topic ? -1 : 1));
 }
 
-function partitionsOf({ topic, partitions }: Listing): string {
+function formatPartitionCount({ topic, partitions }: TopicListing): string {
   return partitions[0]?.topic === topic ? "" : String(partitions.length);
 }
 
-function brokersOf({ partitions }: Listing): string {
+function formatBrokers({ partitions }: TopicListing): string {
   return [...new Set(partitions.map(({ broker = "" }) => broker))].filter(Boolean).join(", ");
 }

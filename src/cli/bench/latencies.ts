@@ -1,47 +1,47 @@
 /** A latency histogram, accurate to 0.5%. Its memory use does not grow with the number of samples. */
-export interface Latencies {
+export interface LatencyHistogram {
   add(ms: number): void;
   readonly count: number;
   /** Returns the latency at a percentile, in milliseconds. The 100th percentile is the maximum latency. */
   percentile(percent: number): number;
-  /** Returns the number of samples in each bucket. `borders` lists the exclusive upper bounds in ascending order. */
-  between(borders: readonly number[]): number[];
+  /** Returns the number of samples in each bucket. `bounds` lists the exclusive upper bounds in ascending order. */
+  bucketCounts(bounds: readonly number[]): number[];
 }
 
-const shortest = 0.001;
-const step = Math.log(1.01);
+const minMs = 0.001;
+const logStep = Math.log(1.01);
 
-export function createLatencies(): Latencies {
+export function createLatencyHistogram(): LatencyHistogram {
   const counts: number[] = [];
   let count = 0;
-  let longest = 0;
-  const timeOf = (index: number) => shortest * Math.exp(index * step);
+  let maxMs = 0;
+  const latencyAt = (index: number) => minMs * Math.exp(index * logStep);
 
   return {
     add(ms) {
-      const index = Math.max(0, Math.round(Math.log(Math.max(ms, shortest) / shortest) / step));
+      const index = Math.max(0, Math.round(Math.log(Math.max(ms, minMs) / minMs) / logStep));
       counts[index] = (counts[index] ?? 0) + 1;
-      longest = Math.max(longest, ms);
+      maxMs = Math.max(maxMs, ms);
       count++;
     },
     get count() {
       return count;
     },
     percentile(percent) {
-      const wanted = Math.ceil((count * percent) / 100);
-      let passed = 0;
-      const index = counts.findIndex((some = 0) => {
-        passed += some;
-        return passed >= wanted;
+      const rank = Math.ceil((count * percent) / 100);
+      let cumulative = 0;
+      const index = counts.findIndex((samples = 0) => {
+        cumulative += samples;
+        return cumulative >= rank;
       });
-      return percent === 100 || index < 0 ? longest : Math.min(longest, timeOf(index));
+      return percent === 100 || index < 0 ? maxMs : Math.min(maxMs, latencyAt(index));
     },
-    between(borders) {
-      const sums = borders.map(() => 0);
-      counts.forEach((some, index) => {
-        const at = borders.findIndex((border) => timeOf(index) < border);
-        if (at >= 0) {
-          sums[at] = (sums[at] as number) + some;
+    bucketCounts(bounds) {
+      const sums = bounds.map(() => 0);
+      counts.forEach((samples, index) => {
+        const bucket = bounds.findIndex((bound) => latencyAt(index) < bound);
+        if (bucket >= 0) {
+          sums[bucket] = (sums[bucket] as number) + samples;
         }
       });
       return sums;

@@ -1,6 +1,6 @@
-import { count } from "../progress.ts";
-import type { Latencies } from "./latencies.ts";
-import type { Rate, Timed } from "./workloads.ts";
+import { formatCount } from "../progress.ts";
+import type { LatencyHistogram } from "./latencies.ts";
+import type { LatencyResult, Throughput } from "./workloads.ts";
 
 /** The benchmark results. Measurements that were skipped are `undefined`. */
 export interface Report {
@@ -8,16 +8,25 @@ export interface Report {
   dispatch: string;
   size: number;
   atOnce: number;
-  published: Rate | undefined;
-  consumed: Rate | undefined;
+  published: Throughput | undefined;
+  consumed: Throughput | undefined;
   rate: number;
-  timed: Timed;
+  latency: LatencyResult;
 }
 
-const percents = [50, 90, 99, 99.9, 100] as const;
+const percentiles = [50, 90, 99, 99.9, 100] as const;
 
-export function asJson({ topic, dispatch, size, atOnce, published, consumed, rate, timed }: Report): string {
-  const { acknowledged, received, planned, failed } = timed;
+export function formatJsonReport({
+  topic,
+  dispatch,
+  size,
+  atOnce,
+  published,
+  consumed,
+  rate,
+  latency,
+}: Report): string {
+  const { acknowledged, received, planned, failed } = latency;
   return JSON.stringify({
     topic,
     dispatch,
@@ -28,60 +37,60 @@ export function asJson({ topic, dispatch, size, atOnce, published, consumed, rat
     rate,
     planned,
     failed,
-    acknowledged: latencyObject(acknowledged),
-    received: latencyObject(received),
+    acknowledged: summarizeLatencies(acknowledged),
+    received: summarizeLatencies(received),
   });
 }
 
-function latencyObject(latencies: Latencies): object {
-  const names = percents.map((percent) => (percent === 100 ? "maxMs" : `p${String(percent).replace(".", "")}Ms`));
-  const values = percents.map((percent) => Number(latencies.percentile(percent).toPrecision(3)));
+function summarizeLatencies(latencies: LatencyHistogram): object {
+  const names = percentiles.map((percent) => (percent === 100 ? "maxMs" : `p${String(percent).replace(".", "")}Ms`));
+  const values = percentiles.map((percent) => Number(latencies.percentile(percent).toPrecision(3)));
   return { messages: latencies.count, ...Object.fromEntries(names.map((name, i) => [name, values[i]])) };
 }
 
-function perSecond({ messages, ms }: Rate): number {
+function perSecond({ messages, ms }: Throughput): number {
   return Math.round((messages / ms) * 1_000);
 }
 
-export function asText(report: Report): string {
-  const { size, atOnce, published, consumed, rate, timed } = report;
-  const { acknowledged, received, planned, failed } = timed;
+export function formatTextReport(report: Report): string {
+  const { size, atOnce, published, consumed, rate, latency } = report;
+  const { acknowledged, received, planned, failed } = latency;
   const lines: string[] = [];
   if (published && consumed) {
-    const row = (what: string, one: Rate) => {
-      const each = perSecond(one);
-      const megabytes = ((each * size) / 1e6).toFixed(1);
-      return `  ${what.padEnd(24)}${number(each).padStart(10)} messages/s, ${megabytes} MB/s`;
+    const formatRow = (label: string, throughput: Throughput) => {
+      const messagesPerSecond = perSecond(throughput);
+      const megabytes = ((messagesPerSecond * size) / 1e6).toFixed(1);
+      return `  ${label.padEnd(24)}${formatNumber(messagesPerSecond).padStart(10)} messages/s, ${megabytes} MB/s`;
     };
     lines.push(
-      `Maximum throughput with ${count(atOnce, "message")} in flight:`,
-      row("published", published),
-      row("published and consumed", consumed),
+      `Maximum throughput with ${formatCount(atOnce, "message")} in flight:`,
+      formatRow("published", published),
+      formatRow("published and consumed", consumed),
       "",
     );
   }
-  const heads = percents.map((percent) => (percent === 100 ? "max" : `p${percent}`));
-  const row = (what: string, latencies: Latencies) =>
-    `  ${what.padEnd(14)}${percents.map((percent) => millis(latencies.percentile(percent)).padStart(11)).join("")}`;
+  const headings = percentiles.map((percent) => (percent === 100 ? "max" : `p${percent}`));
+  const formatRow = (label: string, latencies: LatencyHistogram) =>
+    `  ${label.padEnd(14)}${percentiles.map((percent) => formatDuration(latencies.percentile(percent)).padStart(11)).join("")}`;
   lines.push(
-    `Latency at a fixed rate of ${number(rate)} messages/s:`,
-    `${" ".repeat(16)}${heads.map((head) => head.padStart(11)).join("")}`,
-    row("acknowledged", acknowledged),
-    row("received", received),
+    `Latency at a fixed rate of ${formatNumber(rate)} messages/s:`,
+    `${" ".repeat(16)}${headings.map((heading) => heading.padStart(11)).join("")}`,
+    formatRow("acknowledged", acknowledged),
+    formatRow("received", received),
     "",
-    ...histogram(received),
+    ...renderHistogram(received),
   );
   const lost = planned - failed - received.count;
   if (failed > 0) {
     lines.push(
       "",
-      `${count(failed, "message")} of ${number(planned)} failed: the brokers cannot keep up with this rate`,
+      `${formatCount(failed, "message")} of ${formatNumber(planned)} failed: the brokers cannot keep up with this rate`,
     );
   }
   if (lost > 0) {
     lines.push(
       "",
-      `${count(lost, "message")} of ${number(planned)} did not arrive: brokers drop messages when a consumer falls behind`,
+      `${formatCount(lost, "message")} of ${formatNumber(planned)} did not arrive: brokers drop messages when a consumer falls behind`,
     );
   }
   return lines.join("\n");
@@ -90,24 +99,24 @@ export function asText(report: Report): string {
 const barWidth = 40;
 
 /** Renders the latency distribution as a bar chart. */
-function histogram(latencies: Latencies): string[] {
-  const longest = latencies.percentile(100);
-  const borders = [0.1, 1, 10, 100, 1_000, 10_000].flatMap((scale) => [scale, 2 * scale, 5 * scale]);
-  const upTo = borders.slice(0, borders.findIndex((border) => border > longest) + 1 || borders.length);
-  const counts = latencies.between(upTo);
-  const first = counts.findIndex((some) => some > 0);
-  const most = Math.max(...counts);
-  return counts.slice(first).map((some, i) => {
-    const bar = "#".repeat(Math.ceil((some / most) * barWidth));
-    const share = ((some / latencies.count) * 100).toFixed(1);
-    return `  < ${millis(upTo[first + i] as number).padEnd(10)}${share.padStart(6)} %  ${bar}`.trimEnd();
+function renderHistogram(latencies: LatencyHistogram): string[] {
+  const maxMs = latencies.percentile(100);
+  const bounds = [0.1, 1, 10, 100, 1_000, 10_000].flatMap((scale) => [scale, 2 * scale, 5 * scale]);
+  const visibleBounds = bounds.slice(0, bounds.findIndex((bound) => bound > maxMs) + 1 || bounds.length);
+  const counts = latencies.bucketCounts(visibleBounds);
+  const first = counts.findIndex((samples) => samples > 0);
+  const maxCount = Math.max(...counts);
+  return counts.slice(first).map((samples, i) => {
+    const bar = "#".repeat(Math.ceil((samples / maxCount) * barWidth));
+    const percentage = ((samples / latencies.count) * 100).toFixed(1);
+    return `  < ${formatDuration(visibleBounds[first + i] as number).padEnd(10)}${percentage.padStart(6)} %  ${bar}`.trimEnd();
   });
 }
 
-function millis(ms: number): string {
+function formatDuration(ms: number): string {
   return ms >= 1_000 ? `${Number((ms / 1_000).toPrecision(3))} s` : `${Number(ms.toPrecision(2))} ms`;
 }
 
-function number(value: number): string {
+function formatNumber(value: number): string {
   return value.toLocaleString("en");
 }

@@ -3,55 +3,55 @@ import type { Subscription } from "../../consumer/subscription.ts";
 import { now } from "../../lib/time.ts";
 import { delay, sleep } from "../../lib/timers.ts";
 import type { Producer } from "../../producer/types.ts";
-import { createLatencies, type Latencies } from "./latencies.ts";
+import { createLatencyHistogram, type LatencyHistogram } from "./latencies.ts";
 
 /** The producer and settings for a measurement. */
-export interface Load {
+export interface Workload {
   producer: Producer<Uint8Array | string>;
   /** Payload size in bytes. */
   size: number;
-  forMs: number;
+  durationMs: number;
   signal: AbortSignal;
 }
 
 /** The number of messages that completed during a measurement, and the duration of that measurement. */
-export interface Rate {
+export interface Throughput {
   messages: number;
   ms: number;
 }
 
 /** Tracks the numbered messages that the consumer receives. */
-export interface Arrivals {
+export interface ArrivalTracker {
   /** Resolves when the message with the given number arrives or the subscription ends. */
-  of(number: number): Promise<void>;
+  waitFor(sequence: number): Promise<void>;
   /** Called with the number of each received message. Each measurement can replace this callback. */
-  onMessage: (number: number) => void;
+  onMessage: (sequence: number) => void;
   /** Resolves when the subscription ends. */
   readonly ended: Promise<void>;
 }
 
 /** The minimum payload size in bytes. The first four bytes of each payload hold the message number. */
-export const smallestSize = 4;
+export const minPayloadBytes = 4;
 /** How long to wait after the last send before counting a missing message as lost. */
-const patienceMs = 5_000;
+const lossTimeoutMs = 5_000;
 
-function payloadOf(number: number, size: number): Uint8Array {
+function createPayload(sequence: number, size: number): Uint8Array {
   const payload = Buffer.alloc(size, "danube ");
-  payload.writeUInt32BE(number);
+  payload.writeUInt32BE(sequence);
   return payload;
 }
 
 /** Consumes a subscription until it ends, tracking which messages arrive. */
-export function watchArrivals(subscription: Subscription): Arrivals {
-  const waiting = new Map<number, () => void>();
-  let isOver = false;
+export function watchArrivals(subscription: Subscription): ArrivalTracker {
+  const waiters = new Map<number, () => void>();
+  let isEnded = false;
   const arrivals = {
-    of: (number: number) =>
+    waitFor: (sequence: number) =>
       new Promise<void>((resolve) => {
-        if (isOver) {
+        if (isEnded) {
           resolve();
         } else {
-          waiting.set(number, resolve);
+          waiters.set(sequence, resolve);
         }
       }),
     onMessage: (_: number) => {},
@@ -60,14 +60,14 @@ export function watchArrivals(subscription: Subscription): Arrivals {
   async function read(): Promise<void> {
     try {
       for await (const { bytes } of subscription) {
-        const number = Buffer.from(bytes.buffer, bytes.byteOffset).readUInt32BE();
-        arrivals.onMessage(number);
-        waiting.get(number)?.();
-        waiting.delete(number);
+        const sequence = Buffer.from(bytes.buffer, bytes.byteOffset).readUInt32BE();
+        arrivals.onMessage(sequence);
+        waiters.get(sequence)?.();
+        waiters.delete(sequence);
       }
     } finally {
-      isOver = true;
-      for (const resolve of waiting.values()) {
+      isEnded = true;
+      for (const resolve of waiters.values()) {
         resolve();
       }
     }
@@ -76,91 +76,97 @@ export function watchArrivals(subscription: Subscription): Arrivals {
 }
 
 /**
- * Sends at full speed with `atOnce` messages in flight. If `arrivals` is set, a message counts as in flight until it is
+ * Sends at full speed with `concurrency` messages in flight. If `arrivals` is set, a message counts as in flight until it is
  * consumed.
  */
-export async function flood(
-  { producer, size, forMs, signal }: Load,
-  atOnce: number,
-  arrivals?: Arrivals,
-): Promise<Rate> {
+export async function measureThroughput(
+  { producer, size, durationMs, signal }: Workload,
+  concurrency: number,
+  arrivals?: ArrivalTracker,
+): Promise<Throughput> {
   const startedAt = now();
-  let begun = 0;
+  let nextSequence = 0;
   let messages = 0;
-  const isOver = () => signal.aborted || now() - startedAt >= forMs;
-  const isLost = new Promise<void>((resolve) => delay(resolve, forMs + patienceMs));
-  async function lane(): Promise<void> {
-    while (!isOver()) {
-      const number = begun++;
-      const arrived = arrivals?.of(number);
-      await producer.send(payloadOf(number, size));
-      await Promise.race([arrived, isLost]);
+  const isExpired = () => signal.aborted || now() - startedAt >= durationMs;
+  const lossTimeout = new Promise<void>((resolve) => delay(resolve, durationMs + lossTimeoutMs));
+  async function runSender(): Promise<void> {
+    while (!isExpired()) {
+      const sequence = nextSequence++;
+      const arrived = arrivals?.waitFor(sequence);
+      await producer.send(createPayload(sequence, size));
+      await Promise.race([arrived, lossTimeout]);
       messages++;
     }
   }
-  await Promise.all(Array.from({ length: atOnce }, lane));
+  await Promise.all(Array.from({ length: concurrency }, runSender));
   return { messages, ms: now() - startedAt };
 }
 
 /** The results of a fixed-rate measurement. */
-export interface Timed {
-  acknowledged: Latencies;
-  received: Latencies;
+export interface LatencyResult {
+  acknowledged: LatencyHistogram;
+  received: LatencyHistogram;
   planned: number;
   failed: number;
   ms: number;
 }
 
 /** Tolerated timer jitter, in milliseconds. A shorter delay before a send is not counted as broker latency. */
-const timerMs = 2;
+const timerJitterMs = 2;
 /**
  * Sends `rate` messages per second on a fixed schedule, without waiting for acknowledgements. This avoids coordinated
  * omission: a sender that waited for a stalled broker would not measure the messages that the stall delays.
  */
-export async function onSchedule(
-  { producer, size, forMs, signal }: Load,
+export async function measureLatency(
+  { producer, size, durationMs, signal }: Workload,
   rate: number,
-  arrivals: Arrivals,
-): Promise<Timed> {
-  const timed: Timed = { acknowledged: createLatencies(), received: createLatencies(), planned: 0, failed: 0, ms: 0 };
-  const total = Math.max(1, Math.round((rate * forMs) / 1_000));
+  arrivals: ArrivalTracker,
+): Promise<LatencyResult> {
+  const result: LatencyResult = {
+    acknowledged: createLatencyHistogram(),
+    received: createLatencyHistogram(),
+    planned: 0,
+    failed: 0,
+    ms: 0,
+  };
+  const total = Math.max(1, Math.round((rate * durationMs) / 1_000));
   const dueAt = new Float64Array(total);
-  const underWay = new Set<Promise<void>>();
+  const inFlight = new Set<Promise<void>>();
   const startedAt = now();
-  const all = new Promise<void>((resolve) => {
-    arrivals.onMessage = (number) => {
-      timed.received.add(now() - (dueAt[number] as number));
-      if (timed.received.count === total) {
+  const allReceived = new Promise<void>((resolve) => {
+    arrivals.onMessage = (sequence) => {
+      result.received.add(now() - (dueAt[sequence] as number));
+      if (result.received.count === total) {
         resolve();
       }
     };
   });
-  const send = (number: number) => {
-    const planned = startedAt + (number * 1_000) / rate;
+  const send = (sequence: number) => {
+    const scheduledAt = startedAt + (sequence * 1_000) / rate;
     const time = now();
-    const due = time - planned < timerMs ? time : planned;
-    dueAt[number] = due;
+    const dueTime = time - scheduledAt < timerJitterMs ? time : scheduledAt;
+    dueAt[sequence] = dueTime;
     const sent = producer
-      .send(payloadOf(number, size))
+      .send(createPayload(sequence, size))
       .then(
-        () => timed.acknowledged.add(now() - due),
-        () => void timed.failed++,
+        () => result.acknowledged.add(now() - dueTime),
+        () => void result.failed++,
       )
-      .finally(() => underWay.delete(sent));
-    underWay.add(sent);
+      .finally(() => inFlight.delete(sent));
+    inFlight.add(sent);
   };
-  while (timed.planned < total && !signal.aborted) {
-    const due = Math.min(total, Math.floor(((now() - startedAt) * rate) / 1_000) + 1);
-    while (timed.planned < due) {
-      send(timed.planned++);
+  while (result.planned < total && !signal.aborted) {
+    const dueCount = Math.min(total, Math.floor(((now() - startedAt) * rate) / 1_000) + 1);
+    while (result.planned < dueCount) {
+      send(result.planned++);
     }
     await sleep(1);
   }
-  await Promise.all(underWay);
-  timed.ms = now() - startedAt;
+  await Promise.all(inFlight);
+  result.ms = now() - startedAt;
   if (!signal.aborted) {
-    await Promise.race([all, arrivals.ended, new Promise<void>((resolve) => delay(resolve, patienceMs))]);
+    await Promise.race([allReceived, arrivals.ended, new Promise<void>((resolve) => delay(resolve, lossTimeoutMs))]);
   }
   arrivals.onMessage = () => {};
-  return timed;
+  return result;
 }

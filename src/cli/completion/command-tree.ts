@@ -1,13 +1,13 @@
-import type { CommandGroup, Listed } from "../command.ts";
+import type { CommandGroup, WithSummary } from "../command.ts";
 import type { Option, Options } from "../options.ts";
 
 /** The completions for one command or command group. */
-export interface Place {
-  /** The words after `danube`. Empty for the root. */
+export interface CommandNode {
+  /** The words after `root`. Empty for the root. */
   path: readonly string[];
   summary: string;
   /** The subcommands. */
-  commands: readonly Place[];
+  commands: readonly CommandNode[];
   options: Options;
   /** Whether the command accepts file arguments. */
   takesFiles: boolean;
@@ -15,21 +15,21 @@ export interface Place {
   takesNames?: boolean;
 }
 
-/** Flattens the command tree, starting with `danube` itself. */
-export async function placesOf(danube: CommandGroup): Promise<Place[]> {
-  return allOf(await groupAt([], "", danube));
+/** Flattens the command tree, starting with `root` itself. */
+export async function loadCommandNodes(root: CommandGroup): Promise<CommandNode[]> {
+  return flatten(await loadGroupNode([], "", root));
 }
 
-async function groupAt(path: string[], summary: string, { commands }: CommandGroup): Promise<Place> {
-  const inner = Object.entries(commands).map(([name, listed]) => placeAt([...path, name], listed));
-  return { path, summary, commands: await Promise.all(inner), options: {}, takesFiles: false };
+async function loadGroupNode(path: string[], summary: string, { commands }: CommandGroup): Promise<CommandNode> {
+  const children = Object.entries(commands).map(([name, entry]) => loadNode([...path, name], entry));
+  return { path, summary, commands: await Promise.all(children), options: {}, takesFiles: false };
 }
 
-async function placeAt(path: string[], listed: Listed): Promise<Place> {
-  const { summary } = listed;
-  const loaded = "load" in listed ? await listed.load() : listed;
+async function loadNode(path: string[], entry: WithSummary): Promise<CommandNode> {
+  const { summary } = entry;
+  const loaded = "load" in entry ? await entry.load() : entry;
   if ("commands" in loaded) {
-    return groupAt(path, summary, loaded);
+    return loadGroupNode(path, summary, loaded);
   }
   const { options = {}, arguments: names = [] } = loaded;
   return {
@@ -42,8 +42,8 @@ async function placeAt(path: string[], listed: Listed): Promise<Place> {
   };
 }
 
-function allOf(place: Place): Place[] {
-  return [place, ...place.commands.flatMap(allOf)];
+function flatten(node: CommandNode): CommandNode[] {
+  return [node, ...node.commands.flatMap(flatten)];
 }
 
 /** The literal values that an option accepts. */

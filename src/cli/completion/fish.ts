@@ -1,25 +1,27 @@
-import { type Place, takesFile, valuesOf } from "./command-tree.ts";
+import { type CommandNode, takesFile, valuesOf } from "./command-tree.ts";
 
-const fromBrokers = "(type -q danube; and danube __complete (commandline -cp) 2>/dev/null)";
+const dynamicCompletion = "(type -q danube; and danube __complete (commandline -cp) 2>/dev/null)";
 
-export function fish(places: readonly Place[]): string {
-  const lines = places.flatMap(({ path, commands, options, takesFiles, takesNames }) => {
-    const seen = path.map((word) => `__fish_seen_subcommand_from ${word}`);
-    const names = commands.map((one) => one.path.at(-1)).join(" ");
-    const here = [...seen, ...(names ? [`not __fish_seen_subcommand_from ${names}`] : [])].join("; and ");
-    const start = `complete -c danube -n ${quoted(here)}`;
+export function generateFishScript(nodes: readonly CommandNode[]): string {
+  const lines = nodes.flatMap(({ path, commands, options, takesFiles, takesNames }) => {
+    const parentConditions = path.map((word) => `__fish_seen_subcommand_from ${word}`);
+    const names = commands.map((subcommand) => subcommand.path.at(-1)).join(" ");
+    const condition = [...parentConditions, ...(names ? [`not __fish_seen_subcommand_from ${names}`] : [])].join(
+      "; and ",
+    );
+    const prefix = `complete -c danube -n ${quote(condition)}`;
     return [
-      ...commands.map((one) => `${start} -a ${one.path.at(-1)} -d ${quoted(one.summary)}`),
-      ...(takesFiles ? [`${start} -F`] : []),
-      ...(takesNames ? [`${start} -a ${quoted(fromBrokers)}`] : []),
+      ...commands.map((subcommand) => `${prefix} -a ${subcommand.path.at(-1)} -d ${quote(subcommand.summary)}`),
+      ...(takesFiles ? [`${prefix} -F`] : []),
+      ...(takesNames ? [`${prefix} -a ${quote(dynamicCompletion)}`] : []),
       ...Object.entries(options).map(([name, option]) => {
-        const flag = `${start} -l ${name}${option.short ? ` -s ${option.short}` : ""} -d ${quoted(option.help)}`;
+        const flag = `${prefix} -l ${name}${option.short ? ` -s ${option.short}` : ""} -d ${quote(option.help)}`;
         if (option.type === "boolean") {
           return flag;
         }
         return takesFile(option)
           ? `${flag} -r -F`
-          : `${flag} -x -a ${quoted(name === "subscription" ? fromBrokers : valuesOf(option).join(" "))}`;
+          : `${flag} -x -a ${quote(name === "subscription" ? dynamicCompletion : valuesOf(option).join(" "))}`;
       }),
     ];
   });
@@ -29,6 +31,6 @@ complete -c danube -l help -s h -d 'show help'
 ${lines.join("\n")}`;
 }
 
-function quoted(text: string): string {
+function quote(text: string): string {
   return `'${text.replace(/[\\']/g, "\\$&")}'`;
 }

@@ -10,10 +10,10 @@ type Evidence = "avro" | "plain" | "digits";
  * Creates a function that recognizes plain JSON by its decimals. Decoding such a payload as Avro JSON would not fail,
  * because `"12.30"` is also a valid byte string.
  */
-export function plainJsonDetector(type: avsc.Type): (json: unknown) => boolean {
+export function createPlainJsonDetector(type: avsc.Type): (json: unknown) => boolean {
   let hasSeenAvroJson = false;
   return (json) => {
-    const evidence = new Set(evidenceIn(type, json));
+    const evidence = new Set(collectEvidence(type, json));
     if (evidence.has("avro")) {
       hasSeenAvroJson = true;
       return false;
@@ -22,7 +22,7 @@ export function plainJsonDetector(type: avsc.Type): (json: unknown) => boolean {
   };
 }
 
-function evidenceIn(type: avsc.Type, json: unknown): Evidence[] {
+function collectEvidence(type: avsc.Type, json: unknown): Evidence[] {
   if (typeof json === "string" && type instanceof NamedLogicalType && type.attributes.logicalType === "decimal") {
     if (type.attributes.scale) {
       return [/^-?\d+\.\d+$/.test(json) ? "plain" : "avro"];
@@ -36,8 +36,8 @@ function evidenceIn(type: avsc.Type, json: unknown): Evidence[] {
     return type.types.some(({ branchName = "" }) => Object.hasOwn(json, branchName)) ? ["avro"] : [];
   }
   if (type instanceof RecordType) {
-    return type.fields.flatMap((field) => evidenceIn(field.type, json[field.name as keyof object]));
+    return type.fields.flatMap((field) => collectEvidence(field.type, json[field.name as keyof object]));
   }
-  const items = type instanceof ArrayType ? type.itemsType : type instanceof MapType ? type.valuesType : undefined;
-  return items ? Object.values(json).flatMap((item) => evidenceIn(items, item)) : [];
+  const itemType = type instanceof ArrayType ? type.itemsType : type instanceof MapType ? type.valuesType : undefined;
+  return itemType ? Object.values(json).flatMap((item) => collectEvidence(itemType, item)) : [];
 }

@@ -3,11 +3,11 @@ import avsc from "avsc";
 import { isBytes } from "../../lib/cross-realm.ts";
 import { type AvroEncoding, type AvroOptions, avro } from "../../schema/avro/avro.ts";
 import { isContainer } from "../../schema/avro/container.ts";
-import { decimalText, mayBeDecimalBytes } from "../../schema/avro/logical.ts";
-import { NamedLogicalType, writerOf } from "../../schema/avro/types.ts";
+import { formatDecimal, mayBeDecimalBytes } from "../../schema/avro/logical.ts";
+import { compileWriter, NamedLogicalType } from "../../schema/avro/types.ts";
 import { parseExact } from "../../schema/long-numbers.ts";
 import type { PayloadDecoder } from "../../schema/schema.ts";
-import { plainJsonDetector } from "./avro-json-style.ts";
+import { createPlainJsonDetector } from "./avro-json-style.ts";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
@@ -19,20 +19,20 @@ type Decode = (data: Uint8Array) => unknown;
  * Messages do not declare their encoding, so it is detected from the payload. Container files start with `Obj`, and
  * in practice a binary Avro record is never valid JSON.
  */
-export function avroText(
+export function createAvroTextDecoder(
   subject: string,
   definition: string,
   decimals?: AvroOptions["decimals"],
 ): PayloadDecoder<string> {
-  const as = (encoding: AvroEncoding) => avro(subject, { schema: definition, encoding, decimals });
-  const datum = as("datum");
-  const container = as("container");
-  const json = as("json");
-  const { type } = writerOf(parseExact(definition));
-  const writtenWith = (written: string) => datum.decodeWith?.(written) as Decode;
-  const plainJson = as("plain-json");
-  const isPlainJson = definition.includes('"decimal"') ? plainJsonDetector(type) : undefined;
-  const ofJson: Decode = (data) => {
+  const schemaFor = (encoding: AvroEncoding) => avro(subject, { schema: definition, encoding, decimals });
+  const datum = schemaFor("datum");
+  const container = schemaFor("container");
+  const json = schemaFor("json");
+  const { type } = compileWriter(parseExact(definition));
+  const decoderForWriter = (writerDefinition: string) => datum.decodeWith?.(writerDefinition) as Decode;
+  const plainJson = schemaFor("plain-json");
+  const isPlainJson = definition.includes('"decimal"') ? createPlainJsonDetector(type) : undefined;
+  const decodeJson: Decode = (data) => {
     if (isPlainJson?.(JSON.parse(utf8.decode(data)))) {
       return plainJson.decode?.(data);
     }
@@ -42,13 +42,13 @@ export function avroText(
       return plainJson.decode?.(data);
     }
   };
-  const reader = (ofDatum: Decode) => (data: Uint8Array) =>
-    toJson(isContainer(data) ? container.decode?.(data) : isJson(data) ? ofJson(data) : ofDatum(data), type);
+  const createDecoder = (decodeDatum: Decode) => (data: Uint8Array) =>
+    toJson(isContainer(data) ? container.decode?.(data) : isJson(data) ? decodeJson(data) : decodeDatum(data), type);
   return {
     subject,
     definition,
-    decode: reader((data) => datum.decode?.(data)),
-    decodeWith: (written) => reader(writtenWith(written)),
+    decode: createDecoder((data) => datum.decode?.(data)),
+    decodeWith: (writerDefinition) => createDecoder(decoderForWriter(writerDefinition)),
   };
 }
 
@@ -73,8 +73,8 @@ function toJson(value: unknown, type: avsc.Type | undefined): string {
     // If union branches differ only by name, avsc wraps the value in an object that is keyed by the branch name and
     // has an `unwrap` method.
     const [[name, inner] = [""]] = typeof Object(value).unwrap === "function" ? Object.entries(Object(value)) : [];
-    const named = type.types.find(({ branchName }) => branchName === name);
-    return named ? `{${JSON.stringify(name)}:${toJson(inner, named)}}` : toJson(value, branchOf(type, value));
+    const branch = type.types.find(({ branchName }) => branchName === name);
+    return branch ? `{${JSON.stringify(name)}:${toJson(inner, branch)}}` : toJson(value, findBranch(type, value));
   }
   if (typeof value === "bigint") {
     return String(value);
@@ -83,16 +83,16 @@ function toJson(value: unknown, type: avsc.Type | undefined): string {
     const text = Buffer.from(value).toString("latin1");
     const isDecimal = type instanceof NamedLogicalType && type.attributes.logicalType === "decimal";
     return JSON.stringify(
-      isDecimal && !mayBeDecimalBytes(type, text) ? decimalText(value, type.attributes.scale) : text,
+      isDecimal && !mayBeDecimalBytes(type, text) ? formatDecimal(value, type.attributes.scale) : text,
     );
   }
   if (Array.isArray(value)) {
-    const items = type instanceof ArrayType ? type.itemsType : undefined;
-    return `[${value.map((item) => toJson(item, items)).join(",")}]`;
+    const itemType = type instanceof ArrayType ? type.itemsType : undefined;
+    return `[${value.map((item) => toJson(item, itemType)).join(",")}]`;
   }
   if (typeof value === "object" && value !== null && !(value instanceof Date)) {
     const members = Object.entries(value).map(
-      ([name, inner]) => `${JSON.stringify(name)}:${toJson(inner, memberOf(type, name))}`,
+      ([name, inner]) => `${JSON.stringify(name)}:${toJson(inner, memberTypeOf(type, name))}`,
     );
     return `{${members.join(",")}}`;
   }
@@ -101,7 +101,7 @@ function toJson(value: unknown, type: avsc.Type | undefined): string {
 
 const { ArrayType, MapType, RecordType, WrappedUnionType } = avsc.types;
 
-function memberOf(type: avsc.Type | undefined, name: string): avsc.Type | undefined {
+function memberTypeOf(type: avsc.Type | undefined, name: string): avsc.Type | undefined {
   return type instanceof RecordType
     ? type.fields.find((field) => field.name === name)?.type
     : type instanceof MapType
@@ -110,7 +110,7 @@ function memberOf(type: avsc.Type | undefined, name: string): avsc.Type | undefi
 }
 
 /** Finds the union branch that matches an unwrapped value. Only branches that can contain decimals are considered. */
-function branchOf({ types }: avsc.types.WrappedUnionType, value: unknown): avsc.Type | undefined {
+function findBranch({ types }: avsc.types.WrappedUnionType, value: unknown): avsc.Type | undefined {
   return types.find((type) =>
     isBytes(value)
       ? type instanceof NamedLogicalType && type.attributes.logicalType === "decimal"

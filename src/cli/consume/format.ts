@@ -1,27 +1,28 @@
 import { Buffer } from "node:buffer";
-import { nameAtBroker } from "../../cluster/topics/partition-layout.ts";
+import { brokerTopicName } from "../../cluster/topics/partition-layout.ts";
 import type { Message } from "../../consumer/message.ts";
 import { UsageError } from "../usage.ts";
-import { isText, type Payload } from "./payload.ts";
+import { type Payload, tryDecodeUtf8 } from "./payload.ts";
 
 /** Formats a message for output. */
 type OutputFormat = (message: Message<Payload>) => Uint8Array;
 
 /** The placeholders that `--format` supports. Where possible, they are the same as kcat's placeholders. */
-export const fields: Readonly<Record<string, readonly [meaning: string, of: (message: Message<Payload>) => Payload]>> =
-  {
-    "%s": ["message payload", ({ payload }) => payload],
-    "%k": ["routing key", ({ key = "" }) => key],
-    "%h": ["attributes, as name=value,name=value", ({ attributes }) => pairs(attributes)],
-    "%o": ["message offset", ({ offset = "" }) => String(offset)],
-    "%t": ["topic name", ({ topic }) => topic],
-    "%p": ["partition number", ({ partition = "" }) => String(partition)],
-    "%T": ["publish time, in milliseconds since the Unix epoch", ({ publishedAt }) => String(publishedAt.getTime())],
-    "%P": ["producer name", ({ producer }) => producer],
-    "%S": ["payload size before decoding, in bytes", ({ bytes }) => String(bytes.length)],
-  };
+export const placeholders: Readonly<
+  Record<string, readonly [meaning: string, of: (message: Message<Payload>) => Payload]>
+> = {
+  "%s": ["message payload", ({ payload }) => payload],
+  "%k": ["routing key", ({ key = "" }) => key],
+  "%h": ["attributes, as name=value,name=value", ({ attributes }) => formatAttributes(attributes)],
+  "%o": ["message offset", ({ offset = "" }) => String(offset)],
+  "%t": ["topic name", ({ topic }) => topic],
+  "%p": ["partition number", ({ partition = "" }) => String(partition)],
+  "%T": ["publish time, in milliseconds since the Unix epoch", ({ publishedAt }) => String(publishedAt.getTime())],
+  "%P": ["producer name", ({ producer }) => producer],
+  "%S": ["payload size before decoding, in bytes", ({ bytes }) => String(bytes.length)],
+};
 
-function pairs(attributes: Readonly<Record<string, string>>): string {
+function formatAttributes(attributes: Readonly<Record<string, string>>): string {
   return Object.entries(attributes)
     .map(([name, value]) => `${name}=${value}`)
     .join(",");
@@ -31,15 +32,15 @@ function pairs(attributes: Readonly<Record<string, string>>): string {
  * Formats each message with `template`, followed by a delimiter. The default delimiter is a newline. It is omitted if
  * the template already ends with a newline, as kcat templates do.
  */
-export function formatOf(template: string = "%s", given?: string): OutputFormat {
-  const delimiter = given ?? (unescaped(template).endsWith("\n") ? "" : "\n");
-  const parts = (template.match(/%\{[^}]*\}|%.?|[^%]+/gs) ?? []).map(partOf);
-  const end = Buffer.from(unescaped(delimiter));
-  return (message) => Buffer.concat([...parts.map((part) => Buffer.from(part(message) as string)), end]);
+export function createTemplateFormatter(template: string = "%s", customDelimiter?: string): OutputFormat {
+  const delimiter = customDelimiter ?? (expandEscapes(template).endsWith("\n") ? "" : "\n");
+  const parts = (template.match(/%\{[^}]*\}|%.?|[^%]+/gs) ?? []).map(compilePart);
+  const terminator = Buffer.from(expandEscapes(delimiter));
+  return (message) => Buffer.concat([...parts.map((part) => Buffer.from(part(message) as string)), terminator]);
 }
 
-function partOf(text: string): (message: Message<Payload>) => Payload {
-  const field = fields[text];
+function compilePart(text: string): (message: Message<Payload>) => Payload {
+  const field = placeholders[text];
   if (field) {
     return field[1];
   }
@@ -49,38 +50,38 @@ function partOf(text: string): (message: Message<Payload>) => Payload {
   }
   if (text.startsWith("%") && text !== "%%") {
     throw new UsageError(
-      `unknown --format field ${text.slice(0, 2)}; use ${Object.keys(fields).join(", ")}, %{ATTRIBUTE} or %%`,
+      `unknown --format field ${text.slice(0, 2)}; use ${Object.keys(placeholders).join(", ")}, %{ATTRIBUTE} or %%`,
     );
   }
-  const plain = text === "%%" ? "%" : unescaped(text);
-  return () => plain;
+  const literal = text === "%%" ? "%" : expandEscapes(text);
+  return () => literal;
 }
 
 const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", "0": "\0", "\\": "\\" };
 
 /** Expands backslash escapes such as `\n`, because shells do not expand them. */
-function unescaped(text: string): string {
-  return text.replace(/\\(?:x([\da-f]{2})|(.))/gis, (all, hex: string | undefined, letter: string) =>
-    hex === undefined ? (escapes[letter] ?? all) : String.fromCharCode(Number.parseInt(hex, 16)),
+function expandEscapes(text: string): string {
+  return text.replace(/\\(?:x([\da-f]{2})|(.))/gis, (match, hex: string | undefined, letter: string) =>
+    hex === undefined ? (escapes[letter] ?? match) : String.fromCharCode(Number.parseInt(hex, 16)),
   );
 }
 
-/** Formats a whole message as one line of JSON. `decoded` is true if the payload is already JSON. */
-export function jsonLine(decoded: boolean): (message: Message<Payload>, schema?: object) => Uint8Array {
+/** Formats a whole message as one line of JSON. `isJson` is true if the payload is already JSON. */
+export function createJsonFormatter(isJson: boolean): (message: Message<Payload>, schema?: object) => Uint8Array {
   return (message, schema) => {
     const { topic, partition, offset, publishedAt, producer, key, attributes, payload } = message;
-    const text = isText(payload);
-    const rest = JSON.stringify({ topic, partition, offset, time: publishedAt, producer, key, attributes, schema });
-    const last =
+    const text = tryDecodeUtf8(payload);
+    const metadata = JSON.stringify({ topic, partition, offset, time: publishedAt, producer, key, attributes, schema });
+    const payloadMember =
       text === undefined
         ? `"payloadBase64":"${Buffer.from(payload as Uint8Array).toString("base64")}"`
-        : `"payload":${decoded ? text : JSON.stringify(text)}`;
-    return Buffer.from(`${rest.slice(0, -1)},${last}}\n`);
+        : `"payload":${isJson ? text : JSON.stringify(text)}`;
+    return Buffer.from(`${metadata.slice(0, -1)},${payloadMember}}\n`);
   };
 }
 
 /** Formats a message as a line of JSON, with the fields that the official Danube CLI prints for `-o jsonl`. */
-export function officialLine({
+export function formatOfficialJsonLine({
   id,
   topic,
   partition,
@@ -91,8 +92,8 @@ export function officialLine({
   attributes,
   payload,
 }: Message<Payload>): Uint8Array {
-  const name = nameAtBroker(topic, partition);
-  const about = {
+  const name = brokerTopicName(topic, partition);
+  const metadata = {
     msg_id: id,
     topic: name,
     offset,
@@ -101,17 +102,17 @@ export function officialLine({
     routing_key: key ?? null,
   };
   return Buffer.from(
-    `${JSON.stringify({ ...about, attributes, payload: isText(payload) ?? `[Binary ${payload.length} bytes]` })}\n`,
+    `${JSON.stringify({ ...metadata, attributes, payload: tryDecodeUtf8(payload) ?? `[Binary ${payload.length} bytes]` })}\n`,
   );
 }
 
 /** Escapes control characters and invalid UTF-8 in the form `\x1b`, so that messages cannot control the terminal. */
-export function visible(data: Uint8Array): Uint8Array {
-  const hex = (code: number) => `\\x${code.toString(16).padStart(2, "0")}`;
+export function escapeForTerminal(data: Uint8Array): Uint8Array {
+  const toHexEscape = (code: number) => `\\x${code.toString(16).padStart(2, "0")}`;
   const text =
-    isText(data) ??
+    tryDecodeUtf8(data) ??
     Buffer.from(data)
       .toString("latin1")
-      .replace(/[\x80-\xff]/g, (byte) => hex(byte.charCodeAt(0)));
-  return Buffer.from(text.replace(/[^\P{Cc}\n\t]/gu, (control) => hex(control.charCodeAt(0))));
+      .replace(/[\x80-\xff]/g, (byte) => toHexEscape(byte.charCodeAt(0)));
+  return Buffer.from(text.replace(/[^\P{Cc}\n\t]/gu, (control) => toHexEscape(control.charCodeAt(0))));
 }

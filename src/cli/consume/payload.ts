@@ -5,9 +5,9 @@ import type { RegisteredSchema } from "../../registry/schemas.ts";
 import type { AvroOptions } from "../../schema/avro/avro.ts";
 import { double, int64 } from "../../schema/plain.ts";
 import type { PayloadDecoder, Schema } from "../../schema/schema.ts";
-import { self } from "../invocation.ts";
+import { cliName } from "../invocation.ts";
 import { withPackage } from "../optional-package.ts";
-import { lineKindNamed } from "../schema-names.ts";
+import { resolveLineKind } from "../schema-names.ts";
 import { UsageError } from "../usage.ts";
 
 /** A payload that is ready for output: either the raw bytes or the decoded text. */
@@ -32,7 +32,7 @@ export const schemaForms: Readonly<Record<string, string>> = {
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Returns the payload as a string, or `undefined` if it is not valid UTF-8. */
-export function isText(data: Payload): string | undefined {
+export function tryDecodeUtf8(data: Payload): string | undefined {
   try {
     return typeof data === "string" ? data : utf8.decode(data);
   } catch {
@@ -41,92 +41,95 @@ export function isText(data: Payload): string | undefined {
 }
 
 /** The options that control decoding. */
-export interface Asked {
+export interface DecodingOptions {
   schema?: string | undefined;
   "avro-decimals"?: AvroOptions["decimals"];
   "protobuf-message"?: string | undefined;
 }
 
 /** Returns the decoder that `--schema` selects. Without that option, payloads are not decoded. */
-export async function decodingOf(options: Asked, topic: string, danube: Danube): Promise<Decoding> {
-  const { schema: given } = options;
-  if (given === undefined) {
-    return asItIs;
+export async function resolveDecoding(options: DecodingOptions, topic: string, danube: Danube): Promise<Decoding> {
+  const { schema: spec } = options;
+  if (spec === undefined) {
+    return rawDecoding;
   }
-  const [name = "", subject = ""] = given.split(/:(.*)/s);
+  const [name = "", subject = ""] = spec.split(/:(.*)/s);
   if (name === "topic" && subject === "") {
-    return ofTopic(topic, danube, options);
+    return resolveTopicDecoding(topic, danube, options);
   }
-  const kind = lineKindNamed(name);
+  const kind = resolveLineKind(name);
   if ((kind === "avro" || kind === "protobuf") && subject !== "") {
-    const found = await danube.schemas.latest(subject);
-    if (found.type !== kind) {
-      throw new DanubeError("SCHEMA_MISMATCH", `subject ${subject} is registered as ${found.type}, expected ${kind}`);
+    const registered = await danube.schemas.latest(subject);
+    if (registered.type !== kind) {
+      throw new DanubeError(
+        "SCHEMA_MISMATCH",
+        `subject ${subject} is registered as ${registered.type}, expected ${kind}`,
+      );
     }
-    return byDefinition[kind](found, options);
+    return decodingLoaders[kind](registered, options);
   }
-  return plainly(kind) ?? unknownSchema();
+  return builtInDecoding(kind) ?? throwUnknownSchema();
 }
 
-function unknownSchema(): never {
+function throwUnknownSchema(): never {
   throw new UsageError(`--schema must be one of ${Object.keys(schemaForms).join(", ")}`);
 }
 
-async function ofTopic(topic: string, danube: Danube, options: Asked): Promise<Decoding> {
+async function resolveTopicDecoding(topic: string, danube: Danube, options: DecodingOptions): Promise<Decoding> {
   const schema = await danube.schemas.ofTopic(topic);
   if (!schema) {
-    throw new DanubeError("SCHEMA_NOT_FOUND", `${topic} has no schema; run \`${self} schema attach\` to attach one`);
+    throw new DanubeError("SCHEMA_NOT_FOUND", `${topic} has no schema; run \`${cliName} schema attach\` to attach one`);
   }
   const { type, subject } = schema;
   switch (type) {
     case "avro":
     case "protobuf":
-      return byDefinition[type](schema, options);
+      return decodingLoaders[type](schema, options);
     case "json_schema":
-      return plainly("json") as Decoding;
+      return builtInDecoding("json") as Decoding;
     case "number":
       throw new Error(
         `schema ${subject} of ${topic} has the ambiguous type number; pass --schema int64 or --schema double`,
       );
     default:
-      return asItIs;
+      return rawDecoding;
   }
 }
 
-const asItIs: Decoding = { schema: undefined, isJson: false };
+const rawDecoding: Decoding = { schema: undefined, isJson: false };
 
 /** Returns the decoder for a schema kind that needs no definition. */
-function plainly(kind: string): Decoding | undefined {
+function builtInDecoding(kind: string): Decoding | undefined {
   // The subject name is a placeholder, because decoding does not use it.
-  const numbers: Record<string, Schema<never, unknown>> = { int64: int64("any"), double: double("any") };
-  const number = Object.hasOwn(numbers, kind) ? numbers[kind] : undefined;
-  if (number) {
-    return { schema: { decode: (data) => String(number.decode?.(data)) }, isJson: true };
+  const numberSchemas: Record<string, Schema<never, unknown>> = { int64: int64("any"), double: double("any") };
+  const numberSchema = Object.hasOwn(numberSchemas, kind) ? numberSchemas[kind] : undefined;
+  if (numberSchema) {
+    return { schema: { decode: (data) => String(numberSchema.decode?.(data)) }, isJson: true };
   }
   if (kind === "text" || kind === "bytes") {
-    return asItIs;
+    return rawDecoding;
   }
-  return kind === "json" ? { schema: { decode: jsonText }, isJson: true } : undefined;
+  return kind === "json" ? { schema: { decode: toSingleLineJson }, isJson: true } : undefined;
 }
 
 /** Returns a JSON payload on one line. The text is not re-serialized, because that would round large numbers. */
-function jsonText(data: Uint8Array): string {
+function toSingleLineJson(data: Uint8Array): string {
   const text = utf8.decode(data);
   parseJson(text);
   // JSON strings cannot contain raw newlines, so this changes only whitespace.
   return text.trim().replace(/[\r\n]+/g, " ");
 }
 
-type Defined = Pick<RegisteredSchema, "subject" | "definition">;
+type SubjectDefinition = Pick<RegisteredSchema, "subject" | "definition">;
 
-const byDefinition = {
-  async avro({ subject, definition }: Defined, options: Asked): Promise<Decoding> {
-    const { avroText } = await withPackage("avsc", "Avro requires", () => import("./avro-text.ts"));
-    return { schema: avroText(subject, definition, options["avro-decimals"]), isJson: true };
+const decodingLoaders = {
+  async avro({ subject, definition }: SubjectDefinition, options: DecodingOptions): Promise<Decoding> {
+    const { createAvroTextDecoder } = await withPackage("avsc", "Avro requires", () => import("./avro-text.ts"));
+    return { schema: createAvroTextDecoder(subject, definition, options["avro-decimals"]), isJson: true };
   },
-  async protobuf({ subject, definition }: Defined, options: Asked): Promise<Decoding> {
-    const { protobufJson } = await import("../protobuf-json.ts");
-    const { decode } = await protobufJson(definition, options["protobuf-message"]);
+  async protobuf({ subject, definition }: SubjectDefinition, options: DecodingOptions): Promise<Decoding> {
+    const { createProtobufJson } = await import("../protobuf-json.ts");
+    const { decode } = await createProtobufJson(definition, options["protobuf-message"]);
     return { schema: { subject, definition, decode }, isJson: true };
   },
 };

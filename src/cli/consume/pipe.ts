@@ -9,49 +9,49 @@ import { sleep } from "../../lib/timers.ts";
 // unread data, and can find the readers in /proc.
 
 /** The pipe connected to standard output. */
-export interface Pipe extends Disposable {
+export interface PipeWatcher extends Disposable {
   /** Aborts when the reader exits. */
-  readonly gone: AbortSignal;
+  readonly readerExited: AbortSignal;
   /** Waits until the pipe is drained, the reader exits or `signal` aborts. Resolves with whether all data was read. */
-  taken(signal: AbortSignal): Promise<boolean>;
+  waitForDrain(signal: AbortSignal): Promise<boolean>;
 }
 
-const itself = "/proc/self/fd/1";
-const longestWaitMs = 20;
-const watchMs = 100;
+const stdoutPath = "/proc/self/fd/1";
+const maxWaitMs = 20;
+const pollIntervalMs = 100;
 
 /** Starts monitoring the output pipe. Returns `undefined` if standard output is not a pipe or cannot be inspected. */
-export function outputPipe(): Pipe | undefined {
+export function watchOutputPipe(): PipeWatcher | undefined {
   // Deno and Bun provide the same APIs, but not the behavior that `isEmpty` relies on.
   const isNode = !(process.versions["deno"] || process.versions["bun"]);
-  if (!isNode || process.platform !== "linux" || !fstatSync(1).isFIFO() || !mayOpen()) {
+  if (!isNode || process.platform !== "linux" || !fstatSync(1).isFIFO() || !canReopen()) {
     return undefined;
   }
-  const gone = new AbortController();
-  const pipe = readlinkSync(itself);
-  let readers = readersOf(pipe);
+  const readerExited = new AbortController();
+  const pipe = readlinkSync(stdoutPath);
+  let readers = findReaders(pipe);
   // A reader is not visible in /proc if it belongs to another user or runs outside this container. Its exit is then
   // detected only by the next write, so do not wait for the pipe to drain.
   const isWatched = readers.length > 0;
-  const watch = setInterval(() => {
-    readers = readers.filter((end) => isReader(end, pipe) ?? isRunning(end));
+  const timer = setInterval(() => {
+    readers = readers.filter((fdPath) => isReader(fdPath, pipe) ?? isRunning(fdPath));
     if (readers.length === 0) {
-      readers = readersOf(pipe);
+      readers = findReaders(pipe);
     }
     if (readers.length === 0) {
-      clearInterval(watch);
-      gone.abort();
+      clearInterval(timer);
+      readerExited.abort();
     }
-  }, watchMs);
+  }, pollIntervalMs);
   if (!isWatched) {
-    clearInterval(watch);
+    clearInterval(timer);
   }
   return {
-    gone: gone.signal,
-    async taken(signal) {
+    readerExited: readerExited.signal,
+    async waitForDrain(signal) {
       // Poll without sleeping at first, because most readers are faster than the shortest timer.
-      for (let waitMs = 0.1; !(await isEmpty()); waitMs = Math.min(2 * waitMs, longestWaitMs)) {
-        if (gone.signal.aborted) {
+      for (let waitMs = 0.1; !(await isEmpty()); waitMs = Math.min(2 * waitMs, maxWaitMs)) {
+        if (readerExited.signal.aborted) {
           // The reader may have drained the pipe before it exited.
           return isEmpty();
         }
@@ -64,17 +64,17 @@ export function outputPipe(): Pipe | undefined {
       }
       return true;
     },
-    [Symbol.dispose]: () => clearInterval(watch),
+    [Symbol.dispose]: () => clearInterval(timer),
   };
 }
 
 /** The `/proc/PID/fd/N` paths through which other processes read the pipe. */
-function readersOf(pipe: string): string[] {
-  const others = readdirSync("/proc").filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid);
-  return others.flatMap((pid) => {
+function findReaders(pipe: string): string[] {
+  const otherPids = readdirSync("/proc").filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid);
+  return otherPids.flatMap((pid) => {
     try {
-      const ends = readdirSync(`/proc/${pid}/fd`).map((number) => `/proc/${pid}/fd/${number}`);
-      return ends.filter((end) => isReader(end, pipe));
+      const fdPaths = readdirSync(`/proc/${pid}/fd`).map((fd) => `/proc/${pid}/fd/${fd}`);
+      return fdPaths.filter((fdPath) => isReader(fdPath, pipe));
     } catch {
       // The process belongs to another user, or has exited.
       return [];
@@ -83,37 +83,37 @@ function readersOf(pipe: string): string[] {
 }
 
 /**
- * Checks whether the `/proc` file descriptor `end` is a read end of the pipe. Returns `undefined` if access is denied,
+ * Checks whether the `/proc` file descriptor `fdPath` is a read end of the pipe. Returns `undefined` if access is denied,
  * which happens when the process has switched users, as sudo does.
  */
-function isReader(end: string, pipe: string): boolean | undefined {
+function isReader(fdPath: string, pipe: string): boolean | undefined {
   try {
-    return readlinkSync(end) === pipe && (lstatSync(end).mode & 0o400) !== 0;
+    return readlinkSync(fdPath) === pipe && (lstatSync(fdPath).mode & 0o400) !== 0;
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === "EACCES" ? undefined : false;
   }
 }
 
 /** Checks whether a process is still running. An exited process stays in /proc as a zombie until it is reaped. */
-function isRunning(end: string): boolean {
+function isRunning(fdPath: string): boolean {
   try {
-    return !/\) [ZX] /.test(readFileSync(end.replace(/fd.*/, "stat"), "latin1"));
+    return !/\) [ZX] /.test(readFileSync(fdPath.replace(/fd.*/, "stat"), "latin1"));
   } catch {
     return false;
   }
 }
 
 /** Checks whether the pipe can be reopened. This fails if it belongs to another user or /proc is unavailable. */
-function mayOpen(): boolean {
+function canReopen(): boolean {
   try {
-    closeSync(reopened());
+    closeSync(reopenStdout());
     return true;
   } catch {
     return false;
   }
 }
 
-const reopened = () => openSync(itself, constants.O_RDONLY | constants.O_NONBLOCK);
+const reopenStdout = () => openSync(stdoutPath, constants.O_RDONLY | constants.O_NONBLOCK);
 
 /**
  * Checks whether the pipe is empty without consuming data. With a zero-length read buffer, Node reports ENOBUFS as soon
@@ -123,14 +123,14 @@ function isEmpty(): Promise<boolean> {
   return new Promise((resolve) => {
     const onread = { buffer: new Uint8Array(0), callback: () => false };
     // Not inline, because the Node types of older Deno versions lack `onread`.
-    const options = { fd: reopened(), writable: false, onread };
+    const options = { fd: reopenStdout(), writable: false, onread };
     const socket = new Socket(options);
-    const end = (is: boolean) => {
+    const finish = (result: boolean) => {
       socket.destroy();
-      resolve(is);
+      resolve(result);
     };
-    socket.on("error", () => end(false));
+    socket.on("error", () => finish(false));
     // Wait two event loop iterations, because the first callback may run before the pipe has been polled.
-    setImmediate(() => setImmediate(() => end(true)));
+    setImmediate(() => setImmediate(() => finish(true)));
   });
 }

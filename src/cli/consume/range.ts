@@ -1,11 +1,11 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Position } from "../../admin/seek.ts";
-import { nameAtBroker, partitionName } from "../../cluster/topics/partition-layout.ts";
+import { brokerTopicName, partitionName } from "../../cluster/topics/partition-layout.ts";
 import type { Message } from "../../consumer/message.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { Values } from "../options.ts";
 import { printError } from "../output.ts";
-import { duration, UsageError, wholeNumber } from "../usage.ts";
+import { parseDuration, parseInteger, UsageError } from "../usage.ts";
 
 export const rangeOptions = {
   from: {
@@ -24,27 +24,27 @@ export interface MessageRange {
   untilEnd: boolean;
 }
 
-export function rangeOf(values: Values<typeof rangeOptions>, isOwn: boolean): MessageRange {
+export function parseRange(values: Values<typeof rangeOptions>, isTemporary: boolean): MessageRange {
   const { from, last, "until-end": untilEnd = false } = values;
-  if (last !== undefined && (from !== undefined || !isOwn)) {
+  if (last !== undefined && (from !== undefined || !isTemporary)) {
     throw new UsageError("--last cannot be used with --from or --subscription");
   }
-  if (untilEnd && isOwn && (from ?? last) === undefined) {
+  if (untilEnd && isTemporary && (from ?? last) === undefined) {
     throw new UsageError(
       "--until-end requires --from, --last or --subscription: a new subscription starts at the end of the topic",
     );
   }
-  return { from: from === undefined ? undefined : positionOf(from), last: wholeNumber("last", last, 1), untilEnd };
+  return { from: from === undefined ? undefined : parsePosition(from), last: parseInteger("last", last, 1), untilEnd };
 }
 
-function positionOf(text: string): Position {
+function parsePosition(text: string): Position {
   if (text === "beginning" || text === "next") {
     return text;
   }
   if (/^[\d.]+(ms|s|m|h)?$/.test(text)) {
     return /\d$/.test(text)
-      ? (wholeNumber("from", text, 0) as number)
-      : new Date(Date.now() - (duration("from", text) as number));
+      ? (parseInteger("from", text, 0) as number)
+      : new Date(Date.now() - (parseDuration("from", text) as number));
   }
   if (!/^\d{4}-\d\d-\d\d/.test(text) || Number.isNaN(Date.parse(text))) {
     throw new UsageError("--from must be beginning, a timestamp (2026-12-01T10:00Z), an age (10m) or an offset");
@@ -60,7 +60,7 @@ export interface RangeEnd {
    * Queries the broker to check whether the subscription has reached the end. This is needed because the last message
    * never arrives if it has expired or was delivered to another consumer.
    */
-  isCaughtUp(quietMs: number): Promise<boolean>;
+  isCaughtUp(idleMs: number): Promise<boolean>;
 }
 
 /**
@@ -69,8 +69,8 @@ export interface RangeEnd {
  */
 const staleAfterMs = 10_000;
 
-type WithAdmin = <T>(work: (admin: Admin) => Promise<T>) => Promise<T>;
-type Wanted = { topic: string; subscription: string; partitions: number[] | undefined };
+type WithAdmin = <T>(callback: (admin: Admin) => Promise<T>) => Promise<T>;
+type SubscriptionTarget = { topic: string; subscription: string; partitions: number[] | undefined };
 
 /**
  * Moves the subscription's cursor if `--last` is set, and records the end offsets that `--until-end` needs. Must be
@@ -78,47 +78,50 @@ type Wanted = { topic: string; subscription: string; partitions: number[] | unde
  */
 export async function prepareRange(
   withAdmin: WithAdmin,
-  { topic, subscription, partitions }: Wanted,
+  { topic, subscription, partitions }: SubscriptionTarget,
   { last, untilEnd }: MessageRange,
 ): Promise<RangeEnd | undefined> {
-  const ends = new Map<string, number>();
+  const endOffsets = new Map<string, number>();
   if (last !== undefined || untilEnd) {
     await withAdmin(async ({ topics, subscriptions }) => {
-      const isWanted = (name: string) => partitions?.some((one) => partitionName(topic, one) === name) ?? true;
-      for (const range of (await topics.timeRange(topic)).filter((one) => isWanted(one.topic))) {
+      const isSelected = (name: string) =>
+        partitions?.some((partition) => partitionName(topic, partition) === name) ?? true;
+      for (const range of (await topics.timeRange(topic)).filter((entry) => isSelected(entry.topic))) {
         if (range.last) {
-          ends.set(range.topic, range.last.offset);
+          endOffsets.set(range.topic, range.last.offset);
         }
         if (last !== undefined) {
           await subscriptions.seek(range.topic, subscription, Math.max(0, (range.last?.offset ?? 0) + 1 - last));
         }
       }
     }).catch((cause) => {
-      const words =
+      const message =
         "--last and --until-end require Danube 0.17 or later; use --idle 5s to exit when no more messages arrive";
       throw isDanubeError(cause) && cause.code === "UNSUPPORTED"
-        ? new DanubeError(cause.code, words, { cause })
+        ? new DanubeError(cause.code, message, { cause })
         : cause;
     });
   }
   const end: RangeEnd = {
     isLast({ partition, offset = 0 }) {
-      const name = nameAtBroker(topic, partition);
-      if (offset >= (ends.get(name) ?? 0)) {
-        ends.delete(name);
+      const name = brokerTopicName(topic, partition);
+      if (offset >= (endOffsets.get(name) ?? 0)) {
+        endOffsets.delete(name);
       }
-      return ends.size === 0;
+      return endOffsets.size === 0;
     },
-    async isCaughtUp(quietMs) {
-      const all = await withAdmin(({ subscriptions }) => subscriptions.explain(topic, subscription));
-      const open = all.filter((one) => one.status !== "caught_up" && ends.has(one.topic));
-      if (open.length > 0 && quietMs >= staleAfterMs) {
-        const names = open.map((one) => one.topic).join(", ");
+    async isCaughtUp(idleMs) {
+      const diagnoses = await withAdmin(({ subscriptions }) => subscriptions.explain(topic, subscription));
+      const lagging = diagnoses.filter(
+        (diagnosis) => diagnosis.status !== "caught_up" && endOffsets.has(diagnosis.topic),
+      );
+      if (lagging.length > 0 && idleMs >= staleAfterMs) {
+        const names = lagging.map((diagnosis) => diagnosis.topic).join(", ");
         printError(
           `danube: no message for ${staleAfterMs / 1_000} s; exiting, although the broker has not confirmed the end of ${names}`,
         );
       }
-      return open.length === 0 || quietMs >= staleAfterMs;
+      return lagging.length === 0 || idleMs >= staleAfterMs;
     },
   };
   return untilEnd ? end : undefined;

@@ -1,29 +1,29 @@
 import type { Subscription } from "../../consumer/subscription.ts";
 import { isDanubeError } from "../../errors.ts";
 import { sleep } from "../../lib/timers.ts";
-import { withNearAdmin } from "../companion-admin.ts";
+import { withCompanionAdmin } from "../companion-admin.ts";
 import type { ConnectionValues } from "../connection.ts";
 import { describeError } from "../describe-error.ts";
-import { self } from "../invocation.ts";
+import { cliName } from "../invocation.ts";
 import { printError } from "../output.ts";
 
 // Without --subscription, the CLI uses a temporary subscription, which receives all messages without affecting other
 // consumers. Brokers never remove subscriptions automatically, so the CLI deletes it on exit.
 
-export function newName(): string {
+export function generateSubscriptionName(): string {
   return `danube-consume-${crypto.randomUUID().slice(0, 8)}`;
 }
 
 /** Maximum number of delete attempts. Retries are needed because brokers detect a disconnect only after a delay. */
-const attempts = 20;
+const maxAttempts = 20;
 
 /** Deletes the subscription via the admin API. Prints a warning if that fails. */
-export async function forget(
+export async function deleteTemporarySubscription(
   { topic, subscription }: Subscription<unknown>,
   values: ConnectionValues & { admin?: string | undefined },
 ): Promise<void> {
   try {
-    await withNearAdmin(values, async ({ subscriptions }) => {
+    await withCompanionAdmin(values, async ({ subscriptions }) => {
       for (let attempt = 1; ; attempt++) {
         try {
           if (!(await subscriptions.unsubscribe(topic, subscription))) {
@@ -31,7 +31,7 @@ export async function forget(
           }
           return;
         } catch (error) {
-          if (attempt === attempts || !isDanubeError(error) || error.code !== "EXCLUSIVE_CONSUMER") {
+          if (attempt === maxAttempts || !isDanubeError(error) || error.code !== "EXCLUSIVE_CONSUMER") {
             throw error;
           }
           await sleep(100);
@@ -39,7 +39,7 @@ export async function forget(
       }
     });
   } catch (error) {
-    const remedy = `run \`${self} subscriptions unsubscribe ${topic} ${subscription} --admin URL\` to delete it`;
-    printError(`danube: cannot delete the temporary subscription: ${describeError(error)}\n${remedy}`);
+    const hint = `run \`${cliName} subscriptions unsubscribe ${topic} ${subscription} --admin URL\` to delete it`;
+    printError(`danube: cannot delete the temporary subscription: ${describeError(error)}\n${hint}`);
   }
 }

@@ -9,13 +9,13 @@ import type { Payload } from "./payload.ts";
 import type { RangeEnd } from "./range.ts";
 
 /** Options for {@link writeAll}. */
-export interface Writing {
+export interface WriteOptions {
   format(message: Message<Payload>): Uint8Array | Promise<Uint8Array>;
-  wants(message: Message<Payload>): boolean;
+  filter(message: Message<Payload>): boolean;
   /** Writes data to the output. Resolves with `false` if the reader has closed the output. */
   write(data: Uint8Array): Promise<boolean>;
   /** Resolves with `true` once the reader has consumed all output. Not set if reads cannot be detected. */
-  taken: ((signal: AbortSignal) => Promise<boolean>) | undefined;
+  waitForDrain: ((signal: AbortSignal) => Promise<boolean>) | undefined;
   limit: number | undefined;
   end: RangeEnd | undefined;
   /** Maximum time to wait for a message before stopping, in milliseconds. */
@@ -25,7 +25,7 @@ export interface Writing {
   keepGoing: boolean;
 }
 
-export interface Written {
+export interface WriteResult {
   messages: number;
   undecodable: number;
   hasReader: boolean;
@@ -34,11 +34,11 @@ export interface Written {
 /** Writes messages until a stop condition is met. Each message is acknowledged after it is written. */
 export async function writeAll(
   subscription: Subscription<Payload>,
-  { format, wants, write, taken, limit, end, idleMs, signal, keepGoing }: Writing,
-): Promise<Written> {
-  const written: Written = { messages: 0, undecodable: 0, hasReader: true };
-  for await (const message of until(subscription, { end, idleMs, signal })) {
-    if (!wants(message)) {
+  { format, filter, write, waitForDrain, limit, end, idleMs, signal, keepGoing }: WriteOptions,
+): Promise<WriteResult> {
+  const result: WriteResult = { messages: 0, undecodable: 0, hasReader: true };
+  for await (const message of readUntilDone(subscription, { end, idleMs, signal })) {
+    if (!filter(message)) {
       continue;
     }
     let data: Uint8Array;
@@ -49,47 +49,51 @@ export async function writeAll(
         throw error;
       }
       printError(`danube: ${describeError(error)}`);
-      written.undecodable++;
+      result.undecodable++;
       continue;
     }
-    written.hasReader = await write(data);
-    if (!written.hasReader || (taken && !(await taken(signal)))) {
+    result.hasReader = await write(data);
+    if (!result.hasReader || (waitForDrain && !(await waitForDrain(signal)))) {
       break;
     }
-    if (++written.messages === limit) {
+    if (++result.messages === limit) {
       message.ack();
       break;
     }
   }
-  return written;
+  return result;
 }
 
-const lookMs = 50;
-const askMs = 1_000;
+const pollIntervalMs = 50;
+const queryIntervalMs = 1_000;
 
 /**
  * Yields messages until the end of the range or the idle timeout. Time spent waiting for a slow reader or an
  * unavailable broker does not count as idle.
  */
-async function* until(
+async function* readUntilDone(
   { messages, stop, status }: Subscription<Payload>,
-  { end, idleMs, signal }: Pick<Writing, "end" | "idleMs" | "signal">,
+  { end, idleMs, signal }: Pick<WriteOptions, "end" | "idleMs" | "signal">,
 ): AsyncGenerator<Message<Payload>> {
-  const over = new AbortController();
+  const controller = new AbortController();
   let waitingSince = now();
 
   async function watch(): Promise<void> {
-    for (let [askedAt, awayAt] = [now(), 0]; !over.signal.aborted; await sleep(lookMs, over.signal)) {
+    for (
+      let [queriedAt, unavailableAt] = [now(), 0];
+      !controller.signal.aborted;
+      await sleep(pollIntervalMs, controller.signal)
+    ) {
       if (!status().ready) {
-        awayAt = now();
+        unavailableAt = now();
       }
-      const quietMs = now() - Math.max(waitingSince, awayAt);
-      if (idleMs !== undefined && quietMs >= idleMs) {
+      const waitedMs = now() - Math.max(waitingSince, unavailableAt);
+      if (idleMs !== undefined && waitedMs >= idleMs) {
         return stop();
       }
-      if (end && Math.min(quietMs, now() - askedAt) >= askMs) {
-        askedAt = now();
-        if (await end.isCaughtUp(quietMs).catch(() => false)) {
+      if (end && Math.min(waitedMs, now() - queriedAt) >= queryIntervalMs) {
+        queriedAt = now();
+        if (await end.isCaughtUp(waitedMs).catch(() => false)) {
           return stop();
         }
       }
@@ -109,6 +113,6 @@ async function* until(
       }
     }
   } finally {
-    over.abort();
+    controller.abort();
   }
 }

@@ -3,7 +3,7 @@ import { type JsonOrigin, JsonValue } from "../../schema/avro/values.ts";
 import type { Schema } from "../../schema/schema.ts";
 
 /** An Avro schema that encodes JSON input. */
-export interface AvroOfJson {
+export interface AvroJsonEncoder {
   schema: Schema<unknown>;
   /** Converts JSON text to a value for `schema` to encode. Validation is left to `schema`. */
   fromJson(text: string, origin: JsonOrigin): unknown;
@@ -14,11 +14,11 @@ export interface AvroOfJson {
  * with its branch name, as in `{"string": "x"}`. Bytes are written as strings with one code point (0 to 255) per byte.
  * This module is loaded on demand, so that `avsc` is required only for Avro.
  */
-export function avroOfJson(
+export function createAvroJsonEncoder(
   subject: string,
   options: AvroOptions & { schema: string },
   warn?: (text: string) => void,
-): AvroOfJson {
+): AvroJsonEncoder {
   const reported = new Set<string>();
   function onDecimalBytes(field: string): void {
     if (!reported.has(field)) {

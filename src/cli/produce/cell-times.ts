@@ -4,7 +4,8 @@
  * Matches an ISO 8601 date or timestamp. Also accepts a space instead of `T`, and the time zone formats of PostgreSQL
  * (+02), Oracle (+0200) and BigQuery (UTC).
  */
-const form = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:[.,](\d+))? ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?$/i;
+const timestampPattern =
+  /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:[.,](\d+))? ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?$/i;
 
 /** Whether a column type is a date or a timestamp. */
 export function isTimeType(type: string): boolean {
@@ -12,51 +13,51 @@ export function isTimeType(type: string): boolean {
 }
 
 /** Converts a cell to JSON for the first date or timestamp type that accepts it. Throws if none does. */
-export function timeOf(text: string, [type = "date", ...others]: readonly string[]): string {
+export function toJsonTime(text: string, [type = "date", ...others]: readonly string[]): string {
   try {
     return convert(text, type);
   } catch (error) {
     // A number would not show which of the types it belongs to.
-    if (others.length === 0 || !form.test(text)) {
+    if (others.length === 0 || !timestampPattern.test(text)) {
       throw error;
     }
-    return timeOf(text, others);
+    return toJsonTime(text, others);
   }
 }
 
 function convert(text: string, type: string): string {
   const isLocal = type.startsWith("local");
   const example = type === "date" ? "2026-07-01" : `2026-07-01T10:00:00${isLocal ? "" : "Z"}`;
-  const rejected = (problem: string) => new Error(`${problem}; expected ISO 8601, such as ${example}`);
+  const invalidTimeError = (problem: string) => new Error(`${problem}; expected ISO 8601, such as ${example}`);
   const perSecond = unitsPerSecond[type.replace(/^.*-/, "")];
   if (perSecond !== undefined && /^-?\d{1,19}$/.test(text)) {
     if (looksLikeOtherUnit(Number(text), perSecond)) {
-      throw rejected(`the number probably uses the wrong unit: read as ${type}, it is a time in 1970`);
+      throw invalidTimeError(`the number probably uses the wrong unit: read as ${type}, it is a time in 1970`);
     }
     return String(BigInt(text));
   }
 
-  const [, day, minutes, seconds = ":00", fraction = "", zone] = form.exec(text) ?? [];
+  const [, day, minutes, seconds = ":00", fraction = "", zone] = timestampPattern.exec(text) ?? [];
   if (day === undefined) {
-    throw rejected(whyNoTime(text));
+    throw invalidTimeError(describeInvalidTime(text));
   }
   // JavaScript rolls 31 February over to 3 March.
   if (new Date(`${day}T00:00Z`).getUTCDate() !== Number(day.slice(-2))) {
-    throw rejected("the date does not exist");
+    throw invalidTimeError("the date does not exist");
   }
   if (type === "date") {
     if (zone !== undefined || /[1-9]/.test(`${minutes}${seconds}${fraction}`)) {
-      throw rejected("the time of day would be lost");
+      throw invalidTimeError("the time of day would be lost");
     }
     return `"${day}"`;
   }
   if (isLocal === (zone !== undefined)) {
-    throw rejected(isLocal ? "the time zone would be lost" : "missing time zone");
+    throw invalidTimeError(isLocal ? "the time zone would be lost" : "missing time zone");
   }
-  const time = `${day}T${minutes ?? "00:00"}${seconds}${fraction && `.${fraction}`}${isoZone(zone)}`;
+  const time = `${day}T${minutes ?? "00:00"}${seconds}${fraction && `.${fraction}`}${toIsoZone(zone)}`;
   // RFC 3339 allows leap seconds, but JavaScript does not.
   if (Number.isNaN(Date.parse(time.replace(":59:60", ":59:59")))) {
-    throw rejected("the time of day or the time zone does not exist");
+    throw invalidTimeError("the time of day or the time zone does not exist");
   }
   return `"${time}"`;
 }
@@ -72,7 +73,7 @@ function looksLikeOtherUnit(count: number, perSecond: number): boolean {
   return [1, 1e3, 1e6].some(isRecentIn) || (count >= 36_526 && count < 73_051);
 }
 
-function whyNoTime(text: string): string {
+function describeInvalidTime(text: string): string {
   if (/^\d\d?[/.-]\d\d?[/.-]\d{2,4}\b/.test(text)) {
     return "the order of day and month is ambiguous";
   }
@@ -80,7 +81,7 @@ function whyNoTime(text: string): string {
   return /^[\d.,]+$/.test(text) ? "a plain number is ambiguous as a date or time" : "invalid date or time";
 }
 
-function isoZone(zone: string | undefined): string {
+function toIsoZone(zone: string | undefined): string {
   if (zone === undefined) {
     return "";
   }

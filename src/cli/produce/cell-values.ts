@@ -1,5 +1,5 @@
-import { type NumberState, numberOf } from "./cell-numbers.ts";
-import { isTimeType, timeOf } from "./cell-times.ts";
+import { type NumberState, toJsonNumber } from "./cell-numbers.ts";
+import { isTimeType, toJsonTime } from "./cell-times.ts";
 import { parseOrExplain } from "./json-syntax.ts";
 
 const numericTypes: readonly string[] = ["number", "integer", "decimal"];
@@ -14,32 +14,32 @@ export function hasNumbers(types: readonly string[]): boolean {
 }
 
 /** Converts a cell to JSON text, so that numbers keep all their digits. Returns `undefined` to omit the field. */
-export function jsonOf(cell: string, types: readonly string[], numbers: NumberState): string | undefined {
-  const takes = (...some: readonly string[]) => some.some((type) => types.includes(type));
+export function cellToJson(cell: string, types: readonly string[], numberState: NumberState): string | undefined {
+  const accepts = (...candidates: readonly string[]) => candidates.some((type) => types.includes(type));
   const text = cell.trim();
   if (cell !== "" && isText(types)) {
     return JSON.stringify(cell);
   }
   if (text === "") {
-    return takes("null") ? "null" : types.length === 0 || takes("string", "empty-string") ? '""' : undefined;
+    return accepts("null") ? "null" : types.length === 0 || accepts("string", "empty-string") ? '""' : undefined;
   }
-  const number = takes(...numericTypes) ? numberOf(numbers, text, !takes("number")) : undefined;
+  const number = accepts(...numericTypes) ? toJsonNumber(numberState, text, !accepts("number")) : undefined;
   if (number !== undefined) {
-    return takes("decimal") ? `"${number}"` : number;
+    return accepts("decimal") ? `"${number}"` : number;
   }
-  if (takes("boolean") && /^(true|false|t|f|1|0)$/i.test(text)) {
+  if (accepts("boolean") && /^(true|false|t|f|1|0)$/i.test(text)) {
     return String(/^[t1]/i.test(text));
   }
-  if (takes("object", "array") && /^[[{]/.test(text)) {
+  if (accepts("object", "array") && /^[[{]/.test(text)) {
     // Validate the JSON, so that a cell cannot inject members into the object.
     parseOrExplain(text);
     return text;
   }
   const timeTypes = types.filter(isTimeType);
   if (timeTypes.length > 0) {
-    return timeOf(text, timeTypes);
+    return toJsonTime(text, timeTypes);
   }
-  if (takes("symbol") || (takes("number") && /^(NaN|-?Infinity)$/.test(text))) {
+  if (accepts("symbol") || (accepts("number") && /^(NaN|-?Infinity)$/.test(text))) {
     return JSON.stringify(text);
   }
   const expected = types.flatMap((type) => acceptedForms[type] ?? []);

@@ -1,5 +1,5 @@
 import type { Schema } from "../../schema/schema.ts";
-import { jsonSchemaColumns } from "./json-schema-columns.ts";
+import { jsonSchemaColumnTypes } from "./json-schema-columns.ts";
 
 /**
  * Returns the types that a field accepts, or an empty array if the schema has no such field. Each type is a JSON type
@@ -12,7 +12,7 @@ import { jsonSchemaColumns } from "./json-schema-columns.ts";
 export type ColumnTypes = (name: string) => readonly string[];
 
 /** Derives the column types from a schema. `message` selects the message type in a Protobuf definition. */
-export async function columnTypes(
+export async function loadColumnTypes(
   { type, definition }: Pick<Schema<never, unknown>, "type" | "definition">,
   message: string | undefined,
 ): Promise<ColumnTypes> {
@@ -20,41 +20,41 @@ export async function columnTypes(
     return () => [];
   }
   if (type === "protobuf") {
-    return (await (await import("../protobuf-json.ts")).protobufJson(definition, message)).typesOf;
+    return (await (await import("../protobuf-json.ts")).createProtobufJson(definition, message)).typesOf;
   }
-  return type === "avro" ? ofAvro(definition) : jsonSchemaColumns(definition);
+  return type === "avro" ? avroColumnTypes(definition) : jsonSchemaColumnTypes(definition);
 }
 
 type AvroNode = string | AvroNode[] | { type: AvroNode; name?: string; logicalType?: string; scale?: number };
 
 // biome-ignore format: a table
-const inJson: Readonly<Record<string, string>> = {
+const jsonTypes: Readonly<Record<string, string>> = {
   null: "null", boolean: "boolean", int: "integer", long: "integer", float: "number", double: "number", record: "object", map: "object", array: "array",
   enum: "nonempty-string", fixed: "nonempty-string",
 };
 
-function ofAvro(definition: string): ColumnTypes {
-  const named = new Map<string, AvroNode>();
-  const short = (name: string) => name.slice(name.lastIndexOf(".") + 1);
+function avroColumnTypes(definition: string): ColumnTypes {
+  const namedTypes = new Map<string, AvroNode>();
+  const shortName = (name: string) => name.slice(name.lastIndexOf(".") + 1);
   const { fields = [] } = JSON.parse(definition, (_, node) => {
     if (/^(record|fixed|enum)$/.test(node?.type) && node.name) {
-      named.set(short(node.name), node);
+      namedTypes.set(shortName(node.name), node);
     }
     return node;
   }) as { fields?: { name: string; type: AvroNode }[] };
-  function types(node: AvroNode = []): string[] {
+  function typesOf(node: AvroNode = []): string[] {
     if (typeof node === "string") {
-      return named.has(short(node)) ? types(named.get(short(node))) : [inJson[node] ?? "string"];
+      return namedTypes.has(shortName(node)) ? typesOf(namedTypes.get(shortName(node))) : [jsonTypes[node] ?? "string"];
     }
     if (Array.isArray(node)) {
-      return node.flatMap(types);
+      return node.flatMap(typesOf);
     }
     if (node.logicalType === "decimal") {
       return node.scale ? ["decimal"] : ["decimal", "integer"];
     }
     return /^(date|(local-)?timestamp-\w+)$/.test(node.logicalType ?? "")
       ? [node.logicalType as string]
-      : types(node.type);
+      : typesOf(node.type);
   }
-  return (name) => types(fields.find((field) => field.name === name));
+  return (name) => typesOf(fields.find((field) => field.name === name));
 }

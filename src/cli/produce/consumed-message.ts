@@ -3,7 +3,7 @@ import { memberText } from "./json-member.ts";
 import { parseOrExplain } from "./json-syntax.ts";
 import type { Line } from "./lines.ts";
 
-interface Consumed extends Pick<Line, "schema" | "time"> {
+interface DumpedMessage extends Pick<Line, "schema" | "time"> {
   readonly key?: unknown;
   readonly attributes?: unknown;
   readonly payload?: unknown;
@@ -11,13 +11,13 @@ interface Consumed extends Pick<Line, "schema" | "time"> {
 }
 
 /** Parses a line of `danube consume --json` output back into a message. */
-export function consumedMessage(line: Line): Line {
+export function parseDumpLine(line: Line): Line {
   if (line.problem) {
     return line;
   }
   try {
     const text = new TextDecoder("utf-8", { fatal: true }).decode(line.data);
-    const message = Object(parseOrExplain(text)) as Consumed;
+    const message = Object(parseOrExplain(text)) as DumpedMessage;
     const { key, attributes = {}, schema, time } = message;
     if ("msg_id" in message) {
       throw new Error("the line was written with --output jsonl, which omits binary payloads");
@@ -46,7 +46,7 @@ export function consumedMessage(line: Line): Line {
  * Extracts the payload of a line. If `consume --schema` embedded the payload as JSON, its source text is copied,
  * because parsing it could round large numbers.
  */
-function payloadOf({ payload, payloadBase64 }: Consumed, text: string): Uint8Array {
+function payloadOf({ payload, payloadBase64 }: DumpedMessage, text: string): Uint8Array {
   if (typeof payloadBase64 === "string") {
     return Buffer.from(payloadBase64, "base64");
   }
@@ -57,7 +57,7 @@ function payloadOf({ payload, payloadBase64 }: Consumed, text: string): Uint8Arr
 }
 
 /** Whether a line looks like `danube consume --json` output. */
-export function isConsumed(line: string): boolean {
+export function isDumpLine(line: string): boolean {
   const parts = ['"producer":', '"attributes":{', '"payload'];
   return line.startsWith('{"topic":"/') && parts.every((part) => line.includes(part));
 }

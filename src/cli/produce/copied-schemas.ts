@@ -1,7 +1,7 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { Registration, Schemas } from "../../registry/schemas.ts";
-import type { SchemaOfLine } from "../consume/line-schemas.ts";
-import { self } from "../invocation.ts";
+import type { DumpedSchema } from "../consume/line-schemas.ts";
+import { cliName } from "../invocation.ts";
 
 /**
  * Returns this cluster's version number for a schema from `consume --json` output. If the version is missing,
@@ -9,8 +9,8 @@ import { self } from "../invocation.ts";
  */
 export async function copyVersion(
   schemas: Schemas,
-  schema: SchemaOfLine,
-  say: (text: string) => void,
+  schema: DumpedSchema,
+  log: (text: string) => void,
 ): Promise<number> {
   const { subject, fingerprint, definition, earlier, compatibility } = schema;
   const existing = await schemas.versions(subject).catch((error) => {
@@ -19,10 +19,10 @@ export async function copyVersion(
     }
     throw error;
   });
-  const versionOf = (wanted: string) => existing.find((one) => one.fingerprint === wanted)?.version;
-  const known = versionOf(fingerprint);
-  if (known !== undefined) {
-    return known;
+  const versionOf = (target: string) => existing.find((entry) => entry.fingerprint === target)?.version;
+  const existingVersion = versionOf(fingerprint);
+  if (existingVersion !== undefined) {
+    return existingVersion;
   }
   if (definition === undefined) {
     const message = `the schema version of this message was not found in subject ${subject}; include the first line that uses this version, which contains the definition`;
@@ -30,13 +30,13 @@ export async function copyVersion(
   }
 
   const history = earlier ?? [];
-  const missing = history.slice(history.findLastIndex((one) => versionOf(one.fingerprint) !== undefined) + 1);
-  const definitions = [...missing.map((one) => one.definition), definition];
+  const missing = history.slice(history.findLastIndex((entry) => versionOf(entry.fingerprint) !== undefined) + 1);
+  const definitions = [...missing.map((entry) => entry.definition), definition];
   let registered = await register(schemas, schema, definitions[0] as string);
   if (existing.length === 0 && compatibility !== undefined && compatibility !== "backward") {
     await schemas.setCompatibility(subject, compatibility).catch(() => {
-      say(
-        `cannot set the compatibility mode of ${subject}; run ${self} schema compatibility ${subject} ${compatibility}`,
+      log(
+        `cannot set the compatibility mode of ${subject}; run ${cliName} schema compatibility ${subject} ${compatibility}`,
       );
     });
   }
@@ -44,10 +44,10 @@ export async function copyVersion(
     registered = await register(schemas, schema, next);
   }
 
-  const latest = existing.reduce((last, one) => (last && last.version > one.version ? last : one), existing[0]);
-  if (latest && registered.isNewVersion && !history.some((one) => one.fingerprint === latest.fingerprint)) {
-    say(
-      `version ${registered.version} is now the latest version of ${subject}, but may predate version ${latest.version}; check with ${self} schema versions ${subject}`,
+  const latest = existing.reduce((last, entry) => (last && last.version > entry.version ? last : entry), existing[0]);
+  if (latest && registered.isNewVersion && !history.some((entry) => entry.fingerprint === latest.fingerprint)) {
+    log(
+      `version ${registered.version} is now the latest version of ${subject}, but may predate version ${latest.version}; check with ${cliName} schema versions ${subject}`,
     );
   }
   return registered.version;
@@ -55,7 +55,7 @@ export async function copyVersion(
 
 function register(
   schemas: Schemas,
-  { subject, type, compatibility }: SchemaOfLine,
+  { subject, type, compatibility }: DumpedSchema,
   definition: string,
 ): Promise<Registration> {
   return schemas.register(subject, { type, definition }).catch((cause) => {
@@ -63,7 +63,7 @@ function register(
       throw cause;
     }
     const source = compatibility ? `the compatibility mode in the source cluster is ${compatibility}; ` : "";
-    const fix = `${source}run \`${self} schema compatibility ${subject} none\` to accept any version`;
-    throw new DanubeError(cause.code, `${cause.message}; ${fix}`, { cause });
+    const hint = `${source}run \`${cliName} schema compatibility ${subject} none\` to accept any version`;
+    throw new DanubeError(cause.code, `${cause.message}; ${hint}`, { cause });
   });
 }

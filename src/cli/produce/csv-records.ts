@@ -1,94 +1,99 @@
 import { Buffer } from "node:buffer";
 import { concat } from "../../lib/bytes.ts";
-import { columnsIn, type Dialect, mayHaveLoneQuotes, shapeOf, type Table } from "./columns.ts";
-import { separatorOf } from "./csv-separator.ts";
-import { type Line, latin1 } from "./lines.ts";
+import { allowsLiteralQuotes, classifyQuoting, countColumns, type Dialect, type Table } from "./columns.ts";
+import { detectSeparator } from "./csv-separator.ts";
+import { decodeLatin1, type Line } from "./lines.ts";
 
 /** Matches Excel's optional `sep=` line, which declares the separator. */
-const declaration = /^"?sep=(.)"?$/i;
+const separatorDirective = /^"?sep=(.)"?$/i;
 
 export interface CsvOptions {
   name: string;
   table: Table;
   maxBytes: number;
-  say(text: string): void;
+  log(text: string): void;
 }
 
 /**
  * Groups lines into CSV records (RFC 4180) by joining the lines that a quoted cell spans. The text is not modified.
  * Also detects how quotes are escaped, and detects the separator if `table` does not specify one.
  */
-export async function* csvRecords(
+export async function* readCsvRecords(
   groups: AsyncIterable<Line[]>,
-  { name, table, maxBytes, say }: CsvOptions,
+  { name, table, maxBytes, log }: CsvOptions,
 ): AsyncGenerator<Line[]> {
   // The lines of an incomplete record. They are copied because the buffer behind each group is reused.
-  let held: Line[] = [];
+  let pendingLines: Line[] = [];
   let size = 0;
-  let hasBegun = false;
+  let hasStarted = false;
   let dialect: Dialect = { separator: "," };
   let columns = 0;
 
-  const refused = (why: string): Line => {
-    const problem = new Error(`${why}; use --format lines to send each line without parsing it`);
-    return { ...(held[0] as Line), data: new Uint8Array(), problem };
+  const invalidRecord = (reason: string): Line => {
+    const problem = new Error(`${reason}; use --format lines to send each line without parsing it`);
+    return { ...(pendingLines[0] as Line), data: new Uint8Array(), problem };
   };
-  const unended = () => refused("unterminated quoted field");
+  const unterminatedRecord = () => invalidRecord("unterminated quoted field");
 
   /** Processes one line and appends any completed records to `records`. */
   const read = (line: Line, records: Line[]): void => {
-    if (held.length === 0 && !line.data.includes(0x22)) {
+    if (pendingLines.length === 0 && !line.data.includes(0x22)) {
       records.push(line);
       return;
     }
-    const text = latin1(line.data);
-    if (held.length === 0 && !dialect.hasEscapes && text.includes('\\"') && escapes(text, dialect, columns)) {
+    const text = decodeLatin1(line.data);
+    if (
+      pendingLines.length === 0 &&
+      !dialect.hasEscapes &&
+      text.includes('\\"') &&
+      usesBackslashEscapes(text, dialect, columns)
+    ) {
       table.hasEscapes = true;
       dialect = { ...dialect, hasEscapes: true };
-      say(
+      log(
         `line ${line.number} of ${name} escapes a quote as \\" (Spark and MySQL style); reading backslash escapes from this line onward`,
       );
     }
-    const shape = shapeOf(text, dialect, held.length > 0);
-    if (held.length === 0 && shape !== "open") {
+    const quoting = classifyQuoting(text, dialect, pendingLines.length > 0);
+    if (pendingLines.length === 0 && quoting !== "open") {
       records.push(line);
       return;
     }
-    if (held.length > 0 && shape === "broken" && mayHaveLoneQuotes(dialect.separator)) {
-      for (const one of held) {
-        records.push(one);
+    if (pendingLines.length > 0 && quoting === "broken" && allowsLiteralQuotes(dialect.separator)) {
+      for (const pendingLine of pendingLines) {
+        records.push(pendingLine);
       }
-      held = [];
+      pendingLines = [];
       size = 0;
       read(line, records);
       return;
     }
-    held.push({ ...line, data: new Uint8Array(line.data) });
+    pendingLines.push({ ...line, data: new Uint8Array(line.data) });
     size += line.data.length + line.end.length;
-    if (shape === "open" && size <= maxBytes && !line.problem) {
+    if (quoting === "open" && size <= maxBytes && !line.problem) {
       return;
     }
     if (size > maxBytes || line.problem) {
-      records.push(unended());
-    } else if (shape === "broken") {
-      records.push(refused(`unexpected text after the closing quote on line ${line.number}`));
+      records.push(unterminatedRecord());
+    } else if (quoting === "broken") {
+      records.push(invalidRecord(`unexpected text after the closing quote on line ${line.number}`));
     } else {
-      const pieces = held.flatMap(({ data, end }) => [data, Buffer.from(end, "latin1")]);
-      records.push({ ...(held[0] as Line), data: concat(pieces.slice(0, -1)), end: line.end });
+      const pieces = pendingLines.flatMap(({ data, end }) => [data, Buffer.from(end, "latin1")]);
+      records.push({ ...(pendingLines[0] as Line), data: concat(pieces.slice(0, -1)), end: line.end });
     }
-    held = [];
+    pendingLines = [];
     size = 0;
   };
 
   for await (const group of groups) {
     let rest = group;
-    if (!hasBegun && group.length > 0) {
-      hasBegun = true;
-      const declared = declaration.exec(latin1(group[0]?.data as Uint8Array))?.[1];
+    if (!hasStarted && group.length > 0) {
+      hasStarted = true;
+      const declared = separatorDirective.exec(decodeLatin1(group[0]?.data as Uint8Array))?.[1];
       rest = declared === undefined ? group : group.slice(1);
-      table.separator ??= declared ?? separatorOf(rest, { name, table, say });
-      dialect = { separator: latin1(Buffer.from(table.separator)) };
-      columns = columnsIn(latin1(rest[0]?.data ?? new Uint8Array()), dialect);
+      table.separator ??= declared ?? detectSeparator(rest, { name, table, log });
+      dialect = { separator: decodeLatin1(Buffer.from(table.separator)) };
+      columns = countColumns(decodeLatin1(rest[0]?.data ?? new Uint8Array()), dialect);
     }
     const records: Line[] = [];
     for (const line of rest) {
@@ -96,17 +101,19 @@ export async function* csvRecords(
     }
     yield records;
   }
-  if (held.length > 0) {
-    yield mayHaveLoneQuotes(dialect.separator) ? held : [unended()];
+  if (pendingLines.length > 0) {
+    yield allowsLiteralQuotes(dialect.separator) ? pendingLines : [unterminatedRecord()];
   }
 }
 
 /** Checks whether a line is valid only if `\"` is read as an escaped quote. `columns` is the expected column count. */
-function escapes(text: string, dialect: Dialect, columns: number): boolean {
-  const escaped = { ...dialect, hasEscapes: true };
-  const plainly = shapeOf(text, dialect, false);
-  const otherwise = shapeOf(text, escaped, false);
-  return plainly === "whole"
-    ? otherwise === "whole" && columnsIn(text, dialect) !== columns && columnsIn(text, escaped) === columns
-    : otherwise === "whole" || (plainly === "broken" && otherwise === "open");
+function usesBackslashEscapes(text: string, dialect: Dialect, columns: number): boolean {
+  const escapeDialect = { ...dialect, hasEscapes: true };
+  const withoutEscapes = classifyQuoting(text, dialect, false);
+  const withEscapes = classifyQuoting(text, escapeDialect, false);
+  return withoutEscapes === "whole"
+    ? withEscapes === "whole" &&
+        countColumns(text, dialect) !== columns &&
+        countColumns(text, escapeDialect) === columns
+    : withEscapes === "whole" || (withoutEscapes === "broken" && withEscapes === "open");
 }

@@ -1,11 +1,11 @@
 import { Buffer } from "node:buffer";
 import { unlessAborted } from "../../lib/abort.ts";
 import { type TimeLimit, timeLimit } from "../../lib/timeout.ts";
-import { type Convention, conventionOf, isAmbiguousNumber } from "./cell-numbers.ts";
+import { type DecimalConvention, detectConvention, isAmbiguousNumber } from "./cell-numbers.ts";
 import type { ColumnTypes } from "./column-types.ts";
-import { quotedCells, type Table } from "./columns.ts";
+import { readCells, type Table } from "./columns.ts";
 import { sampleRecords } from "./csv-separator.ts";
-import { type Column, columnsOf } from "./header-columns.ts";
+import { type Column, matchColumns } from "./header-columns.ts";
 import type { Line } from "./lines.ts";
 
 /** Maximum wait for the rest of the sample, which a pipe such as `tail -f` may never deliver. */
@@ -60,10 +60,10 @@ function createSampler(table: Table, typesOf: ColumnTypes): (group: readonly Lin
   return (group) => {
     for (const line of group.slice(0, remaining)) {
       remaining--;
-      columns ??= columnsOf(table.names ?? [], typesOf);
+      columns ??= matchColumns(table.names ?? [], typesOf);
       const cells = inspectRecord(line, table);
       if (!columns.some(isField)) {
-        checkNotHeader(line, columnsOf(cells.filter(Boolean), typesOf));
+        checkNotHeader(line, matchColumns(cells.filter(Boolean), typesOf));
       }
       isAmbiguous ||= columns.some(({ isNumeric }, i) => isNumeric && isAmbiguousNumber(cells[i] ?? ""));
     }
@@ -88,7 +88,7 @@ export function inspectRecord({ data }: Line, table: Table): string[] {
   const { separator = ",", hasEscapes, names = [] } = table;
   let cells: string[];
   try {
-    cells = quotedCells(Buffer.from(data).toString(), { separator, hasEscapes }).map((cell) => cell.trim());
+    cells = readCells(Buffer.from(data).toString(), { separator, hasEscapes }).map((cell) => cell.trim());
   } catch {
     // A malformed record fails when it is converted, unless --from-line skips it.
     return [];
@@ -97,7 +97,7 @@ export function inspectRecord({ data }: Line, table: Table): string[] {
   const isAligned = cells.length > names.findLastIndex(Boolean) && cells.findLastIndex(Boolean) < names.length;
   table.conventions ??= new Map();
   for (const [i, cell] of cells.entries()) {
-    const convention = isAligned && !table.conventions.has(i) && conventionOf(cell);
+    const convention = isAligned && !table.conventions.has(i) && detectConvention(cell);
     if (convention) {
       table.conventions.set(i, convention);
     }
@@ -106,7 +106,7 @@ export function inspectRecord({ data }: Line, table: Table): string[] {
 }
 
 /** The decimal separator of the first unambiguous number in the inspected records. Text columns do not count. */
-export function sampledConvention({ conventions }: Table, columns: readonly Column[]): Convention | undefined {
+export function sampledConvention({ conventions }: Table, columns: readonly Column[]): DecimalConvention | undefined {
   for (const [i, convention] of conventions ?? []) {
     if (columns[i]?.isNumeric) {
       return convention;

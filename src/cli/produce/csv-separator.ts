@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
-import { closing, columnsIn, placeOf, quotedCells, type Table } from "./columns.ts";
-import { type Line, latin1 } from "./lines.ts";
+import { countColumns, findClosingQuote, findColumn, readCells, type Table } from "./columns.ts";
+import { decodeLatin1, type Line } from "./lines.ts";
 
 /** Candidate separators, most common first. */
 const separators = [",", ";", "\t", "|"];
@@ -9,53 +9,57 @@ export const sampleRecords = 20;
 /** An upper bound on the number of quoted cells in the sampled records. */
 const maxQuotedCells = 20_000;
 
-interface Detection {
+interface DetectionOptions {
   name: string;
   table: Table;
-  say(text: string): void;
+  log(text: string): void;
 }
 
 /** Detects the separator that splits the most lines into the same number of columns. */
-export function separatorOf(lines: readonly Line[], { name, table, say }: Detection): string {
-  const { likely, wanted, isCsv } = table;
-  const sample = withoutQuotedText(lines.map(({ data }) => latin1(data)).join("\n")).split("\n", sampleRecords);
-  if (likely !== undefined && sample.some((text) => text.includes(likely))) {
-    return likely;
+export function detectSeparator(lines: readonly Line[], { name, table, log }: DetectionOptions): string {
+  const { impliedSeparator, keyColumnName, isCsv } = table;
+  const sample = withoutQuotedText(lines.map(({ data }) => decodeLatin1(data)).join("\n")).split("\n", sampleRecords);
+  if (impliedSeparator !== undefined && sample.some((text) => text.includes(impliedSeparator))) {
+    return impliedSeparator;
   }
-  const all = separators.flatMap((separator) => {
-    const counts = sample.map((text) => columnsIn(text, { separator })).filter((columns) => columns > 1);
+  const candidates = separators.flatMap((separator) => {
+    const counts = sample.map((text) => countColumns(text, { separator })).filter((columns) => columns > 1);
     return [...new Set(counts)].map((columns) => ({
       separator,
       columns,
-      alike: counts.filter((count) => count === columns).length,
+      lineCount: counts.filter((count) => count === columns).length,
     }));
   });
-  const most = Math.max(...all.map(({ alike }) => alike));
-  let best = all.filter(({ alike }) => alike === most);
-  const named = best.filter(({ separator }) => wanted !== undefined && hasColumn(lines, separator, wanted));
-  if (named.length > 0) {
-    best = named;
+  const maxLineCount = Math.max(...candidates.map(({ lineCount }) => lineCount));
+  let best = candidates.filter(({ lineCount }) => lineCount === maxLineCount);
+  const withKeyColumn = best.filter(
+    ({ separator }) => keyColumnName !== undefined && hasColumn(lines, separator, keyColumnName),
+  );
+  if (withKeyColumn.length > 0) {
+    best = withKeyColumn;
   }
   // Prefer a separator other than the comma if the resulting cells look like numbers with a decimal comma.
-  const others = best.filter(
+  const withDecimalCommas = best.filter(
     ({ separator }) => separator !== "," && sample.some((text) => hasDecimals(text, separator)),
   );
-  const [first, ...rest] = (others.length > 0 ? others : best).toSorted((a, b) => b.columns - a.columns);
+  const [first, ...rest] = (withDecimalCommas.length > 0 ? withDecimalCommas : best).toSorted(
+    (a, b) => b.columns - a.columns,
+  );
   const separator = first?.separator ?? ",";
-  const other = [...rest, ...best].find((one) => one.separator !== separator)?.separator;
-  if (isCsv && other !== undefined) {
-    say(
-      `ambiguous column separator in ${name}: ${shown(separator)} or ${shown(other)}; using ${shown(separator)}, pass --separator to override`,
+  const alternative = [...rest, ...best].find((candidate) => candidate.separator !== separator)?.separator;
+  if (isCsv && alternative !== undefined) {
+    log(
+      `ambiguous column separator in ${name}: ${describeSeparator(separator)} or ${describeSeparator(alternative)}; using ${describeSeparator(separator)}, pass --separator to override`,
     );
   }
   return separator;
 }
 
-const shown = (separator: string) => (separator === "\t" ? "tabs" : `"${separator}"`);
+const describeSeparator = (separator: string) => (separator === "\t" ? "tabs" : `"${separator}"`);
 
-function hasColumn([header]: readonly Line[], separator: string, wanted: string): boolean {
+function hasColumn([header]: readonly Line[], separator: string, name: string): boolean {
   try {
-    return header !== undefined && placeOf(quotedCells(Buffer.from(header.data).toString(), { separator }), wanted) > 0;
+    return header !== undefined && findColumn(readCells(Buffer.from(header.data).toString(), { separator }), name) > 0;
   } catch {
     return false;
   }
@@ -72,13 +76,13 @@ function withoutQuotedText(text: string): string {
   let copied = 0;
   for (let count = 0; count < maxQuotedCells && opening.test(text); count++) {
     const from = opening.lastIndex;
-    const closes = [false, true].map((hasEscapes) => closing(text, from, hasEscapes));
-    const close = closes.find((at) => at !== undefined && endsCell(text, at + 1));
+    const closeIndexes = [false, true].map((hasEscapes) => findClosingQuote(text, from, hasEscapes));
+    const close = closeIndexes.find((index) => index !== undefined && endsCell(text, index + 1));
     if (close !== undefined) {
       result += text.slice(copied, from);
       copied = close;
       opening.lastIndex = close + 1;
-    } else if (closes[0] === undefined && text.includes("\n", from)) {
+    } else if (closeIndexes[0] === undefined && text.includes("\n", from)) {
       // The sample ends inside this cell. Keep the cell's first line, because the quote may be literal text.
       return result + text.slice(copied, text.indexOf("\n", from));
     }
@@ -86,8 +90,8 @@ function withoutQuotedText(text: string): string {
   return result + text.slice(copied);
 }
 
-function endsCell(text: string, at: number): boolean {
+function endsCell(text: string, index: number): boolean {
   const end = / *(?:$|[\n,;\t|])/y;
-  end.lastIndex = at;
+  end.lastIndex = index;
   return end.test(text);
 }

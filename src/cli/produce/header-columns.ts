@@ -12,13 +12,16 @@ export interface Column {
 }
 
 /** Matches the names of a header to the fields of a schema, ignoring surrounding spaces and uppercase if necessary. */
-export function columnsOf(names: readonly string[], typesOf: ColumnTypes): Column[] {
-  const all = new Set(names);
-  return names.map((given) => {
-    const spellings = [given, given.trim(), given.trim().toLowerCase()];
-    const name = spellings.find((one) => typesOf(one).length > 0 && (one === given || !all.has(one))) ?? given;
+export function matchColumns(names: readonly string[], typesOf: ColumnTypes): Column[] {
+  const headerNames = new Set(names);
+  return names.map((headerName) => {
+    const spellings = [headerName, headerName.trim(), headerName.trim().toLowerCase()];
+    const name =
+      spellings.find(
+        (spelling) => typesOf(spelling).length > 0 && (spelling === headerName || !headerNames.has(spelling)),
+      ) ?? headerName;
     const types = typesOf(name);
     const isNumeric = name !== "" && hasNumbers(types);
-    return { name, types, isSpaced: name !== given && given.startsWith(" "), isNumeric };
+    return { name, types, isSpaced: name !== headerName && headerName.startsWith(" "), isNumeric };
   });
 }

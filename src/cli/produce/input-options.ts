@@ -1,12 +1,12 @@
 import { Buffer } from "node:buffer";
 import { checkEncoding } from "../encoding.ts";
 import type { Values } from "../options.ts";
-import { oneOf, UsageError, wholeNumber } from "../usage.ts";
+import { parseChoice, parseInteger, UsageError } from "../usage.ts";
 import type { Table } from "./columns.ts";
 import type { Format, InputFormat } from "./messages.ts";
 
 /** The options that control how input is split into messages. */
-export const readingOptions = {
+export const inputOptions = {
   message: {
     type: "string",
     short: "m",
@@ -79,17 +79,18 @@ export const readingOptions = {
 } as const;
 
 /** Resolves the options into the settings for one file. If `needsData` is set, blank lines are skipped by default. */
-export function readingOf(
-  values: Values<typeof readingOptions>,
+export function resolveInputFormat(
+  values: Values<typeof inputOptions>,
   file: string,
   table: Table,
   needsData: boolean,
-): Omit<InputFormat, "maxBytes" | "say"> {
-  const asked = oneOf("format", values.format, ["lines", "csv", "tsv", "json", "messages"]);
-  const delimiter = values.delimiter === undefined ? undefined : bytesOf("delimiter", values.delimiter);
+): Omit<InputFormat, "maxBytes" | "log"> {
+  const requested = parseChoice("format", values.format, ["lines", "csv", "tsv", "json", "messages"]);
+  const delimiter = values.delimiter === undefined ? undefined : parseEscapedBytes("delimiter", values.delimiter);
   const isTable = values.header || values.separator !== undefined || table.isCsv;
-  const byName = delimiter === undefined && /\.(csv|tsv|tab)(\.gz)?$/i.test(file);
-  const format: Format | undefined = asked === "tsv" ? "csv" : (asked ?? (isTable || byName ? "csv" : undefined));
+  const hasTableExtension = delimiter === undefined && /\.(csv|tsv|tab)(\.gz)?$/i.test(file);
+  const format: Format | undefined =
+    requested === "tsv" ? "csv" : (requested ?? (isTable || hasTableExtension ? "csv" : undefined));
   if (isTable && format !== "csv") {
     throw new UsageError(`--header and --separator require --format csv, not ${format}`);
   }
@@ -100,11 +101,11 @@ export function readingOf(
     checkEncoding(values.encoding);
   }
   if (values.separator !== undefined) {
-    table.separator = Buffer.from(bytesOf("separator", values.separator)).toString();
-  } else if (asked === "tsv") {
+    table.separator = Buffer.from(parseEscapedBytes("separator", values.separator)).toString();
+  } else if (requested === "tsv") {
     table.separator ??= "\t";
   } else if (/\.(tsv|tab)(\.gz)?$/i.test(file)) {
-    table.likely = "\t";
+    table.impliedSeparator = "\t";
   }
   const blankLines = values["blank-lines"];
   return {
@@ -112,8 +113,8 @@ export function readingOf(
     delimiter,
     encoding: values.encoding,
     header: values.header ?? false,
-    skipLines: wholeNumber("skip-lines", values["skip-lines"], 0) ?? 0,
-    fromLine: wholeNumber("from-line", values["from-line"], 1) ?? 1,
+    skipLines: parseInteger("skip-lines", values["skip-lines"], 0) ?? 0,
+    fromLine: parseInteger("from-line", values["from-line"], 1) ?? 1,
     sendBlank: blankLines && blankLines === "send",
     isData: needsData || format === "csv" || format === "messages",
     table,
@@ -123,17 +124,17 @@ export function readingOf(
 const escapes: Record<string, string> = { "0": "\0", n: "\n", r: "\r", t: "\t", "\\": "\\" };
 
 /** Converts an option value to bytes. Backslash escapes are expanded here, because shells do not expand them. */
-function bytesOf(option: string, text: string): Uint8Array {
-  const unknown = () => {
+function parseEscapedBytes(option: string, text: string): Uint8Array {
+  const throwUnknownEscape = () => {
     throw new UsageError(
       `--${option} has an unsupported escape sequence; use \\0, \\n, \\r, \\t, \\\\ or \\x00 to \\x7f`,
     );
   };
-  const plain = text.replace(/\\(?:x([0-7][\da-f])|(.?))/gis, (_, hex: string | undefined, letter: string) =>
-    hex ? String.fromCharCode(Number.parseInt(hex, 16)) : (escapes[letter] ?? unknown()),
+  const unescaped = text.replace(/\\(?:x([0-7][\da-f])|(.?))/gis, (_, hex: string | undefined, letter: string) =>
+    hex ? String.fromCharCode(Number.parseInt(hex, 16)) : (escapes[letter] ?? throwUnknownEscape()),
   );
-  if (plain === "") {
+  if (unescaped === "") {
     throw new UsageError(`--${option} must not be empty`);
   }
-  return new TextEncoder().encode(plain);
+  return new TextEncoder().encode(unescaped);
 }

@@ -5,20 +5,20 @@ interface Member {
   readonly name: string;
   readonly from: number;
   /** The start and end of the value. */
-  readonly value: number;
+  readonly valueStart: number;
   readonly to: number;
 }
 
 /** Finds the member at `path` and its siblings. The text must be valid JSON and contain that member. */
 function locate(text: string, path: readonly string[]): { members: Member[]; index: number } {
-  let at = 0;
+  let offset = 0;
   let members: Member[] = [];
   let index = -1;
-  for (const step of path) {
-    members = membersAt(text, at);
+  for (const segment of path) {
+    members = membersAt(text, offset);
     // If a name occurs more than once, use the last occurrence, as JSON.parse does.
-    index = members.findLastIndex(({ name }) => name === step);
-    at = (members[index] as Member).value;
+    index = members.findLastIndex(({ name }) => name === segment);
+    offset = (members[index] as Member).valueStart;
   }
   return { members, index };
 }
@@ -27,21 +27,21 @@ function locate(text: string, path: readonly string[]): { members: Member[]; ind
 export function withoutMember(text: string, path: readonly string[]): string {
   const { members, index } = locate(text, path);
   const { from, to } = members[index] as Member;
-  const before = members[index - 1];
+  const previous = members[index - 1];
   const next = members[index + 1];
-  return next ? text.slice(0, from) + text.slice(next.from) : text.slice(0, before?.to ?? from) + text.slice(to);
+  return next ? text.slice(0, from) + text.slice(next.from) : text.slice(0, previous?.to ?? from) + text.slice(to);
 }
 
 /** The source text of the value at `path`. */
 export function memberText(text: string, path: readonly string[]): string {
   const { members, index } = locate(text, path);
-  const { value, to } = members[index] as Member;
-  return text.slice(value, to);
+  const { valueStart, to } = members[index] as Member;
+  return text.slice(valueStart, to);
 }
 
-function membersAt(text: string, begin: number): Member[] {
+function membersAt(text: string, start: number): Member[] {
   const members: Member[] = [];
-  const tokens = new JsonTokens(text, begin);
+  const tokens = new JsonTokens(text, start);
   const isObject = tokens.next() === "{";
   tokens.next();
   while (tokens.depth > 0) {
@@ -52,11 +52,11 @@ function membersAt(text: string, begin: number): Member[] {
       tokens.next();
       tokens.next();
     }
-    const value = tokens.from;
+    const valueStart = tokens.from;
     while (tokens.depth > 1) {
       tokens.next();
     }
-    members.push({ name, from, value, to: tokens.to });
+    members.push({ name, from, valueStart, to: tokens.to });
     if (tokens.next() === ",") {
       tokens.next();
     }

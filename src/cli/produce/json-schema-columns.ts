@@ -1,29 +1,39 @@
-import { type Form, formsOf, matches, schemaIn, valuesOf } from "../../schema/json/evolution-schema.ts";
-import { allows, listOf, typeOf, typesOf } from "../../schema/json/evolution-values.ts";
-import { unenforced } from "../../schema/json/standard/constraints.ts";
+import {
+  type Alternative,
+  expandAlternatives,
+  matches,
+  parseDefinition,
+  valuesOf,
+} from "../../schema/json/evolution-schema.ts";
+import { allowsType, enumValuesOf, typeOf, typesOf } from "../../schema/json/evolution-values.ts";
+import { unenforcedKeyword } from "../../schema/json/standard/constraints.ts";
 
-/** Holds a copy of `format`, which `schemaIn` drops for the drafts that do not validate formats. */
+/** Holds a copy of `format`, which `parseDefinition` drops for the drafts that do not validate formats. */
 const timeFormat = "x-time-format";
 /** The validated formats for which `""` is valid. */
 const emptyFormats: readonly unknown[] = ["json-pointer", "regex", "uri-reference", "uri-template"];
 
 /** Derives column types, as described in `ColumnTypes`, from the properties of a JSON Schema. */
-export function jsonSchemaColumns(definition: string): (name: string) => string[] {
+export function jsonSchemaColumnTypes(definition: string): (name: string) => string[] {
   const annotated: unknown = JSON.parse(definition, (_, node) => {
-    if (node?.[unenforced]) {
-      return { ...node, ...node[unenforced] };
+    if (node?.[unenforcedKeyword]) {
+      return { ...node, ...node[unenforcedKeyword] };
     }
     return node?.format === "date" || node?.format === "date-time" ? { ...node, [timeFormat]: node.format } : node;
   });
-  const forms = formsOf(schemaIn(JSON.stringify(annotated)));
+  const forms = expandAlternatives(parseDefinition(JSON.stringify(annotated)));
   return (name) =>
     forms
-      .flatMap((form) => formsOf({ allOf: form.map((one) => one.properties?.[name] ?? one["additionalProperties"]) }))
+      .flatMap((form) =>
+        expandAlternatives({
+          allOf: form.map((schema) => schema.properties?.[name] ?? schema["additionalProperties"]),
+        }),
+      )
       .flatMap(typesOfForm);
 }
 
-function typesOfForm(form: Form): string[] {
-  const values = listOf(form);
+function typesOfForm(form: Alternative): string[] {
+  const values = enumValuesOf(form);
   if (values) {
     return values.flatMap((value) => {
       if (value === "") {
@@ -38,7 +48,7 @@ function typesOfForm(form: Form): string[] {
     : strings.filter((type) => type !== "string");
 }
 
-function stringTypes(form: Form): string[] {
+function stringTypes(form: Alternative): string[] {
   const [format] = valuesOf(form, timeFormat);
   if (format === "date-time") {
     // Schema generators describe a time without a zone as a date-time with a pattern.
@@ -48,18 +58,18 @@ function stringTypes(form: Form): string[] {
   return [format === "date" ? "date" : acceptsEmpty(form) ? "string" : "nonempty-string"];
 }
 
-function acceptsEmpty(form: Form): boolean {
-  const accepts = (schema: unknown): boolean => formsOf(schema).some(acceptsEmpty);
+function acceptsEmpty(form: Alternative): boolean {
+  const accepts = (schema: unknown): boolean => expandAlternatives(schema).some(acceptsEmpty);
   return (
-    allows(form, "string") &&
+    allowsType(form, "string") &&
     form.every(
-      ({ enum: values = [""], minLength, pattern = "", format, not = false, if: condition, then, else: otherwise }) =>
+      ({ enum: values = [""], minLength, pattern = "", format, not = false, if: condition, then, else: elseSchema }) =>
         values.includes("") &&
         !minLength &&
         matches(String(pattern), "") &&
         (format === undefined || emptyFormats.includes(format)) &&
         !accepts(not) &&
-        (condition === undefined || accepts(accepts(condition) ? then : otherwise)),
+        (condition === undefined || accepts(accepts(condition) ? then : elseSchema)),
     )
   );
 }

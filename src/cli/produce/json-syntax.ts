@@ -7,19 +7,24 @@ export function parseOrExplain(text: string, parse: (text: string) => unknown = 
   try {
     return parse(text);
   } catch (error) {
-    throw error instanceof SyntaxError ? new Error(`invalid JSON: ${syntaxProblem(text)}`) : error;
+    throw error instanceof SyntaxError ? new Error(`invalid JSON: ${describeSyntaxError(text)}`) : error;
   }
 }
 
-type Expected = "a value" | "a name in double quotes" | "a colon" | "a comma or a closing bracket" | "no more text";
+type ExpectedToken =
+  | "a value"
+  | "a name in double quotes"
+  | "a colon"
+  | "a comma or a closing bracket"
+  | "no more text";
 
 /** Describes the first syntax error, or returns `undefined` for valid JSON. */
-export function syntaxProblem(text: string): string | undefined {
+export function describeSyntaxError(text: string): string | undefined {
   const tokens = new JsonTokens(text);
   const closers: string[] = [];
-  const afterValue = (): Expected => (closers.length > 0 ? "a comma or a closing bracket" : "no more text");
-  const nextMember = (): Expected => (closers.at(-1) === "}" ? "a name in double quotes" : "a value");
-  let expected: Expected = "a value";
+  const afterValue = (): ExpectedToken => (closers.length > 0 ? "a comma or a closing bracket" : "no more text");
+  const nextMember = (): ExpectedToken => (closers.at(-1) === "}" ? "a name in double quotes" : "a value");
+  let expected: ExpectedToken = "a value";
   for (let previous = "", first = tokens.next(); first !== ""; previous = first, first = tokens.next()) {
     const isAfterMember: boolean = expected === "a comma or a closing bracket";
     if (!isValidToken(tokens.text)) {
@@ -54,7 +59,7 @@ function isValidToken(token: string): boolean {
   }
 }
 
-function describeToken({ text, from, to }: JsonTokens, expected: Expected, length: number): string {
+function describeToken({ text, from, to }: JsonTokens, expected: ExpectedToken, length: number): string {
   if (text.startsWith('"')) {
     return `the string at position ${from} ${to > length ? "is not terminated" : "has a control character or an invalid escape"}`;
   }
@@ -70,7 +75,7 @@ function describeToken({ text, from, to }: JsonTokens, expected: Expected, lengt
  * Detects a line whose JSON continues on the next line, as in an indented file, or that contains several JSON values,
  * as in AWS Firehose output.
  */
-export function jsonLayoutOf(line: string): "multi-line" | "several" | undefined {
+export function detectJsonLayout(line: string): "multi-line" | "several" | undefined {
   if (!/^\s*[[{]/.test(line)) {
     return undefined;
   }

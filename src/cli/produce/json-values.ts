@@ -1,7 +1,7 @@
 import { Buffer, isUtf8 } from "node:buffer";
 import { isJsonWhitespace, isWordCharacter } from "../../lib/json-tokens.ts";
-import { tooLong } from "../input.ts";
-import { invalidUtf8, jsonIn } from "./line-values.ts";
+import { tooLargeError } from "../input.ts";
+import { invalidUtf8Error, parseJsonLine } from "./line-values.ts";
 import type { Line } from "./lines.ts";
 
 const space = 0x20;
@@ -18,25 +18,25 @@ const closeObject = 0x7d;
  * Whitespace is removed only where that cannot join two tokens, so an invalid value stays invalid. The `number` field
  * of each result counts values instead of lines. This function scans bytes, because a file may not fit in memory.
  */
-export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: number): AsyncGenerator<Line[]> {
+export async function* splitJsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: number): AsyncGenerator<Line[]> {
   let value = Buffer.alloc(4_096);
   let size = 0;
   let count = 0;
-  // `depth` is the bracket depth. `outside` is 1 inside a top-level array, whose brackets are not part of any value.
+  // `depth` is the bracket depth. `baseDepth` is 1 inside a top-level array, whose brackets are not part of any value.
   let depth = 0;
-  let outside = 0;
+  let baseDepth = 0;
   let inString = false;
   let isEscaped = false;
   let isAfterWhitespace = false;
   // The last complete item of the top-level array.
   let previous: "bracket" | "element" | "comma" = "bracket";
   // Whether the current value was reported as too long and is being skipped.
-  let passing = false;
-  let found: Line[] = [];
+  let isSkipping = false;
+  let batch: Line[] = [];
   let hasFailed = false;
 
   const fail = (problem: Error) => {
-    found.push({ data: new Uint8Array(), number: ++count, end: "\n", problem });
+    batch.push({ data: new Uint8Array(), number: ++count, end: "\n", problem });
     hasFailed = true;
   };
   const add = (byte: number) => {
@@ -45,47 +45,47 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
     }
     value[size++] = byte;
     if (size > maxBytes) {
-      if (!passing) {
-        fail(tooLong(maxBytes));
+      if (!isSkipping) {
+        fail(tooLargeError(maxBytes));
       }
-      passing = true;
+      isSkipping = true;
       // Discard the bytes, but keep the value non-empty.
       size = 1;
     }
   };
   const finish = () => {
-    if (size > 0 && !passing) {
+    if (size > 0 && !isSkipping) {
       const data = new Uint8Array(value.subarray(0, size));
-      const lacksComma = outside === 1 && previous === "element";
-      const problem = lacksComma ? new Error("invalid JSON: expected a comma before this element") : complaint(data);
-      problem ? fail(problem) : found.push({ data, number: ++count, end: "\n" });
+      const lacksComma = baseDepth === 1 && previous === "element";
+      const problem = lacksComma ? new Error("invalid JSON: expected a comma before this element") : validateJson(data);
+      problem ? fail(problem) : batch.push({ data, number: ++count, end: "\n" });
     }
     previous = size > 0 ? "element" : previous;
     size = 0;
-    passing = false;
+    isSkipping = false;
   };
-  const separate = () => {
+  const handleComma = () => {
     finish();
-    if (outside === 1 && previous !== "element") {
+    if (baseDepth === 1 && previous !== "element") {
       fail(new Error("invalid JSON: expected an element before the comma"));
     }
     previous = "comma";
   };
   const close = (byte: number) => {
-    if (depth > outside) {
+    if (depth > baseDepth) {
       add(byte);
-      if (--depth === outside) {
+      if (--depth === baseDepth) {
         finish();
       }
       return;
     }
     finish();
-    if (outside === 1 && byte === closeArray) {
+    if (baseDepth === 1 && byte === closeArray) {
       if (previous === "comma") {
         fail(new Error("invalid JSON: the array has a trailing comma"));
       }
       depth = 0;
-      outside = 0;
+      baseDepth = 0;
     } else {
       fail(new Error("invalid JSON: unmatched closing bracket"));
     }
@@ -95,7 +95,7 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
       add(byte);
       inString = isEscaped || byte !== quote;
       isEscaped = !isEscaped && byte === backslash;
-      if (!inString && depth === outside) {
+      if (!inString && depth === baseDepth) {
         finish();
       }
     } else if (isJsonWhitespace(byte)) {
@@ -103,11 +103,11 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
       if (depth === 0) {
         finish();
       }
-    } else if (byte === comma && depth === outside) {
-      separate();
+    } else if (byte === comma && depth === baseDepth) {
+      handleComma();
     } else if (byte === openArray && depth === 0 && size === 0) {
       depth = 1;
-      outside = 1;
+      baseDepth = 1;
       previous = "bracket";
     } else if (byte === closeArray || byte === closeObject) {
       close(byte);
@@ -127,27 +127,27 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
       read(byte);
       // Yield errors immediately, because the caller may stop at the first error and every byte could cause another.
       if (hasFailed) {
-        yield found;
-        found = [];
+        yield batch;
+        batch = [];
         hasFailed = false;
       }
     }
-    yield found;
-    found = [];
+    yield batch;
+    batch = [];
   }
   if (depth > 0 || inString) {
     fail(new Error("unexpected end of JSON: unclosed bracket or string"));
   } else {
     finish();
   }
-  yield found;
+  yield batch;
 }
 
-function complaint(data: Uint8Array): Error | undefined {
+function validateJson(data: Uint8Array): Error | undefined {
   try {
-    jsonIn(data);
+    parseJsonLine(data);
     return undefined;
   } catch (error) {
-    return isUtf8(data) ? (error as Error) : invalidUtf8();
+    return isUtf8(data) ? (error as Error) : invalidUtf8Error();
   }
 }

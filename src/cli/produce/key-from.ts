@@ -1,12 +1,12 @@
 import { Buffer } from "node:buffer";
 import { UsageError } from "../usage.ts";
-import { columnOf, missing, only, quotedCell, type Table } from "./columns.ts";
+import { fail, parseColumnSpec, readCell, type Table, tooFewColumnsMessage } from "./columns.ts";
 import { memberText, withoutMember } from "./json-member.ts";
 import { parseOrExplain } from "./json-syntax.ts";
-import { latin1 } from "./lines.ts";
+import { decodeLatin1 } from "./lines.ts";
 
 /** A key found in a line. */
-interface Found {
+interface KeyMatch {
   readonly key: string;
   /** The reason why the value is not a usable key, if any. */
   readonly problem?: string | undefined;
@@ -15,109 +15,110 @@ interface Found {
 }
 
 /** Finds the key in a line. Throws if there is none. */
-type Find = (text: string) => Found;
+type KeyFinder = (text: string) => KeyMatch;
 
-const readers: Record<string, (rest: string, table: Table) => Find> = {
+const readers: Record<string, (spec: string, table: Table) => KeyFinder> = {
   json(path) {
-    const steps = stepsOf(path);
-    return (text) => ({ ...inJson(text, path, steps), rest: () => withoutMember(text, steps) });
+    const segments = parsePath(path);
+    return (text) => ({ ...findJsonKey(text, path, segments), rest: () => withoutMember(text, segments) });
   },
-  csv(rest, table) {
+  csv(spec, table) {
     table.isCsv = true;
     // With --header, a column can be selected by name.
-    const { column, separator } = table.hasHeader && !/^\d/.test(rest) ? named(rest, table) : columnOf("csv", rest);
+    const { column, separator } =
+      table.hasHeader && !/^\d/.test(spec) ? selectColumnByName(spec, table) : parseColumnSpec("csv", spec);
     table.separator ??= separator;
     return (text) => {
-      const { separator: between = ",", hasEscapes } = table;
-      const { value, from, to } = quotedCell(text, column ?? (table.place as number), {
-        separator: between,
+      const { separator: columnSeparator = ",", hasEscapes } = table;
+      const { value, from, to } = readCell(text, column ?? (table.keyColumn as number), {
+        separator: columnSeparator,
         hasEscapes,
       });
       // Tables with a header are often written by hand and padded with spaces.
-      return { key: table.hasHeader ? value.trim() : value, rest: () => without(text, from, to, between) };
+      return { key: table.hasHeader ? value.trim() : value, rest: () => removeCell(text, from, to, columnSeparator) };
     };
   },
-  field(rest, table) {
-    const { column, separator } = columnOf("field", rest);
+  field(spec, table) {
+    const { column, separator } = parseColumnSpec("field", spec);
     return (text) => {
-      const between = separator ?? table.separator;
-      return between === undefined ? word(text, column) : field(text, column, between);
+      const columnSeparator = separator ?? table.separator;
+      return columnSeparator === undefined ? readWord(text, column) : readField(text, column, columnSeparator);
     };
   },
   match(source) {
-    const pattern = patternOf(source);
+    const pattern = compilePattern(source);
     return (text) => {
-      const found = pattern.exec(text) ?? missing("the line does not match");
+      const match = pattern.exec(text) ?? fail("the line does not match");
       // If the first group did not participate in the match, there is no key.
-      const key = found.length > 1 ? found[1] : found[0];
+      const key = match.length > 1 ? match[1] : match[0];
       return {
         key: key ?? "",
         problem: key === undefined ? "the first capture group did not match" : undefined,
-        rest: () => text.slice(0, found.index) + text.slice(found.index + found[0].length),
+        rest: () => text.slice(0, match.index) + text.slice(match.index + match[0].length),
       };
     };
   },
 };
 
-function named(name: string, table: Table): { column: undefined; separator: undefined } {
+function selectColumnByName(name: string, table: Table): { column: undefined; separator: undefined } {
   if (name === "") {
     throw new UsageError("--key-from csv: expected a column number or name");
   }
-  table.wanted = name;
+  table.keyColumnName = name;
   return { column: undefined, separator: undefined };
 }
 
 /** Reads a whitespace-separated column. */
-function word(text: string, column: number): Found {
+function readWord(text: string, column: number): KeyMatch {
   const words = [...text.matchAll(/\S+/gu)];
-  const found = words[column - 1] ?? missing(only(words.length));
+  const match = words[column - 1] ?? fail(tooFewColumnsMessage(words.length));
   const to = words[column]?.index ?? text.length;
-  return { key: found[0], rest: () => (text.slice(0, found.index) + text.slice(to)).trimEnd() };
+  return { key: match[0], rest: () => (text.slice(0, match.index) + text.slice(to)).trimEnd() };
 }
 
 /** Reads a column without interpreting quotes. */
-function field(text: string, column: number, separator: string): Found {
+function readField(text: string, column: number, separator: string): KeyMatch {
   const fields = text.split(separator);
   return {
-    key: fields[column - 1] ?? missing(only(fields.length)),
+    key: fields[column - 1] ?? fail(tooFewColumnsMessage(fields.length)),
     rest: () => fields.toSpliced(column - 1, 1).join(separator),
   };
 }
 
-function without(text: string, from: number, to: number, separator: string): string {
+function removeCell(text: string, from: number, to: number, separator: string): string {
   return to < text.length
     ? text.slice(0, from) + text.slice(to + separator.length)
     : text.slice(0, Math.max(0, from - separator.length));
 }
 
 /** The key and payload of a line. With `--strip-key`, the payload excludes the key. */
-export interface Keyed {
+export interface KeyedPayload {
   readonly key: string | undefined;
   readonly data: Uint8Array;
 }
 
 /**
  * Parses `--key-from` into a function that extracts the routing key of a line. That function throws if the key is
- * missing or empty, unless `isOptional` is set. If `takesOut` is set, it also removes the key field from the line, even
+ * missing or empty, unless `isOptional` is set. If `stripKey` is set, it also removes the key field from the line, even
  * if the field is empty.
  */
 export function parseKeyFrom(
   spec: string,
   table: Table = {},
-  takesOut = false,
+  stripKey = false,
   isOptional = false,
-): (line: Uint8Array) => Keyed {
-  const at = spec.indexOf(":");
-  const kind = spec.slice(0, Math.max(0, at));
+): (line: Uint8Array) => KeyedPayload {
+  const colonIndex = spec.indexOf(":");
+  const kind = spec.slice(0, Math.max(0, colonIndex));
   const reader = Object.hasOwn(readers, kind) ? readers[kind] : undefined;
   if (!reader) {
-    const known = Object.keys(readers).map((name) => `${name}:…`);
-    throw new UsageError(`--key-from must be one of ${known.join(", ")}`);
+    const choices = Object.keys(readers).map((name) => `${name}:…`);
+    throw new UsageError(`--key-from must be one of ${choices.join(", ")}`);
   }
-  const find = reader(spec.slice(at + 1), table);
+  const find = reader(spec.slice(colonIndex + 1), table);
   return (line) => {
     try {
-      return keyIn(line, find, takesOut, isOptional);
+      return extractKey(line, find, stripKey, isOptional);
     } catch (error) {
       if (isOptional) {
         return { key: undefined, data: line };
@@ -127,43 +128,46 @@ export function parseKeyFrom(
   };
 }
 
-const strict = new TextDecoder("utf-8", { fatal: true });
-const lenient = new TextDecoder("utf-8");
+const strictDecoder = new TextDecoder("utf-8", { fatal: true });
+const lenientDecoder = new TextDecoder("utf-8");
 const encoder = new TextEncoder();
 const replacement = "\ufffd";
 
-function keyIn(line: Uint8Array, find: Find, takesOut: boolean, isOptional: boolean): Keyed {
+function extractKey(line: Uint8Array, find: KeyFinder, stripKey: boolean, isOptional: boolean): KeyedPayload {
   let text: string;
-  let broken = false;
+  let isInvalidUtf8 = false;
   try {
-    text = strict.decode(line);
+    text = strictDecoder.decode(line);
   } catch {
     // Logs may contain invalid UTF-8 outside of the key.
-    text = lenient.decode(line);
-    broken = true;
+    text = lenientDecoder.decode(line);
+    isInvalidUtf8 = true;
   }
-  const found = find(text);
+  const match = find(text);
   const problem =
-    found.problem ??
-    (found.key === ""
+    match.problem ??
+    (match.key === ""
       ? "the key is empty"
-      : broken && found.key.includes(replacement)
+      : isInvalidUtf8 && match.key.includes(replacement)
         ? "the key is not valid UTF-8"
         : undefined);
   if (problem !== undefined && !isOptional) {
-    missing(problem);
+    fail(problem);
   }
-  const key = problem === undefined ? found.key : undefined;
-  if (!takesOut) {
+  const key = problem === undefined ? match.key : undefined;
+  if (!stripKey) {
     return { key, data: line };
   }
   // Latin-1 maps each byte to one character, which preserves invalid UTF-8.
-  return { key, data: broken ? Buffer.from(find(latin1(line)).rest(), "latin1") : encoder.encode(found.rest()) };
+  return {
+    key,
+    data: isInvalidUtf8 ? Buffer.from(find(decodeLatin1(line)).rest(), "latin1") : encoder.encode(match.rest()),
+  };
 }
 
-function patternOf(source: string): RegExp {
+function compilePattern(source: string): RegExp {
   try {
-    return new RegExp(source === "" ? missing("the regular expression is empty") : source, "u");
+    return new RegExp(source === "" ? fail("the regular expression is empty") : source, "u");
   } catch (error) {
     // V8 quotes the expression before the cause.
     throw new UsageError(`--key-from match: ${(error as Error).message.replace(/ \/.*\/u:/s, "")}`);
@@ -171,31 +175,31 @@ function patternOf(source: string): RegExp {
 }
 
 /** Splits a dotted path such as `user.id`, or a JSON Pointer (RFC 6901), into member names. */
-function stepsOf(path: string): string[] {
-  const pointer = path.startsWith("/");
-  const steps = pointer ? path.slice(1).split("/").map(unescaped) : path.split(".");
-  if (!pointer && steps.includes("")) {
+function parsePath(path: string): string[] {
+  const isPointer = path.startsWith("/");
+  const segments = isPointer ? path.slice(1).split("/").map(unescapeSegment) : path.split(".");
+  if (!isPointer && segments.includes("")) {
     throw new UsageError("--key-from json: expected a path such as user.id");
   }
-  return steps;
+  return segments;
 }
 
-const unescaped = (step: string) => step.replaceAll("~1", "/").replaceAll("~0", "~");
+const unescapeSegment = (segment: string) => segment.replaceAll("~1", "/").replaceAll("~0", "~");
 
-function inJson(text: string, path: string, steps: string[]): Omit<Found, "rest"> {
+function findJsonKey(text: string, path: string, segments: string[]): Omit<KeyMatch, "rest"> {
   let value = parseOrExplain(text);
-  for (const step of steps) {
-    if (typeof value !== "object" || value === null || !Object.keys(value).includes(step)) {
-      missing(`${path} not found`);
+  for (const segment of segments) {
+    if (typeof value !== "object" || value === null || !Object.keys(value).includes(segment)) {
+      fail(`${path} not found`);
     }
-    value = (value as Record<string, unknown>)[step];
+    value = (value as Record<string, unknown>)[segment];
   }
   if (value === null) {
     return { key: "", problem: `${path} is null` };
   }
   if (typeof value === "object") {
-    missing(`${path} is ${Array.isArray(value) ? "an array" : "an object"}`);
+    fail(`${path} is ${Array.isArray(value) ? "an array" : "an object"}`);
   }
   // Use the source text, because a JavaScript number cannot represent every 64-bit ID.
-  return { key: typeof value === "number" ? memberText(text, steps) : String(value) };
+  return { key: typeof value === "number" ? memberText(text, segments) : String(value) };
 }

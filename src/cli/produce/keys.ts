@@ -1,7 +1,7 @@
 import type { Values } from "../options.ts";
 import { UsageError } from "../usage.ts";
 import type { Table } from "./columns.ts";
-import { type Keyed, parseKeyFrom } from "./key-from.ts";
+import { type KeyedPayload, parseKeyFrom } from "./key-from.ts";
 
 /** The options that set routing keys. */
 export const keyOptions = {
@@ -31,9 +31,12 @@ export const keyOptions = {
 } as const;
 
 /** Returns a function that gets the key of a line. That function throws if a required key is missing. */
-export function lineKey(values: Values<typeof keyOptions>, table: Table = {}): (line: Uint8Array) => Keyed {
-  const { key, "key-from": from, "key-optional": optional, "strip-key": strip = false } = values;
-  if (from === undefined) {
+export function createKeyExtractor(
+  values: Values<typeof keyOptions>,
+  table: Table = {},
+): (line: Uint8Array) => KeyedPayload {
+  const { key, "key-from": spec, "key-optional": optional, "strip-key": strip = false } = values;
+  if (spec === undefined) {
     if (optional || strip) {
       throw new UsageError(`--${optional ? "key-optional" : "strip-key"} requires --key-from`);
     }
@@ -42,5 +45,5 @@ export function lineKey(values: Values<typeof keyOptions>, table: Table = {}): (
   if (key !== undefined) {
     throw new UsageError("--key and --key-from are mutually exclusive");
   }
-  return parseKeyFrom(from, table, strip, optional);
+  return parseKeyFrom(spec, table, strip, optional);
 }

@@ -7,10 +7,17 @@ import { bytes, double, int64, text } from "../../schema/plain.ts";
 import type { Register, Schema, SchemaVersion } from "../../schema/schema.ts";
 import { withPackage } from "../optional-package.ts";
 import { UsageError } from "../usage.ts";
-import { jsonIn, numberIn, ofLines, textIn, wholeNumberIn, withoutMark } from "./line-values.ts";
-import { asRegistered } from "./registered-schema.ts";
+import {
+  parseIntegerLine,
+  parseJsonLine,
+  parseNumberLine,
+  parseTextLine,
+  stripBom,
+  toLineSchema,
+} from "./line-values.ts";
+import { toPinnedOptions } from "./registered-schema.ts";
 
-interface Wanted {
+interface LineSchemaOptions {
   subject: string;
   options: { version: SchemaVersion | undefined; register: Register | undefined };
   /** The contents of `--schema-file`. */
@@ -22,74 +29,78 @@ interface Wanted {
   /** The name of a Protobuf message. */
   message: string | undefined;
   /** The registered version of the subject, if any. */
-  found: RegisteredSchema | undefined;
-  say(text: string): void;
+  registered: RegisteredSchema | undefined;
+  log(text: string): void;
 }
 
 type LineSchema = Schema<Uint8Array>;
 
 /** Creates the line schema for each KIND of `--schema KIND:SUBJECT`. */
-export const lineKinds: Record<string, (wanted: Wanted) => LineSchema | Promise<LineSchema>> = {
-  text: ({ subject, options }) => ofLines(text(subject, options), textIn),
-  bytes: ({ subject, options }) => ofLines(bytes(subject, options), (line) => line),
-  int64: ({ subject, options }) => ofLines(int64(subject, options), wholeNumberIn),
-  double: ({ subject, options }) => ofLines(double(subject, options), numberIn),
-  async json({ subject, options, definition, found, say }) {
+export const lineSchemaFactories: Record<string, (options: LineSchemaOptions) => LineSchema | Promise<LineSchema>> = {
+  text: ({ subject, options }) => toLineSchema(text(subject, options), parseTextLine),
+  bytes: ({ subject, options }) => toLineSchema(bytes(subject, options), (line) => line),
+  int64: ({ subject, options }) => toLineSchema(int64(subject, options), parseIntegerLine),
+  double: ({ subject, options }) => toLineSchema(double(subject, options), parseNumberLine),
+  async json({ subject, options, definition, registered, log }) {
     if (definition !== undefined) {
-      return asWritten(json(subject, { ...options, schema: definition }));
+      return toPassthroughSchema(json(subject, { ...options, schema: definition }));
     }
-    const unchecked = (why: string) => {
-      say(`lines are checked for JSON syntax only, not validated against a schema: ${why}`);
-      return asWritten(json(subject, options));
+    const skipValidation = (reason: string) => {
+      log(`lines are checked for JSON syntax only, not validated against a schema: ${reason}`);
+      return toPassthroughSchema(json(subject, options));
     };
-    if (found?.type !== "json_schema" || /^\s*(\{\s*\}|true)\s*$/.test(found.definition)) {
-      return unchecked(
+    if (registered?.type !== "json_schema" || /^\s*(\{\s*\}|true)\s*$/.test(registered.definition)) {
+      return skipValidation(
         `subject ${subject} has no JSON Schema with constraints; pass --schema-file FILE to provide one`,
       );
     }
     try {
-      const schema = asWritten(json(subject, asRegistered(found, "json_schema")));
+      const schema = toPassthroughSchema(json(subject, toPinnedOptions(registered, "json_schema")));
       await schema.prepare?.();
       return schema;
     } catch (error) {
-      return unchecked((error as Error).message);
+      return skipValidation((error as Error).message);
     }
   },
-  async avro({ subject, options, definition, encoding = "container", strict, found, isDump, say }) {
+  async avro({ subject, options, definition, encoding = "container", strict, registered, isDump, log }) {
     const source =
       definition === undefined
-        ? asRegistered(found ?? unknown("avro", subject), "avro")
+        ? toPinnedOptions(registered ?? throwSubjectNotFound("avro", subject), "avro")
         : { ...options, schema: definition };
-    const { avroOfJson } = await withPackage("avsc", "--schema avro:SUBJECT requires", () => import("./avro-lines.ts"));
-    const { schema, fromJson } = avroOfJson(subject, { ...source, encoding, strict }, say);
-    return ofLines(schema, (line) => jsonIn(line, (text) => fromJson(text, isDump ? "dump" : "any")));
+    const { createAvroJsonEncoder } = await withPackage(
+      "avsc",
+      "--schema avro:SUBJECT requires",
+      () => import("./avro-lines.ts"),
+    );
+    const { schema, fromJson } = createAvroJsonEncoder(subject, { ...source, encoding, strict }, log);
+    return toLineSchema(schema, (line) => parseJsonLine(line, (text) => fromJson(text, isDump ? "dump" : "any")));
   },
-  async protobuf({ subject, options, definition, message, found }) {
+  async protobuf({ subject, options, definition, message, registered }) {
     const { schema, ...source } =
       definition === undefined
-        ? asRegistered(found ?? unknown("protobuf", subject), "protobuf")
+        ? toPinnedOptions(registered ?? throwSubjectNotFound("protobuf", subject), "protobuf")
         : { ...options, schema: definition };
-    const { protobufJson } = await import("../protobuf-json.ts");
-    const { encode } = await protobufJson(schema, message);
-    return ofLines(ownSchema({ subject, type: "protobuf", definition: schema, ...source, encode }), (line) =>
-      jsonIn(line, (text) => parseExact(text, (digits) => new LongNumber(digits))),
+    const { createProtobufJson } = await import("../protobuf-json.ts");
+    const { encode } = await createProtobufJson(schema, message);
+    return toLineSchema(ownSchema({ subject, type: "protobuf", definition: schema, ...source, encode }), (line) =>
+      parseJsonLine(line, (text) => parseExact(text, (digits) => new LongNumber(digits))),
     );
   },
 };
 
 /** Validates the line but sends its original text, because re-serializing would round 64-bit integers. */
-function asWritten(schema: Schema<unknown>): LineSchema {
-  const checked = ofLines(schema, jsonIn);
+function toPassthroughSchema(schema: Schema<unknown>): LineSchema {
+  const validator = toLineSchema(schema, parseJsonLine);
   return {
-    ...checked,
+    ...validator,
     encode(line) {
-      checked.encode(line);
-      return withoutMark(line);
+      validator.encode(line);
+      return stripBom(line);
     },
   };
 }
 
-function unknown(kind: string, subject: string): never {
+function throwSubjectNotFound(kind: string, subject: string): never {
   throw new UsageError(
     `subject ${subject} not found in the registry; --schema ${kind}:${subject} requires --schema-file`,
   );

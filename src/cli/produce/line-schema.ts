@@ -2,12 +2,12 @@ import type { Schemas } from "../../registry/schemas.ts";
 import { checkSubject, maxVersion, type Register, type Schema, type SchemaVersion } from "../../schema/schema.ts";
 import { readDefinitionText } from "../input.ts";
 import type { Values } from "../options.ts";
-import { includeOption, withOtherFiles } from "../schema/includes.ts";
-import { lineKindNamed, protobufMessageOption } from "../schema-names.ts";
-import { similar } from "../suggestions.ts";
-import { oneOf, UsageError, unreadableFile, wholeNumber } from "../usage.ts";
-import { lineKinds } from "./line-kinds.ts";
-import { registered } from "./registered-schema.ts";
+import { bundleIncludes, includeOption } from "../schema/includes.ts";
+import { protobufMessageOption, resolveLineKind } from "../schema-names.ts";
+import { findSimilar } from "../suggestions.ts";
+import { parseChoice, parseInteger, UsageError, unreadableFileError } from "../usage.ts";
+import { lineSchemaFactories } from "./line-kinds.ts";
+import { findRegisteredSchema } from "./registered-schema.ts";
 
 /** The options that select the schema of the input lines. */
 export const schemaOptions = {
@@ -68,47 +68,48 @@ export const schemaOptions = {
 
 type SchemaValues = Values<typeof schemaOptions>;
 
-/** The dependencies of {@link lineSchema}. */
+/** The dependencies of {@link createLineSchema}. */
 export interface SchemaContext {
   schemas: Pick<Schemas, "latest" | "get" | "subjects">;
   /** Prints a notice for the user. */
-  say(text: string): void;
+  log(text: string): void;
   /** Whether the lines were written by `danube consume --json`. */
   isDump?: boolean;
 }
 
 /** Creates the schema that encodes input lines. Returns `undefined` if `--schema` is not set. */
-export async function lineSchema(
-  given: SchemaValues,
-  { schemas, say, isDump = false }: SchemaContext,
+export async function createLineSchema(
+  values: SchemaValues,
+  { schemas, log, isDump = false }: SchemaContext,
 ): Promise<Schema<Uint8Array> | undefined> {
-  const { schema: spec, "schema-file": file, "schema-version": version, strict } = given;
-  const { kind, subject } = spec === undefined ? { kind: "", subject: "" } : kindOf(spec);
-  checkTogether(given, kind);
-  const encoding = oneOf("avro-encoding", given["avro-encoding"], ["container", "datum", "json", "plain-json"]);
-  const options = { version: versionOf(version), register: registerOf(given.register) };
-  const definition = file === undefined ? undefined : await withOtherFiles(kind, await read(file), file, given.include);
+  const { schema: spec, "schema-file": file, "schema-version": version, strict } = values;
+  const { kind, subject } = spec === undefined ? { kind: "", subject: "" } : parseSchemaSpec(spec);
+  checkOptionsApply(values, kind);
+  const encoding = parseChoice("avro-encoding", values["avro-encoding"], ["container", "datum", "json", "plain-json"]);
+  const options = { version: parseVersion(version), register: parseRegister(values.register) };
+  const definition =
+    file === undefined ? undefined : await bundleIncludes(kind, await readSchemaFile(file), file, values.include);
   if (spec === undefined) {
     return undefined;
   }
-  const existing = await registered(schemas, subject, options);
-  const found = existing === "new" ? undefined : existing;
+  const existing = await findRegisteredSchema(schemas, subject, options);
+  const registered = existing === "new" ? undefined : existing;
   try {
-    const schema = await lineKinds[kind]?.({
+    const schema = await lineSchemaFactories[kind]?.({
       subject,
       options,
       definition,
       encoding,
       strict,
       isDump,
-      message: given["protobuf-message"],
-      found,
-      say,
+      message: values["protobuf-message"],
+      registered,
+      log,
     });
     if (existing === "new") {
-      const meant = similar(subject, await subjectsOf(schemas));
-      const doubt = meant === undefined ? "" : `; did you mean ${meant}?`;
-      say(`subject ${subject} not found; registering it (pass --register none to prevent this)${doubt}`);
+      const suggestion = findSimilar(subject, await listSubjects(schemas));
+      const hint = suggestion === undefined ? "" : `; did you mean ${suggestion}?`;
+      log(`subject ${subject} not found; registering it (pass --register none to prevent this)${hint}`);
     }
     return schema;
   } catch (error) {
@@ -120,18 +121,18 @@ export async function lineSchema(
 }
 
 /** Returns the names of all subjects, or an empty array if they cannot be listed. */
-async function subjectsOf(schemas: Pick<Schemas, "subjects">): Promise<string[]> {
-  const all = await schemas.subjects().catch(() => []);
-  return all.map(({ subject }) => subject);
+async function listSubjects(schemas: Pick<Schemas, "subjects">): Promise<string[]> {
+  const summaries = await schemas.subjects().catch(() => []);
+  return summaries.map(({ subject }) => subject);
 }
 
-function kindOf(spec: string): { kind: string; subject: string } {
-  const at = spec.indexOf(":");
-  const kind = lineKindNamed(spec.slice(0, Math.max(0, at)));
-  const subject = spec.slice(at + 1);
-  if (!Object.hasOwn(lineKinds, kind)) {
-    const known = Object.keys(lineKinds).map((name) => `${name}:SUBJECT`);
-    throw new UsageError(`--schema must be one of ${known.join(", ")}`);
+function parseSchemaSpec(spec: string): { kind: string; subject: string } {
+  const colonIndex = spec.indexOf(":");
+  const kind = resolveLineKind(spec.slice(0, Math.max(0, colonIndex)));
+  const subject = spec.slice(colonIndex + 1);
+  if (!Object.hasOwn(lineSchemaFactories, kind)) {
+    const choices = Object.keys(lineSchemaFactories).map((name) => `${name}:SUBJECT`);
+    throw new UsageError(`--schema must be one of ${choices.join(", ")}`);
   }
   try {
     checkSubject(subject);
@@ -142,7 +143,7 @@ function kindOf(spec: string): { kind: string; subject: string } {
 }
 
 /** The schema kinds that each kind-specific option applies to. */
-const fitting: Readonly<Record<string, readonly string[]>> = {
+const kindsByOption: Readonly<Record<string, readonly string[]>> = {
   "schema-file": ["json", "avro", "protobuf"],
   "avro-encoding": ["avro"],
   strict: ["avro"],
@@ -150,36 +151,36 @@ const fitting: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Rejects options that do not apply to the schema kind, instead of silently ignoring them. */
-function checkTogether(given: SchemaValues, kind: string): void {
+function checkOptionsApply(values: SchemaValues, kind: string): void {
   for (const option of Object.keys(schemaOptions) as (keyof SchemaValues)[]) {
-    const known = fitting[option] ?? Object.keys(lineKinds);
-    if (option !== "schema" && given[option] !== undefined && !known.includes(kind)) {
-      throw new UsageError(`--${option} requires --schema ${known.map((name) => `${name}:SUBJECT`).join(" or ")}`);
+    const kinds = kindsByOption[option] ?? Object.keys(lineSchemaFactories);
+    if (option !== "schema" && values[option] !== undefined && !kinds.includes(kind)) {
+      throw new UsageError(`--${option} requires --schema ${kinds.map((name) => `${name}:SUBJECT`).join(" or ")}`);
     }
   }
 }
 
-function versionOf(given: string | undefined): SchemaVersion | undefined {
-  if (given === undefined || given === "latest") {
-    return given;
+function parseVersion(text: string | undefined): SchemaVersion | undefined {
+  if (text === undefined || text === "latest") {
+    return text;
   }
-  const [, min, version] = /^(min:)?(.*)$/su.exec(given) ?? [];
-  const number = wholeNumber("schema-version", version, 1, maxVersion) as number;
+  const [, min, version] = /^(min:)?(.*)$/su.exec(text) ?? [];
+  const number = parseInteger("schema-version", version, 1, maxVersion) as number;
   return min === undefined ? number : { min: number };
 }
 
-function registerOf(given: string | undefined): Register | undefined {
-  const when = oneOf("register", given, ["if-missing", "evolve", "none"]);
-  return when === "none" ? false : when;
+function parseRegister(text: string | undefined): Register | undefined {
+  const mode = parseChoice("register", text, ["if-missing", "evolve", "none"]);
+  return mode === "none" ? false : mode;
 }
 
-async function read(file: string): Promise<string> {
+async function readSchemaFile(file: string): Promise<string> {
   if (file === "-") {
     throw new UsageError("--schema-file must be a file: standard input is reserved for messages");
   }
   try {
     return await readDefinitionText(file);
   } catch (error) {
-    throw unreadableFile("--schema-file", file, error, "schema file");
+    throw unreadableFileError("--schema-file", file, error, "schema file");
   }
 }

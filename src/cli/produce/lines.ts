@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
-import type { SchemaOfLine } from "../consume/line-schemas.ts";
-import { tooLong } from "../input.ts";
+import type { DumpedSchema } from "../consume/line-schemas.ts";
+import { tooLargeError } from "../input.ts";
 
 /** A unit of input that becomes one message, unless `problem` is set. */
 export interface Line {
@@ -16,7 +16,7 @@ export interface Line {
   /** Message metadata, from a line of `danube consume --json` output. */
   readonly key?: string | undefined;
   readonly attributes?: Readonly<Record<string, string>>;
-  readonly schema?: SchemaOfLine | undefined;
+  readonly schema?: DumpedSchema | undefined;
   readonly time?: string | undefined;
 }
 
@@ -30,7 +30,7 @@ export interface LineOptions {
 }
 
 /** If this many bytes of input contain a CR but no LF, the input is assumed to have classic Mac OS line endings. */
-const oldMacBytes = 65_536;
+const crDetectionBytes = 65_536;
 const lf = Uint8Array.of(0x0a);
 const cr = Uint8Array.of(0x0d);
 
@@ -39,41 +39,41 @@ const cr = Uint8Array.of(0x0d);
  * terminator does not start another line. Lines are yielded in groups as they are read. Each line is a view of a reused
  * buffer, so the caller must copy any line that it still needs after requesting the next group.
  */
-export async function* lines(
+export async function* splitLines(
   chunks: AsyncIterable<Uint8Array>,
   { delimiter, maxBytes = Number.POSITIVE_INFINITY, hasQuotes = false }: LineOptions = {},
 ): AsyncGenerator<Line[]> {
-  const held = createHeld();
-  let end = delimiter ?? lf;
-  let isKnown = delimiter !== undefined;
+  const queue = createByteQueue();
+  let terminator = delimiter ?? lf;
+  let isTerminatorKnown = delimiter !== undefined;
   let count = 0;
   // Whether the buffered bytes belong to an oversized line that is being skipped.
-  let passing = false;
+  let isSkipping = false;
   // Whether the scan is inside quotes. Tracked only until the terminator is known.
   let inQuotes = false;
 
-  const lineOf = (data: Uint8Array, between: string): Line =>
+  const createLine = (data: Uint8Array, lineEnding: string): Line =>
     data.length > maxBytes
-      ? { data: new Uint8Array(), number: ++count, end: between, problem: tooLong(maxBytes) }
-      : { data, number: ++count, end: between };
+      ? { data: new Uint8Array(), number: ++count, end: lineEnding, problem: tooLargeError(maxBytes) }
+      : { data, number: ++count, end: lineEnding };
 
   /** Removes the complete lines from the buffer. The search for a terminator starts at `from`. */
-  function cut(from: number): Line[] {
-    const found: Line[] = [];
-    const text = held.bytes();
-    const wanted = end.length === 1 ? (end[0] as number) : end;
-    const between = Buffer.from(end).toString("latin1");
+  function takeLines(from: number): Line[] {
+    const lines: Line[] = [];
+    const text = queue.bytes();
+    const needle = terminator.length === 1 ? (terminator[0] as number) : terminator;
+    const lineEnding = Buffer.from(terminator).toString("latin1");
     let start = 0;
-    for (let at = text.indexOf(wanted, from); at >= 0; at = text.indexOf(wanted, start)) {
-      const returns = delimiter === undefined && end === lf && at > start && text[at - 1] === 0x0d;
-      if (!passing) {
-        found.push(lineOf(text.subarray(start, returns ? at - 1 : at), returns ? "\r\n" : between));
+    for (let index = text.indexOf(needle, from); index >= 0; index = text.indexOf(needle, start)) {
+      const isCrlf = delimiter === undefined && terminator === lf && index > start && text[index - 1] === 0x0d;
+      if (!isSkipping) {
+        lines.push(createLine(text.subarray(start, isCrlf ? index - 1 : index), isCrlf ? "\r\n" : lineEnding));
       }
-      passing = false;
-      start = at + end.length;
+      isSkipping = false;
+      start = index + terminator.length;
     }
-    held.drop(start);
-    return found;
+    queue.drop(start);
+    return lines;
   }
 
   function hasLf(chunk: Uint8Array): boolean {
@@ -87,70 +87,70 @@ export async function* lines(
   }
 
   /** Checks whether the input uses CR as its line terminator, which is assumed if it contains a CR but no LF. */
-  function isOldMac(chunk: Uint8Array, isAll: boolean): boolean {
-    if (!isKnown && hasLf(chunk)) {
-      isKnown = true;
+  function usesCrEndings(chunk: Uint8Array, isAtEnd: boolean): boolean {
+    if (!isTerminatorKnown && hasLf(chunk)) {
+      isTerminatorKnown = true;
     }
-    if (isKnown || !(isAll || held.bytes().length > oldMacBytes)) {
+    if (isTerminatorKnown || !(isAtEnd || queue.bytes().length > crDetectionBytes)) {
       return false;
     }
     // The last byte may be the first half of a CRLF.
-    const text = held.bytes().subarray(0, isAll ? undefined : -1);
+    const text = queue.bytes().subarray(0, isAtEnd ? undefined : -1);
     const hasCr = text.includes(0x0d) && text.some((byte, i) => byte === 0x0d && text[i + 1] !== 0x0a);
-    isKnown = hasCr || hasQuotes;
+    isTerminatorKnown = hasCr || hasQuotes;
     return hasCr;
   }
 
   for await (const chunk of chunks) {
-    const searched = Math.max(0, held.bytes().length - end.length + 1);
-    held.add(chunk);
-    let from = isKnown ? searched : 0;
-    if (isOldMac(chunk, false)) {
-      end = cr;
+    const searched = Math.max(0, queue.bytes().length - terminator.length + 1);
+    queue.add(chunk);
+    let from = isTerminatorKnown ? searched : 0;
+    if (usesCrEndings(chunk, false)) {
+      terminator = cr;
       from = 0;
     }
     // Do not split yet if the LFs so far may all be inside quotes.
-    const group = isKnown || !hasQuotes ? cut(from) : [];
-    const rest = held.bytes();
+    const group = isTerminatorKnown || !hasQuotes ? takeLines(from) : [];
+    const rest = queue.bytes();
     if (rest.length > maxBytes) {
-      if (!passing) {
-        group.push(lineOf(rest, ""));
+      if (!isSkipping) {
+        group.push(createLine(rest, ""));
       }
-      passing = true;
+      isSkipping = true;
       // Keep the bytes that may be the start of a multi-byte terminator.
-      held.drop(rest.length - end.length + 1);
+      queue.drop(rest.length - terminator.length + 1);
     }
     yield group;
   }
-  if (isOldMac(new Uint8Array(), true)) {
-    end = cr;
+  if (usesCrEndings(new Uint8Array(), true)) {
+    terminator = cr;
   }
-  yield cut(0);
-  const last = held.bytes();
-  if (last.length > 0 && !passing) {
-    yield [lineOf(last, "")];
+  yield takeLines(0);
+  const last = queue.bytes();
+  if (last.length > 0 && !isSkipping) {
+    yield [createLine(last, "")];
   }
 }
 
 /** Creates a byte queue. A view returned by `bytes` stays valid until the next call to `add`. */
-function createHeld(): { bytes(): Buffer; add(chunk: Uint8Array): void; drop(length: number): void } {
-  let room = Buffer.alloc(131_072);
+function createByteQueue(): { bytes(): Buffer; add(chunk: Uint8Array): void; drop(length: number): void } {
+  let buffer = Buffer.alloc(131_072);
   let from = 0;
   let to = 0;
   return {
-    bytes: () => room.subarray(from, to),
+    bytes: () => buffer.subarray(from, to),
     add(chunk) {
       const size = to - from + chunk.length;
-      if (size > room.length) {
-        const more = Buffer.alloc(2 * size);
-        more.set(room.subarray(from, to));
-        room = more;
+      if (size > buffer.length) {
+        const grown = Buffer.alloc(2 * size);
+        grown.set(buffer.subarray(from, to));
+        buffer = grown;
       } else {
-        room.copyWithin(0, from, to);
+        buffer.copyWithin(0, from, to);
       }
       from = 0;
       to = size;
-      room.set(chunk, size - chunk.length);
+      buffer.set(chunk, size - chunk.length);
     },
     drop(length) {
       from += length;
@@ -159,6 +159,6 @@ function createHeld(): { bytes(): Buffer; add(chunk: Uint8Array): void; drop(len
 }
 
 /** Decodes one character per byte, which is enough to find ASCII quotes and separators. */
-export function latin1(data: Uint8Array): string {
+export function decodeLatin1(data: Uint8Array): string {
   return Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString("latin1");
 }

@@ -1,15 +1,15 @@
 import { Buffer, isUtf8 } from "node:buffer";
-import { decoded } from "../encoding.ts";
+import { transcodeToUtf8 } from "../encoding.ts";
 import type { Input } from "../input.ts";
-import { placeOf, quotedCells, type Table } from "./columns.ts";
-import { consumedMessage } from "./consumed-message.ts";
-import { csvRecords } from "./csv-records.ts";
+import { findColumn, readCells, type Table } from "./columns.ts";
+import { parseDumpLine } from "./consumed-message.ts";
+import { readCsvRecords } from "./csv-records.ts";
 import { inspectRecord } from "./csv-sample.ts";
-import { jsonLayoutOf } from "./json-syntax.ts";
-import { jsonValues } from "./json-values.ts";
-import { invalidUtf8 } from "./line-values.ts";
-import { type Line, lines } from "./lines.ts";
-import { createNotes } from "./warnings.ts";
+import { detectJsonLayout } from "./json-syntax.ts";
+import { splitJsonValues } from "./json-values.ts";
+import { invalidUtf8Error } from "./line-values.ts";
+import { type Line, splitLines } from "./lines.ts";
+import { createLineChecker } from "./warnings.ts";
 
 /** How a file is split into messages. */
 export type Format = "lines" | "csv" | "json" | "messages";
@@ -37,99 +37,104 @@ export interface InputFormat {
   table: Table;
   maxBytes: number;
   /** Prints a notice for the user. */
-  say(text: string): void;
+  log(text: string): void;
 }
 
 /** Counts of blank lines. */
-export interface BlankLines {
+export interface BlankLineCounts {
   skipped: number;
   sent: number;
 }
 
 /** Splits a file into the lines, records or JSON values that become messages. */
-export function messagesOf(input: Input, reading: InputFormat, blank: BlankLines): AsyncGenerator<Line[]> {
-  const { format, delimiter, encoding, maxBytes } = reading;
-  const text = decoded(input.name, input.chunks, encoding ?? (delimiter?.includes(0) ? "binary" : undefined));
+export function splitMessages(input: Input, options: InputFormat, blankLines: BlankLineCounts): AsyncGenerator<Line[]> {
+  const { format, delimiter, encoding, maxBytes } = options;
+  const text = transcodeToUtf8(input.name, input.chunks, encoding ?? (delimiter?.includes(0) ? "binary" : undefined));
   if (format === "json") {
-    return from(reading.fromLine, jsonValues(text, maxBytes));
+    return skipToLine(options.fromLine, splitJsonValues(text, maxBytes));
   }
-  const all = from(reading.skipLines + 1, lines(text, { delimiter, maxBytes, hasQuotes: format === "csv" }));
-  const records = recordsOf(input.name, all, reading, blank);
-  return format === "messages" ? mapped(records, consumedMessage) : records;
+  const lineGroups = skipToLine(
+    options.skipLines + 1,
+    splitLines(text, { delimiter, maxBytes, hasQuotes: format === "csv" }),
+  );
+  const records = readRecords(input.name, lineGroups, options, blankLines);
+  return format === "messages" ? mapLines(records, parseDumpLine) : records;
 }
 
-function asText(line: Line): Line {
-  return line.problem || isUtf8(line.data) ? line : { ...line, problem: invalidUtf8() };
+function requireUtf8(line: Line): Line {
+  return line.problem || isUtf8(line.data) ? line : { ...line, problem: invalidUtf8Error() };
 }
 
-async function* mapped(groups: AsyncIterable<Line[]>, change: (line: Line) => Line): AsyncGenerator<Line[]> {
+async function* mapLines(groups: AsyncIterable<Line[]>, transform: (line: Line) => Line): AsyncGenerator<Line[]> {
   for await (const group of groups) {
-    yield group.map(change);
+    yield group.map(transform);
   }
 }
 
-async function* from(first: number, groups: AsyncIterable<Line[]>): AsyncGenerator<Line[]> {
+async function* skipToLine(first: number, groups: AsyncIterable<Line[]>): AsyncGenerator<Line[]> {
   for await (const group of groups) {
     yield first === 1 ? group : group.filter(({ number }) => number >= first);
   }
 }
 
-async function* recordsOf(
+async function* readRecords(
   name: string,
-  all: AsyncIterable<Line[]>,
-  reading: InputFormat,
-  blank: BlankLines,
+  lineGroups: AsyncIterable<Line[]>,
+  options: InputFormat,
+  blankLines: BlankLineCounts,
 ): AsyncGenerator<Line[]> {
-  const { format, delimiter, fromLine, table, sendBlank } = reading;
+  const { format, delimiter, fromLine, table, sendBlank } = options;
   const separator = () => (format === "csv" ? table.separator : undefined);
   // Without an explicit format, it is detected from the first non-blank line.
-  let needsLook = format === undefined && delimiter === undefined;
-  const notes = createNotes(name, needsLook, reading);
-  let needsHeader = reading.header;
-  let skips = !(sendBlank ?? !reading.isData);
-  for await (const group of format === "csv" ? csvRecords(all, { ...reading, name }) : all) {
-    const kept: Line[] = [];
-    for (const line of reading.isText ? group.map(asText) : group) {
+  let needsDetection = format === undefined && delimiter === undefined;
+  const checker = createLineChecker(name, needsDetection, options);
+  let needsHeader = options.header;
+  let skipsBlank = !(sendBlank ?? !options.isData);
+  for await (const group of format === "csv" ? readCsvRecords(lineGroups, { ...options, name }) : lineGroups) {
+    const records: Line[] = [];
+    for (const line of options.isText ? group.map(requireUtf8) : group) {
       const isBlank = isBlankLine(line, separator());
-      if (needsLook && !isBlank) {
-        needsLook = false;
-        const isJson = look(name, line, table);
-        notes.begin(line, isJson);
-        skips ||= isJson && sendBlank === undefined;
+      if (needsDetection && !isBlank) {
+        needsDetection = false;
+        const isJson = inspectFirstLine(name, line, table);
+        checker.begin(line, isJson);
+        skipsBlank ||= isJson && sendBlank === undefined;
       }
-      if (isBlank && skips) {
-        blank.skipped++;
+      if (isBlank && skipsBlank) {
+        blankLines.skipped++;
       } else if (needsHeader && !isBlank) {
         readHeader(name, line, table);
         needsHeader = false;
       } else if (line.number >= fromLine) {
-        blank.sent += isBlank ? 1 : 0;
-        kept.push(notes.check(line));
+        blankLines.sent += isBlank ? 1 : 0;
+        records.push(checker.check(line));
       } else if (table.wantsNames) {
         // A resumed run must read a number such as 1.250 in the same way as the original run.
         inspectRecord(line, table);
       }
     }
-    yield kept;
+    yield records;
   }
-  notes.end();
+  checker.end();
 }
 
 /**
  * Inspects the first line and returns whether the input is JSON Lines. Also detects tab-separated columns, and throws
  * for JSON that is not one value per line.
  */
-function look(name: string, { data, number }: Line, table: Table): boolean {
+function inspectFirstLine(name: string, { data, number }: Line, table: Table): boolean {
   const first = Buffer.from(data).toString().trim();
-  const other = jsonLayoutOf(first);
-  if (other) {
-    const what =
-      other === "several"
+  const layout = detectJsonLayout(first);
+  if (layout) {
+    const problem =
+      layout === "several"
         ? `line ${number} of ${name} contains multiple JSON values`
         : `${name} contains multi-line JSON, which cannot be sent line by line`;
-    const remedy =
-      other === "several" ? "--format lines to send the line as one message" : "--file to send the file as one message";
-    throw new Error(`${what}; use --format json to send each array element or value, or ${remedy}`);
+    const alternative =
+      layout === "several"
+        ? "--format lines to send the line as one message"
+        : "--file to send the file as one message";
+    throw new Error(`${problem}; use --format json to send each array element or value, or ${alternative}`);
   }
   // If the first line is tab-separated, use tab as the separator, so that spaces in later lines do not split columns.
   if (/^\S+(\t\S+)+$/.test(first)) {
@@ -144,29 +149,29 @@ function look(name: string, { data, number }: Line, table: Table): boolean {
 
 /** Checks whether a line is blank. A row of only separators, as spreadsheets export, also counts as blank. */
 function isBlankLine({ data, problem }: Line, separator: string | undefined): boolean {
-  const others = separator?.length === 1 ? separator.charCodeAt(0) : 0x20;
-  return !problem && data.every((byte) => byte === 0x20 || byte === 0x09 || byte === others);
+  const separatorByte = separator?.length === 1 ? separator.charCodeAt(0) : 0x20;
+  return !problem && data.every((byte) => byte === 0x20 || byte === 0x09 || byte === separatorByte);
 }
 
 function readHeader(name: string, { data, number, problem }: Line, table: Table): void {
-  const { separator = ",", hasEscapes, wanted } = table;
-  if (wanted === undefined && !table.wantsNames) {
+  const { separator = ",", hasEscapes, keyColumnName } = table;
+  if (keyColumnName === undefined && !table.wantsNames) {
     return;
   }
   if (problem && table.wantsNames) {
     throw new Error(`invalid header on line ${number} of ${name}: ${problem.message}`);
   }
-  const names = quotedCells(Buffer.from(data).toString(), { separator, hasEscapes });
+  const names = readCells(Buffer.from(data).toString(), { separator, hasEscapes });
   table.names = names;
-  if (wanted === undefined) {
+  if (keyColumnName === undefined) {
     return;
   }
-  const place = placeOf(names, wanted);
-  if (place === 0) {
-    const known = names.map((one) => JSON.stringify(one.slice(0, 50))).join(", ");
+  const position = findColumn(names, keyColumnName);
+  if (position === 0) {
+    const columnList = names.map((column) => JSON.stringify(column.slice(0, 50))).join(", ");
     throw new Error(
-      `column ${JSON.stringify(wanted)} not found in the header on line ${number} of ${name}: columns are ${known}; use --skip-lines N to skip lines above the header`,
+      `column ${JSON.stringify(keyColumnName)} not found in the header on line ${number} of ${name}: columns are ${columnList}; use --skip-lines N to skip lines above the header`,
     );
   }
-  table.place = place;
+  table.keyColumn = position;
 }

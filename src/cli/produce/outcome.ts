@@ -2,105 +2,105 @@ import { isDanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
 import { describeError } from "../describe-error.ts";
 import { printError } from "../output.ts";
-import { count, type Progress, summary } from "../progress.ts";
+import { formatCount, formatSummary, type Progress } from "../progress.ts";
 import type { Source } from "./source.ts";
 
 /** Tracks the result of each line of a source and reports it to the user. */
-export interface Outcome {
+export interface ResultTracker {
   /** The number of the last line that was read. */
-  read: number;
-  acknowledged(line: number, bytes: number): void;
-  failed(line: number, error: unknown): void;
+  lastReadLine: number;
+  recordAck(line: number, bytes: number): void;
+  recordFailure(line: number, error: unknown): void;
   /** Records a failure of the source itself, as opposed to one of its lines. */
-  broken(error: unknown): void;
+  recordSourceError(error: unknown): void;
   /** Prints the summary. */
-  tell(topic: string, interrupted: boolean): void;
+  printSummary(topic: string, interrupted: boolean): void;
   readonly isFailure: boolean;
 }
 
 interface Failure {
   readonly line: number;
-  readonly wasTried: boolean;
+  readonly wasAttempted: boolean;
 }
 
-/** Creates the result tracker for a source. `stopsAtFirst` is true if publishing stops at the first failed line. */
-export function createOutcome(source: Source, progress: Progress, stopsAtFirst: boolean): Outcome {
+/** Creates the result tracker for a source. `failFast` is true if publishing stops at the first failed line. */
+export function createResultTracker(source: Source, progress: Progress, failFast: boolean): ResultTracker {
   const { unit, name } = source;
   const startedAt = now();
   const counts = { acknowledged: 0, bytes: 0, failed: 0, newest: 0 };
   const failures: Failure[] = [];
-  let isBroken = false;
+  let hasSourceError = false;
 
-  function whereToGoOn(): string {
-    const tried = failures.filter(({ wasTried }) => wasTried).map(({ line }) => line);
-    const last = Math.max(counts.newest, ...tried);
-    const lost = failures.map(({ line }) => line).filter((line) => line <= last);
+  function formatResumeHint(): string {
+    const attempted = failures.filter(({ wasAttempted }) => wasAttempted).map(({ line }) => line);
+    const last = Math.max(counts.newest, ...attempted);
+    const unacked = failures.map(({ line }) => line).filter((line) => line <= last);
     const next = last + 1;
     const resume = `stopped before ${unit} ${next}; resume with --from-line ${next}`;
-    if (lost.length === 0) {
+    if (unacked.length === 0) {
       return resume;
     }
-    return lost.length === 1 && lost[0] === last
+    return unacked.length === 1 && unacked[0] === last
       ? `${unit} ${last} failed and no later ${unit}s were attempted; use --from-line ${last} to retry it, or --from-line ${next} to skip it`
-      : `no acknowledgement for ${unit}${lost.length === 1 ? "" : "s"} ${ranges(lost)}; ${resume}`;
+      : `no acknowledgement for ${unit}${unacked.length === 1 ? "" : "s"} ${formatRanges(unacked)}; ${resume}`;
   }
 
-  const outcome: Outcome = {
-    read: 0,
-    acknowledged(line, bytes) {
+  const tracker: ResultTracker = {
+    lastReadLine: 0,
+    recordAck(line, bytes) {
       counts.acknowledged++;
       counts.bytes += bytes;
       counts.newest = Math.max(counts.newest, line);
-      progress.update(counts.acknowledged, counts.bytes, source.share(counts.acknowledged + counts.failed));
+      progress.update(counts.acknowledged, counts.bytes, source.progressAt(counts.acknowledged + counts.failed));
     },
-    failed(line, error) {
+    recordFailure(line, error) {
       // The first failure cancels the remaining lines, so their errors are not printed.
-      if (!stopsAtFirst || counts.failed === 0) {
+      if (!failFast || counts.failed === 0) {
         progress.clear();
         printError(`danube: ${unit} ${line}: ${describeError(error)}`);
       }
-      if (stopsAtFirst) {
-        const wasTried = counts.failed === 0 || !isDanubeError(error) || error.outcome !== "not-sent";
-        failures.push({ line, wasTried });
+      if (failFast) {
+        const wasAttempted = counts.failed === 0 || !isDanubeError(error) || error.outcome !== "not-sent";
+        failures.push({ line, wasAttempted });
       }
       counts.failed++;
     },
-    broken(error) {
-      isBroken = true;
+    recordSourceError(error) {
+      hasSourceError = true;
       progress.clear();
       printError(`danube: ${describeError(error)}`);
     },
-    tell(topic, interrupted) {
-      const { skipped, sent } = source.blank;
-      const notes = [
-        summary(counts.acknowledged, counts.bytes, now() - startedAt),
-        counts.failed > 0 && `${count(counts.failed, unit)} failed or cancelled`,
-        skipped > 0 && `${count(skipped, "blank line")} skipped`,
-        sent > 0 && `${count(sent, "blank line")} sent (omit with --blank-lines skip)`,
-        interrupted && `interrupted after ${count(outcome.read, unit)}`,
+    printSummary(topic, interrupted) {
+      const { skipped, sent } = source.blankLines;
+      const parts = [
+        formatSummary(counts.acknowledged, counts.bytes, now() - startedAt),
+        counts.failed > 0 && `${formatCount(counts.failed, unit)} failed or cancelled`,
+        skipped > 0 && `${formatCount(skipped, "blank line")} skipped`,
+        sent > 0 && `${formatCount(sent, "blank line")} sent (omit with --blank-lines skip)`,
+        interrupted && `interrupted after ${formatCount(tracker.lastReadLine, unit)}`,
       ];
-      printError(`${name} to ${topic}: ${notes.filter(Boolean).join("; ")}`);
-      if (source.canGoOn && (interrupted || isBroken || (stopsAtFirst && counts.failed > 0))) {
-        printError(`danube: ${whereToGoOn()}`);
+      printError(`${name} to ${topic}: ${parts.filter(Boolean).join("; ")}`);
+      if (source.isResumable && (interrupted || hasSourceError || (failFast && counts.failed > 0))) {
+        printError(`danube: ${formatResumeHint()}`);
       }
     },
     get isFailure() {
-      return isBroken || counts.failed > 0;
+      return hasSourceError || counts.failed > 0;
     },
   };
-  return outcome;
+  return tracker;
 }
 
 /** Formats numbers as ranges, such as `3, 5 to 9`. */
-function ranges(numbers: readonly number[]): string {
-  const found: { from: number; to: number }[] = [];
+function formatRanges(numbers: readonly number[]): string {
+  const ranges: { from: number; to: number }[] = [];
   for (const number of numbers.toSorted((a, b) => a - b)) {
-    const last = found.at(-1);
+    const last = ranges.at(-1);
     if (last?.to === number - 1) {
       last.to = number;
     } else {
-      found.push({ from: number, to: number });
+      ranges.push({ from: number, to: number });
     }
   }
-  return found.map(({ from, to }) => (from === to ? `${from}` : `${from} to ${to}`)).join(", ");
+  return ranges.map(({ from, to }) => (from === to ? `${from}` : `${from} to ${to}`)).join(", ");
 }

@@ -1,18 +1,18 @@
 import process from "node:process";
 import { unlessAborted } from "../../lib/abort.ts";
 import type { Producer } from "../../producer/types.ts";
-import { attributesOn } from "../../wire/control-attributes.ts";
-import { interrupted, onInterrupt } from "../interrupt.ts";
+import { filterAttributesFor } from "../../wire/control-attributes.ts";
+import { interruptedExitCode, watchInterrupt } from "../interrupt.ts";
 import { createProgress } from "../progress.ts";
-import type { Keyed } from "./key-from.ts";
+import type { KeyedPayload } from "./key-from.ts";
 import type { Line } from "./lines.ts";
-import { createOutcome } from "./outcome.ts";
+import { createResultTracker } from "./outcome.ts";
 import type { Source } from "./source.ts";
 
 export interface PublishOptions {
   attributes: Record<string, string>;
   /** Returns the key and payload of a line. Throws if a required key is missing. */
-  keyOf(line: Uint8Array): Keyed;
+  keyOf(line: Uint8Array): KeyedPayload;
   /** Returns the producer for a line that specifies its schema. */
   producerOf?: ((schema: NonNullable<Line["schema"]>) => Promise<Producer<Uint8Array>>) | undefined;
   /** Whether to send a line's original publish time as an attribute. */
@@ -20,52 +20,54 @@ export interface PublishOptions {
   quiet: boolean;
   keepGoing: boolean;
   /** Whether lines may arrive in any order. If so, queued lines are still sent after a failure. */
-  anyOrder: boolean;
+  isUnordered: boolean;
 }
 
 /** Publishes one message per line, reports progress, and returns the exit code. */
 export async function publish(
-  usual: Producer<Uint8Array>,
+  defaultProducer: Producer<Uint8Array>,
   source: Source,
-  { attributes, keyOf, producerOf, keepsTime, quiet, keepGoing, anyOrder }: PublishOptions,
+  { attributes, keyOf, producerOf, keepsTime, quiet, keepGoing, isUnordered }: PublishOptions,
 ): Promise<number> {
-  let producer = usual;
-  const used = new Set([usual]);
+  let producer = defaultProducer;
+  const usedProducers = new Set([defaultProducer]);
   const progress = createProgress(quiet ? { write() {} } : process.stderr);
-  const outcome = createOutcome(source, progress, !keepGoing);
-  using interrupt = onInterrupt();
-  const stop = new AbortController();
-  interrupt.signal.addEventListener("abort", () => stop.abort());
+  const tracker = createResultTracker(source, progress, !keepGoing);
+  using interrupt = watchInterrupt();
+  const controller = new AbortController();
+  interrupt.signal.addEventListener("abort", () => controller.abort());
 
   const fail = (line: number, error: unknown) => {
-    outcome.failed(line, error);
+    tracker.recordFailure(line, error);
     if (keepGoing) {
       return;
     }
-    stop.abort();
+    controller.abort();
     // Cancel any lines queued after the failed line. If there are none, keep the producer open so that earlier lines
     // can complete.
-    if (line < outcome.read && !anyOrder) {
+    if (line < tracker.lastReadLine && !isUnordered) {
       void producer.close({ timeoutMs: 0 });
     }
   };
-  const send = ({ data: given, number, problem, ...own }: Line) => {
-    outcome.read = number;
+  const send = ({ data: rawData, number, problem, ...own }: Line) => {
+    tracker.lastReadLine = number;
     try {
       if (problem) {
         throw problem;
       }
-      const { key = own.key, data } = keyOf(given);
+      const { key = own.key, data } = keyOf(rawData);
       const time = keepsTime && own.time ? { "x-original-publish-time": own.time } : undefined;
       producer
         .send(data, {
-          attributes: own.attributes ? { ...time, ...attributesOn("copy", own.attributes), ...attributes } : attributes,
+          attributes: own.attributes
+            ? { ...time, ...filterAttributesFor("copy", own.attributes), ...attributes }
+            : attributes,
           key,
         })
         .then(
           () => {
             own.onSent?.();
-            outcome.acknowledged(number, data.length);
+            tracker.recordAck(number, data.length);
           },
           (error: unknown) => fail(number, error),
         );
@@ -75,40 +77,40 @@ export async function publish(
   };
 
   try {
-    for await (const group of until(source.groups, stop.signal)) {
+    for await (const group of takeUntilAborted(source.groups, controller.signal)) {
       for (const line of group) {
-        const next = line.schema && producerOf ? await producerOf(line.schema) : usual;
+        const next = line.schema && producerOf ? await producerOf(line.schema) : defaultProducer;
         if (next !== producer) {
           // Order is not preserved across producers.
-          if (!anyOrder) {
+          if (!isUnordered) {
             await producer.flush();
           }
           producer = next;
-          used.add(next);
+          usedProducers.add(next);
         }
         await producer.ready();
-        if (stop.signal.aborted) {
+        if (controller.signal.aborted) {
           break;
         }
         send(line);
       }
     }
   } catch (error) {
-    outcome.broken(error);
+    tracker.recordSourceError(error);
   }
-  await Promise.all([...used].map((one) => one.flush()));
+  await Promise.all([...usedProducers].map((usedProducer) => usedProducer.flush()));
   progress.clear();
   if (!quiet) {
-    outcome.tell(producer.topic, interrupt.signal.aborted);
+    tracker.printSummary(producer.topic, interrupt.signal.aborted);
   }
-  return interrupt.signal.aborted ? interrupted : outcome.isFailure ? 1 : 0;
+  return interrupt.signal.aborted ? interruptedExitCode : tracker.isFailure ? 1 : 0;
 }
 
 /**
  * Yields items until `signal` aborts, even if the source is blocked, for example on an idle terminal. Does not retain
  * items that have already been yielded.
  */
-async function* until<T>(source: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
+async function* takeUntilAborted<T>(source: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
   const items = source[Symbol.asyncIterator]();
   while (!signal.aborted) {
     const next = await unlessAborted(items.next(), signal).catch((reason) => {

@@ -1,31 +1,31 @@
 import { Buffer } from "node:buffer";
 import { DanubeError } from "../../errors.ts";
-import { isAmbiguousNumber, learnConvention, type NumberState } from "./cell-numbers.ts";
-import { jsonOf } from "./cell-values.ts";
+import { isAmbiguousNumber, type NumberState, recordConvention } from "./cell-numbers.ts";
+import { cellToJson } from "./cell-values.ts";
 import type { ColumnTypes } from "./column-types.ts";
-import { quotedCells, type Table } from "./columns.ts";
+import { readCells, type Table } from "./columns.ts";
 import { sampledConvention } from "./csv-sample.ts";
-import { type Column, columnsOf } from "./header-columns.ts";
-import { jsonIn, textIn } from "./line-values.ts";
+import { type Column, matchColumns } from "./header-columns.ts";
+import { parseJsonLine, parseTextLine } from "./line-values.ts";
 
 const skipLinesHint = "use --skip-lines to skip lines above the header";
 
 /** Converts CSV records to JSON objects keyed by column name. Throws if a cell cannot be converted exactly. */
-export function recordObjects(
+export function createRecordConverter(
   table: Table,
   typesOf: ColumnTypes,
   warn?: (text: string) => void,
 ): (record: Uint8Array) => Uint8Array {
   let columns: Column[] | undefined;
-  const numbers: NumberState = table.decimal ? { convention: table.decimal, source: "option" } : {};
+  const numberState: NumberState = table.decimal ? { convention: table.decimal, source: "option" } : {};
   const warned = { index: false, number: false };
 
   function warnOfIndex(cells: readonly string[], firstNamed: number): void {
     if (!warned.index && firstNamed > 0 && cells.slice(0, firstNamed).some(Boolean)) {
       warned.index = true;
-      const which = firstNamed === 1 ? "first column" : `first ${firstNamed} columns`;
+      const label = firstNamed === 1 ? "first column" : `first ${firstNamed} columns`;
       warn?.(
-        `skipping the unnamed ${which}, where pandas and R write the row index; to send a column, name it in the header`,
+        `skipping the unnamed ${label}, where pandas and R write the row index; to send a column, name it in the header`,
       );
     }
   }
@@ -45,24 +45,25 @@ export function recordObjects(
     const { names = [], separator = ",", hasEscapes } = table;
     if (!columns) {
       checkUnique(names);
-      columns = columnsOf(names, typesOf);
+      columns = matchColumns(names, typesOf);
     }
-    numbers.convention ??= sampledConvention(table, columns);
-    const cells = quotedCells(textIn(record), { separator, hasEscapes });
+    numberState.convention ??= sampledConvention(table, columns);
+    const cells = readCells(parseTextLine(record), { separator, hasEscapes });
     const firstNamed = names.findIndex(Boolean);
     checkWidth(cells, names, firstNamed);
     warnOfIndex(cells, firstNamed);
     // Detect the decimal separator from all cells first, so that a later 12,5 determines how an earlier 1.250 is read.
     for (const [i, { name, isNumeric }] of columns.entries()) {
       if (isNumeric) {
-        inColumn(name, () => learnConvention(numbers, (cells[i] as string).trim()));
+        withColumnContext(name, () => recordConvention(numberState, (cells[i] as string).trim()));
       }
     }
     const members = columns.flatMap((column, i) => {
       const { name, types, isSpaced } = column;
       const cell = cells[i] as string;
-      const value = name && inColumn(name, () => jsonOf(isSpaced ? cell.replace(/^ /, "") : cell, types, numbers));
-      if (numbers.source === "default") {
+      const value =
+        name && withColumnContext(name, () => cellToJson(isSpaced ? cell.replace(/^ /, "") : cell, types, numberState));
+      if (numberState.source === "default") {
         warnOfNumber(column, cell);
       }
       return value ? [`${JSON.stringify(name)}:${value}`] : [];
@@ -74,7 +75,7 @@ export function recordObjects(
 /** Checks the record of a file whose only column matches no field. Such a record must be a complete JSON value. */
 export function checkJsonColumn(record: Uint8Array): void {
   try {
-    jsonIn(record);
+    parseJsonLine(record);
   } catch (error) {
     const message = `the header's only column is not a field of the schema, and the record is ${(error as Error).message}; ${skipLinesHint}`;
     throw new DanubeError("SCHEMA_REJECTED", message, { outcome: "not-sent" });
@@ -82,12 +83,12 @@ export function checkJsonColumn(record: Uint8Array): void {
 }
 
 function checkUnique(names: readonly string[]): void {
-  const all = new Set<string>();
+  const seen = new Set<string>();
   for (const name of names) {
-    if (name !== "" && all.has(name)) {
+    if (name !== "" && seen.has(name)) {
       throw new Error(`duplicate column ${JSON.stringify(name)} in the CSV header`);
     }
-    all.add(name);
+    seen.add(name);
   }
 }
 
@@ -96,16 +97,16 @@ function checkWidth(cells: readonly string[], names: readonly string[], firstNam
   const unnamed = cells.findIndex((cell, i) => cell !== "" && !names[i] && i > firstNamed);
   if (unnamed >= 0) {
     // R's write.table omits the header cell of its row names.
-    const other =
+    const extraHint =
       cells.length === names.length + 1 ? ", quote cells that contain the separator, or export without row names" : "";
-    throw new Error(`column ${unnamed + 1} has no name in the header; ${skipLinesHint}${other}`);
+    throw new Error(`column ${unnamed + 1} has no name in the header; ${skipLinesHint}${extraHint}`);
   }
   if (cells.length <= names.findLastIndex(Boolean)) {
     throw new Error(`too few columns: the header has ${names.length}, the record has ${cells.length}`);
   }
 }
 
-function inColumn<T>(name: string, convert: () => T): T {
+function withColumnContext<T>(name: string, convert: () => T): T {
   try {
     return convert();
   } catch (error) {

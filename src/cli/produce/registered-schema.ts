@@ -2,7 +2,7 @@ import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { RegisteredSchema, Schemas } from "../../registry/schemas.ts";
 import type { Register, SchemaType, SchemaVersion } from "../../schema/schema.ts";
 
-interface Wished {
+interface LookupOptions {
   version: SchemaVersion | undefined;
   register: Register | undefined;
 }
@@ -11,10 +11,10 @@ interface Wished {
  * Looks up the requested version of a subject. Returns `"new"` if the subject is missing and may be registered, or
  * `undefined` if the broker has no schema registry.
  */
-export async function registered(
+export async function findRegisteredSchema(
   schemas: Pick<Schemas, "latest" | "get">,
   subject: string,
-  { version, register }: Wished,
+  { version, register }: LookupOptions,
 ): Promise<RegisteredSchema | "new" | undefined> {
   let newest: RegisteredSchema;
   try {
@@ -30,27 +30,27 @@ export async function registered(
     throw error;
   }
   const { schemaId, version: latest } = newest;
-  const wanted = typeof version === "object" ? version.min : version;
-  if (typeof wanted !== "number" || wanted === latest || (typeof version === "object" && wanted < latest)) {
+  const requested = typeof version === "object" ? version.min : version;
+  if (typeof requested !== "number" || requested === latest || (typeof version === "object" && requested < latest)) {
     return newest;
   }
-  if (wanted > latest) {
-    const which = typeof version === "object" ? `${wanted} or later` : wanted;
+  if (requested > latest) {
+    const label = typeof version === "object" ? `${requested} or later` : requested;
     throw new DanubeError(
       "SCHEMA_NOT_FOUND",
-      `version ${which} of subject ${subject} not found: the latest is ${latest}`,
+      `version ${label} of subject ${subject} not found: the latest is ${latest}`,
     );
   }
-  return schemas.get(schemaId, wanted);
+  return schemas.get(schemaId, requested);
 }
 
 /** Returns the schema options that pin a registered version and use its definition. */
-export function asRegistered(
+export function toPinnedOptions(
   { subject, type, version, definition }: RegisteredSchema,
-  wanted: SchemaType,
+  expectedType: SchemaType,
 ): { schema: string; version: number; register: false } {
-  if (type !== wanted) {
-    throw new DanubeError("SCHEMA_MISMATCH", `subject ${subject} is registered as ${type}, expected ${wanted}`);
+  if (type !== expectedType) {
+    throw new DanubeError("SCHEMA_MISMATCH", `subject ${subject} is registered as ${type}, expected ${expectedType}`);
   }
   return { schema: definition, version, register: false };
 }

@@ -1,9 +1,9 @@
 import { extname } from "node:path";
 import type { SchemaType } from "../../schema/schema.ts";
 import { readDefinitionText } from "../input.ts";
-import { typeNamed } from "../schema-names.ts";
+import { parseSchemaType } from "../schema-names.ts";
 import { UsageError } from "../usage.ts";
-import { includeOption, withOtherFiles } from "./includes.ts";
+import { bundleIncludes, includeOption } from "./includes.ts";
 
 /** The options of commands that read a schema definition. */
 export const typeOption = {
@@ -16,21 +16,21 @@ export const typeOption = {
 } as const;
 
 /** A schema to send to the registry. For types that take no definition, `definition` is an empty string. */
-export interface Given {
+export interface SchemaInput {
   readonly type: SchemaType;
   readonly definition: string;
 }
 
 /** Schema types by file extension. `.json` is omitted, because such a file is not necessarily a JSON Schema. */
-const byExtension: Readonly<Record<string, SchemaType>> = { ".avsc": "avro", ".proto": "protobuf" };
+const typesByExtension: Readonly<Record<string, SchemaType>> = { ".avsc": "avro", ".proto": "protobuf" };
 
 /** Determines the schema type and reads the definition from `file` or standard input. */
 export async function readDefinition(
   file: string | undefined,
   typeName: string | undefined,
   include?: readonly string[],
-): Promise<Given> {
-  const type = typeNamed("type", typeName) ?? byExtension[extname(file ?? "")];
+): Promise<SchemaInput> {
+  const type = parseSchemaType("type", typeName) ?? typesByExtension[extname(file ?? "")];
   if (type === undefined) {
     throw new UsageError("--type is required: avro, json, protobuf, bytes, string or number");
   }
@@ -40,5 +40,5 @@ export async function readDefinition(
     }
     return { type, definition: "" };
   }
-  return { type, definition: await withOtherFiles(type, await readDefinitionText(file ?? "-"), file ?? "-", include) };
+  return { type, definition: await bundleIncludes(type, await readDefinitionText(file ?? "-"), file ?? "-", include) };
 }

@@ -14,7 +14,7 @@ export const includeOption = {
 } as const;
 
 /** Bundles a definition with the local files that it references. Returns it unchanged if there are none. */
-export async function withOtherFiles(
+export async function bundleIncludes(
   type: string,
   text: string,
   file: string,
@@ -32,7 +32,7 @@ export async function withOtherFiles(
       "resolving Protobuf imports requires",
       () => import("../protobuf-source.ts"),
     );
-    return bundleProto(text, (name) => find(name) && textOf(find(name) as string));
+    return bundleProto(text, (name) => find(name) && readText(find(name) as string));
   }
   let schema: unknown;
   try {
@@ -41,28 +41,29 @@ export async function withOtherFiles(
     // The caller reports the syntax error.
     return text;
   }
-  const beside = () => folders.flatMap((folder) => readdirSync(folder).map((name) => resolve(folder, name)));
-  const others = (ending: string) => beside().filter((path) => path.endsWith(ending) && path !== resolve(file));
-  function referred(url: string, root: string): unknown {
+  const listFiles = () => folders.flatMap((folder) => readdirSync(folder).map((name) => resolve(folder, name)));
+  const findOtherFiles = (extension: string) =>
+    listFiles().filter((path) => path.endsWith(extension) && path !== resolve(file));
+  function resolveReference(url: string, root: string): unknown {
     const to = new URL(url);
     const from = new URL(root);
     const path =
       to.origin === from.origin && find(decodeURIComponent(posix.relative(posix.dirname(from.pathname), to.pathname)));
-    const mentioning = () => others(".json").filter((one) => textOf(one).includes(url));
+    const findCandidates = () => findOtherFiles(".json").filter((candidate) => readText(candidate).includes(url));
     return path
-      ? jsonOf(path)
-      : mentioning()
-          .map(jsonOf)
-          .find((one) => Object(one).$id === url);
+      ? readJson(path)
+      : findCandidates()
+          .map(readJson)
+          .find((document) => Object(document).$id === url);
   }
-  const whole =
+  const bundled =
     type === "avro"
-      ? bundleAvro(schema, () => others(".avsc").map(jsonOf))
-      : bundleJson(schema, pathToFileURL(file).href, referred);
-  return whole ? JSON.stringify(whole, undefined, 2).replace(/"\\u0000(-?\d+)"/g, "$1") : text;
+      ? bundleAvro(schema, () => findOtherFiles(".avsc").map(readJson))
+      : bundleJson(schema, pathToFileURL(file).href, resolveReference);
+  return bundled ? JSON.stringify(bundled, undefined, 2).replace(/"\\u0000(-?\d+)"/g, "$1") : text;
 }
 
-const textOf = (path: string) => new TextDecoder().decode(readFileSync(path));
+const readText = (path: string) => new TextDecoder().decode(readFileSync(path));
 
 /** Parses JSON. Integers that JavaScript could round are preserved as strings with a NUL prefix. */
 function parse(text: string): unknown {
@@ -73,9 +74,9 @@ function parse(text: string): unknown {
   );
 }
 
-function jsonOf(path: string): unknown {
+function readJson(path: string): unknown {
   try {
-    return parse(textOf(path));
+    return parse(readText(path));
   } catch (cause) {
     throw new Error(`${path}: ${(cause as Error).message}`, { cause });
   }

@@ -1,7 +1,7 @@
 import type { Schemas } from "../../registry/schemas.ts";
-import { connectionOptions, connectTo } from "../connection.ts";
+import { connectClient, connectionOptions } from "../connection.ts";
 import type { Values } from "../options.ts";
-import { checked, wholeNumber } from "../usage.ts";
+import { parseInteger, withUsageErrors } from "../usage.ts";
 
 const resultOptions = {
   json: { type: "boolean", help: "print the result as JSON, with schema IDs as strings" },
@@ -18,14 +18,14 @@ export const registryOptions: typeof resultOptions & typeof connectionOptions = 
   ...connectionOptions,
 };
 
-/** Runs `work` with the schema registry, then closes the client. */
+/** Runs `callback` with the schema registry, then closes the client. */
 export async function withRegistry<T>(
   values: Values<typeof registryOptions>,
-  work: (schemas: Schemas) => Promise<T>,
+  callback: (schemas: Schemas) => Promise<T>,
 ): Promise<T> {
-  const danube = await connectTo(values, { createTimeoutMs: wholeNumber("timeout-ms", values["timeout-ms"], 1) });
+  const danube = await connectClient(values, { createTimeoutMs: parseInteger("timeout-ms", values["timeout-ms"], 1) });
   try {
-    return await checked(() => work(danube.schemas));
+    return await withUsageErrors(() => callback(danube.schemas));
   } finally {
     await danube.close();
   }

@@ -1,10 +1,10 @@
 import type { TopicSchemaConfig, ValidationPolicy } from "../../registry/schemas.ts";
 import type { SchemaType } from "../../schema/schema.ts";
-import { type Command, command, type Listed } from "../command.ts";
+import { type Command, defineCommand, type WithSummary } from "../command.ts";
 import type { Values } from "../options.ts";
 import { print, printError, toJson } from "../output.ts";
-import { plain } from "../table.ts";
-import { oneOf } from "../usage.ts";
+import { toSingleLine } from "../table.ts";
+import { parseChoice } from "../usage.ts";
 import { registryOptions, withRegistry } from "./registry.ts";
 
 // Commands that configure schema validation for a topic.
@@ -24,12 +24,12 @@ const policyHelp = `  none       accept the message
   warn       accept the message and log a warning (default for new topics)
   enforce    reject the message`;
 
-export const attach: Listed<Command> = {
+export const attach: WithSummary<Command> = {
   summary: "attach a subject to a topic",
-  ...command({
+  ...defineCommand({
     name: "schema attach",
     arguments: ["TOPIC", "SUBJECT"],
-    about: `Attach a registry subject to a topic. The topic's validation policy determines how the broker handles a message with a missing or different schema:
+    description: `Attach a registry subject to a topic. The topic's validation policy determines how the broker handles a message with a missing or different schema:
 
 ${policyHelp}
 
@@ -46,75 +46,79 @@ ${policyHelp}
     },
     async run(values, [topic = "", subject = ""]) {
       const config = await withRegistry(values, async (schemas) => {
-        const options = { subject, ...changed(await schemas.topicConfig(topic), values, values.policy) };
+        const options = { subject, ...mergeSettings(await schemas.topicConfig(topic), values, values.policy) };
         await schemas.configureTopic(topic, options);
         const { schemaId, type } = await schemas.latest(subject);
         return { ...options, schemaId, type };
       });
-      tell(topic, config, values.json);
+      printConfig(topic, config, values.json);
       return 0;
     },
   }),
 };
 
-export const policy: Listed<Command> = {
+export const policy: WithSummary<Command> = {
   summary: "show or set the validation policy of a topic",
-  ...command({
+  ...defineCommand({
     name: "schema policy",
     arguments: ["TOPIC", "[POLICY]"],
-    about: `Show or set how the broker handles a message that does not have the topic's schema. POLICY is one of:
+    description: `Show or set how the broker handles a message that does not have the topic's schema. POLICY is one of:
 
 ${policyHelp}
 
   danube schema policy /default/orders enforce --payload-validation on`,
     options: { ...payloadOption, ...registryOptions },
-    async run(values, [topic = "", given]) {
-      const wanted = oneOf("POLICY", given, policies);
+    async run(values, [topic = "", policyArg]) {
+      const newPolicy = parseChoice("POLICY", policyArg, policies);
       const config = await withRegistry(values, async (schemas) => {
-        const before = await schemas.topicConfig(topic);
-        const options = changed(before, values, wanted);
-        if (wanted !== undefined || values["payload-validation"] !== undefined) {
+        const current = await schemas.topicConfig(topic);
+        const options = mergeSettings(current, values, newPolicy);
+        if (newPolicy !== undefined || values["payload-validation"] !== undefined) {
           await schemas.validationPolicy(topic, options);
         }
-        const type = before.subject === undefined ? undefined : (await schemas.latest(before.subject)).type;
-        return { ...before, ...options, type };
+        const type = current.subject === undefined ? undefined : (await schemas.latest(current.subject)).type;
+        return { ...current, ...options, type };
       });
-      tell(topic, config, values.json);
+      printConfig(topic, config, values.json);
       return 0;
     },
   }),
 };
 
-function changed(
+function mergeSettings(
   { policy, payloadValidation }: TopicSchemaConfig,
   { "payload-validation": validation }: Values<typeof payloadOption>,
-  wanted: ValidationPolicy | undefined,
+  newPolicy: ValidationPolicy | undefined,
 ): Pick<TopicSchemaConfig, "policy" | "payloadValidation"> {
   return {
-    policy: wanted ?? policy,
+    policy: newPolicy ?? policy,
     payloadValidation: validation === undefined ? payloadValidation : validation === "on",
   };
 }
 
 /** Limitations of payload validation in brokers 0.15.1 and earlier. */
-const limits: { readonly [type in SchemaType]?: string } = {
+const limitations: { readonly [type in SchemaType]?: string } = {
   avro: "Danube 0.15.1 and earlier accept only Avro container files; use danube produce --avro-encoding container",
   protobuf:
     "Danube 0.15.1 and earlier cannot validate Protobuf; publishing to this topic will fail until you set --payload-validation off",
 };
 
-function tell(topic: string, config: TopicSchemaConfig & { type: SchemaType | undefined }, asJson = false): void {
+function printConfig(
+  topic: string,
+  config: TopicSchemaConfig & { type: SchemaType | undefined },
+  asJson = false,
+): void {
   const { subject, schemaId, policy, payloadValidation, type } = config;
   const isValidated = payloadValidation && policy !== "none";
   print(
     asJson
       ? toJson({ topic, subject, schemaId, policy, payloadValidation })
-      : plain(
+      : toSingleLine(
           `${topic}: ${subject ?? "no subject"}, policy ${policy}, payloads are ${isValidated ? "" : "not "}validated`,
         ),
   );
-  const limit = type && limits[type];
-  if (isValidated && limit) {
-    printError(`danube: ${limit}`);
+  const limitation = type && limitations[type];
+  if (isValidated && limitation) {
+    printError(`danube: ${limitation}`);
   }
 }

@@ -1,22 +1,22 @@
 import { DanubeError } from "../../errors.ts";
 import type { Schemas } from "../../registry/schemas.ts";
 import { maxVersion } from "../../schema/schema.ts";
-import { type Command, command, type Listed } from "../command.ts";
-import { confirmOptions, isConfirmed } from "../confirm.ts";
+import { type Command, defineCommand, type WithSummary } from "../command.ts";
+import { confirmAction, confirmOptions } from "../confirm.ts";
 import { print, printError, toJson } from "../output.ts";
-import { oneOf, wholeNumber } from "../usage.ts";
-import { explainedError, modes } from "./check.ts";
+import { parseChoice, parseInteger } from "../usage.ts";
+import { explainRegistrationError, modes } from "./check.ts";
 import { readDefinition, typeOption } from "./definition.ts";
 import { registryOptions, withRegistry } from "./registry.ts";
 
 // The commands that change a subject.
 
-export const register: Listed<Command> = {
+export const register: WithSummary<Command> = {
   summary: "register a new subject or a new version",
-  ...command({
+  ...defineCommand({
     name: "schema register",
     arguments: ["SUBJECT", "[FILE|-]"],
-    about: `Register a definition from a file or standard input, as version 1 of a new subject or as the next version of an existing one.
+    description: `Register a definition from a file or standard input, as version 1 of a new subject or as the next version of an existing one.
 Does nothing if the subject already has the definition. Use \`danube schema check\` to check compatibility first.
 
   danube schema register orders-value order.schema.json --type json
@@ -29,9 +29,9 @@ Does nothing if the subject already has the definition. Use \`danube schema chec
       ...registryOptions,
     },
     async run(values, [subject = "", file]) {
-      const given = await readDefinition(file, values.type, values.include);
+      const input = await readDefinition(file, values.type, values.include);
       const options = {
-        ...given,
+        ...input,
         description: values.description,
         createdBy: values["created-by"],
         tags: values.tag,
@@ -43,7 +43,7 @@ Does nothing if the subject already has the definition. Use \`danube schema chec
             const registration = await schemas.register(subject, options);
             return { ...registration, isDeleted: !(await hasVersion(schemas, subject, registration.version)) };
           } catch (error) {
-            throw await explainedError(error, schemas, subject, given);
+            throw await explainRegistrationError(error, schemas, subject, input);
           }
         },
       );
@@ -62,64 +62,64 @@ Does nothing if the subject already has the definition. Use \`danube schema chec
   }),
 };
 
-export const compatibility: Listed<Command> = {
+export const compatibility: WithSummary<Command> = {
   summary: "show or set the compatibility mode of a subject",
-  ...command({
+  ...defineCommand({
     name: "schema compatibility",
     arguments: ["SUBJECT", "[MODE]"],
-    about: `Show or set the compatibility mode, which determines the new versions that a subject accepts. MODE is one of:
+    description: `Show or set the compatibility mode, which determines the new versions that a subject accepts. MODE is one of:
 
   backward   a new version can read data written with the previous one (default)
   forward    the previous version can read data written with a new version
   full       both backward and forward compatibility are required
   none       any new version is accepted`,
     options: registryOptions,
-    async run(values, [subject = "", given]) {
-      const mode = oneOf("MODE", given, modes);
-      const is = await withRegistry(values, async (schemas) => {
+    async run(values, [subject = "", modeArg]) {
+      const mode = parseChoice("MODE", modeArg, modes);
+      const currentMode = await withRegistry(values, async (schemas) => {
         if (mode === undefined) {
           return (await schemas.latest(subject)).compatibility;
         }
         await schemas.setCompatibility(subject, mode);
         return mode;
       });
-      print(values.json ? toJson({ subject, compatibility: is }) : `${subject}: ${is}`);
+      print(values.json ? toJson({ subject, compatibility: currentMode }) : `${subject}: ${currentMode}`);
       return 0;
     },
   }),
 };
 
-export const remove: Listed<Command> = {
+export const remove: WithSummary<Command> = {
   summary: "delete a version of a subject",
-  ...command({
+  ...defineCommand({
     name: "schema delete",
     arguments: ["SUBJECT", "VERSION"],
-    about: `Permanently delete a version of a subject. Messages written with that version are kept, but consumers cannot decode them if decoding
+    description: `Permanently delete a version of a subject. Messages written with that version are kept, but consumers cannot decode them if decoding
 requires the definition, as it does for Avro outside a container file.
 
 Danube 0.15.1 and earlier still return a deleted version as the latest version, and cannot register its definition again.`,
     options: { ...confirmOptions, ...registryOptions },
-    async run(values, [subject = "", given]) {
-      const version = wholeNumber("VERSION", given, 1, maxVersion) as number;
-      const isDone = await withRegistry(values, async (schemas) => {
-        const versions = (await schemas.versions(subject)).map((one) => one.version);
+    async run(values, [subject = "", versionArg]) {
+      const version = parseInteger("VERSION", versionArg, 1, maxVersion) as number;
+      const isDeleted = await withRegistry(values, async (schemas) => {
+        const versions = (await schemas.versions(subject)).map((summary) => summary.version);
         if (!versions.includes(version)) {
-          const has = versions.length > 0 ? versions.join(", ") : "none";
+          const available = versions.length > 0 ? versions.join(", ") : "none";
           throw new DanubeError(
             "SCHEMA_NOT_FOUND",
-            `version ${version} of ${subject} not found; available versions: ${has}`,
+            `version ${version} of ${subject} not found; available versions: ${available}`,
           );
         }
-        if (!(await isConfirmed(`This permanently deletes version ${version} of ${subject}`, values))) {
+        if (!(await confirmAction(`This permanently deletes version ${version} of ${subject}`, values))) {
           return false;
         }
         await schemas.delete(subject, version);
         return true;
       });
-      if (isDone) {
+      if (isDeleted) {
         print(values.json ? toJson({ subject, version, deleted: true }) : `${subject}: version ${version} deleted`);
       }
-      return isDone ? 0 : 1;
+      return isDeleted ? 0 : 1;
     },
   }),
 };
@@ -127,5 +127,5 @@ Danube 0.15.1 and earlier still return a deleted version as the latest version, 
 /** Checks whether a subject has a version. Returns `true` if the versions cannot be listed. */
 async function hasVersion(schemas: Schemas, subject: string, version: number): Promise<boolean> {
   const versions = await schemas.versions(subject).catch(() => undefined);
-  return versions?.some((one) => one.version === version) ?? true;
+  return versions?.some((summary) => summary.version === version) ?? true;
 }

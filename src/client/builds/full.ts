@@ -1,5 +1,5 @@
 import { type ConsumersOptions, createConsumers } from "../../consumer/subscribe.ts";
-import { everyGeneration } from "../../protocol/all-dialects.ts";
+import { createMultiVersionProtocol } from "../../protocol/all-dialects.ts";
 import { createSchemas } from "../../registry/create-schemas.ts";
 import { cancel } from "../../requester/cancel.ts";
 import { createRequesters } from "../../requester/create-requester.ts";
@@ -14,7 +14,7 @@ type ServerFeatures = Pick<ConsumersOptions, "loadRepairs" | "warnsOfUnsubscribe
 export function fullBuild(transports: TransportTable, serverFeatures: ServerFeatures = {}): Build {
   return {
     transports,
-    createProtocol: everyGeneration,
+    createProtocol: createMultiVersionProtocol,
     createSchemas,
     createConsumers: (context, options) => createConsumers(context, { ...options, ...serverFeatures }),
     createRequesters,

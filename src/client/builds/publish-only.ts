@@ -1,9 +1,9 @@
-import { DanubeError, inFullEntries } from "../../errors.ts";
-import { createOneGeneration } from "../../protocol/fixed-protocol.ts";
+import { DanubeError, fullEntryRequiredError } from "../../errors.ts";
+import { createFixedProtocol } from "../../protocol/fixed-protocol.ts";
 import { registryDialect } from "../../protocol/v0-6.ts";
-import { schemasBy } from "../../registry/schema-calls.ts";
+import { buildSchemas } from "../../registry/schema-calls.ts";
 import type { TransportTable } from "../../transport/select-transport.ts";
-import { newest } from "../../wire/generation.ts";
+import { latestGeneration } from "../../wire/generation.ts";
 import type { Build } from "./build.ts";
 
 /**
@@ -14,8 +14,8 @@ import type { Build } from "./build.ts";
 export function publishOnlyBuild(transports: TransportTable, fullEntry: string): Build {
   return {
     transports,
-    checkOptions({ protocol = newest, telemetry }) {
-      if (protocol !== newest) {
+    checkOptions({ protocol = latestGeneration, telemetry }) {
+      if (protocol !== latestGeneration) {
         throw new TypeError(
           `"protocol" cannot be "${protocol}" in this entry point; for Danube 0.5 and earlier, import from ${fullEntry}`,
         );
@@ -25,12 +25,12 @@ export function publishOnlyBuild(transports: TransportTable, fullEntry: string):
       }
     },
     createProtocol: (options) =>
-      createOneGeneration(
+      createFixedProtocol(
         registryDialect(options),
         `the protocol of Danube 0.6 or later; for older brokers, import from ${fullEntry}`,
       ),
     createSchemas: () =>
-      schemasBy((name) => async () => {
+      buildSchemas((name) => async () => {
         throw new DanubeError(
           "UNSUPPORTED",
           `schemas.${name} is not available in this entry point; import from ${fullEntry}`,
@@ -53,5 +53,5 @@ export function publishOnlyBuild(transports: TransportTable, fullEntry: string):
 }
 
 function unsupported(name: string): never {
-  throw inFullEntries(`${name}()`);
+  throw fullEntryRequiredError(`${name}()`);
 }

@@ -18,8 +18,8 @@ declare const WebSocketPair: new () => { 0: { readonly readyState: number } };
  *   be created outside a request. All requests to a Durable Object share one context and can access the WebSocket.
  *   Creating it takes 4 µs. A check takes 0.1 µs, or 8 µs if the check throws.
  */
-export function thisRequest(): () => boolean {
-  const probe = makeProbe();
+export function captureRequest(): () => boolean {
+  const probe = createProbe();
   return () => {
     try {
       return probe.readyState >= 0;
@@ -29,7 +29,7 @@ export function thisRequest(): () => boolean {
   };
 }
 
-function makeProbe() {
+function createProbe() {
   try {
     return new WebSocketPair()[0];
   } catch (cause) {

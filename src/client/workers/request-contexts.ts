@@ -3,29 +3,29 @@ import { now } from "../../lib/time.ts";
 
 /** State that belongs to one request or one Durable Object. */
 export interface RequestContext<T> {
-  readonly own: T;
+  readonly resource: T;
   /** Whether the current request owns this context. */
-  readonly isHere: () => boolean;
+  readonly isCurrent: () => boolean;
 }
 
 export interface RequestContextsOptions<T> {
   /** Captures the current request. The returned function reports whether it is called in that same request. */
-  thisRequest(): () => boolean;
-  make(): T;
+  captureRequest(): () => boolean;
+  createResource(): T;
 }
 
 /** A resource that belongs to a request. */
-export interface RequestOwned {
+export interface RequestResource {
   isBusy(): boolean;
   /** Returns the last time that the request was known to be running. */
-  aliveAt(): number;
+  lastActiveAt(): number;
 }
 
 export interface RequestContexts<T> {
-  /** Returns the context of the current request, creating it if needed. Checks the `likely` context first, if given. */
-  here(likely?: RequestContext<T>): RequestContext<T>;
+  /** Returns the context of the current request, creating it if needed. Checks the `hint` context first, if given. */
+  getOrCreate(hint?: RequestContext<T>): RequestContext<T>;
   /** Returns the context of the current request, if it has one. */
-  find(likely?: RequestContext<T>): RequestContext<T> | undefined;
+  find(hint?: RequestContext<T>): RequestContext<T> | undefined;
 }
 
 /**
@@ -39,17 +39,19 @@ const endedAfterMs = 60_000;
 const maxContexts = 2_048;
 
 /** Keeps one instance of a resource for each active request. */
-export function createRequestContexts<T extends RequestOwned>(options: RequestContextsOptions<T>): RequestContexts<T> {
-  const { thisRequest, make } = options;
+export function createRequestContexts<T extends RequestResource>(
+  options: RequestContextsOptions<T>,
+): RequestContexts<T> {
+  const { captureRequest, createResource } = options;
   /** Maps each context to the time of its last use, in least recently used order. */
   const contexts = new Map<RequestContext<T>, number>();
 
-  function find(likely?: RequestContext<T>): RequestContext<T> | undefined {
+  function find(hint?: RequestContext<T>): RequestContext<T> | undefined {
     // Ignore an evicted context: its request may have a new context by now, with messages to flush.
-    if (likely && contexts.has(likely) && likely.isHere()) {
-      return likely;
+    if (hint && contexts.has(hint) && hint.isCurrent()) {
+      return hint;
     }
-    return [...contexts.keys()].findLast(({ isHere }) => isHere());
+    return [...contexts.keys()].findLast(({ isCurrent }) => isCurrent());
   }
 
   /** Evicts up to two idle contexts whenever a context is created, so that the pool shrinks after a traffic peak. */
@@ -59,7 +61,7 @@ export function createRequestContexts<T extends RequestOwned>(options: RequestCo
       if (contexts.size <= target) {
         return;
       }
-      if (now() - Math.max(usedAt, context.own.aliveAt()) >= endedAfterMs || !context.own.isBusy()) {
+      if (now() - Math.max(usedAt, context.resource.lastActiveAt()) >= endedAfterMs || !context.resource.isBusy()) {
         contexts.delete(context);
       }
     }
@@ -71,13 +73,13 @@ export function createRequestContexts<T extends RequestOwned>(options: RequestCo
       const message = `too many concurrent requests: ${maxContexts} requests in this Worker have unsent messages or open subscriptions; try again later`;
       throw new DanubeError("QUEUE_FULL", message, { outcome: "not-sent" });
     }
-    return { isHere: thisRequest(), own: make() };
+    return { isCurrent: captureRequest(), resource: createResource() };
   }
 
   return {
     find,
-    here(likely) {
-      const context = find(likely) ?? create();
+    getOrCreate(hint) {
+      const context = find(hint) ?? create();
       contexts.delete(context);
       contexts.set(context, now());
       return context;

@@ -16,13 +16,13 @@ const firstIntervalMs = 20;
 const lastIntervalMs = 30_000;
 /** Allows for a Durable Object, whose timers wait for its storage operations. */
 const toleranceMs = 100;
-const manyLeaks = 5;
+const leakThreshold = 5;
 /** A request that its caller cancels cannot close anything, so one leak per this many closed requesters is normal. */
 const closedPerLeak = 10;
 
 // Plain data, shared by all clients, because each request may create its own client.
 const pending = new Set<Heartbeat>();
-let closed = 0;
+let closedCount = 0;
 
 /** Watches a requester of the current request. Call the returned function when the requester is closed. */
 export function watchRequester(topic: string): () => void {
@@ -43,7 +43,7 @@ export function watchRequester(topic: string): () => void {
   schedule(firstIntervalMs);
   return () => {
     clearTimeout(timer);
-    closed += pending.delete(heartbeat) ? 1 : 0;
+    closedCount += pending.delete(heartbeat) ? 1 : 0;
   };
 }
 
@@ -55,14 +55,14 @@ export function startLeakCheck(events: Pick<EventLog, "warn">): () => void {
   const overdue = [...pending].filter(({ dueAt }) => now() - dueAt >= toleranceMs);
   return () => {
     const missed = overdue.filter((heartbeat) => pending.has(heartbeat));
-    if (missed.length < manyLeaks) {
+    if (missed.length < leakThreshold) {
       return;
     }
-    if (missed.length * closedPerLeak > closed) {
+    if (missed.length * closedPerLeak > closedCount) {
       const problem = `Worker requests ended without closing their requesters of ${missed.at(-1)?.topic}, and each left a reply subscription on the broker`;
       events.warn("NOT_CLOSED", `${problem}; declare the requester with "await using", or await its close()`);
     }
-    closed = 0;
+    closedCount = 0;
     for (const heartbeat of missed) {
       pending.delete(heartbeat);
     }

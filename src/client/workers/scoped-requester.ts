@@ -9,20 +9,20 @@ import { startLeakCheck, watchRequester } from "./requester-leaks.ts";
 export function bindToRequest(
   requesters: Requesters,
   { cluster, closing }: ClientContext,
-  thisRequest: () => () => boolean,
+  captureRequest: () => () => boolean,
 ): Requesters {
   async function create<T, R>(options: RequesterOptions<T, R>): Promise<Requester<T, R>> {
     const finishLeakCheck = startLeakCheck(cluster.events);
     const requester = await requesters.create(options);
     finishLeakCheck();
     const { topic, replySubscription } = options;
-    const isOwnRequest = thisRequest();
+    const isSameRequest = captureRequest();
     // A named reply subscription is reused, so it does not accumulate on the broker.
     const unwatch = replySubscription === undefined ? watchRequester(topic) : undefined;
     const stopListening = unwatch && onAbort(closing, unwatch);
 
     const request: Requester<T, R>["request"] = (payload, requestOptions) => {
-      if (isOwnRequest()) {
+      if (isSameRequest()) {
         return requester.request(payload, requestOptions);
       }
       const message = `the requester of ${topic} belongs to another Worker request; create one in each request with "await using"`;
@@ -31,7 +31,7 @@ export function bindToRequest(
 
     async function close(): Promise<void> {
       // The connections of another request are not accessible from here.
-      if (isOwnRequest()) {
+      if (isSameRequest()) {
         unwatch?.();
         stopListening?.();
         await requester.close();

@@ -1,10 +1,10 @@
 import type { RequestDeduplication } from "../../consumer/deduplication/duplicate-filter.ts";
 import { closedError, withOutcome } from "../../errors.ts";
-import { createKnownProducers } from "../../producer/cache/memory-cache.ts";
+import { createProducerMemoryCache } from "../../producer/cache/memory-cache.ts";
 import { type ClientScope, withScopes } from "../../producer/lazy/client-scope.ts";
 import { checkCloseOptions, type ProducerOptions } from "../../producer/options.ts";
 import type { Producer } from "../../producer/types.ts";
-import { type SchemasMethod, schemasBy } from "../../registry/schema-calls.ts";
+import { buildSchemas, type SchemasMethod } from "../../registry/schema-calls.ts";
 import type { Build } from "../builds/build.ts";
 import { type Client, createClient } from "../create-client.ts";
 import type { Danube, DanubeStatus } from "../danube.ts";
@@ -16,56 +16,56 @@ import {
   createRequestContexts,
   type RequestContext,
   type RequestContexts,
-  type RequestOwned,
+  type RequestResource,
 } from "./request-contexts.ts";
 import { bindToRequest } from "./scoped-requester.ts";
-import { sharedProducer } from "./shared-producer.ts";
+import { createSharedProducer } from "./shared-producer.ts";
 
 /**
  * Implements `connect` in Workers. Connections, timers and promises belong to the request that created them, so the
  * returned object forwards each call to a per-request client. All per-request clients share one `ClientSetup`.
  *
- * @param thisRequest Captures the current request, and returns a function that checks whether that request is current.
+ * @param captureRequest Captures the current request, and returns a function that checks whether that request is current.
  */
-export function connectShared(argument: ConnectArgument, build: Build, thisRequest: () => () => boolean): Danube {
-  const requestBuild = perRequestBuild(build, thisRequest);
-  const setup: ClientSetup = { ...createSetup(argument, requestBuild), knownProducers: createKnownProducers() };
-  const requests = createRequestContexts<Client>({ thisRequest, make: () => createClient(setup) });
+export function connectShared(argument: ConnectArgument, build: Build, captureRequest: () => () => boolean): Danube {
+  const requestBuild = perRequestBuild(build, captureRequest);
+  const setup: ClientSetup = { ...createSetup(argument, requestBuild), memoryCache: createProducerMemoryCache() };
+  const requests = createRequestContexts<Client>({ captureRequest, createResource: () => createClient(setup) });
   let state: DanubeStatus["state"] = "open";
   let latest: RequestContext<Client> | undefined;
 
-  function currentRequest(likely?: RequestContext<Client>): RequestContext<Client> {
+  function currentRequest(hint?: RequestContext<Client>): RequestContext<Client> {
     if (state !== "open") {
       throw withOutcome(closedError("the client"), "not-sent");
     }
-    return requests.here(likely);
+    return requests.getOrCreate(hint);
   }
 
   function current(): Danube {
-    return currentRequest().own.danube;
+    return currentRequest().resource.danube;
   }
 
   function currentScope(): ClientScope {
     latest = currentRequest(latest);
-    return latest.own.scope;
+    return latest.resource.scope;
   }
 
   async function createProducer<T>(options: ProducerOptions<T>): Promise<Producer<T>> {
     const request = currentRequest();
-    const handle = await request.own.createProducerHandle(options);
-    return sharedProducer({ here: currentRequest, find: requests.find }, request, handle);
+    const handle = await request.resource.createProducerHandle(options);
+    return createSharedProducer({ getOrCreate: currentRequest, find: requests.find }, request, handle);
   }
 
   function status(): DanubeStatus {
     // Connections, producers and subscriptions are reported for the current request only.
-    const own = requests.find()?.own.danube.status();
+    const requestStatus = requests.find()?.resource.danube.status();
     const protocol = setup.options.protocol ?? setup.state.protocolState.generation;
     return {
       connections: [],
       owners: [],
       producers: [],
       subscriptions: [],
-      ...own,
+      ...requestStatus,
       ...historyOf(setup.state.events),
       protocol,
       state,
@@ -78,7 +78,7 @@ export function connectShared(argument: ConnectArgument, build: Build, thisReque
       state = "closing";
     }
     // The clients of other requests are not accessible from here, and end with their requests.
-    await requests.find()?.own.danube.close(closeOptions);
+    await requests.find()?.resource.danube.close(closeOptions);
     state = "closed";
   }
 
@@ -87,7 +87,7 @@ export function connectShared(argument: ConnectArgument, build: Build, thisReque
     subscribe: async (options) => current().subscribe(options),
     createRequester: async (options) => current().createRequester(options),
     cancel: async (options) => current().cancel(options),
-    schemas: schemasBy(
+    schemas: buildSchemas(
       (name) =>
         async (...args) =>
           (current().schemas[name] as SchemasMethod)(...args),
@@ -97,36 +97,36 @@ export function connectShared(argument: ConnectArgument, build: Build, thisReque
     status,
     close,
     [Symbol.asyncDispose]: () => close(),
-    ...withScopes({ options: setup.options, current: currentScope, find: () => requests.find(latest)?.own.scope }),
+    ...withScopes({ options: setup.options, current: currentScope, find: () => requests.find(latest)?.resource.scope }),
   };
   return setup.telemetry ? setup.telemetry.instrument(danube) : danube;
 }
 
-type ThisRequest = () => () => boolean;
+type CaptureRequest = () => () => boolean;
 
 /** Adapts a build to clients that each serve one request or Durable Object, which can end without closing anything. */
-function perRequestBuild(build: Build, thisRequest: ThisRequest): Build {
+function perRequestBuild(build: Build, captureRequest: CaptureRequest): Build {
   return {
     ...build,
     createConsumers: (context, options) =>
-      build.createConsumers(context, { ...options, findDeduplication: () => deduplicationOfRequest(thisRequest) }),
+      build.createConsumers(context, { ...options, findDeduplication: () => deduplicationOfRequest(captureRequest) }),
     createRequesters: (context, ...rest) =>
-      bindToRequest(build.createRequesters(context, ...rest), context, thisRequest),
+      bindToRequest(build.createRequesters(context, ...rest), context, captureRequest),
     createHealth: (client, cluster) => build.createHealth(client, cluster, true),
   };
 }
 
 /** Shared by all clients, so that a consumer of one client can take over from another's within the same request. */
-const pools = /* @__PURE__ */ new WeakMap<ThisRequest, RequestContexts<RequestDeduplication & RequestOwned>>();
+const pools = /* @__PURE__ */ new WeakMap<CaptureRequest, RequestContexts<RequestDeduplication & RequestResource>>();
 
 /** Returns the deduplication state of the current request or Durable Object. */
-function deduplicationOfRequest(thisRequest: ThisRequest): RequestDeduplication {
-  const pool = pools.get(thisRequest) ?? createRequestContexts({ thisRequest, make: createState });
-  pools.set(thisRequest, pool);
-  return pool.here().own;
+function deduplicationOfRequest(captureRequest: CaptureRequest): RequestDeduplication {
+  const pool = pools.get(captureRequest) ?? createRequestContexts({ captureRequest, createResource: createState });
+  pools.set(captureRequest, pool);
+  return pool.getOrCreate().resource;
 }
 
 /** A client keeps the state that it uses, so an eviction can only cause duplicates between two clients. */
-function createState(): RequestDeduplication & RequestOwned {
-  return { claims: new Map(), unconfirmed: new Map(), isBusy: () => false, aliveAt: () => 0 };
+function createState(): RequestDeduplication & RequestResource {
+  return { claims: new Map(), unconfirmed: new Map(), isBusy: () => false, lastActiveAt: () => 0 };
 }

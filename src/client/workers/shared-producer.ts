@@ -13,44 +13,44 @@ import type { RequestContext, RequestContexts } from "./request-contexts.ts";
  *
  * @param handle The producer that was created for the current request.
  */
-export function sharedProducer<T>(
+export function createSharedProducer<T>(
   contexts: RequestContexts<Client>,
   context: RequestContext<Client>,
   handle: ProducerHandle<T>,
 ): Producer<T> {
   const { topic, name, partitions, dispatch } = handle.producer;
-  const made = new WeakMap([[context, handle.producer]]);
+  const producers = new WeakMap([[context, handle.producer]]);
   let latest = context;
   let closed = false;
 
-  function here(): Producer<T> {
-    latest = contexts.here(latest);
-    let producer = made.get(latest);
+  function getOrCreateProducer(): Producer<T> {
+    latest = contexts.getOrCreate(latest);
+    let producer = producers.get(latest);
     if (!producer) {
       if (closed) {
         throw withOutcome(closedError(`the producer of ${topic}`), "not-sent");
       }
-      producer = latest.own.resumeProducer<T>(handle.parts).producer;
-      made.set(latest, producer);
+      producer = latest.resource.resumeProducer<T>(handle.parts).producer;
+      producers.set(latest, producer);
     }
     return producer;
   }
 
   /** Returns the producer of the current request, if it has one. */
-  function used(): Producer<T> | undefined {
+  function findProducer(): Producer<T> | undefined {
     const context = contexts.find(latest);
-    return context && made.get(context);
+    return context && producers.get(context);
   }
 
   async function close(closeOptions = {}): Promise<void> {
     checkCloseOptions(closeOptions);
     closed = true;
-    await used()?.close(closeOptions);
+    await findProducer()?.close(closeOptions);
   }
 
   function send(payload: T, sendOptions?: SendOptions): Promise<MessageId> {
     try {
-      return here().send(payload, sendOptions);
+      return getOrCreateProducer().send(payload, sendOptions);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -59,13 +59,13 @@ export function sharedProducer<T>(
   async function ready(): Promise<void> {
     try {
       // Concurrent callers must reserve capacity even before the request's first send.
-      return here().ready();
+      return getOrCreateProducer().ready();
     } catch {
       // The next `send` reports the reason.
     }
   }
 
-  const flush = async () => used()?.flush();
+  const flush = async () => findProducer()?.flush();
   return {
     send,
     ready,

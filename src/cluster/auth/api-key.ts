@@ -1,8 +1,8 @@
 import { authenticate } from "../../../gen/danube_0_4/danube_api_wire.ts";
-import { CallFailure, isAnswer } from "../../transport/call-failure.ts";
+import { CallFailure, isStatusFailure } from "../../transport/call-failure.ts";
 import type { BrokerClient } from "../connections/broker-client.ts";
 import { directTarget } from "../connections/connection-pool.ts";
-import { judge } from "../errors/error-table.ts";
+import { classify } from "../errors/error-table.ts";
 import type { Seeds } from "../routing/seed-selector.ts";
 import type { ExpiringToken } from "./credentials.ts";
 
@@ -16,28 +16,28 @@ export interface ApiKeyOptions {
  * Time to cache a token. Brokers do not report a token's lifetime, and the official clients for Danube 0.10 and earlier
  * assume one hour.
  */
-const keptForMs = 3_600_000;
+const tokenTtlMs = 3_600_000;
 
 /** Exchanges an API key for a token by calling Authenticate on the seeds. Requires Danube 0.10 or earlier. */
-export function apiKeyTokens(
+export function createApiKeyTokenProvider(
   apiKey: string,
   options: ApiKeyOptions,
-): (abandoned: AbortSignal) => Promise<ExpiringToken> {
+): (signal: AbortSignal) => Promise<ExpiringToken> {
   const { seeds, brokers, attemptTimeoutMs: timeoutMs } = options;
   return async (signal) => {
     const limits = { timeoutMs, signal, withoutToken: true };
-    const ask = (url: string) => brokers.unary(directTarget(url), authenticate, { apiKey }, limits);
+    const requestToken = (url: string) => brokers.unary(directTarget(url), authenticate, { apiKey }, limits);
     try {
-      const { token } = await seeds.ask(ask);
-      return { token, expiresAtMs: Date.now() + keptForMs };
+      const { token } = await seeds.query(requestToken);
+      return { token, expiresAtMs: Date.now() + tokenTtlMs };
     } catch (reason) {
-      const { error, action } = judge("Authenticate", reason, "the API key");
-      if (isAnswer(reason) && action === "fail") {
+      const { error, action } = classify("Authenticate", reason, "the API key");
+      if (isStatusFailure(reason) && action === "fail") {
         throw error;
       }
       // The call that needs the token was never sent, whatever the outcome of Authenticate.
-      const passes = reason instanceof CallFailure && action !== "fail";
-      throw passes
+      const isTransient = reason instanceof CallFailure && action !== "fail";
+      throw isTransient
         ? new CallFailure("unreachable", `cannot obtain a token: ${error.message}`, { cause: reason })
         : reason;
     }

@@ -1,7 +1,7 @@
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { isLoopback } from "../routing/broker-url.ts";
-import { createTokenForm, type TokenForm } from "./token-format.ts";
+import { createTokenFormat, type TokenFormat } from "./token-format.ts";
 import { createTokenRenewal, type TokenOutage, type TokenRenewalOptions } from "./token-renewal.ts";
 
 /** A JWT with its expiry time. */
@@ -19,7 +19,7 @@ export type TokenSource = string | (() => string | ExpiringToken | Promise<strin
  * A client's token, or a function that fetches it. The function rejects with a `DanubeError`, or with the `CallFailure`
  * of the token request. Its signal aborts when no call is waiting for the token any more.
  */
-export type Tokens = string | ((abandoned: AbortSignal) => Promise<string | ExpiringToken>);
+export type TokenProvider = string | ((signal: AbortSignal) => Promise<string | ExpiringToken>);
 
 export interface Credentials {
   /**
@@ -29,21 +29,21 @@ export interface Credentials {
    */
   authorization(url: string): string | undefined | ((signal: AbortSignal) => Promise<string>);
   /**
-   * Records that a broker rejected `header`. `times` is the number of rejections of the current call. Returns whether
+   * Records that a broker rejected `header`. `rejections` is the number of rejections of the current call. Returns whether
    * the call should be retried with a different header.
    */
-  refused(header: string, times: number): boolean;
+  handleRejection(header: string, rejections: number): boolean;
   /** Returns the outage of the token service, if it has left the client without a valid token. */
   outage(): Readonly<TokenOutage> | undefined;
   /** Redacts recently used tokens from `text`. */
-  hide(text: string): string;
+  redact(text: string): string;
 }
 
 export interface CredentialsOptions extends TokenRenewalOptions {
   /** Whether the token may be sent without TLS to other machines. */
   allowInsecure: boolean;
   /** The format of the `authorization` header. By default, the `Bearer` prefix is used until a broker rejects it. */
-  form?: TokenForm | undefined;
+  format?: TokenFormat | undefined;
   /** The API key that is exchanged for tokens. Like the tokens, it is redacted from errors. */
   apiKey?: string | undefined;
   /** The token cache. It holds only plain data, so that the requests of a Cloudflare Worker can share it. */
@@ -52,14 +52,14 @@ export interface CredentialsOptions extends TokenRenewalOptions {
 
 /** The current token, and earlier ones that in-flight calls may still use. */
 export interface TokenState {
-  kept: ExpiringToken | undefined;
-  used: string[];
+  cached: ExpiringToken | undefined;
+  recent: string[];
 }
 
 /** Number of recent tokens to redact, because an in-flight call may use a token that has since been replaced. */
-const remembered = 8;
+const maxRecentTokens = 8;
 /** Minimum length of a secret to redact. A shorter string is not a real secret, and could match part of any word. */
-const shortestSecret = 8;
+const minSecretLength = 8;
 
 /** Time before expiry at which a token is renewed, so that it does not expire in flight. */
 const expiryMarginMs = 5_000;
@@ -68,37 +68,40 @@ const expiryMarginMs = 5_000;
  * Caches the token until it expires or a broker rejects it. Concurrent calls share one invocation of the token
  * function. The token is not sent in plaintext to another machine unless `allowInsecure` is set.
  */
-export function createCredentials(source: Tokens | undefined, options: CredentialsOptions): Credentials {
-  const { allowInsecure, form = createTokenForm({ alone: false }), apiKey } = options;
-  const { tokenState = { kept: undefined, used: [] } } = options;
+export function createCredentials(source: TokenProvider | undefined, options: CredentialsOptions): Credentials {
+  const { allowInsecure, format = createTokenFormat({ bare: false }), apiKey } = options;
+  const { tokenState = { cached: undefined, recent: [] } } = options;
   const canRenew = typeof source === "function";
   const renewal = createTokenRenewal(fetchToken, options);
 
-  async function fetchToken(abandoned: AbortSignal): Promise<string> {
-    const given = canRenew ? await source(abandoned) : (source as string);
+  async function fetchToken(signal: AbortSignal): Promise<string> {
+    const result = canRenew ? await source(signal) : (source as string);
     // A function that has worked before is not misconfigured. It has probably read an error response as a token.
-    const kept = checkToken(given, canRenew && tokenState.used.length > 0);
-    tokenState.kept = kept;
-    tokenState.used = [kept.token, ...tokenState.used.filter((other) => other !== kept.token)].slice(0, remembered);
-    return kept.token;
+    const validated = checkToken(result, canRenew && tokenState.recent.length > 0);
+    tokenState.cached = validated;
+    tokenState.recent = [validated.token, ...tokenState.recent.filter((other) => other !== validated.token)].slice(
+      0,
+      maxRecentTokens,
+    );
+    return validated.token;
   }
 
   /** Returns the cached token, unless it expires within `marginMs`. */
   function validToken(marginMs = 0): string | undefined {
-    const { kept } = tokenState;
-    return kept && Date.now() < kept.expiresAtMs - marginMs ? kept.token : undefined;
+    const { cached } = tokenState;
+    return cached && Date.now() < cached.expiresAtMs - marginMs ? cached.token : undefined;
   }
 
-  async function renewedHeader(signal: AbortSignal): Promise<string> {
+  async function renewHeader(signal: AbortSignal): Promise<string> {
     try {
-      return form.header(await renewal.renew(signal));
+      return format.header(await renewal.renew(signal));
     } catch (error) {
       // Fall back to the old token while it is still valid.
       const token = signal.aborted ? undefined : validToken();
       if (token === undefined) {
         throw error;
       }
-      return form.header(token);
+      return format.header(token);
     }
   }
 
@@ -114,40 +117,40 @@ export function createCredentials(source: Tokens | undefined, options: Credentia
         });
       }
       const token = validToken(renewal.isPaused() ? 0 : expiryMarginMs);
-      return token === undefined ? renewedHeader : form.header(token);
+      return token === undefined ? renewHeader : format.header(token);
     },
     outage: () => (validToken() === undefined ? renewal.outage() : undefined),
-    refused(header, times) {
+    handleRejection(header, rejections) {
       // First renew the token, if possible, then try the other header format.
-      const changing = canRenew ? 2 : 1;
-      const { kept } = tokenState;
-      if (!kept || form.header(kept.token) !== header) {
+      const maxRetries = canRenew ? 2 : 1;
+      const { cached } = tokenState;
+      if (!cached || format.header(cached.token) !== header) {
         // Another rejected call has already changed the token or its format.
-        return times <= changing;
+        return rejections <= maxRetries;
       }
-      if (times < changing) {
-        tokenState.kept = undefined;
+      if (rejections < maxRetries) {
+        tokenState.cached = undefined;
         return true;
       }
       // If the second header format is also rejected, this call restores the first format.
-      form.change();
-      return times === changing;
+      format.toggle();
+      return rejections === maxRetries;
     },
-    hide(text) {
-      const secrets = [...tokenState.used, apiKey ?? ""].filter(({ length }) => length >= shortestSecret);
-      return secrets.reduce((hidden, secret) => hidden.replaceAll(secret, "[secret]"), text);
+    redact(text) {
+      const secrets = [...tokenState.recent, apiKey ?? ""].filter(({ length }) => length >= minSecretLength);
+      return secrets.reduce((redacted, secret) => redacted.replaceAll(secret, "[secret]"), text);
     },
   };
 }
 
 /** Validates the result of a token request. The error omits the result, which may be a secret. */
-function checkToken(given: string | ExpiringToken, retryable: boolean): ExpiringToken {
-  const { token = given, expiresAtMs = token === given ? Number.POSITIVE_INFINITY : Number.NaN } = Object(
-    given,
+function checkToken(result: string | ExpiringToken, retryable: boolean): ExpiringToken {
+  const { token = result, expiresAtMs = token === result ? Number.POSITIVE_INFINITY : Number.NaN } = Object(
+    result,
   ) as Partial<ExpiringToken>;
   const problem = retryable ? "the token function returned no usable token; " : "";
   if (!isToken(token)) {
-    throw new DanubeError("UNAUTHENTICATED", `${problem}the token must be ${tokenForm}`, { retryable });
+    throw new DanubeError("UNAUTHENTICATED", `${problem}the token must be ${tokenRequirements}`, { retryable });
   }
   if (typeof expiresAtMs !== "number" || Number.isNaN(expiresAtMs)) {
     throw new DanubeError("UNAUTHENTICATED", `${problem}the token's "expiresAtMs" must be a number`, { retryable });
@@ -156,7 +159,7 @@ function checkToken(given: string | ExpiringToken, retryable: boolean): Expiring
 }
 
 /** Converts the `token` option to a token provider that wraps errors from the user's function. */
-export function tokensOf(source: TokenSource): Tokens {
+export function toTokenProvider(source: TokenSource): TokenProvider {
   if (typeof source === "string") {
     return source;
   }
@@ -171,7 +174,7 @@ export function tokensOf(source: TokenSource): Tokens {
 }
 
 /** The requirements for a token, worded to follow "must be" in error messages. */
-export const tokenForm = "printable ASCII without spaces, at most 16,384 characters long";
+export const tokenRequirements = "printable ASCII without spaces, at most 16,384 characters long";
 
 /**
  * Checks that a token is printable ASCII of limited length. Other characters could make the header invalid or inject

@@ -9,6 +9,10 @@ export function isTokenFailure(reason: unknown): reason is DanubeError {
  * Creates the error for a call that has reached its deadline while the token function was failing. The code is not
  * `TIMEOUT`, which would point to the brokers. The cause is the error that the function threw.
  */
-export function tokenTimeout(what: string, { message, cause }: DanubeError, outcome?: SendOutcome): DanubeError {
-  return new DanubeError("UNAUTHENTICATED", `${what}: ${message}`, { cause, outcome, retryable: true });
+export function tokenTimeoutError(
+  problem: string,
+  { message, cause }: DanubeError,
+  outcome?: SendOutcome,
+): DanubeError {
+  return new DanubeError("UNAUTHENTICATED", `${problem}: ${message}`, { cause, outcome, retryable: true });
 }

@@ -39,10 +39,10 @@ const failuresBeforePause = 3;
 const pauseMs = 250;
 
 export function createTokenRenewal(
-  request: (abandoned: AbortSignal) => Promise<string>,
+  request: (signal: AbortSignal) => Promise<string>,
   { attemptTimeoutMs = 10_000, closed }: TokenRenewalOptions,
 ): TokenRenewal {
-  const flight = singleFlight<"token", string>();
+  const shareRequest = singleFlight<"token", string>();
   let outage: TokenOutage | undefined;
   let failures = 0;
   let failedAt = 0;
@@ -56,22 +56,22 @@ export function createTokenRenewal(
     return token;
   }
 
-  async function attempt(abandoned: AbortSignal): Promise<string> {
+  async function attempt(signal: AbortSignal): Promise<string> {
     if (remainingPauseMs() > 0) {
-      await sleep(remainingPauseMs(), abandoned);
-      abandoned.throwIfAborted();
+      await sleep(remainingPauseMs(), signal);
+      signal.throwIfAborted();
     }
     outage ??= { since: now(), error: undefined };
     const current = outage;
     // The callers' timeouts are not enough: while their waits overlap, a request that hangs is never abandoned.
-    const limit = timeLimit(attemptTimeoutMs, abandoned, closed);
+    const limit = timeLimit(attemptTimeoutMs, signal, closed);
     try {
       return await unlessAborted(requestAndReset(limit.signal), limit.signal);
     } catch (reason) {
       if (closed?.aborted) {
         throw closedError("the client");
       }
-      if (limit.isOver()) {
+      if (limit.isExpired()) {
         current.error = undefined;
         throw new CallFailure("unreachable", "timed out waiting for a token");
       }
@@ -87,7 +87,7 @@ export function createTokenRenewal(
   }
 
   return {
-    renew: (signal) => flight("token", attempt, signal),
+    renew: (signal) => shareRequest("token", attempt, signal),
     isPaused: () => remainingPauseMs() > 0,
     outage: () => outage,
   };

@@ -5,7 +5,7 @@ import type { BrokerTransport, Cancelable, Metadata, UnaryCallHandle } from "../
 import { CallFailure } from "../../transport/call-failure.ts";
 import * as Code from "../../wire/code.ts";
 import type { Credentials } from "../auth/credentials.ts";
-import { withPlainStatus } from "../errors/error-trailer.ts";
+import { normalizeStatus } from "../errors/error-trailer.ts";
 import { redact } from "../errors/redact.ts";
 import type { Lease } from "./connection.ts";
 import type { ConnectionPool, Target } from "./connection-pool.ts";
@@ -16,7 +16,7 @@ export interface CallContext {
   readonly credentials: Credentials;
   /** Returns the request headers for a call to `target`. */
   headers(target: Target, authorization: string | undefined): Metadata;
-  closed(): boolean;
+  isClosed(): boolean;
 }
 
 /** A request and its callbacks. Failures are reported as a `CallFailure` or a `DanubeError`; see `BrokerClient`. */
@@ -32,7 +32,7 @@ export interface BrokerCallRequest<A> {
   /** Called just before the request is sent. After this point, a failed request may still have reached the broker. */
   onSending(): void;
   /** Called with the response. The callee must release `lease`. */
-  onAnswer(answer: A, lease: Lease): void;
+  onResponse(response: A, lease: Lease): void;
   onFailure(reason: unknown): void;
 }
 
@@ -45,12 +45,12 @@ export class BrokerCall<A> implements Cancelable {
   readonly #context: CallContext;
   readonly #request: BrokerCallRequest<A>;
   #authorization: string | undefined;
-  #refusals = 0;
-  #answersBefore = 0;
-  #beganAt = 0;
+  #authRejections = 0;
+  #responsesBefore = 0;
+  #startedAt = 0;
   #lease: Lease | undefined;
-  #running: UnaryCallHandle | undefined = undefined;
-  #over = false;
+  #handle: UnaryCallHandle | undefined = undefined;
+  #isEnded = false;
 
   constructor(context: CallContext, request: BrokerCallRequest<A>) {
     this.#context = context;
@@ -60,13 +60,13 @@ export class BrokerCall<A> implements Cancelable {
   begin(): void {
     const { target, withoutToken } = this.#request;
     try {
-      this.#refuseWhenClosed();
+      this.#throwIfClosed();
       const token = withoutToken ? undefined : this.#context.credentials.authorization(target.url);
-      if (this.#over) {
+      if (this.#isEnded) {
         return;
       }
       if (typeof token === "function") {
-        void this.#await(token);
+        void this.#sendAfterToken(token);
       } else {
         this.#send(token);
       }
@@ -79,36 +79,36 @@ export class BrokerCall<A> implements Cancelable {
    * Handles the response. Like `onFailure`, has no effect after `cancel`, because some transports still report the
    * result of a cancelled call.
    */
-  onAnswer(answer: A): void {
+  onResponse(response: A): void {
     const lease = this.#lease;
-    if (this.#over || !lease) {
+    if (this.#isEnded || !lease) {
       return;
     }
-    lease.answered();
+    lease.recordResponse();
     // A listener of the "connected" event may have cancelled the call.
-    if (!this.#over) {
-      this.#over = true;
-      this.#request.onAnswer(answer, lease);
+    if (!this.#isEnded) {
+      this.#isEnded = true;
+      this.#request.onResponse(response, lease);
     }
   }
 
   onFailure(reason: unknown): void {
     const lease = this.#lease;
-    if (this.#over || !lease) {
+    if (this.#isEnded || !lease) {
       return;
     }
-    const told = this.understood(reason, lease);
-    this.#end(told);
+    const failure = this.normalizeFailure(reason, lease);
+    this.#end(failure);
     // A listener of the "disconnected" event may have cancelled the call.
-    if (this.#over) {
+    if (this.#isEnded) {
       return;
     }
-    if (told instanceof CallFailure && this.#hasOtherToken(told)) {
+    if (failure instanceof CallFailure && this.#shouldRetryAuth(failure)) {
       // Retry with a new token, or with the other header format.
-      this.#refusals++;
+      this.#authRejections++;
       this.begin();
     } else {
-      this.#fail(told);
+      this.#fail(failure);
     }
   }
 
@@ -116,26 +116,26 @@ export class BrokerCall<A> implements Cancelable {
   onStart(): void {
     const lease = this.#lease;
     if (lease) {
-      this.#answersBefore = lease.answers;
-      this.#beganAt = lease.transport.silentMs ? 0 : now();
+      this.#responsesBefore = lease.responseCount;
+      this.#startedAt = lease.transport.silentMs ? 0 : now();
     }
   }
 
   /** Normalizes a failure that occurred on `lease`, and redacts secrets from it. */
-  understood(reason: unknown, lease: Lease): unknown {
+  normalizeFailure(reason: unknown, lease: Lease): unknown {
     return reason instanceof CallFailure
-      ? lease.told(redact(withPlainStatus(reason), this.#context.credentials.hide))
+      ? lease.reclassifyFailure(redact(normalizeStatus(reason), this.#context.credentials.redact))
       : reason;
   }
 
   cancel(): void {
-    if (!this.#over) {
-      this.#over = true;
-      if (this.#running?.isUnsent?.()) {
+    if (!this.#isEnded) {
+      this.#isEnded = true;
+      if (this.#handle?.isUnsent?.()) {
         // Time in the queue says nothing about the connection.
         this.onStart();
       }
-      this.#running?.cancel();
+      this.#handle?.cancel();
       this.#end(new CallFailure("aborted", "the call was aborted"));
     }
   }
@@ -145,19 +145,19 @@ export class BrokerCall<A> implements Cancelable {
     const { pool } = this.#context;
     this.#authorization = authorization;
     const lease = this.#request.lease?.(pool) ?? pool.lease(target);
-    if (this.#over) {
+    if (this.#isEnded) {
       // Creating a custom transport runs user code, which may have cancelled the call.
-      lease.done();
+      lease.release();
       return;
     }
     this.#lease = lease;
     this.onStart();
     this.#request.onSending();
     try {
-      const running = this.#request.send(lease.transport, this.#context.headers(target, authorization), this);
+      const handle = this.#request.send(lease.transport, this.#context.headers(target, authorization), this);
       // The attempt may have failed synchronously and started a retry.
       if (this.#lease === lease) {
-        this.#running = running;
+        this.#handle = handle;
       }
     } catch (reason) {
       this.onFailure(reason);
@@ -165,33 +165,33 @@ export class BrokerCall<A> implements Cancelable {
   }
 
   /** Waits for the token and then sends the request. The wait is limited by the call's timeout. */
-  async #await(ask: (signal: AbortSignal) => Promise<string>): Promise<void> {
+  async #sendAfterToken(getAuthorization: (signal: AbortSignal) => Promise<string>): Promise<void> {
     const limit = timeLimit(this.#request.timeoutMs);
-    this.#running = { cancel: limit.end };
+    this.#handle = { cancel: limit.end };
     try {
-      const authorization = await ask(limit.signal);
-      if (!this.#over) {
-        this.#refuseWhenClosed();
+      const authorization = await getAuthorization(limit.signal);
+      if (!this.#isEnded) {
+        this.#throwIfClosed();
         this.#send(authorization);
       }
     } catch (reason) {
-      this.#fail(limit.isOver() ? new CallFailure("unreachable", "timed out waiting for a token") : reason);
+      this.#fail(limit.isExpired() ? new CallFailure("unreachable", "timed out waiting for a token") : reason);
     } finally {
       limit.end();
     }
   }
 
-  #refuseWhenClosed(): void {
-    if (this.#context.closed()) {
+  #throwIfClosed(): void {
+    if (this.#context.isClosed()) {
       throw closedError("the client");
     }
   }
 
-  #hasOtherToken(failure: CallFailure): boolean {
+  #shouldRetryAuth(failure: CallFailure): boolean {
     return (
       failure.status === Code.Unauthenticated &&
       this.#authorization !== undefined &&
-      this.#context.credentials.refused(this.#authorization, this.#refusals + 1)
+      this.#context.credentials.handleRejection(this.#authorization, this.#authRejections + 1)
     );
   }
 
@@ -200,12 +200,12 @@ export class BrokerCall<A> implements Cancelable {
     const lease = this.#lease;
     const { timeoutMs } = this.#request;
     this.#lease = undefined;
-    lease?.done(reason, { timeoutMs, answersBefore: this.#answersBefore, beganAt: this.#beganAt });
+    lease?.release(reason, { timeoutMs, responsesBefore: this.#responsesBefore, startedAt: this.#startedAt });
   }
 
   #fail(reason: unknown): void {
-    if (!this.#over) {
-      this.#over = true;
+    if (!this.#isEnded) {
+      this.#isEnded = true;
       this.#request.onFailure(reason);
     }
   }

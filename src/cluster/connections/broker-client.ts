@@ -1,9 +1,9 @@
 import { type Metadata, maxTimeoutMs, prefixBytes } from "../../transport/broker-transport.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
-import { prefixed } from "../../transport/grpc/messages.ts";
+import { frameMessage } from "../../transport/grpc/messages.ts";
 import type { RpcMethod } from "../../wire/rpc.ts";
 import type { Credentials } from "../auth/credentials.ts";
-import { abortable } from "./abortable-call.ts";
+import { runAbortable } from "./abortable-call.ts";
 import { BrokerCall, type BrokerCallRequest, type CallContext } from "./broker-call.ts";
 import {
   type ConnectionPoolOptions,
@@ -46,7 +46,7 @@ export interface BrokerClientOptions extends ConnectionPoolOptions {
 export function createBrokerClient({ credentials, ...options }: BrokerClientOptions): BrokerClient {
   const pool = createConnectionPool(options);
   let closed = false;
-  const context: CallContext = { pool, credentials, headers: createHeaders(), closed: () => closed };
+  const context: CallContext = { pool, credentials, headers: createHeaders(), isClosed: () => closed };
   const creations = createUninterruptedCalls();
 
   function unary<I, O>(
@@ -57,8 +57,8 @@ export function createBrokerClient({ credentials, ...options }: BrokerClientOpti
     onSending: () => void = () => {},
   ): Promise<O> {
     const timeoutMs = Math.min(maxTimeoutMs, limits.timeoutMs);
-    const encoded = prefixed(rpc.input.encode(request));
-    return abortable(
+    const encoded = frameMessage(rpc.input.encode(request));
+    return runAbortable(
       signal,
       (resolve, reject) =>
         new BrokerCall<Uint8Array>(context, {
@@ -66,14 +66,14 @@ export function createBrokerClient({ credentials, ...options }: BrokerClientOpti
           target,
           send: (transport, header, call) => transport.unary({ rpc, request: encoded, header, timeoutMs }, call),
           onSending,
-          onAnswer(answer, lease) {
+          onResponse(response, lease) {
             try {
-              resolve(rpc.output.decode(answer.subarray(prefixBytes)));
-              lease.done();
+              resolve(rpc.output.decode(response.subarray(prefixBytes)));
+              lease.release();
             } catch (cause) {
-              const words = `invalid ${rpc.name} response from ${target.url}`;
-              const failure = new CallFailure("garbled", words, { cause });
-              lease.done(failure);
+              const message = `invalid ${rpc.name} response from ${target.url}`;
+              const failure = new CallFailure("garbled", message, { cause });
+              lease.release(failure);
               reject(failure);
             }
           },
@@ -112,17 +112,17 @@ interface CallMetadata {
  * by identity.
  */
 function createHeaders() {
-  const made = new WeakMap<Target, CallMetadata>();
+  const cache = new WeakMap<Target, CallMetadata>();
   let last: CallMetadata | undefined;
   return (target: Target, authorization: string | undefined): Metadata => {
     const { behindProxy } = target;
     if (last?.authorization !== authorization || last?.behindProxy !== behindProxy || !last) {
-      const before = made.get(target);
+      const cached = cache.get(target);
       last =
-        before && before.authorization === authorization
-          ? before
+        cached && cached.authorization === authorization
+          ? cached
           : { authorization, behindProxy, header: headersOf(authorization, behindProxy) };
-      made.set(target, last);
+      cache.set(target, last);
     }
     return last.header;
   };

@@ -7,13 +7,13 @@ import {
   type StreamListener,
 } from "../../transport/broker-transport.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
-import { prefixed } from "../../transport/grpc/messages.ts";
+import { frameMessage } from "../../transport/grpc/messages.ts";
 import type { RpcMethod } from "../../wire/rpc.ts";
 import type { BrokerCall, BrokerCallRequest } from "./broker-call.ts";
 import type { BrokerClient } from "./broker-client.ts";
-import type { Lease, LongStream } from "./connection.ts";
+import type { Lease, LongLivedStream } from "./connection.ts";
 import type { ConnectionPool, PooledConnection, Target } from "./connection-pool.ts";
-import { enterRoom, freeOn, offerRoom } from "./stream-capacity.ts";
+import { allocateStream, selectUnaryConnection, spareCapacityOf } from "./stream-capacity.ts";
 
 /** The request and target of a server-streaming call. */
 export interface BrokerStreamRequest<I, O> {
@@ -30,19 +30,19 @@ export interface BrokerStream extends MessageStream {
    * Checks whether the pool has replaced the stream's connection. The check is needed because not every transport
    * detects a dead connection. Call this method when the broker reports that the stream is open.
    */
-  isLeftBehind(): boolean;
+  isConnectionReplaced(): boolean;
   /**
    * The target for health checks. If the stream's connection has spare capacity, health checks use that connection,
    * which verifies that it is alive.
    */
-  readonly probe: Target;
+  readonly probeTarget: Target;
 }
 
 /** Receives the events of a stream, in order. Must not throw. */
 export interface BrokerStreamListener<O> {
   /** Called when the broker starts to respond. A server that checks the token later may still reject the call. */
   onOpen(): void;
-  /** Called for each message. Pass `bytes` to {@link MessageStream.taken} once the message has been consumed. */
+  /** Called for each message. Pass `bytes` to {@link MessageStream.release} once the message has been consumed. */
   onMessage(message: O, bytes: number): void;
   /** Called when the broker ends the stream normally. No events follow. */
   onEnd(): void;
@@ -65,10 +65,10 @@ export function openBrokerStream<I, O>(
 }
 
 /** Like `expireAfter`, but also waits for incoming data that the response may be queued behind. */
-function expireResponse({ afterIncoming }: BrokerTransport, timeoutMs: number, work: () => void): () => void {
+function startResponseTimer({ afterIncoming }: BrokerTransport, timeoutMs: number, onTimeout: () => void): () => void {
   let stopWaiting: (() => void) | undefined;
   const stopTimer = expireAfter(() => {
-    stopWaiting = afterIncoming ? afterIncoming(timeoutMs, work) : void work();
+    stopWaiting = afterIncoming ? afterIncoming(timeoutMs, onTimeout) : void onTimeout();
   }, timeoutMs);
   return () => {
     stopTimer();
@@ -78,18 +78,18 @@ function expireResponse({ afterIncoming }: BrokerTransport, timeoutMs: number, w
 
 /** Receives the transport's events for the current attempt. */
 interface AttemptListener {
-  opened(): void;
+  onAttemptOpen(): void;
   /** Called for each message, with the stream that delivered it. */
-  came(message: Uint8Array, stream: MessageStream | undefined): void;
-  ended(): void;
-  failed(failure: CallFailure): void;
+  onAttemptMessage(message: Uint8Array, stream: MessageStream | undefined): void;
+  onAttemptEnd(): void;
+  onAttemptFailure(failure: CallFailure): void;
 }
 
 /**
  * A server-streaming call. Implemented as a class to avoid per-instance closures, since thousands of streams may be
  * open.
  */
-class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, BrokerStream, LongStream {
+class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, BrokerStream, LongLivedStream {
   readonly target: Target;
   readonly timeoutMs: number;
   readonly #rpc: RpcMethod<I, O>;
@@ -99,15 +99,15 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
   #pool: ConnectionPool | undefined;
   #connection: PooledConnection | undefined;
   // The connection that unary calls used when the stream opened.
-  #forCalls: PooledConnection | undefined;
+  #unaryConnection: PooledConnection | undefined;
   #call: Pick<BrokerCall<void>, "begin" | "cancel"> | undefined;
   // The current attempt. Until a message arrives, the call may be retried with another token.
   #attempt: Attempt | undefined;
   // Whether the call has received a response. From then on, this object is responsible for releasing the connection.
-  #isAnswered = false;
+  #hasResponded = false;
   #isOpen = false;
-  #isOver = false;
-  #stopWaiting: (() => void) | undefined;
+  #isEnded = false;
+  #cancelTimer: (() => void) | undefined;
 
   constructor(
     brokers: Pick<BrokerClient, "call">,
@@ -128,42 +128,42 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
   }
 
   lease(pool: ConnectionPool): Lease {
-    this.#leave();
+    this.#detach();
     this.#pool = pool;
-    this.#connection = enterRoom(pool, this.target, this);
+    this.#connection = allocateStream(pool, this.target, this);
     return pool.lease(this.#connection.target);
   }
 
   move(): void {
     if (!this.#isOpen) {
-      this.#leave();
+      this.#detach();
       this.#call?.cancel();
       this.begin();
     }
   }
 
-  taken(bytes: number): void {
-    this.#attempt?.stream?.taken(bytes);
+  release(bytes: number): void {
+    this.#attempt?.stream?.release(bytes);
   }
 
-  isLeftBehind(): boolean {
+  isConnectionReplaced(): boolean {
     // Take over the lease, which the call would otherwise hold until the first message arrives.
     this.#takeLease();
     const connection = this.#connection;
-    if (connection?.current && freeOn(connection) <= 0 && this.#forCalls?.current === false) {
+    if (connection?.current && spareCapacityOf(connection) <= 0 && this.#unaryConnection?.current === false) {
       // This connection has no capacity for a health check, and the connection that unary calls used has failed.
       this.#pool?.replace(connection);
     }
     return connection?.current === false;
   }
 
-  get probe(): Target {
+  get probeTarget(): Target {
     const connection = this.#connection;
-    return connection && !this.#isOver && freeOn(connection) > 0 ? connection.target : this.target;
+    return connection && !this.#isEnded && spareCapacityOf(connection) > 0 ? connection.target : this.target;
   }
 
   cancel(): void {
-    if (this.#isOver) {
+    if (this.#isEnded) {
       return;
     }
     this.#end();
@@ -171,9 +171,9 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
       // Cancelling an open stream does not indicate a dead connection, no matter how long the stream was idle.
       this.#takeLease();
     }
-    if (this.#isAnswered) {
+    if (this.#hasResponded) {
       this.#attempt?.stream?.cancel();
-      this.#connection?.done();
+      this.#connection?.release();
     } else {
       this.#call?.cancel();
     }
@@ -185,124 +185,126 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
     }
     const attempt = new Attempt(this, call);
     this.#attempt = attempt;
-    this.#endWaiting();
-    this.#stopWaiting = expireResponse(transport, this.timeoutMs, () => {
+    this.#clearResponseTimer();
+    this.#cancelTimer = startResponseTimer(transport, this.timeoutMs, () => {
       attempt.stream?.cancel();
       call.onFailure(new CallFailure("deadline", `${this.target.url} did not respond in time`));
     });
-    const request = prefixed(this.#rpc.input.encode(this.#request));
+    const request = frameMessage(this.#rpc.input.encode(this.#request));
     attempt.stream = transport.stream({ rpc: this.#rpc, request, header, timeoutMs: undefined }, attempt);
     return attempt.stream;
   }
 
   onSending(): void {}
 
-  onAnswer(): void {
-    this.#isAnswered = true;
+  onResponse(): void {
+    this.#hasResponded = true;
   }
 
   onFailure(reason: unknown): void {
-    if (!this.#isOver) {
+    if (!this.#isEnded) {
       this.#end();
       this.#listener.onFailure(reason);
     }
   }
 
-  opened(): void {
-    this.#endWaiting();
+  onAttemptOpen(): void {
+    this.#clearResponseTimer();
     if (!this.#isOpen) {
       this.#isOpen = true;
-      this.#forCalls = offerRoom(this.#pool as ConnectionPool, this.#connection as PooledConnection);
+      this.#unaryConnection = selectUnaryConnection(this.#pool as ConnectionPool, this.#connection as PooledConnection);
       this.#listener.onOpen();
     }
   }
 
-  came(bytes: Uint8Array, stream: MessageStream | undefined): void {
+  onAttemptMessage(bytes: Uint8Array, stream: MessageStream | undefined): void {
     this.#takeLease();
     let message: O;
     try {
       message = this.#rpc.output.decode(bytes.subarray(prefixBytes));
     } catch (cause) {
       stream?.cancel();
-      this.failed(new CallFailure("garbled", `invalid ${this.#rpc.name} message from ${this.target.url}`, { cause }));
+      this.onAttemptFailure(
+        new CallFailure("garbled", `invalid ${this.#rpc.name} message from ${this.target.url}`, { cause }),
+      );
       return;
     }
     // A listener of the "connected" event may have cancelled the stream.
-    if (!this.#isOver) {
+    if (!this.#isEnded) {
       this.#listener.onMessage(message, bytes.length);
     }
   }
 
-  ended(): void {
+  onAttemptEnd(): void {
     this.#takeLease();
-    if (!this.#isOver) {
+    if (!this.#isEnded) {
       this.#end();
-      this.#connection?.done();
+      this.#connection?.release();
       this.#listener.onEnd();
     }
   }
 
-  failed(failure: CallFailure): void {
+  onAttemptFailure(failure: CallFailure): void {
     const call = this.#attempt?.call;
     const connection = this.#connection as PooledConnection;
-    if (!this.#isAnswered) {
+    if (!this.#hasResponded) {
       call?.onFailure(failure);
-    } else if (!this.#isOver) {
-      const told = call?.understood(failure, connection);
-      connection.done(told);
-      this.onFailure(told);
+    } else if (!this.#isEnded) {
+      const normalized = call?.normalizeFailure(failure, connection);
+      connection.release(normalized);
+      this.onFailure(normalized);
     }
   }
 
   /** Takes over the connection lease from the call. After that, the call is no longer retried. */
   #takeLease(): void {
-    if (!this.#isAnswered) {
-      this.#attempt?.call.onAnswer();
+    if (!this.#hasResponded) {
+      this.#attempt?.call.onResponse();
     }
   }
 
   #end(): void {
-    this.#isOver = true;
-    this.#leave();
-    this.#endWaiting();
+    this.#isEnded = true;
+    this.#detach();
+    this.#clearResponseTimer();
   }
 
-  #leave(): void {
+  #detach(): void {
     this.#connection?.streams.delete(this);
   }
 
   /** Cancels the response timeout and drops the reference to it, because the stream may stay open for a long time. */
-  #endWaiting(): void {
-    this.#stopWaiting?.();
-    this.#stopWaiting = undefined;
+  #clearResponseTimer(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
   }
 }
 
 /** One attempt to open the stream. Forwards the transport's events to an {@link AttemptListener}. */
 class Attempt implements StreamListener {
-  readonly #told: AttemptListener;
+  readonly #listener: AttemptListener;
   readonly call: BrokerCall<void>;
   /** The transport's stream, or `undefined` if the transport reports a failure before it has returned the stream. */
   stream: MessageStream | undefined;
 
-  constructor(told: AttemptListener, call: BrokerCall<void>) {
-    this.#told = told;
+  constructor(listener: AttemptListener, call: BrokerCall<void>) {
+    this.#listener = listener;
     this.call = call;
   }
 
   onOpen(): void {
-    this.#told.opened();
+    this.#listener.onAttemptOpen();
   }
 
   onMessage(message: Uint8Array): void {
-    this.#told.came(message, this.stream);
+    this.#listener.onAttemptMessage(message, this.stream);
   }
 
   onEnd(): void {
-    this.#told.ended();
+    this.#listener.onAttemptEnd();
   }
 
   onFailure(failure: CallFailure): void {
-    this.#told.failed(failure);
+    this.#listener.onAttemptFailure(failure);
   }
 }

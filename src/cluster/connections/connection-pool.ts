@@ -1,7 +1,7 @@
 import type { EventLog } from "../../events.ts";
 import { now } from "../../lib/time.ts";
 import type { Sweeper } from "../../lib/timers.ts";
-import { callAside } from "../../lib/user-callbacks.ts";
+import { callDetached } from "../../lib/user-callbacks.ts";
 import { type Connection, type ConnectionOptions, type Lease, openConnection } from "./connection.ts";
 
 /** The destination of a call. */
@@ -13,7 +13,7 @@ export interface Target {
   /** The address as a broker advertised it, before normalization and `mapBrokerUrl`. */
   advertised?: string | undefined;
   /** Index of an additional connection to the same target, starting at 1. */
-  nth?: number;
+  connectionIndex?: number;
 }
 
 /** A target without a proxy. */
@@ -22,8 +22,8 @@ export function directTarget(url: string): Target {
 }
 
 /** Returns a map key that identifies a target by value. */
-export function targetKey({ url, behindProxy, nth }: Target): string {
-  return `${url} ${behindProxy} ${nth}`;
+export function targetKey({ url, behindProxy, connectionIndex }: Target): string {
+  return `${url} ${behindProxy} ${connectionIndex}`;
 }
 
 /** Returns the URL of the destination broker, even if the broker is behind a proxy. */
@@ -58,9 +58,9 @@ export interface ConnectionPool {
   /** The current connections, by target key. */
   readonly connections: ReadonlyMap<string, PooledConnection>;
   /** Routes future calls to the target over this connection. */
-  assign(one: PooledConnection, target: Target): void;
+  assign(pooled: PooledConnection, target: Target): void;
   /** Retires a connection, so that future calls and monitored streams use a different connection. */
-  replace(one: PooledConnection): void;
+  replace(pooled: PooledConnection): void;
   readonly events: EventLog;
   /** Whether any connection is making progress with a backlog. */
   isTransferring(): boolean;
@@ -79,58 +79,58 @@ export function createConnectionPool(options: ConnectionPoolOptions): Connection
   // The connections that new calls use.
   const current = new Map<string, PooledConnection>();
   // All open connections, including replaced ones that still have calls in flight.
-  const all = new Set<PooledConnection>();
+  const openConnections = new Set<PooledConnection>();
   const isTransferring = () => [...current.values()].some(({ transport }) => transport.isTransferring?.());
-  const others = { proven: new Set<string>(), replace, end, isTransferring };
+  const poolContext = { verifiedUrls: new Set<string>(), replace, end, isTransferring };
 
   // Caches connections by target object, which avoids building a key when consecutive calls use the same object.
   let byTarget = new WeakMap<Target, PooledConnection>();
 
   function connection(target: Target): PooledConnection {
-    const known = byTarget.get(target);
-    if (known?.current) {
-      return known;
+    const cached = byTarget.get(target);
+    if (cached?.current) {
+      return cached;
     }
-    const found = current.get(targetKey(target)) ?? open(target);
-    byTarget.set(target, found);
-    return found;
+    const pooled = current.get(targetKey(target)) ?? open(target);
+    byTarget.set(target, pooled);
+    return pooled;
   }
 
   function open(target: Target): PooledConnection {
-    const opened = openConnection(target, options, others);
+    const opened = openConnection(target, options, poolContext);
     events.tally.transports++;
     assign(opened, target);
-    all.add(opened);
+    openConnections.add(opened);
     sweeper.add(sweep);
     return opened;
   }
 
-  function assign(one: PooledConnection, target: Target): void {
-    one.target = target;
-    current.set(targetKey(target), one);
+  function assign(pooled: PooledConnection, target: Target): void {
+    pooled.target = target;
+    current.set(targetKey(target), pooled);
     byTarget = new WeakMap();
   }
 
-  function replace(one: PooledConnection): void {
-    one.current = false;
-    current.delete(targetKey(one.target));
+  function replace(pooled: PooledConnection): void {
+    pooled.current = false;
+    current.delete(targetKey(pooled.target));
   }
 
-  function end(one: PooledConnection): void {
-    if (all.delete(one)) {
+  function end(pooled: PooledConnection): void {
+    if (openConnections.delete(pooled)) {
       // A custom transport may throw on close, which must not fail a call.
-      callAside(() => one.transport.close(), "could not close a transport");
+      callDetached(() => pooled.transport.close(), "could not close a transport");
     }
   }
 
   function sweep(): boolean {
-    const at = now();
-    for (const one of current.values()) {
-      if (one.callsInFlight === 0) {
-        one.idleSince ??= at;
-        if (at - one.idleSince >= idleMs) {
-          replace(one);
-          end(one);
+    const time = now();
+    for (const pooled of current.values()) {
+      if (pooled.callsInFlight === 0) {
+        pooled.idleSince ??= time;
+        if (time - pooled.idleSince >= idleMs) {
+          replace(pooled);
+          end(pooled);
         }
       }
     }
@@ -151,14 +151,14 @@ export function createConnectionPool(options: ConnectionPoolOptions): Connection
     events,
     isTransferring,
     status: () =>
-      [...current.values()].map(({ target, answers, callsInFlight }) => ({
+      [...current.values()].map(({ target, responseCount, callsInFlight }) => ({
         url: target.url,
         brokerUrl: target.behindProxy,
-        answered: answers > 0,
+        answered: responseCount > 0,
         callsInFlight,
       })),
     close() {
-      all.forEach(end);
+      openConnections.forEach(end);
       current.clear();
     },
   };

@@ -4,38 +4,38 @@ import { detailsOf, withDetails } from "../../lib/error-details.ts";
 import { now } from "../../lib/time.ts";
 import type { BrokerTransport, CreateTransport } from "../../transport/broker-transport.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
-import { pacedByResponses } from "../../transport/response-pacing.ts";
+import { withResponsePacing } from "../../transport/response-pacing.ts";
 import type { BrokerTransportOptions } from "../../transport/transport-options.ts";
 
 /** A call's handle to a pooled connection. */
 export interface Lease {
   readonly transport: BrokerTransport;
   /** Number of responses received on the connection. Also serves as a cheap logical clock. */
-  readonly answers: number;
+  readonly responseCount: number;
   /** Whether new calls use this connection. */
   readonly current: boolean;
   /** Records that the broker responded. Error responses count too. */
-  answered(): void;
+  recordResponse(): void;
   /**
    * Treats a certificate failure as transient if this URL has worked before, because the certificate is probably being
    * renewed.
    */
-  told(failure: CallFailure): CallFailure;
+  reclassifyFailure(failure: CallFailure): CallFailure;
   /** Releases the lease. `reason` is the call's failure, if any. Omit `call` if the broker responded. */
-  done(reason?: unknown, call?: UnansweredCall): void;
+  release(reason?: unknown, call?: CallTiming): void;
 }
 
 /** A call that received no response. */
-interface UnansweredCall {
+interface CallTiming {
   readonly timeoutMs: number;
-  /** The value of {@link Lease.answers} when the call started. */
-  readonly answersBefore: number;
+  /** The value of {@link Lease.responseCount} when the call started. */
+  readonly responsesBefore: number;
   /** The call's start time. Only set if the transport does not track the time since it last received data. */
-  readonly beganAt: number;
+  readonly startedAt: number;
 }
 
 /** A long-lived stream on a connection. */
-export interface LongStream {
+export interface LongLivedStream {
   /** Moves the stream off a connection that is over capacity. Has no effect if the stream is already open. */
   move(): void;
 }
@@ -44,12 +44,12 @@ export interface LongStream {
 export interface Connection<T> extends Lease {
   /** The target whose calls use this connection. */
   target: T;
-  answers: number;
+  responseCount: number;
   current: boolean;
   callsInFlight: number;
   /** Time at which a sweep first found the connection idle. Reset by each call. */
   idleSince?: number | undefined;
-  readonly streams: Set<LongStream>;
+  readonly streams: Set<LongLivedStream>;
   /** The broker's limit of concurrent calls and streams, if known. */
   maxStreams?: number | undefined;
   /** Called when the broker announces `maxStreams`. */
@@ -64,13 +64,13 @@ export interface ConnectionOptions {
    * A connection is discarded once its cancelled calls have waited this many milliseconds in total without any
    * response.
    */
-  silentMs: number;
+  maxUnresponsiveMs: number;
 }
 
 /** The parts of the pool that a connection uses. */
-interface Others<T> {
+interface PoolContext<T> {
   /** Addresses that have responded at least once and are therefore known to be brokers. */
-  proven: Set<string>;
+  verifiedUrls: Set<string>;
   /** Routes future calls over another connection. */
   replace(connection: Connection<T>): void;
   /** Closes a replaced connection. Called when the connection's last call has ended. */
@@ -83,26 +83,28 @@ interface Others<T> {
  * A call with a shorter timeout is a probe that expects to time out, and counts like a cancelled call. Replacing the
  * connection would reopen its streams, and non-reliable topics drop the messages that are published meanwhile.
  */
-const probeMs = 2_000;
+const probeThresholdMs = 2_000;
 /** Allowed difference between the timers of a transport and a call, in milliseconds. */
-const soonMs = 500;
+const timerToleranceMs = 500;
 
 export function openConnection<T extends { url: string }>(
   target: T,
-  { createTransport, transportOptions, events, silentMs }: ConnectionOptions,
-  { proven, replace, end, isTransferring }: Others<T>,
+  { createTransport, transportOptions, events, maxUnresponsiveMs }: ConnectionOptions,
+  { verifiedUrls, replace, end, isTransferring }: PoolContext<T>,
 ): Connection<T> {
   const { url } = target;
-  const created = createTransport(url, {
+  const baseTransport = createTransport(url, {
     ...transportOptions,
     onMaxStreams(count) {
       connection.maxStreams = count;
       connection.onMaxStreams?.();
     },
   });
-  const transport = created.isTransferring ? created : pacedByResponses(created, url, () => connection.current);
+  const transport = baseTransport.isTransferring
+    ? baseTransport
+    : withResponsePacing(baseTransport, url, () => connection.current);
   // Tracks how long cancelled calls have waited since the last response. Only used if the transport has no `silentMs`.
-  let answersBefore = 0;
+  let responsesBefore = 0;
   let waitedMs = 0;
   let waitedUntil = 0;
 
@@ -111,22 +113,22 @@ export function openConnection<T extends { url: string }>(
    * dead connection, because another seed may have responded first or the timeout may have been short. The waiting
    * times are summed so that a dead connection is detected even if every call is cancelled before its deadline.
    */
-  function silentFor({ beganAt }: UnansweredCall): number {
+  function measureUnresponsiveMs({ startedAt }: CallTiming): number {
     if (transport.silentMs) {
       return transport.silentMs();
     }
-    if (connection.answers !== answersBefore) {
-      answersBefore = connection.answers;
+    if (connection.responseCount !== responsesBefore) {
+      responsesBefore = connection.responseCount;
       waitedMs = 0;
     }
-    const at = now();
-    waitedMs += at - Math.max(beganAt, waitedUntil);
-    waitedUntil = at;
+    const time = now();
+    waitedMs += time - Math.max(startedAt, waitedUntil);
+    waitedUntil = time;
     return waitedMs;
   }
 
   /** Whether a failure shows that the connection is dead. */
-  function isEnd({ kind }: CallFailure, call: UnansweredCall | undefined): boolean {
+  function isConnectionDead({ kind }: CallFailure, call: CallTiming | undefined): boolean {
     if (kind !== "aborted" && kind !== "deadline") {
       return kind !== "refused" && kind !== "reset";
     }
@@ -134,20 +136,20 @@ export function openConnection<T extends { url: string }>(
     if (!call || connection.maxStreams === 0) {
       return false;
     }
-    if (kind === "aborted" || call.timeoutMs < Math.min(probeMs, silentMs)) {
-      return silentFor(call) >= silentMs;
+    if (kind === "aborted" || call.timeoutMs < Math.min(probeThresholdMs, maxUnresponsiveMs)) {
+      return measureUnresponsiveMs(call) >= maxUnresponsiveMs;
     }
     // The backlog of another connection on the same link can outlast a short timeout.
-    if (call.timeoutMs < silentMs && isTransferring()) {
+    if (call.timeoutMs < maxUnresponsiveMs && isTransferring()) {
       return false;
     }
     // The connection is alive if it has responded to other calls or received other data.
-    const quietMs = transport.silentMs?.();
-    if (quietMs !== undefined && quietMs + soonMs < call.timeoutMs) {
+    const idleMs = transport.silentMs?.();
+    if (idleMs !== undefined && idleMs + timerToleranceMs < call.timeoutMs) {
       return false;
     }
     // A call that waited behind a backlog may have seen responses before the connection became silent.
-    return (quietMs ?? 0) > soonMs || connection.answers === call.answersBefore;
+    return (idleMs ?? 0) > timerToleranceMs || connection.responseCount === call.responsesBefore;
   }
 
   /**
@@ -155,18 +157,18 @@ export function openConnection<T extends { url: string }>(
    * remaining calls on that connection are left to finish, since they may still succeed. Consumers detect the
    * replacement by checking whether the connection of their stream is still current.
    */
-  function failed(failure: CallFailure, call: UnansweredCall | undefined): void {
+  function handleFailure(failure: CallFailure, call: CallTiming | undefined): void {
     const { kind, message } = failure;
-    if (connection.current && isEnd(failure, call)) {
+    if (connection.current && isConnectionDead(failure, call)) {
       replace(connection);
-      if (connection.answers > 0) {
+      if (connection.responseCount > 0) {
         const error = new DanubeError("UNAVAILABLE", message, { cause: failure });
         events.emit({ type: "disconnected", url, error });
       }
     }
     // A broker that is restarting behind a forwarded port also accepts connections without responding, so only warn if
     // the address has never worked.
-    if (kind === "silent" && !proven.has(url)) {
+    if (kind === "silent" && !verifiedUrls.has(url)) {
       events.warn("BROKER_SILENT", message);
     }
   }
@@ -176,28 +178,28 @@ export function openConnection<T extends { url: string }>(
     transport,
     current: true,
     callsInFlight: 0,
-    answers: 0,
+    responseCount: 0,
     streams: new Set(),
-    answered() {
-      if (connection.answers++ === 0) {
-        proven.add(url);
+    recordResponse() {
+      if (connection.responseCount++ === 0) {
+        verifiedUrls.add(url);
         events.emit({ type: "connected", url });
       }
     },
-    told(failure) {
+    reclassifyFailure(failure) {
       const { kind, message, cause } = failure;
-      if (kind !== "untrusted" || !proven.has(url)) {
+      if (kind !== "untrusted" || !verifiedUrls.has(url)) {
         return failure;
       }
       events.warn("BROKER_UNTRUSTED", `${message}; retrying`, detailsOf(failure));
       return withDetails(new CallFailure("unreachable", message, { cause }), detailsOf(failure));
     },
-    done(reason, call) {
+    release(reason, call) {
       if (reason instanceof CallFailure) {
         if (reason.kind === "status") {
-          connection.answered();
+          connection.recordResponse();
         } else {
-          failed(reason, call);
+          handleFailure(reason, call);
         }
       }
       if (--connection.callsInFlight === 0 && !connection.current) {

@@ -1,4 +1,4 @@
-import type { LongStream } from "./connection.ts";
+import type { LongLivedStream } from "./connection.ts";
 import type { ConnectionPool, PooledConnection, Target } from "./connection-pool.ts";
 
 // Proxies allow about a hundred concurrent HTTP/2 streams per connection. If streaming calls occupy all of them, unary
@@ -6,17 +6,17 @@ import type { ConnectionPool, PooledConnection, Target } from "./connection-pool
 // additional connections.
 
 /** Maximum number of connections that browsers open per host. Without TLS, a connection carries one call at a time. */
-const browserConnections = 6;
+const maxBrowserConnections = 6;
 /** The stream limit of the strictest common proxies. */
-const usualStreams = 100;
+const typicalStreamLimit = 100;
 
 /** Finds or opens a connection to the target with capacity for a stream. */
-export function enterRoom(pool: ConnectionPool, target: Target, stream: LongStream): PooledConnection {
-  const connection = findRoom(pool, target);
+export function allocateStream(pool: ConnectionPool, target: Target, stream: LongLivedStream): PooledConnection {
+  const connection = findAvailableConnection(pool, target);
   connection.streams.add(stream);
-  connection.onMaxStreams ??= () => makeRoom(pool, connection);
-  if (connection.answers > 0 && connection.maxStreams === undefined) {
-    warnWhereUnseen(pool, target);
+  connection.onMaxStreams ??= () => rebalanceStreams(pool, connection);
+  if (connection.responseCount > 0 && connection.maxStreams === undefined) {
+    warnAtTypicalLimit(pool, target);
   }
   return connection;
 }
@@ -25,29 +25,29 @@ export function enterRoom(pool: ConnectionPool, target: Target, stream: LongStre
  * Routes unary calls over `connection` if it has more spare capacity than the connection that they currently use.
  * Returns the connection that unary calls use from now on.
  */
-export function offerRoom(pool: ConnectionPool, connection: PooledConnection): PooledConnection {
-  const { nth, ...target } = connection.target;
-  const first = pool.connection(target);
-  if (!connection.current || freeOn(connection) <= freeOn(first)) {
-    return first;
+export function selectUnaryConnection(pool: ConnectionPool, connection: PooledConnection): PooledConnection {
+  const { connectionIndex, ...target } = connection.target;
+  const primary = pool.connection(target);
+  if (!connection.current || spareCapacityOf(connection) <= spareCapacityOf(primary)) {
+    return primary;
   }
-  pool.assign(first, connection.target);
+  pool.assign(primary, connection.target);
   pool.assign(connection, target);
   return connection;
 }
 
 /** Returns the number of additional calls or streams that a connection can carry, ignoring in-flight unary calls. */
-export function freeOn({ maxStreams = Number.POSITIVE_INFINITY, streams }: PooledConnection): number {
+export function spareCapacityOf({ maxStreams = Number.POSITIVE_INFINITY, streams }: PooledConnection): number {
   return maxStreams - streams.size;
 }
 
-function findRoom(pool: ConnectionPool, target: Target): PooledConnection {
+function findAvailableConnection(pool: ConnectionPool, target: Target): PooledConnection {
   const { maxStreams } = pool.connection(target);
-  for (let nth = 0; ; nth++) {
-    const connection = pool.connection(nth === 0 ? target : { ...target, nth });
+  for (let connectionIndex = 0; ; connectionIndex++) {
+    const connection = pool.connection(connectionIndex === 0 ? target : { ...target, connectionIndex });
     // Assume that the broker has the same limit on every connection.
     connection.maxStreams ??= maxStreams;
-    if (connection.streams.size < roomOn(connection)) {
+    if (connection.streams.size < streamCapacityOf(connection)) {
       return connection;
     }
   }
@@ -57,22 +57,22 @@ function findRoom(pool: ConnectionPool, target: Target): PooledConnection {
  * Returns the number of streams that may stay open on a connection. If the broker allows only one stream per
  * connection, the first connection is reserved for unary calls.
  */
-function roomOn({ maxStreams, target }: PooledConnection): number {
+function streamCapacityOf({ maxStreams, target }: PooledConnection): number {
   // A stream limit of 0 is temporary (RFC 9113 §6.5.2), so streams can wait on this connection.
-  return maxStreams ? Math.max(maxStreams - 1, target.nth ? 1 : 0) : Number.POSITIVE_INFINITY;
+  return maxStreams ? Math.max(maxStreams - 1, target.connectionIndex ? 1 : 0) : Number.POSITIVE_INFINITY;
 }
 
 /** Rebalances streams after the broker announces its stream limit, which the connection may already exceed. */
-function makeRoom(pool: ConnectionPool, connection: PooledConnection): void {
+function rebalanceStreams(pool: ConnectionPool, connection: PooledConnection): void {
   const { streams } = connection;
   for (const stream of [...streams].reverse()) {
-    if (streams.size > roomOn(connection)) {
+    if (streams.size > streamCapacityOf(connection)) {
       stream.move();
     }
   }
-  if (connection.maxStreams && freeOn(connection) <= 0 && !connection.target.nth) {
+  if (connection.maxStreams && spareCapacityOf(connection) <= 0 && !connection.target.connectionIndex) {
     // Open streams stay, and unary calls move to another connection.
-    offerRoom(pool, findRoom(pool, connection.target));
+    selectUnaryConnection(pool, findAvailableConnection(pool, connection.target));
   }
 }
 
@@ -80,18 +80,18 @@ function makeRoom(pool: ConnectionPool, connection: PooledConnection): void {
  * Warns when the open streams reach a typical limit. `fetch` and custom transports do not expose the server's actual
  * limit, and a second transport may share the same connection.
  */
-function warnWhereUnseen({ connections, events }: ConnectionPool, { url }: Target): void {
-  const isPage = (globalThis as { location?: unknown }).location !== undefined;
-  const [most, remedy] =
-    isPage && url.startsWith("http:")
-      ? [browserConnections, "use https"]
-      : [usualStreams, "raise the proxy's stream limit"];
-  let open = 0;
+function warnAtTypicalLimit({ connections, events }: ConnectionPool, { url }: Target): void {
+  const isBrowser = (globalThis as { location?: unknown }).location !== undefined;
+  const [limit, hint] =
+    isBrowser && url.startsWith("http:")
+      ? [maxBrowserConnections, "use https"]
+      : [typicalStreamLimit, "raise the proxy's stream limit"];
+  let openStreams = 0;
   for (const { target, streams } of connections.values()) {
-    open += target.url === url ? streams.size : 0;
+    openStreams += target.url === url ? streams.size : 0;
   }
-  if (open >= most) {
-    const message = `${most} streams are open to ${url}, so other calls may block; ${remedy}, or open fewer subscriptions at a time`;
+  if (openStreams >= limit) {
+    const message = `${limit} streams are open to ${url}, so other calls may block; ${hint}, or open fewer subscriptions at a time`;
     events.warn("TOO_MANY_STREAMS", message);
   }
 }

@@ -9,10 +9,10 @@ import { CallFailure } from "../../transport/call-failure.ts";
 /** The deadline that the broker receives. Longer than a leader election, which delays metadata writes. */
 const brokerDeadlineMs = 30_000;
 /** How long a closing client waits for the calls. */
-const closeMs = 5_000;
+const closeTimeoutMs = 5_000;
 
 /** Starts a call, and calls `onSending` when the request may reach the broker. */
-type Start<T> = (limits: { timeoutMs: number; signal: AbortSignal }, onSending: () => void) => Promise<T>;
+type StartCall<T> = (limits: { timeoutMs: number; signal: AbortSignal }, onSending: () => void) => Promise<T>;
 
 /** The calls that are not cancelled once they have been sent. */
 export interface UninterruptedCalls {
@@ -20,7 +20,7 @@ export interface UninterruptedCalls {
    * Runs a call that `signal` cancels only until it is sent. After `timeoutMs`, the promise rejects and the call
    * continues.
    */
-  run<T>(url: string, limits: { timeoutMs: number; signal?: AbortSignal | undefined }, start: Start<T>): Promise<T>;
+  run<T>(url: string, limits: { timeoutMs: number; signal?: AbortSignal | undefined }, start: StartCall<T>): Promise<T>;
   /** Waits for the calls in flight, for a few seconds at most. Returns a promise only if there are any. */
   finish(timeoutMs?: number): Promise<void> | undefined;
   /** Cancels the calls in flight. */
@@ -32,35 +32,35 @@ export function createUninterruptedCalls(): UninterruptedCalls {
   return {
     run: (url, { timeoutMs, signal }, start) =>
       new Promise((resolve, reject) => {
-        const canceled = new AbortController();
+        const controller = new AbortController();
         let isSent = false;
-        const cancelUnsent = () => isSent || canceled.abort();
+        const cancelUnsent = () => isSent || controller.abort();
         const stopListening = onAbort(signal, cancelUnsent);
         const stopTimer = expireAfter(() => {
           reject(new CallFailure("deadline", `${url} did not respond in time`));
           cancelUnsent();
         }, timeoutMs);
-        const limits = { timeoutMs: Math.max(timeoutMs, brokerDeadlineMs), signal: canceled.signal };
+        const limits = { timeoutMs: Math.max(timeoutMs, brokerDeadlineMs), signal: controller.signal };
         const call = start(limits, () => (isSent = true))
           .then(resolve, reject)
           .finally(() => {
-            inFlight.delete(canceled);
+            inFlight.delete(controller);
             stopListening?.();
             stopTimer();
           });
-        inFlight.set(canceled, call);
+        inFlight.set(controller, call);
       }),
-    finish(timeoutMs = closeMs) {
+    finish(timeoutMs = closeTimeoutMs) {
       if (inFlight.size === 0 || timeoutMs === 0) {
         return undefined;
       }
       const finished = new AbortController();
       void Promise.all(inFlight.values()).then(() => finished.abort());
-      return sleep(Math.min(closeMs, timeoutMs), finished.signal);
+      return sleep(Math.min(closeTimeoutMs, timeoutMs), finished.signal);
     },
     close() {
-      for (const canceled of inFlight.keys()) {
-        canceled.abort();
+      for (const controller of inFlight.keys()) {
+        controller.abort();
       }
     },
   };

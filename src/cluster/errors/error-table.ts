@@ -23,12 +23,13 @@ import { isTokenFailure } from "../auth/token-failure.ts";
 import { nameHint } from "../topics/topic-name.ts";
 
 /** Matches the error messages that a broker's Protobuf decoder returns for a malformed request. */
-export const undecodable: RegExp = /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
+export const decodeErrorPattern: RegExp =
+  /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
 
 // The table below maps call failures to an error code and a recovery action. Brokers use UNAVAILABLE, PERMISSION_DENIED
 // and ALREADY_EXISTS for unrelated problems, so some rules also match the error message, ignoring case. The first
 // matching rule wins. No rule retries forever: "again" has a retry limit, "outlast" has a time limit, and "locate"
-// backs off until the call's timeout expires. Modules that make other calls add rules with `judgeWith`.
+// backs off until the call's timeout expires. Modules that make other calls add rules with `createClassifier`.
 
 /** The calls that every producer makes. */
 export type CallName =
@@ -53,7 +54,7 @@ export type Action =
   /** Send a HealthCheck for the producer to choose between "locate" and "fail". Used for unrecognized errors. */
   | "ask";
 
-export interface Row<C extends string = CallName> {
+export interface ErrorRule<C extends string = CallName> {
   /** The calls that the rule applies to. By default, the rule applies to all calls. */
   calls?: readonly C[];
   kind?: FailureKind;
@@ -75,11 +76,11 @@ export interface Row<C extends string = CallName> {
   options?: readonly string[];
 }
 
-const create: readonly CallName[] = ["CreateProducer"];
-const send: readonly CallName[] = ["SendMessage"];
+const createCalls: readonly CallName[] = ["CreateProducer"];
+const sendCalls: readonly CallName[] = ["SendMessage"];
 
 // biome-ignore format: one rule per line
-const rows: readonly Row[] = [
+const commonRules: readonly ErrorRule[] = [
   // Transport failures.
   { kind: "unreachable", code: "UNAVAILABLE", action: "locate", outcome: "not-sent" },
   { kind: "silent", code: "UNAVAILABLE", action: "locate" },
@@ -107,46 +108,46 @@ const rows: readonly Row[] = [
   { status: OutOfRange, text: /message length too large/i, code: "MESSAGE_TOO_LARGE" },
   { calls: ["Authenticate"], status: InvalidArgument, text: /api key/i, code: "UNAUTHENTICATED" },
   { calls: ["Authenticate"], status: Unimplemented, code: "UNSUPPORTED", hint: 'Danube 0.11 or later requires a JWT as "token"', options: ["token"] },
-  { status: Internal, text: undecodable, code: "PROTOCOL" },
+  { status: Internal, text: decodeErrorPattern, code: "PROTOCOL" },
   { calls: ["TopicLookup", "TopicPartitions", "CreateProducer"], status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
 
   // NOT_FOUND from TopicLookup is treated as a result rather than a failure; see cluster/routing/lookup.ts.
 
   // CreateProducer.
-  { calls: create, status: Unavailable, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
-  { calls: create, status: NotFound, text: /find the topic/i, code: "TOPIC_NOT_FOUND" },
+  { calls: createCalls, status: Unavailable, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
+  { calls: createCalls, status: NotFound, text: /find the topic/i, code: "TOPIC_NOT_FOUND" },
   // The topic was assigned to another broker or unloaded mid-call, or a leader election is blocking metadata writes.
-  { calls: create, text: /metadata was created|served by another broker|unable to (find the topic|post)|failed to load topic/i, code: "UNAVAILABLE", action: "locate" },
-  { calls: create, status: AlreadyExists, text: /base name/i, code: "TOPIC_CONFLICT", hint: "any topic whose name starts with this name causes the conflict" },
-  { calls: create, status: AlreadyExists, text: /cannot create/i, code: "TOPIC_CONFLICT" },
+  { calls: createCalls, text: /metadata was created|served by another broker|unable to (find the topic|post)|failed to load topic/i, code: "UNAVAILABLE", action: "locate" },
+  { calls: createCalls, status: AlreadyExists, text: /base name/i, code: "TOPIC_CONFLICT", hint: "any topic whose name starts with this name causes the conflict" },
+  { calls: createCalls, status: AlreadyExists, text: /cannot create/i, code: "TOPIC_CONFLICT" },
   // Another client created the topic concurrently.
-  { calls: create, status: AlreadyExists, code: "UNAVAILABLE", action: "locate" },
-  { calls: create, status: FailedPrecondition, text: /dispatch strategy does not match/i, code: "DISPATCH_MISMATCH" },
-  { calls: create, status: FailedPrecondition, text: /uses schema subject/i, code: "SCHEMA_MISMATCH" },
+  { calls: createCalls, status: AlreadyExists, code: "UNAVAILABLE", action: "locate" },
+  { calls: createCalls, status: FailedPrecondition, text: /dispatch strategy does not match/i, code: "DISPATCH_MISMATCH" },
+  { calls: createCalls, status: FailedPrecondition, text: /uses schema subject/i, code: "SCHEMA_MISMATCH" },
   // The client has already resolved the subject, but the subject may not have reached every broker yet.
-  { calls: create, status: FailedPrecondition, text: /failed to assign schema|schema \S+ not found in registry/i, code: "SCHEMA_NOT_FOUND", action: "again" },
+  { calls: createCalls, status: FailedPrecondition, text: /failed to assign schema|schema \S+ not found in registry/i, code: "SCHEMA_NOT_FOUND", action: "again" },
   // A producer limit is reported as RESOURCE_EXHAUSTED, or as PERMISSION_DENIED if the broker detects it late.
-  { calls: create, text: /producer limit/i, code: "PRODUCER_LIMIT" },
-  { calls: create, status: PermissionDenied, text: /exclusive/i, code: "EXCLUSIVE_PRODUCER" },
-  { calls: create, status: PermissionDenied, text: /not able to create the producer/i, code: "UNAVAILABLE", action: "again" },
+  { calls: createCalls, text: /producer limit/i, code: "PRODUCER_LIMIT" },
+  { calls: createCalls, status: PermissionDenied, text: /exclusive/i, code: "EXCLUSIVE_PRODUCER" },
+  { calls: createCalls, status: PermissionDenied, text: /not able to create the producer/i, code: "UNAVAILABLE", action: "again" },
 
   // SendMessage. Brokers report all but three kinds of failure as PERMISSION_DENIED "Unable to publish the message: …".
-  { calls: send, status: NotFound, text: /producer with id/i, code: "UNAVAILABLE", action: "locate" },
+  { calls: sendCalls, status: NotFound, text: /producer with id/i, code: "UNAVAILABLE", action: "locate" },
   // An oversized message is reported as INVALID_ARGUMENT, or as PERMISSION_DENIED by the broker's second check.
-  { calls: send, text: /exceeds maximum allowed/i, code: "MESSAGE_TOO_LARGE" },
-  { calls: send, status: PermissionDenied, text: /draining or closed|not (attached to|authorized for) topic|topic \S+ not found in (registry|worker)/i, code: "UNAVAILABLE", action: "locate" },
+  { calls: sendCalls, text: /exceeds maximum allowed/i, code: "MESSAGE_TOO_LARGE" },
+  { calls: sendCalls, status: PermissionDenied, text: /draining or closed|not (attached to|authorized for) topic|topic \S+ not found in (registry|worker)/i, code: "UNAVAILABLE", action: "locate" },
   // The schema ID propagates through a cluster later than the subject.
-  { calls: send, status: PermissionDenied, text: /schema id \S+ not found/i, code: "SCHEMA_REJECTED", action: "again" },
-  { calls: send, status: PermissionDenied, text: /missing schema_id|schema subject mismatch|requires schema|payload validation failed|schema version not found|failed to create validator/i, code: "SCHEMA_REJECTED" },
-  { calls: send, status: PermissionDenied, text: /WAL is not configured/i, code: "UNAVAILABLE", action: "again" },
+  { calls: sendCalls, status: PermissionDenied, text: /schema id \S+ not found/i, code: "SCHEMA_REJECTED", action: "again" },
+  { calls: sendCalls, status: PermissionDenied, text: /missing schema_id|schema subject mismatch|requires schema|payload validation failed|schema version not found|failed to create validator/i, code: "SCHEMA_REJECTED" },
+  { calls: sendCalls, status: PermissionDenied, text: /WAL is not configured/i, code: "UNAVAILABLE", action: "again" },
   // The message may already have been written to the log.
-  { calls: send, status: PermissionDenied, text: /wal writer|write buffer/i, code: "UNAVAILABLE", action: "again", outcome: "unknown" },
-  { calls: send, status: PermissionDenied, code: "PERMISSION_DENIED", action: "ask" },
-  { calls: send, status: NotFound, code: "UNAVAILABLE", action: "ask" },
+  { calls: sendCalls, status: PermissionDenied, text: /wal writer|write buffer/i, code: "UNAVAILABLE", action: "again", outcome: "unknown" },
+  { calls: sendCalls, status: PermissionDenied, code: "PERMISSION_DENIED", action: "ask" },
+  { calls: sendCalls, status: NotFound, code: "UNAVAILABLE", action: "ask" },
 ];
 
 // biome-ignore format: one rule per line
-const remainder: readonly Row[] = [
+const fallbackRules: readonly ErrorRule[] = [
   // The remaining status codes, with their standard gRPC meaning.
   { status: Unimplemented, code: "UNSUPPORTED", hint: "the broker does not support this call" },
   { status: Unavailable, code: "UNAVAILABLE", action: "locate", outcome: "unknown" },
@@ -155,12 +156,12 @@ const remainder: readonly Row[] = [
   { status: DeadlineExceeded, code: "TIMEOUT", action: "locate", outcome: "unknown" },
   { status: ResourceExhausted, code: "UNAVAILABLE", action: "again" },
   { status: PermissionDenied, code: "PERMISSION_DENIED" },
-  { calls: send, kind: "status", code: "PROTOCOL", action: "ask", outcome: "unknown" },
+  { calls: sendCalls, kind: "status", code: "PROTOCOL", action: "ask", outcome: "unknown" },
   { kind: "status", code: "PROTOCOL" },
 ];
 
 /** A classified failure. */
-export interface Verdict {
+export interface Classification {
   error: DanubeError;
   action: Action;
 }
@@ -169,17 +170,17 @@ export interface Verdict {
  * Classifies a failure using the error table. Only a {@link CallFailure} or a retryable `DanubeError` can lead to a
  * retry. `topic` is the topic or schema subject that the call refers to.
  */
-export type Judge<C extends string> = (call: C, reason: unknown, topic: string) => Verdict;
+export type Classifier<C extends string> = (call: C, reason: unknown, topic: string) => Classification;
 
-/** Creates a classifier with additional rules. The rules in `first` take priority over all other rules. */
-export function judgeWith<C extends string = never>(
-  others: readonly Row<C>[],
-  ...first: Row<C>[]
-): Judge<CallName | C> {
-  return judgeBy<CallName | C>([...first, ...rows, ...others, ...remainder]);
+/** Creates a classifier with additional rules. The rules in `priorityRules` take priority over all other rules. */
+export function createClassifier<C extends string = never>(
+  extraRules: readonly ErrorRule<C>[],
+  ...priorityRules: ErrorRule<C>[]
+): Classifier<CallName | C> {
+  return classifierFromRules<CallName | C>([...priorityRules, ...commonRules, ...extraRules, ...fallbackRules]);
 }
 
-function judgeBy<C extends string>(table: readonly Row<C>[]): Judge<C> {
+function classifierFromRules<C extends string>(table: readonly ErrorRule<C>[]): Classifier<C> {
   return (call, reason, topic) => {
     if (reason instanceof DanubeError) {
       // The error is already classified.
@@ -192,41 +193,41 @@ function judgeBy<C extends string>(table: readonly Row<C>[]): Judge<C> {
         action: "fail",
       };
     }
-    const words = withoutName(reason.message, topic);
-    const row = table.find((candidate) => fits(candidate, call, reason, words)) as Row<C>;
-    const { action = "fail" } = row;
+    const message = maskName(reason.message, topic);
+    const rule = table.find((candidate) => matchesRule(candidate, call, reason, message)) as ErrorRule<C>;
+    const { action = "fail" } = rule;
     const outcome =
-      call === "SendMessage" ? (row.outcome ?? (reason.kind === "status" ? "rejected" : "unknown")) : undefined;
-    const why = [reason.message, row.hint].filter(Boolean).join("; ");
-    const error = new DanubeError(row.code, `${call} for ${topic}: ${why}`, {
+      call === "SendMessage" ? (rule.outcome ?? (reason.kind === "status" ? "rejected" : "unknown")) : undefined;
+    const detail = [reason.message, rule.hint].filter(Boolean).join("; ");
+    const error = new DanubeError(rule.code, `${call} for ${topic}: ${detail}`, {
       cause: reason,
       outcome,
       retryable: action !== "fail" && action !== "ask",
     });
-    return { error: withDetails(error, row.options && { options: row.options }), action };
+    return { error: withDetails(error, rule.options && { options: rule.options }), action };
   };
 }
 
-export const judge: Judge<CallName> = judgeBy([...rows, ...remainder]);
+export const classify: Classifier<CallName> = classifierFromRules([...commonRules, ...fallbackRules]);
 
-function fits<C extends string>(row: Row<C>, call: C, failure: CallFailure, words: string): boolean {
+function matchesRule<C extends string>(rule: ErrorRule<C>, call: C, failure: CallFailure, message: string): boolean {
   const { httpStatus, resetCode } = detailsOf(failure);
   return (
-    (row.calls === undefined || row.calls.includes(call)) &&
-    (row.kind === undefined ? failure.kind === "status" : row.kind === failure.kind) &&
-    (row.status === undefined || row.status === failure.status) &&
-    (row.httpStatus === undefined || row.httpStatus === httpStatus) &&
-    (row.resetCode === undefined || row.resetCode === resetCode) &&
-    (row.text === undefined || row.text.test(words))
+    (rule.calls === undefined || rule.calls.includes(call)) &&
+    (rule.kind === undefined ? failure.kind === "status" : rule.kind === failure.kind) &&
+    (rule.status === undefined || rule.status === failure.status) &&
+    (rule.httpStatus === undefined || rule.httpStatus === httpStatus) &&
+    (rule.resetCode === undefined || rule.resetCode === resetCode) &&
+    (rule.text === undefined || rule.text.test(message))
   );
 }
 
 /** Removes the topic or subject name from a message, so that a name such as "exclusive" cannot match a rule. */
-function withoutName(message: string, name: string): string {
+function maskName(message: string, name: string): string {
   if (name.startsWith("/")) {
     return message.replaceAll(name, "…");
   }
   // A subject name may be a single letter, so only remove it where brokers print it: in quotes or at the end.
-  const plain = name === "" ? message : message.replaceAll(`'${name}'`, "'…'");
-  return plain.endsWith(`: ${name}`) ? `${plain.slice(0, -name.length)}…` : plain;
+  const masked = name === "" ? message : message.replaceAll(`'${name}'`, "'…'");
+  return masked.endsWith(`: ${name}`) ? `${masked.slice(0, -name.length)}…` : masked;
 }

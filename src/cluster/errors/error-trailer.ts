@@ -2,10 +2,10 @@ import { ErrorMessage, ErrorType } from "../../../gen/danube_0_4/danube_api_wire
 import { CallFailure } from "../../transport/call-failure.ts";
 import * as Code from "../../wire/code.ts";
 
-const trailer = "error-message-bin";
+const trailerName = "error-message-bin";
 
 /** Maps legacy error types to the gRPC status codes that Danube 0.7.2 or later uses for them. */
-const codes: Readonly<Record<number, number>> = {
+const statusByErrorType: Readonly<Record<number, number>> = {
   [ErrorType.INVALID_TOPIC_NAME]: Code.InvalidArgument,
   [ErrorType.TOPIC_NOT_FOUND]: Code.NotFound,
   [ErrorType.SERVICE_NOT_READY]: Code.Unavailable,
@@ -15,25 +15,25 @@ const codes: Readonly<Record<number, number>> = {
  * Converts a failure to the form that Danube 0.7.2 or later uses. Danube 0.7.1 and earlier send the error type in a
  * trailer, and report a missing topic as INVALID_ARGUMENT.
  */
-export function withPlainStatus(failure: CallFailure): CallFailure {
-  const value = failure.metadata?.get(trailer);
-  const told = typeof value === "string" ? decoded(value) : undefined;
-  const status = told ? codes[told.errorType] : withoutTrailer(failure);
+export function normalizeStatus(failure: CallFailure): CallFailure {
+  const value = failure.metadata?.get(trailerName);
+  const errorTrailer = typeof value === "string" ? decodeTrailer(value) : undefined;
+  const status = errorTrailer ? statusByErrorType[errorTrailer.errorType] : inferStatus(failure);
   if (failure.kind !== "status" || status === undefined || status === failure.status) {
     return failure;
   }
-  return new CallFailure("status", failure.message || told?.errorMessage || "", { status, cause: failure });
+  return new CallFailure("status", failure.message || errorTrailer?.errorMessage || "", { status, cause: failure });
 }
 
 /** Infers the status from the message, for transports that drop the trailer. */
-function withoutTrailer({ status, message }: CallFailure): number | undefined {
+function inferStatus({ status, message }: CallFailure): number | undefined {
   return status === Code.InvalidArgument && /unable to find the (requested )?topic/i.test(message)
     ? Code.NotFound
     : undefined;
 }
 
 /** Decodes the base64 error trailer. Returns `undefined` if it is malformed. */
-function decoded(value: string): ErrorMessage | undefined {
+function decodeTrailer(value: string): ErrorMessage | undefined {
   try {
     const bytes = Uint8Array.from(atob(value), (char) => char.charCodeAt(0));
     return ErrorMessage.decode(bytes);

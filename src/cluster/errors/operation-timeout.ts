@@ -1,7 +1,7 @@
 import { closedError, DanubeError, isDanubeError } from "../../errors.ts";
 import { type TopicOperation, withDetails } from "../../lib/error-details.ts";
 import { timeLimit } from "../../lib/timeout.ts";
-import { tokenTimeout } from "../auth/token-failure.ts";
+import { tokenTimeoutError } from "../auth/token-failure.ts";
 import type { Cluster } from "../cluster.ts";
 
 /** The timeout and abort signals of a public operation that waits for brokers. */
@@ -18,19 +18,19 @@ export interface CallLimits {
 }
 
 /**
- * Runs `work` until it completes, times out (`TIMEOUT`, or `UNAUTHENTICATED` while the token function fails), the client
- * closes (`CLOSED`) or the caller aborts (`CANCELED`). Other errors are rethrown. The signal passed to `work` is always
+ * Runs `fn` until it completes, times out (`TIMEOUT`, or `UNAUTHENTICATED` while the token function fails), the client
+ * closes (`CLOSED`) or the caller aborts (`CANCELED`). Other errors are rethrown. The signal passed to `fn` is always
  * aborted afterwards, to cancel any remaining calls.
  */
-export async function withinTime<T>(
+export async function runWithTimeout<T>(
   { outages, tokenOutage }: Cluster,
   { name, operation, timeoutMs, closing, signal }: CallLimits,
-  work: (signal: AbortSignal) => Promise<T>,
+  fn: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const limit = timeLimit(timeoutMs, closing, signal);
-  const over = outages.trying(timeoutMs);
+  const stopTracking = outages.trackOperation(timeoutMs);
   try {
-    return await work(limit.signal);
+    return await fn(limit.signal);
   } catch (reason) {
     if (signal?.aborted) {
       throw new DanubeError("CANCELED", `${name} was aborted`, { cause: signal.reason });
@@ -38,22 +38,22 @@ export async function withinTime<T>(
     if (closing.aborted) {
       throw closedError("the client");
     }
-    if (limit.isOver()) {
-      const what = `${name} timed out after ${timeoutMs} ms`;
+    if (limit.isExpired()) {
+      const problem = `${name} timed out after ${timeoutMs} ms`;
       const tokenFailure = tokenOutage()?.error;
       if (tokenFailure) {
-        throw tokenTimeout(what, tokenFailure);
+        throw tokenTimeoutError(problem, tokenFailure);
       }
       const cause = isDanubeError(reason) ? reason : undefined;
-      const why = cause?.message ?? "no response received";
+      const detail = cause?.message ?? "no response received";
       throw withDetails(
-        new DanubeError("TIMEOUT", `${what}: ${why}`, { cause }),
+        new DanubeError("TIMEOUT", `${problem}: ${detail}`, { cause }),
         operation && { timeout: { operation, ms: timeoutMs } },
       );
     }
     throw reason;
   } finally {
     limit.end();
-    over();
+    stopTracking();
   }
 }

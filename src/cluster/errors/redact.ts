@@ -1,61 +1,61 @@
 import { isError } from "../../lib/cross-realm.ts";
-import { printable } from "../../lib/safe-text.ts";
-import { CallFailure, reworded } from "../../transport/call-failure.ts";
+import { toPrintable } from "../../lib/safe-text.ts";
+import { CallFailure, copyWithMessage } from "../../transport/call-failure.ts";
 import { findCause, isConnectError } from "../../transport/error-causes.ts";
 
 /** Redacts secrets from `text`. */
-export type Hide = (text: string) => string;
+export type Redactor = (text: string) => string;
 
 /**
  * Makes a failure safe to expose in errors, events and logs. Only the status and message of a response are kept.
  * Response metadata and Connect errors are dropped, because a server or proxy may echo request headers in the metadata,
  * including the token.
  */
-export function redact(failure: CallFailure, hide: Hide): CallFailure {
-  return redactIn([failure], failure, hide);
+export function redact(failure: CallFailure, redactor: Redactor): CallFailure {
+  return redactChain([failure], failure, redactor);
 }
 
 /**
  * Redacts a failure and its causes. Errors thrown by user code may have non-string messages or cyclic causes, so
- * `outer` tracks the failures visited so far.
+ * `visited` tracks the failures visited so far.
  */
-function redactIn(outer: readonly CallFailure[], failure: CallFailure, hide: Hide): CallFailure {
-  const message = clean(withoutPayload(String(failure.message)), hide);
-  const cause = redactCause(outer, failure.cause, hide);
+function redactChain(visited: readonly CallFailure[], failure: CallFailure, redactor: Redactor): CallFailure {
+  const message = sanitize(stripPayload(String(failure.message)), redactor);
+  const cause = redactCause(visited, failure.cause, redactor);
   return message === failure.message && cause === failure.cause && failure.metadata === undefined
     ? failure
-    : reworded(failure, message, cause);
+    : copyWithMessage(failure, message, cause);
 }
 
 /** Returns the underlying runtime or user error, or `undefined` if there is none or it is not safe to expose. */
-function redactCause(outer: readonly CallFailure[], cause: unknown, hide: Hide): unknown {
-  const own = isConnectError(cause) ? findCause(cause, (one) => !isConnectError(one)) : cause;
-  if (own instanceof CallFailure) {
-    return outer.includes(own) ? undefined : redactIn([...outer, own], own, hide);
+function redactCause(visited: readonly CallFailure[], cause: unknown, redactor: Redactor): unknown {
+  const underlying = isConnectError(cause) ? findCause(cause, (error) => !isConnectError(error)) : cause;
+  if (underlying instanceof CallFailure) {
+    return visited.includes(underlying) ? undefined : redactChain([...visited, underlying], underlying, redactor);
   }
-  const dirty = (one: unknown) =>
-    isConnectError(one) || one instanceof CallFailure || (isError(one) && !isClean(one.message, hide));
-  return findCause(own, dirty) === undefined ? own : undefined;
+  const isUnsafe = (error: unknown) =>
+    isConnectError(error) || error instanceof CallFailure || (isError(error) && !isClean(error.message, redactor));
+  return findCause(underlying, isUnsafe) === undefined ? underlying : undefined;
 }
 
-function clean(text: string, hide: Hide): string {
-  return printable(hide(text));
+function sanitize(text: string, redactor: Redactor): string {
+  return toPrintable(redactor(text));
 }
 
 /**
  * Whether `text` is free of secrets and control characters. Newlines are allowed, since runtime errors contain them.
  */
-function isClean(text: unknown, hide: Hide): boolean {
+function isClean(text: unknown, redactor: Redactor): boolean {
   if (typeof text !== "string") {
     return false;
   }
-  const plain = text.replaceAll("\n", " ");
-  return clean(plain, hide) === plain;
+  const singleLine = text.replaceAll("\n", " ");
+  return sanitize(singleLine, redactor) === singleLine;
 }
 
 /** Removes the details from a broker's JSON validation error, because they may quote part or all of the payload. */
-function withoutPayload(words: string): string {
-  return words.replace(
+function stripPayload(message: string): string {
+  return message.replace(
     /(JSON Schema validation failed): .*/is,
     "$1 (configure the producer with this JSON Schema to get details before sending)",
   );

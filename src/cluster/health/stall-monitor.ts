@@ -27,7 +27,7 @@ export interface StallReport extends Stall {
 /** A part of the client that tracks its own progress. */
 export interface ConditionSource {
   /**
-   * Called every {@link sampleMs} milliseconds. Returns `false` to stop being sampled until `watch` is called again.
+   * Called every {@link sampleIntervalMs} milliseconds. Returns `false` to stop being sampled until `watch` is called again.
    */
   sample?(): boolean;
   /** Returns the current conditions, with at most one stall per code and topic. Has no side effects. */
@@ -48,7 +48,7 @@ export interface StallMonitor {
   close(): void;
 }
 
-export const sampleMs = 1_000;
+export const sampleIntervalMs = 1_000;
 /** Time without progress before a stall is reported. It is long enough to tolerate a slow call or a topic move. */
 export const stalledAfterMs = 20_000;
 /**
@@ -110,7 +110,7 @@ export function createStallMonitor(events: Pick<EventLog, "warn">): StallMonitor
         return;
       }
       sources.set(source, noStalls);
-      timer ??= setInterval(sampleAll, sampleMs);
+      timer ??= setInterval(sampleAll, sampleIntervalMs);
       unrefTimer(timer);
     },
     unwatch,

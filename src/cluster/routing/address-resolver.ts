@@ -1,11 +1,11 @@
 import type { TopicLookupResponse } from "../../../gen/danube/danube_api_wire.ts";
-import { setNewest } from "../../lib/bounded-collections.ts";
+import { setBounded } from "../../lib/bounded-collections.ts";
 import { withDetails } from "../../lib/error-details.ts";
-import { printable } from "../../lib/safe-text.ts";
+import { toPrintable } from "../../lib/safe-text.ts";
 import { errorText, syncResult } from "../../lib/user-callbacks.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { directTarget, type Target, targetKey } from "../connections/connection-pool.ts";
-import { isSameHost, normaliseUrl, typedUrl } from "./broker-url.ts";
+import { isSameHost, normalizeUrl, normalizeUserUrl } from "./broker-url.ts";
 
 export interface AddressResolverOptions {
   /** The configured broker URLs. */
@@ -18,7 +18,7 @@ export interface AddressResolverOptions {
   gateway: boolean;
   mapBrokerUrl: ((url: string) => string) | undefined;
   /** Maximum number of remembered brokers, so that a malicious server cannot exhaust memory. Default 4,096. */
-  maxLearned?: number;
+  maxKnownTargets?: number;
 }
 
 /** The location of a topic, as a lookup response reports it. */
@@ -30,14 +30,14 @@ export interface AddressResolver {
    * Returns the canonical object for a target. Many topics share a target, and the pool looks up connections by object
    * identity.
    */
-  shared(target: Target): Target;
+  intern(target: Target): Target;
   /**
    * Returns the target that a lookup response points to. Throws {@link CallFailure} if the advertised address is
    * invalid or not allowed.
    */
-  targetOf(told: AdvertisedAddress, type: "connect" | "redirect", asked: Target): Target;
+  targetOf(address: AdvertisedAddress, type: "connect" | "redirect", queriedBroker: Target): Target;
   /** Returns the seeds that have been queried and the brokers that lookups have discovered. */
-  learned(): Iterable<Target>;
+  knownTargets(): Iterable<Target>;
   /** Records a URL or advertised name under which a broker has responded. */
   markReachable(address: string): void;
   wasReachable(address: string): boolean;
@@ -47,28 +47,37 @@ export interface AddressResolver {
 const maxNameLength = 1_024;
 
 export function createAddressResolver(options: AddressResolverOptions): AddressResolver {
-  const { seeds, secure, allowInsecure, gateway, mapBrokerUrl, maxLearned = 4_096 } = options;
-  const learned = new Map<string, Target>();
+  const { seeds, secure, allowInsecure, gateway, mapBrokerUrl, maxKnownTargets = 4_096 } = options;
+  const knownTargets = new Map<string, Target>();
   const reachable = new Map<string, true>();
 
-  function shared(target: Target): Target {
+  function intern(target: Target): Target {
     const key = targetKey(target);
-    const known = learned.get(key) ?? target;
-    setNewest(learned, key, known, maxLearned);
-    return known;
+    const canonical = knownTargets.get(key) ?? target;
+    setBounded(knownTargets, key, canonical, maxKnownTargets);
+    return canonical;
   }
 
-  function targetOf(found: AdvertisedAddress, type: "connect" | "redirect", asked: Target): Target {
-    const { connectUrl, proxy } = found;
+  function targetOf(address: AdvertisedAddress, type: "connect" | "redirect", queriedBroker: Target): Target {
+    const { connectUrl, proxy } = address;
     if (gateway) {
-      return { url: asked.url, behindProxy: headerOf(nameIn(found, asked.url), asked.url) };
+      return {
+        url: queriedBroker.url,
+        behindProxy: toRoutingHeader(advertisedNameOf(address, queriedBroker.url), queriedBroker.url),
+      };
     }
     if (proxy) {
-      const url = dialled(asked.url, connectUrl);
-      return { url, behindProxy: headerOf(nameIn(found, url), asked.url), advertised: connectUrl };
+      const url = resolveDialUrl(queriedBroker.url, connectUrl);
+      return {
+        url,
+        behindProxy: toRoutingHeader(advertisedNameOf(address, url), queriedBroker.url),
+        advertised: connectUrl,
+      };
     }
     // A broker that responds with Connect is the owner, regardless of the address that it advertises.
-    return type === "connect" ? asked : { ...directTarget(dialled(asked.url, connectUrl)), advertised: connectUrl };
+    return type === "connect"
+      ? queriedBroker
+      : { ...directTarget(resolveDialUrl(queriedBroker.url, connectUrl)), advertised: connectUrl };
   }
 
   /**
@@ -76,30 +85,30 @@ export function createAddressResolver(options: AddressResolverOptions): AddressR
    * an invalid address. A broker cannot know whether a proxy in front of it terminates TLS, so an already known URL
    * with the same host and port takes priority over the advertised one.
    */
-  function dialled(asked: string, advertised: string): string {
+  function resolveDialUrl(queriedUrl: string, advertised: string): string {
     try {
-      const overTls = secure || isSecure(asked);
-      const url = normaliseUrl(advertised || asked, overTls);
-      const mapped = mapBrokerUrl ? typedUrl(syncResult(mapBrokerUrl(url)), overTls) : url;
-      const known = [asked, ...seeds.filter(isSecure)].find((one) => isSameHost(mapped, one));
-      if (known) {
-        return known;
+      const useTls = secure || isSecure(queriedUrl);
+      const url = normalizeUrl(advertised || queriedUrl, useTls);
+      const mapped = mapBrokerUrl ? normalizeUserUrl(syncResult(mapBrokerUrl(url)), useTls) : url;
+      const knownUrl = [queriedUrl, ...seeds.filter(isSecure)].find((candidate) => isSameHost(mapped, candidate));
+      if (knownUrl) {
+        return knownUrl;
       }
-      if (overTls && !isSecure(mapped) && !allowInsecure) {
+      if (useTls && !isSecure(mapped) && !allowInsecure) {
         throw new TypeError('refusing to downgrade from TLS to plaintext; set "allowInsecure" to allow it');
       }
       return mapped;
     } catch (error) {
-      const message = `cannot use the broker address ${quoted(advertised)} advertised by ${asked}: ${errorText(error)}`;
+      const message = `cannot use the broker address ${quote(advertised)} advertised by ${queriedUrl}: ${errorText(error)}`;
       throw withDetails(new CallFailure("garbled", message, { cause: error }), { options: ["allowInsecure"] });
     }
   }
 
   return {
-    shared,
+    intern,
     targetOf,
-    learned: () => learned.values(),
-    markReachable: (address) => setNewest(reachable, address, true, maxLearned),
+    knownTargets: () => knownTargets.values(),
+    markReachable: (address) => setBounded(reachable, address, true, maxKnownTargets),
     wasReachable: (address) => reachable.has(address),
   };
 }
@@ -109,21 +118,21 @@ function isSecure(url: string): boolean {
 }
 
 /** Quotes untrusted text for an error message. */
-function quoted(words: string): string {
-  return JSON.stringify(printable(words, 200));
+function quote(text: string): string {
+  return JSON.stringify(toPrintable(text, 200));
 }
 
 /** Returns the broker's advertised name, which is part of every message ID and need not be an address. */
-export function nameIn({ brokerUrl, connectUrl }: AdvertisedAddress, otherwise: string): string {
-  return printable(brokerUrl || connectUrl || otherwise, maxNameLength);
+export function advertisedNameOf({ brokerUrl, connectUrl }: AdvertisedAddress, fallback: string): string {
+  return toPrintable(brokerUrl || connectUrl || fallback, maxNameLength);
 }
 
 /**
  * Validates a broker name for the proxy routing header. Throws {@link CallFailure} if it is not a valid header value.
  */
-function headerOf(name: string, asked: string): string {
+function toRoutingHeader(name: string, queriedUrl: string): string {
   if (!/^[\x21-\x7e]+$/.test(name)) {
-    throw new CallFailure("garbled", `invalid broker address ${quoted(name)} advertised by ${asked}`);
+    throw new CallFailure("garbled", `invalid broker address ${quote(name)} advertised by ${queriedUrl}`);
   }
   return name;
 }

@@ -5,11 +5,11 @@ import { Internal, NotFound } from "../../wire/code.ts";
 import type { RpcMethod } from "../../wire/rpc.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Target } from "../connections/connection-pool.ts";
-import { type Judge, judgeWith } from "../errors/error-table.ts";
-import { atOwner } from "./owner-retry.ts";
+import { type Classifier, createClassifier } from "../errors/error-table.ts";
+import { retryOnOwner } from "./owner-retry.ts";
 
 // biome-ignore format: one rule per line
-const judge = /* @__PURE__ */ judgeWith<string>([
+const classify = /* @__PURE__ */ createClassifier<string>([
   { status: NotFound, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
   { status: NotFound, text: /cannot create|already exist/i, code: "TOPIC_CONFLICT" },
   // The topic is moving between owners, or a leader election is in progress.
@@ -18,52 +18,57 @@ const judge = /* @__PURE__ */ judgeWith<string>([
 ]);
 
 /** Describes a feature that requires Danube 0.17 or later, for error messages. */
-export interface NewFeature {
+export interface FeatureRequirement {
   readonly name: string;
   /** The permission that the feature requires. Default `"ManageTopic"`. */
   readonly permission?: string;
   /** The alternative to suggest when the feature is unavailable. */
-  readonly instead: string;
+  readonly alternative: string;
   readonly details?: ErrorDetails;
 }
 
 /** Creates an error classifier whose messages state the broker version or permission that a feature requires. */
-export function judgeFor({ name, permission = "ManageTopic", instead, details }: NewFeature): Judge<string> {
+export function createFeatureClassifier({
+  name,
+  permission = "ManageTopic",
+  alternative,
+  details,
+}: FeatureRequirement): Classifier<string> {
   return (call, reason, topic) => {
-    const verdict = judge(call, reason, topic);
-    const { code, cause } = verdict.error;
+    const classification = classify(call, reason, topic);
+    const { code, cause } = classification.error;
     if (call === "TopicLookup" || (code !== "UNSUPPORTED" && code !== "PERMISSION_DENIED")) {
-      return verdict;
+      return classification;
     }
     const access =
       detailsOf(reason).httpStatus === 403 ? `a proxy that allows ${call}` : `the permission ${permission} on ${topic}`;
-    const message = `${name} requires ${code === "UNSUPPORTED" ? "Danube 0.17 or later" : access}; ${instead}`;
-    return { ...verdict, error: withDetails(new DanubeError(code, message, { cause }), details) };
+    const message = `${name} requires ${code === "UNSUPPORTED" ? "Danube 0.17 or later" : access}; ${alternative}`;
+    return { ...classification, error: withDetails(new DanubeError(code, message, { cause }), details) };
   };
 }
 
-/** Whether `askOwner` failed because the broker is too old or the client lacks the permission. */
+/** Whether `queryOwner` failed because the broker is too old or the client lacks the permission. */
 export function isUnavailableFeature(error: unknown): boolean {
   const codes = ["UNSUPPORTED", "PERMISSION_DENIED", "UNAUTHENTICATED"];
   return isDanubeError(error) && codes.includes(error.code) && !error.retryable;
 }
 
-export type TimedAsk = <I, O>(rpc: RpcMethod<I, O>, request: Partial<I>, timeoutMs?: number) => Promise<O>;
+export type TimedQuery = <I, O>(rpc: RpcMethod<I, O>, request: Partial<I>, timeoutMs?: number) => Promise<O>;
 
 /**
- * Runs `work` against the owner of a topic or partition, and retries transient failures. The call must go to the owner,
+ * Runs `operation` against the owner of a topic or partition, and retries transient failures. The call must go to the owner,
  * because any other broker would respond from its local log.
  */
-export function askOwner<T>(
+export function queryOwner<T>(
   cluster: Cluster,
-  feature: NewFeature,
+  feature: FeatureRequirement,
   topic: string,
   signal: AbortSignal,
-  work: (ask: TimedAsk, target: Target) => Promise<T>,
+  operation: (query: TimedQuery, target: Target) => Promise<T>,
   onRetry: (error: DanubeError) => void = () => {},
 ): Promise<T> {
   let call = "TopicLookup";
-  return atOwner(cluster, {
+  return retryOnOwner(cluster, {
     topic,
     signal,
     onRetry,
@@ -71,12 +76,12 @@ export function askOwner<T>(
       if (!assigned) {
         throw new CallFailure("refused", `no broker currently serves ${topic}`);
       }
-      const ask: TimedAsk = (rpc, request, timeoutMs = cluster.attemptTimeoutMs) => {
+      const query: TimedQuery = (rpc, request, timeoutMs = cluster.attemptTimeoutMs) => {
         call = rpc.name;
         return cluster.brokers.unary(target, rpc, request, { timeoutMs, signal });
       };
-      return work(ask, target);
+      return operation(query, target);
     },
-    judge: (reason, owner) => judgeFor(feature)(owner ? call : "TopicLookup", reason, topic),
+    classify: (reason, owner) => createFeatureClassifier(feature)(owner ? call : "TopicLookup", reason, topic),
   });
 }

@@ -1,7 +1,7 @@
 /** Danube's default client port, used for addresses that consist of only a host name. */
 const defaultPort = 6650;
 /** Maximum length of a broker URL. A host name has at most 253 characters. */
-const longestUrl = 1_024;
+const maxUrlLength = 1_024;
 
 /**
  * Reduces a broker address to its scheme, host and port. The result is used to connect and to identify transports.
@@ -10,14 +10,14 @@ const longestUrl = 1_024;
  * `host:port`. A bare host name gets Danube's default port, while a URL keeps the default port of its scheme. Brackets
  * around an IPv6 address are optional.
  */
-export function normaliseUrl(address: string, secure: boolean): string {
+export function normalizeUrl(address: string, secure: boolean): string {
   const text = address.trim();
-  if (text.length > longestUrl) {
-    throw new TypeError(`the URL must be at most ${longestUrl} characters long`);
+  if (text.length > maxUrlLength) {
+    throw new TypeError(`the URL must be at most ${maxUrlLength} characters long`);
   }
   const [scheme] = /^[a-z][a-z0-9+.-]*:\/\//i.exec(text) ?? [];
-  const authority = inBrackets(text.slice(scheme?.length ?? 0).replace(/\/$/, ""));
-  const url = parsed((scheme ?? (secure ? "https://" : "http://")) + authority);
+  const authority = bracketIpv6(text.slice(scheme?.length ?? 0).replace(/\/$/, ""));
+  const url = tryParseUrl((scheme ?? (secure ? "https://" : "http://")) + authority);
   // `URL` accepts credentials, paths, quotes in the host, and a zero or empty port, none of which are valid here.
   if (!url || !/^https?:\/\/([\w.-]+|\[.+])(:[1-9]\d*)?\/$/.test(url.href) || authority.endsWith(":")) {
     throw new TypeError("expected http://host:port or https://host:port");
@@ -29,10 +29,10 @@ export function normaliseUrl(address: string, secure: boolean): string {
 }
 
 /**
- * Normalizes a user-supplied address with {@link normaliseUrl}. Throws if the host would be misread as an IP address.
+ * Normalizes a user-supplied address with {@link normalizeUrl}. Throws if the host would be misread as an IP address.
  */
-export function typedUrl(address: string, secure: boolean): string {
-  const url = normaliseUrl(address, secure);
+export function normalizeUserUrl(address: string, secure: boolean): string {
+  const url = normalizeUrl(address, secure);
   // URL parses numbers as IP addresses: 6650 is 0.0.25.250, and 010.0.0.1 is 8.0.0.1.
   const [ip] = /\d+\.\d+\.\d+\.\d+/.exec(url) ?? [];
   if (ip && !address.includes(ip)) {
@@ -42,7 +42,7 @@ export function typedUrl(address: string, secure: boolean): string {
 }
 
 /** Parses a URL, or returns `undefined`. The error is dropped because it may echo a password in the input. */
-function parsed(text: string): URL | undefined {
+function tryParseUrl(text: string): URL | undefined {
   try {
     return new URL(text);
   } catch {
@@ -51,29 +51,31 @@ function parsed(text: string): URL | undefined {
 }
 
 function isIpv6(text: string): boolean {
-  return /^[\da-f:.]+$/i.test(text) && parsed(`http://[${text}]`) !== undefined;
+  return /^[\da-f:.]+$/i.test(text) && tryParseUrl(`http://[${text}]`) !== undefined;
 }
 
 /** Adds brackets to an IPv6 address. Throws if the address has a zone ID, or if its last group could be a port. */
-function inBrackets(authority: string): string {
+function bracketIpv6(authority: string): string {
   const [, host = "", port] = /^(.*):(\d+)$/.exec(authority) ?? [];
-  const readings = [isIpv6(authority) && `[${authority}]`, isIpv6(host) && `[${host}]:${port}`].filter(Boolean);
-  if (readings.length > 1 || authority.includes("%")) {
+  const candidates = [isIpv6(authority) && `[${authority}]`, isIpv6(host) && `[${host}]:${port}`].filter(Boolean);
+  if (candidates.length > 1 || authority.includes("%")) {
     throw new TypeError(
-      readings.length > 1 ? `ambiguous IPv6 address; use ${readings.join(" or ")}` : "IPv6 zone IDs are not supported",
+      candidates.length > 1
+        ? `ambiguous IPv6 address; use ${candidates.join(" or ")}`
+        : "IPv6 zone IDs are not supported",
     );
   }
-  return readings[0] || authority;
+  return candidates[0] || authority;
 }
 
-/** Whether `url` has the same host and port as `known`. An `http` URL without a port also matches `https` on 443. */
-export function isSameHost(url: string, known: string): boolean {
+/** Whether `url` has the same host and port as `knownUrl`. An `http` URL without a port also matches `https` on 443. */
+export function isSameHost(url: string, knownUrl: string): boolean {
   const other = new URL(url);
-  const isSaid = other.port !== "" || known.startsWith("https:");
+  const isPortComparable = other.port !== "" || knownUrl.startsWith("https:");
   // Changing the scheme also changes an implicit default port.
-  other.protocol = new URL(known).protocol;
-  const [a, b] = [other.origin, known].map((one) => one.replace(/\.(:\d+)?$/, "$1"));
-  return isSaid && a === b;
+  other.protocol = new URL(knownUrl).protocol;
+  const [a, b] = [other.origin, knownUrl].map((origin) => origin.replace(/\.(:\d+)?$/, "$1"));
+  return isPortComparable && a === b;
 }
 
 /**

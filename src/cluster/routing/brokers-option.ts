@@ -1,9 +1,9 @@
 import { checkNonEmptyString, checkString } from "../../lib/check.ts";
 import { optionError } from "../../lib/error-details.ts";
-import { normaliseUrl, typedUrl } from "./broker-url.ts";
+import { normalizeUrl, normalizeUserUrl } from "./broker-url.ts";
 
 /** Splits a list of addresses at commas and newlines, and ignores empty entries. */
-export function listedIn(text: string): string[] {
+export function splitAddresses(text: string): string[] {
   return text
     .split(/[,\n]/)
     .map((address) => address.trim())
@@ -17,23 +17,23 @@ export function resolveSeeds(brokers: unknown, secure: boolean): string[] {
   }
   const list = typeof brokers === "string" ? [brokers] : brokers;
   if (!Array.isArray(list) || list.length === 0) {
-    throw optionError("brokers", `must be a URL or a non-empty array of URLs${likely(brokers, secure)}`);
+    throw optionError("brokers", `must be a URL or a non-empty array of URLs${suggestUrl(brokers, secure)}`);
   }
-  const addresses = list.flatMap((one: unknown, i) => {
-    if (typeof one === "number") {
-      throw optionError(`brokers[${i}]`, `must be a string${likely(one, secure)}`);
+  const addresses = list.flatMap((entry: unknown, i) => {
+    if (typeof entry === "number") {
+      throw optionError(`brokers[${i}]`, `must be a string${suggestUrl(entry, secure)}`);
     }
-    checkString(`brokers[${i}]`, one);
-    return listedIn(one);
+    checkString(`brokers[${i}]`, entry);
+    return splitAddresses(entry);
   });
   checkNonEmptyString("brokers[0]", addresses[0] ?? "");
   const seeds = addresses.map((address) => {
     try {
-      return typedUrl(address, secure);
+      return normalizeUserUrl(address, secure);
     } catch (error) {
       throw optionError(
         "brokers",
-        `contains an invalid URL ${JSON.stringify(withoutSecrets(address))}: ${(error as Error).message}${likely(address, secure)}`,
+        `contains an invalid URL ${JSON.stringify(redactUrl(address))}: ${(error as Error).message}${suggestUrl(address, secure)}`,
       );
     }
   });
@@ -41,7 +41,7 @@ export function resolveSeeds(brokers: unknown, secure: boolean): string[] {
 }
 
 /** Removes the user info and the query, which may contain a password or a token. */
-function withoutSecrets(address: string): string {
+function redactUrl(address: string): string {
   return address.replace(/^.*@/s, "…@").replace(/[?#].*$/s, "?…");
 }
 
@@ -49,7 +49,7 @@ function withoutSecrets(address: string): string {
  * Builds a "did you mean" suggestion from the host and port in `address`, treating a bare number as a port. Returns
  * `""` if there is no suggestion.
  */
-function likely(address: unknown, secure: boolean): string {
+function suggestUrl(address: unknown, secure: boolean): string {
   const text = String(address ?? "")
     .replace(/^.*@/s, "")
     .trim();
@@ -59,7 +59,7 @@ function likely(address: unknown, secure: boolean): string {
   const isPort = Number(port) > 0 && Number(port) < 65_536;
   try {
     const url = `${scheme}${host || "localhost"}${isPort ? `:${port}` : ""}`;
-    return host === undefined ? "" : `; did you mean ${normaliseUrl(url, secure || /^\w*s:?[/\\]/.test(text))}?`;
+    return host === undefined ? "" : `; did you mean ${normalizeUrl(url, secure || /^\w*s:?[/\\]/.test(text))}?`;
   } catch {
     return "";
   }

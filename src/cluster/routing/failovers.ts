@@ -1,5 +1,5 @@
 import type { DanubeError } from "../../errors.ts";
-import { setNewest } from "../../lib/bounded-collections.ts";
+import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import { CallFailure, type FailureKind } from "../../transport/call-failure.ts";
 
@@ -29,14 +29,14 @@ export type FailoverRecords = Map<string, FailoverRecord>;
 /** An open producer keeps its record, so an eviction affects only producers that are created later. */
 const maxRecords = 1_000;
 /** A topic that has no owner for longer than this is not merely moving, even if every broker responds. */
-const longestMoveMs = 3_000;
+const maxMoveMs = 3_000;
 /** Time after which a failure without a retry no longer indicates an outage. */
-const forgetAfterMs = 60_000;
+const failureTtlMs = 60_000;
 
 export function failoverRecordOf(records: FailoverRecords, topic: string, producerName: string): FailoverRecord {
   const key = `${topic} ${producerName}`;
   const record = records.get(key) ?? { producerId: undefined, failures: undefined, latest: undefined };
-  setNewest(records, key, record, maxRecords);
+  setBounded(records, key, record, maxRecords);
   return record;
 }
 
@@ -53,8 +53,8 @@ export function recordFailure(record: FailoverRecord, error: DanubeError, attemp
 /** Records the result of CreateProducer. A broker returns the same ID for as long as it knows the producer. */
 export function recordCreation(record: FailoverRecord, producerId: bigint, roundTripMs: number): void {
   const failures = recentFailures(record);
-  const isForgotten = record.producerId !== undefined && record.producerId !== producerId;
-  if (isForgotten && failures && (failures.isBrokerDown || failures.latestAt - failures.since > longestMoveMs)) {
+  const hasNewId = record.producerId !== undefined && record.producerId !== producerId;
+  if (hasNewId && failures && (failures.isBrokerDown || failures.latestAt - failures.since > maxMoveMs)) {
     record.latest = { recoveredAt: now(), outageMs: now() - failures.since, roundTripMs };
   }
   record.producerId = producerId;
@@ -62,7 +62,7 @@ export function recordCreation(record: FailoverRecord, producerId: bigint, round
 }
 
 function recentFailures({ failures }: FailoverRecord): FailoverRecord["failures"] {
-  return failures && now() - failures.latestAt < forgetAfterMs ? failures : undefined;
+  return failures && now() - failures.latestAt < failureTtlMs ? failures : undefined;
 }
 
 const connectionFailures: readonly FailureKind[] = ["unreachable", "silent", "lost", "deadline"];

@@ -2,8 +2,8 @@ import type { EventLog } from "../../events.ts";
 import type { Target } from "../connections/connection-pool.ts";
 
 /** One broker's response to a lookup. */
-export interface Answer {
-  asked: Target;
+export interface LookupResponse {
+  queriedBroker: Target;
   type: "connect" | "redirect" | "not-found";
   /** The broker that serves the topic, or the queried broker if the topic was not found. */
   target: Target;
@@ -12,7 +12,7 @@ export interface Answer {
 }
 
 /** The context of one topic lookup. */
-export interface Inquiry {
+export interface LookupContext {
   readonly topic: string;
   /** Whether this client has just created the topic. */
   readonly isJustCreated: boolean;
@@ -21,13 +21,13 @@ export interface Inquiry {
   /**
    * Sends TopicLookup to one broker. `topic` defaults to the topic being looked up. Rejects with `CallFailure`.
    */
-  ask(target: Target, topic?: string): Promise<Answer>;
+  ask(target: Target, topic?: string): Promise<LookupResponse>;
   /** Returns the topic names that start with `prefix`, or `undefined` if the broker does not list them. */
-  namesFrom(target: Target, prefix: string): Promise<string[] | undefined>;
+  listTopics(target: Target, prefix: string): Promise<string[] | undefined>;
   /** The seeds, and every broker discovered through lookups. */
   brokers(): Target[];
   /** Whether the target of a redirect is neither a seed nor a broker that has ever responded to a lookup. */
-  mayBeUnroutable(redirect: Answer): boolean;
+  mayBeUnroutable(redirect: LookupResponse): boolean;
   readonly hasMapBrokerUrl: boolean;
   readonly warn: EventLog["warn"];
 }

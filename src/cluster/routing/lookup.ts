@@ -11,13 +11,13 @@ import { directTarget, type Target, targetKey } from "../connections/connection-
 import {
   type AddressResolver,
   type AddressResolverOptions,
+  advertisedNameOf,
   createAddressResolver,
-  nameIn,
 } from "./address-resolver.ts";
-import type { Answer, Inquiry } from "./lookup-context.ts";
-import { untilNewOwner } from "./owner-poll.ts";
+import type { LookupContext, LookupResponse } from "./lookup-context.ts";
+import { waitForNewOwner } from "./owner-poll.ts";
 import type { Lookup, Owner } from "./ownership.ts";
-import { follow } from "./redirects.ts";
+import { followRedirects } from "./redirects.ts";
 import type { Seeds } from "./seed-selector.ts";
 
 export interface LookupOptions extends Omit<AddressResolverOptions, "seeds"> {
@@ -34,31 +34,31 @@ export interface LookupOptions extends Omit<AddressResolverOptions, "seeds"> {
 export interface Lookups {
   readonly lookup: Lookup;
   /** Polls the other brokers until one takes over from an unresponsive owner; see owner-poll.ts. */
-  untilNewOwner(owner: Owner, signal: AbortSignal): Promise<Owner | undefined>;
+  waitForNewOwner(owner: Owner, signal: AbortSignal): Promise<Owner | undefined>;
 }
 
 export function createLookups(options: LookupOptions): Lookups {
   const { seeds, brokers, events, attemptTimeoutMs } = options;
   const { addressing = createAddressResolver({ ...options, seeds: seeds.urls }) } = options;
-  const { shared, targetOf, markReachable, wasReachable } = addressing;
+  const { intern, targetOf, markReachable, wasReachable } = addressing;
 
-  async function ask(asked: Target, topic: string, signal: AbortSignal): Promise<Answer> {
-    const call = { timeoutMs: attemptTimeoutMs, signal };
+  async function query(queriedBroker: Target, topic: string, signal: AbortSignal): Promise<LookupResponse> {
+    const callOptions = { timeoutMs: attemptTimeoutMs, signal };
     try {
-      const found = await brokers.unary(asked, topicLookup, { topic }, call);
-      const type = found.responseType === LookupType.Connect ? "connect" : "redirect";
+      const response = await brokers.unary(queriedBroker, topicLookup, { topic }, callOptions);
+      const type = response.responseType === LookupType.Connect ? "connect" : "redirect";
       // A Connect response determines the target only if the broker is behind a proxy.
-      const target = shared(targetOf(found, type, asked));
-      const brokerUrl = nameIn(found, asked.url);
-      markReachable(asked.url);
+      const target = intern(targetOf(response, type, queriedBroker));
+      const brokerUrl = advertisedNameOf(response, queriedBroker.url);
+      markReachable(queriedBroker.url);
       if (type === "connect") {
         markReachable(brokerUrl);
       }
-      return { asked, type, target, brokerUrl };
+      return { queriedBroker, type, target, brokerUrl };
     } catch (reason) {
       if (reason instanceof CallFailure && reason.kind === "status" && reason.status === Code.NotFound) {
-        markReachable(asked.url);
-        return { asked, type: "not-found", target: asked, brokerUrl: asked.url };
+        markReachable(queriedBroker.url);
+        return { queriedBroker, type: "not-found", target: queriedBroker, brokerUrl: queriedBroker.url };
       }
       throw reason;
     }
@@ -67,29 +67,29 @@ export function createLookups(options: LookupOptions): Lookups {
   /**
    * Lists the topic names that start with `prefix`. Brokers respond with this list if no topic has exactly that name.
    */
-  async function namesFrom(asked: Target, prefix: string, signal: AbortSignal): Promise<string[] | undefined> {
-    const call = { timeoutMs: attemptTimeoutMs, signal };
-    return brokers.unary(asked, topicPartitions, { topic: prefix }, call).then(
+  async function listTopics(queriedBroker: Target, prefix: string, signal: AbortSignal): Promise<string[] | undefined> {
+    const callOptions = { timeoutMs: attemptTimeoutMs, signal };
+    return brokers.unary(queriedBroker, topicPartitions, { topic: prefix }, callOptions).then(
       ({ partitions }) => partitions,
       () => undefined,
     );
   }
 
-  function owner(topic: string, { type, target, brokerUrl }: Answer): Owner {
-    return { topic, target, brokerUrl, assigned: type !== "not-found", certain: type === "connect" };
+  function toOwner(topic: string, { type, target, brokerUrl }: LookupResponse): Owner {
+    return { topic, target, brokerUrl, assigned: type !== "not-found", isAuthoritative: type === "connect" };
   }
 
-  function inquiryOf(topic: string, signal: AbortSignal): Inquiry {
+  function createContext(topic: string, signal: AbortSignal): LookupContext {
     return {
       topic,
       isJustCreated: options.isJustCreated?.(topic) ?? false,
       signal,
       seeds: seeds.urls,
-      ask: (target, other = topic) => ask(target, other, signal),
-      namesFrom: (target, prefix) => namesFrom(target, prefix, signal),
+      ask: (target, name = topic) => query(target, name, signal),
+      listTopics: (target, prefix) => listTopics(target, prefix, signal),
       brokers: () => [
         ...new Map(
-          [...seeds.urls.map(directTarget), ...addressing.learned()].map((one) => [targetKey(one), one]),
+          [...seeds.urls.map(directTarget), ...addressing.knownTargets()].map((target) => [targetKey(target), target]),
         ).values(),
       ],
       mayBeUnroutable: ({ target: { url }, brokerUrl }) =>
@@ -101,12 +101,15 @@ export function createLookups(options: LookupOptions): Lookups {
 
   return {
     async lookup(topic, signal) {
-      const response = await seeds.ask((url) => ask(shared(directTarget(url)), topic, signal));
-      return owner(topic, response.type === "redirect" ? await follow(inquiryOf(topic, signal), response) : response);
+      const response = await seeds.query((url) => query(intern(directTarget(url)), topic, signal));
+      return toOwner(
+        topic,
+        response.type === "redirect" ? await followRedirects(createContext(topic, signal), response) : response,
+      );
     },
-    async untilNewOwner(former, signal) {
-      const response = await untilNewOwner(inquiryOf(former.topic, signal), former, signal);
-      return response && owner(former.topic, response);
+    async waitForNewOwner(previousOwner, signal) {
+      const response = await waitForNewOwner(createContext(previousOwner.topic, signal), previousOwner, signal);
+      return response && toOwner(previousOwner.topic, response);
     },
   };
 }

@@ -1,11 +1,11 @@
-import { inTurn } from "../../lib/hedge.ts";
+import { hedge } from "../../lib/hedge.ts";
 import { sleep } from "../../lib/timers.ts";
 import { type Target, targetKey } from "../connections/connection-pool.ts";
-import type { Answer, Inquiry } from "./lookup-context.ts";
-import { patienceMs } from "./seed-selector.ts";
+import type { LookupContext, LookupResponse } from "./lookup-context.ts";
+import { hedgeDelayMs } from "./seed-selector.ts";
 
 /** How long an owner may take to respond before other brokers are queried about its topic. */
-export const overdueMs = 2_000;
+export const ownerPollDelayMs = 2_000;
 /** Shorter than the time for which producers hold their messages after a failover. */
 const pollMs = 500;
 /** Maximum number of brokers to try per poll. A client may know a thousand. */
@@ -16,18 +16,19 @@ const maxCandidates = 5;
  * is too late to notice a failover. Resolves when another broker itself claims the topic, or with `undefined` when
  * `signal` aborts. Never rejects.
  */
-export async function untilNewOwner(
-  { ask, brokers }: Pick<Inquiry, "ask" | "brokers">,
-  owner: Pick<Answer, "target" | "brokerUrl">,
+export async function waitForNewOwner(
+  { ask, brokers }: Pick<LookupContext, "ask" | "brokers">,
+  owner: Pick<LookupResponse, "target" | "brokerUrl">,
   signal: AbortSignal,
-): Promise<Answer | undefined> {
+): Promise<LookupResponse | undefined> {
   const isOtherTarget = (target: Target) => targetKey(target) !== targetKey(owner.target);
   // One broker may be reachable at several addresses.
-  const isOtherBroker = ({ target, brokerUrl }: Answer) => isOtherTarget(target) && brokerUrl !== owner.brokerUrl;
+  const isOtherBroker = ({ target, brokerUrl }: LookupResponse) =>
+    isOtherTarget(target) && brokerUrl !== owner.brokerUrl;
   const candidates = brokers().filter(isOtherTarget).slice(0, maxCandidates);
 
-  async function poll(): Promise<Answer | undefined> {
-    const first = await inTurn(candidates, (target) => ask(target), { patienceMs, isFinal: () => signal.aborted });
+  async function poll(): Promise<LookupResponse | undefined> {
+    const first = await hedge(candidates, (target) => ask(target), { hedgeDelayMs, isFinal: () => signal.aborted });
     const response = first.type === "redirect" && isOtherBroker(first) ? await ask(first.target) : first;
     return response.type === "connect" && isOtherBroker(response) ? response : undefined;
   }

@@ -1,6 +1,6 @@
 import type { DanubeError } from "../../errors.ts";
 import type { Cluster } from "../cluster.ts";
-import type { Verdict } from "../errors/error-table.ts";
+import type { Classification } from "../errors/error-table.ts";
 import { recover } from "../errors/recovery.ts";
 import type { Owner } from "./ownership.ts";
 
@@ -13,15 +13,15 @@ export interface OwnerCall<T> {
   /** Sends the call to the currently known owner. */
   call(owner: Owner): Promise<T>;
   /** Classifies a failure. `owner` is `undefined` if the lookup failed. */
-  judge(reason: unknown, owner: Owner | undefined): Verdict;
+  classify(reason: unknown, owner: Owner | undefined): Classification;
   /** Called before each backoff delay. */
   onRetry?(error: DanubeError): void;
 }
 
 /** Calls the topic's owner and retries transient failures, following the topic if it moves. */
-export function atOwner<T>(
+export function retryOnOwner<T>(
   { ownership, backoff, events }: Cluster,
-  { topic, signal, call, judge, onRetry }: OwnerCall<T>,
+  { topic, signal, call, classify, onRetry }: OwnerCall<T>,
 ): Promise<T> {
   let owner: Owner | undefined;
   const attempt = async () => {
@@ -34,8 +34,8 @@ export function atOwner<T>(
     events,
     topic,
     signal,
-    judge: (reason) => judge(reason, owner),
-    forget: (error) => owner && ownership.forget(owner, error),
+    classify: (reason) => classify(reason, owner),
+    invalidateRoute: (error) => owner && ownership.invalidate(owner, error),
     onRetry,
   });
 }

@@ -21,7 +21,7 @@ export interface Owner {
    * Whether the broker itself claimed the topic with a Connect response. If so, the lookup cannot have matched another
    * topic with a similar name.
    */
-  readonly certain: boolean;
+  readonly isAuthoritative: boolean;
 }
 
 /** Looks up the broker that serves a topic. Rejects with `CallFailure`. */
@@ -37,61 +37,61 @@ export interface Ownership {
    */
   owner(topic: string, signal?: AbortSignal): Promise<Owner>;
   /** Records an owner that no broker has confirmed. `owner()` still performs a lookup for the topic. */
-  suppose(owner: Owner): void;
+  assume(owner: Owner): void;
   /** Records that the broker accepted a previously unassigned topic. Returns the owner to use from now on. */
   confirm(owner: Owner): Owner;
   /** Evicts a stale owner from the cache. Does nothing if the cached owner has already been replaced. */
-  forget(owner: Owner, because: DanubeError): void;
+  invalidate(owner: Owner, cause: DanubeError): void;
   /** Keeps a topic in the cache until the returned function is called. */
-  need(topic: string): () => void;
+  retain(topic: string): () => void;
   status(): Owner[];
 }
 
-const trustMs = 1_000;
+const ownerTtlMs = 1_000;
 
 /** The cache entry of a topic. */
-interface KnownOwner {
+interface OwnerEntry {
   owner: Owner | undefined;
   /** Time at which the owner was last found, on the monotonic clock. */
   foundAt: number;
   /** Number of evictions. The result of a lookup that started before an eviction is not cached. */
-  forgotten: number;
+  evictions: number;
   /** Number of producers and consumers that use the entry. */
-  users: number;
+  refCount: number;
 }
 
 /** The `foundAt` of an entry without a confirmed owner. */
-const never = Number.NEGATIVE_INFINITY;
+const neverFound = Number.NEGATIVE_INFINITY;
 
 export function createOwnership(lookup: Lookup, events: EventLog, sweeper: Sweeper): Ownership {
-  const topics = new Map<string, KnownOwner>();
-  const flights = singleFlight<string, Owner>();
+  const topics = new Map<string, OwnerEntry>();
+  const shareLookup = singleFlight<string, Owner>();
 
-  function about(topic: string): KnownOwner {
-    const known = topics.get(topic) ?? { owner: undefined, foundAt: never, forgotten: 0, users: 0 };
-    topics.set(topic, known);
-    return known;
+  function getOrCreateEntry(topic: string): OwnerEntry {
+    const entry = topics.get(topic) ?? { owner: undefined, foundAt: neverFound, evictions: 0, refCount: 0 };
+    topics.set(topic, entry);
+    return entry;
   }
 
-  async function find(topic: string, abandoned: AbortSignal): Promise<Owner> {
+  async function find(topic: string, signal: AbortSignal): Promise<Owner> {
     events.tally.lookups++;
-    const before = topics.get(topic)?.forgotten;
-    const owner = await lookup(topic, abandoned);
-    abandoned.throwIfAborted();
+    const evictionsBefore = topics.get(topic)?.evictions;
+    const owner = await lookup(topic, signal);
+    signal.throwIfAborted();
     // An unassigned topic is not cached: the next call creates it and repeats the lookup.
-    return owner.assigned && topics.get(topic)?.forgotten === before ? remember(owner) : owner;
+    return owner.assigned && topics.get(topic)?.evictions === evictionsBefore ? cacheOwner(owner) : owner;
   }
 
-  function remember(owner: Owner): Owner {
-    const known = about(owner.topic);
-    known.foundAt = now();
-    if (known.users === 0) {
+  function cacheOwner(owner: Owner): Owner {
+    const entry = getOrCreateEntry(owner.topic);
+    entry.foundAt = now();
+    if (entry.refCount === 0) {
       sweeper.add(sweep);
     }
-    if (known.owner && sameOwner(known.owner, owner)) {
-      return known.owner;
+    if (entry.owner && isSameOwner(entry.owner, owner)) {
+      return entry.owner;
     }
-    known.owner = owner;
+    entry.owner = owner;
     events.emit({ type: "owner-found", topic: owner.topic, url: owner.target.url, brokerUrl: owner.brokerUrl });
     return owner;
   }
@@ -100,46 +100,48 @@ export function createOwnership(lookup: Lookup, events: EventLog, sweeper: Sweep
    * Evicts topics that have no producer or consumer. Recently looked-up topics are kept, since they may be used soon.
    */
   function sweep(): boolean {
-    let waiting = false;
-    for (const [topic, { users, foundAt }] of topics) {
-      if (users === 0) {
-        const old = now() - foundAt >= trustMs && topics.delete(topic);
-        waiting ||= !old;
+    let hasUnusedEntries = false;
+    for (const [topic, { refCount, foundAt }] of topics) {
+      if (refCount === 0) {
+        const isEvicted = now() - foundAt >= ownerTtlMs && topics.delete(topic);
+        hasUnusedEntries ||= !isEvicted;
       }
     }
-    return !waiting;
+    return !hasUnusedEntries;
   }
 
   return {
     async owner(topic, signal) {
-      const known = topics.get(topic);
-      const fresh = known !== undefined && now() - known.foundAt < trustMs;
-      return fresh && known.owner ? known.owner : flights(topic, (abandoned) => find(topic, abandoned), signal);
+      const entry = topics.get(topic);
+      const isFresh = entry !== undefined && now() - entry.foundAt < ownerTtlMs;
+      return isFresh && entry.owner
+        ? entry.owner
+        : shareLookup(topic, (sharedSignal) => find(topic, sharedSignal), signal);
     },
-    suppose(owner) {
-      about(owner.topic).owner ??= owner;
+    assume(owner) {
+      getOrCreateEntry(owner.topic).owner ??= owner;
     },
     confirm(owner) {
       const confirmed = owner.assigned ? owner : { ...owner, assigned: true };
-      const known = topics.get(owner.topic)?.owner;
-      return !known || sameOwner(known, confirmed) ? remember(confirmed) : confirmed;
+      const cached = topics.get(owner.topic)?.owner;
+      return !cached || isSameOwner(cached, confirmed) ? cacheOwner(confirmed) : confirmed;
     },
-    forget(owner, because) {
-      const known = topics.get(owner.topic);
-      if (known?.owner === owner) {
-        known.owner = undefined;
-        known.foundAt = never;
-        known.forgotten++;
-        events.emit({ type: "owner-lost", topic: owner.topic, url: owner.target.url, error: because });
+    invalidate(owner, cause) {
+      const entry = topics.get(owner.topic);
+      if (entry?.owner === owner) {
+        entry.owner = undefined;
+        entry.foundAt = neverFound;
+        entry.evictions++;
+        events.emit({ type: "owner-lost", topic: owner.topic, url: owner.target.url, error: cause });
       }
     },
-    need(topic) {
-      about(topic).users++;
-      let needed = true;
+    retain(topic) {
+      getOrCreateEntry(topic).refCount++;
+      let isRetained = true;
       return () => {
-        if (needed) {
-          needed = false;
-          about(topic).users--;
+        if (isRetained) {
+          isRetained = false;
+          getOrCreateEntry(topic).refCount--;
           sweeper.add(sweep);
         }
       };
@@ -148,6 +150,6 @@ export function createOwnership(lookup: Lookup, events: EventLog, sweeper: Sweep
   };
 }
 
-function sameOwner(a: Owner, b: Owner): boolean {
+function isSameOwner(a: Owner, b: Owner): boolean {
   return a.target.url === b.target.url && a.target.behindProxy === b.target.behindProxy && a.brokerUrl === b.brokerUrl;
 }

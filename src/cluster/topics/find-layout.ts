@@ -1,19 +1,19 @@
 import type { Cluster } from "../cluster.ts";
-import { judge } from "../errors/error-table.ts";
+import { classify } from "../errors/error-table.ts";
 import { recover } from "../errors/recovery.ts";
-import type { TopicShape } from "./partition-layout.ts";
+import type { TopicLayout } from "./partition-layout.ts";
 
 /** Looks up a topic's partition layout, retrying while brokers are unavailable. Rejects with `DanubeError`. */
-export function findShape(
-  { shape, backoff, events }: Cluster,
+export function findLayout(
+  { queryLayout, backoff, events }: Cluster,
   topic: string,
   signal: AbortSignal,
-): Promise<TopicShape> {
-  return recover(() => shape(topic, signal), {
+): Promise<TopicLayout> {
+  return recover(() => queryLayout(topic, signal), {
     backoff,
     events,
     topic,
     signal,
-    judge: (reason) => judge("TopicPartitions", reason, topic),
+    classify: (reason) => classify("TopicPartitions", reason, topic),
   });
 }

@@ -5,11 +5,11 @@ import { directTarget } from "../connections/connection-pool.ts";
 import type { Seeds } from "../routing/seed-selector.ts";
 
 /** A topic's partition layout: missing, non-partitioned or partitioned. */
-export type TopicShape = { kind: "none" } | { kind: "plain" } | { kind: "partitioned"; partitions: number };
+export type TopicLayout = { kind: "none" } | { kind: "plain" } | { kind: "partitioned"; partitions: number };
 
 /** Returns the number of partitions, or 0 for a non-partitioned or missing topic. */
-export function partitionCount(shape: TopicShape): number {
-  return shape.kind === "partitioned" ? shape.partitions : 0;
+export function partitionCount(layout: TopicLayout): number {
+  return layout.kind === "partitioned" ? layout.partitions : 0;
 }
 
 /** Maximum number of partitions per topic. No cluster serves this many, so a larger count is a mistake. */
@@ -21,28 +21,28 @@ export function partitionName(topic: string, index: number): string {
 }
 
 /** Returns the name of a partition, or the topic name if `partition` is `undefined`. */
-export function nameAtBroker(topic: string, partition: number | undefined): string {
+export function brokerTopicName(topic: string, partition: number | undefined): string {
   return partition === undefined ? topic : partitionName(topic, partition);
 }
 
 /** Returns the names of a topic's partitions in order, or only the topic name if the topic is not partitioned. */
-export function namesAtBrokers(topic: string, partitions: number = 0): string[] {
+export function brokerTopicNames(topic: string, partitions: number = 0): string[] {
   return partitions > 0 ? Array.from({ length: partitions }, (_, i) => partitionName(topic, i)) : [topic];
 }
 
-export interface ShapeOptions {
+export interface LayoutLookupOptions {
   seeds: Seeds;
   brokers: BrokerClient;
   attemptTimeoutMs: number;
 }
 
 /** Queries the seeds for a topic's partition layout (TopicPartitions). Rejects with `CallFailure`. */
-export function createShapeLookup({ seeds, brokers, attemptTimeoutMs }: ShapeOptions) {
-  return async (topic: string, signal: AbortSignal): Promise<TopicShape> => {
+export function createLayoutLookup({ seeds, brokers, attemptTimeoutMs }: LayoutLookupOptions) {
+  return async (topic: string, signal: AbortSignal): Promise<TopicLayout> => {
     const limits = { timeoutMs: attemptTimeoutMs, signal };
-    const ask = (url: string) => brokers.unary(directTarget(url), topicPartitions, { topic }, limits);
-    const { partitions } = await seeds.ask(ask);
-    return shapeOf(topic, partitions);
+    const query = (url: string) => brokers.unary(directTarget(url), topicPartitions, { topic }, limits);
+    const { partitions } = await seeds.query(query);
+    return layoutOf(topic, partitions);
   };
 }
 
@@ -51,7 +51,7 @@ export function createShapeLookup({ seeds, brokers, attemptTimeoutMs }: ShapeOpt
  * Throws a `CallFailure` if the count exceeds {@link maxPartitions}, because any client that may create topics could
  * have created a partition such as `-part-4000000000`.
  */
-export function shapeOf(topic: string, names: readonly string[]): TopicShape {
+export function layoutOf(topic: string, names: readonly string[]): TopicLayout {
   const prefix = `${topic}-part-`;
   const indexes = names
     .filter((name) => name.startsWith(prefix) && /^\d+$/.test(name.slice(prefix.length)))

@@ -4,7 +4,7 @@ import { sleep } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 
 /** Matches the broker error that means that a topic's metadata was created and the topic must be looked up again. */
-const isRecorded: RegExp = /metadata was created/i;
+const metadataCreatedPattern: RegExp = /metadata was created/i;
 
 /**
  * Ensures that only one producer of a client creates a given topic at a time. In Danube 0.15.1 and earlier, a second
@@ -13,16 +13,16 @@ const isRecorded: RegExp = /metadata was created/i;
  */
 export interface TopicCreations {
   /**
-   * Runs `work`, unless a creation of the topic is in flight or has just finished. In that case, waits briefly and
+   * Runs `operation`, unless a creation of the topic is in flight or has just finished. In that case, waits briefly and
    * rejects with a `CallFailure` of kind `"refused"`, so that the caller repeats its lookup.
    */
-  attempt<T>(topic: string, work: () => Promise<T>, signal: AbortSignal): Promise<T>;
+  attempt<T>(topic: string, operation: () => Promise<T>, signal: AbortSignal): Promise<T>;
   /** Whether this client is creating the topic, or has just created it. */
   isRecent(topic: string): boolean;
   /** Releases the creation lock of a topic. Called once a broker serves the topic. */
-  served(topic: string): void;
-  /** Runs `work` with a live set of the topics and partitions that this client creates while `work` is running. */
-  track<T>(work: (created: ReadonlySet<string>) => Promise<T>): Promise<T>;
+  markServed(topic: string): void;
+  /** Runs `operation` with a live set of the topics and partitions that this client creates while `operation` is running. */
+  track<T>(operation: (created: ReadonlySet<string>) => Promise<T>): Promise<T>;
 }
 
 /**
@@ -32,31 +32,31 @@ export interface TopicCreations {
 export type CreationState = Map<string, number>;
 
 /** Maximum duration of a creation lock, because a Cloudflare Worker request may end without releasing its lock. */
-const longestMs = 10_000;
+const maxLockMs = 10_000;
 const pollMs = 50;
 /** How long a new topic's metadata may take to reach the other brokers. */
 const settleMs = 1_000;
-const sweepFrom = 16;
+const minSweepSize = 16;
 
 export function createTopicCreations(creationState: CreationState = new Map()): TopicCreations {
-  const underWay = new Map<string, Promise<unknown>>();
+  const inFlight = new Map<string, Promise<unknown>>();
   const trackers = new Set<Set<string>>();
 
   // The map size at which expired entries are removed. Removing them on every call would be slow when many topics are
   // created concurrently.
-  let sweepAt = sweepFrom;
+  let sweepThreshold = minSweepSize;
 
   function reserve(topic: string, ms: number): void {
-    const at = now();
-    if (creationState.size >= sweepAt) {
-      for (const [other, until] of creationState) {
-        if (until <= at) {
-          creationState.delete(other);
+    const time = now();
+    if (creationState.size >= sweepThreshold) {
+      for (const [name, expiresAt] of creationState) {
+        if (expiresAt <= time) {
+          creationState.delete(name);
         }
       }
-      sweepAt = Math.max(sweepFrom, 2 * creationState.size);
+      sweepThreshold = Math.max(minSweepSize, 2 * creationState.size);
     }
-    creationState.set(topic, at + ms);
+    creationState.set(topic, time + ms);
   }
 
   function isRecent(topic: string): boolean {
@@ -70,11 +70,11 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
   }
 
   return {
-    async attempt(topic, work, signal) {
-      const other = underWay.get(topic);
-      if (other) {
+    async attempt(topic, operation, signal) {
+      const pending = inFlight.get(topic);
+      if (pending) {
         await unlessAborted(
-          other.catch(() => {}),
+          pending.catch(() => {}),
           signal,
         );
       } else if (isRecent(topic)) {
@@ -82,16 +82,16 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
         // settle if the request ended first.
         await sleep(pollMs, signal);
       } else {
-        const creation = work();
-        underWay.set(topic, creation);
-        reserve(topic, longestMs);
+        const creation = operation();
+        inFlight.set(topic, creation);
+        reserve(topic, maxLockMs);
         try {
           const created = await creation;
           creationState.delete(topic);
           onCreated(topic);
           return created;
         } catch (reason) {
-          if (reason instanceof CallFailure && isRecorded.test(reason.message)) {
+          if (reason instanceof CallFailure && metadataCreatedPattern.test(reason.message)) {
             reserve(topic, settleMs);
             onCreated(topic);
           } else {
@@ -99,17 +99,17 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
           }
           throw reason;
         } finally {
-          underWay.delete(topic);
+          inFlight.delete(topic);
         }
       }
       throw new CallFailure("refused", `${topic} is being created`);
     },
     isRecent,
-    served: (topic) => void creationState.delete(topic),
-    track(work) {
+    markServed: (topic) => void creationState.delete(topic),
+    track(operation) {
       const created = new Set<string>();
       trackers.add(created);
-      return work(created).finally(() => trackers.delete(created));
+      return operation(created).finally(() => trackers.delete(created));
     },
   };
 }

@@ -14,8 +14,8 @@ export function checkTopic(topic: unknown): asserts topic is string {
   // Danube 0.17 or later writes the dead letters of a partition to a topic that ends in `-part-0-dlq`.
   if (!/^(?!.*-part-(?!\d+-dlq$))(\/(?!\.\.?(\/|$))[\w.-]+){2,}$/.test(topic)) {
     const invalidTopic = topic.slice(0, 200);
-    const form = '/namespace/topic (letters, digits, "_", "-" and "." only, without "-part-")';
-    const error = new TypeError(`"topic" must be ${form}, not ${JSON.stringify(invalidTopic)}`);
+    const format = '/namespace/topic (letters, digits, "_", "-" and "." only, without "-part-")';
+    const error = new TypeError(`"topic" must be ${format}, not ${JSON.stringify(invalidTopic)}`);
     throw withDetails(error, { options: ["topic"], invalidTopic });
   }
 }

@@ -1,7 +1,7 @@
-import { jsonable } from "../../lib/bigint-json.ts";
+import { makeSerializable } from "../../lib/bigint-json.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import { attribute, deadLetterAttribute as names } from "../../wire/attributes.ts";
-import { attributesOn } from "../../wire/control-attributes.ts";
+import { filterAttributesFor } from "../../wire/control-attributes.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { replayAttributes } from "../../wire/replay-attributes.ts";
 import { type Delivery, offsetOf } from "../delivery.ts";
@@ -37,7 +37,7 @@ const maxReasonLength = 1_000;
 export function deadLetterAttributes(delivery: Delivery, subscription: string, error: unknown): Record<string, string> {
   const { message, attempts } = delivery;
   const { topicName = "", producerId = 0n } = message.msgId ?? {};
-  const attributes = attributesOn("deadLetter", message.attributes);
+  const attributes = filterAttributesFor("deadLetter", message.attributes);
   if (!hasForeignCheckpoint(delivery)) {
     // The dead letter's origin identifies the owner, and readers of the dead letter can inspect the checkpoint.
     delete attributes[attribute.checkpointOwner];
@@ -64,16 +64,16 @@ export function readDeadLetter({ attributes, schemaId, schemaVersion = 0 }: Deli
   const [, topic = name, partition] = /^(.+)-part-(\d+)$/.exec(name) ?? [];
   return {
     topic,
-    partition: numberIn(partition),
-    offset: numberIn(attributes[names.offset]),
+    partition: parseInteger(partition),
+    offset: parseInteger(attributes[names.offset]),
     subscription,
-    attempts: numberIn(attributes[names.attempts]) ?? 1,
+    attempts: parseInteger(attributes[names.attempts]) ?? 1,
     reason,
     attributes: replayAttributes(attributes),
-    ...(schemaId !== undefined && { schema: jsonable({ schemaId, version: schemaVersion }) }),
+    ...(schemaId !== undefined && { schema: makeSerializable({ schemaId, version: schemaVersion }) }),
   };
 }
 
-function numberIn(digits: string | undefined): number | undefined {
+function parseInteger(digits: string | undefined): number | undefined {
   return digits !== undefined && /^\d{1,15}$/.test(digits) ? Number(digits) : undefined;
 }

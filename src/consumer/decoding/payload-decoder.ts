@@ -1,12 +1,12 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import { directTarget } from "../../cluster/connections/connection-pool.ts";
-import { judge } from "../../cluster/errors/error-table.ts";
+import { classify } from "../../cluster/errors/error-table.ts";
 import { recover } from "../../cluster/errors/recovery.ts";
 import { DanubeError } from "../../errors.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
 import { hasRegistry } from "../../protocol/has-registry.ts";
-import { isStackOverflow, stackLimit } from "../../schema/limits.ts";
-import type { PayloadDecoder, Schema, Warn } from "../../schema/schema.ts";
+import { isStackOverflow, stackLimitMessage } from "../../schema/limits.ts";
+import type { PayloadDecoder, Schema, WarningListener } from "../../schema/schema.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { WriterSchemas } from "./writer-schemas.ts";
 
@@ -18,24 +18,24 @@ export type DecodePayload<T> = (id: string, message: DeliveredMessage, bytes: Ui
  */
 export function createPayloadDecoder<T>(
   schema: PayloadDecoder<unknown> | undefined,
-  writers: WriterSchemas | undefined,
-  warn: Warn,
+  writerSchemas: WriterSchemas | undefined,
+  warn: WarningListener,
 ): DecodePayload<T> | undefined {
-  let current = "";
-  const hears: Warn = (code, text) => warn(code, `message ${current} ${text}`);
-  const { decode } = schema?.warning?.(schema as Schema<never, unknown>, hears) ?? schema ?? {};
+  let currentId = "";
+  const onWarning: WarningListener = (code, text) => warn(code, `message ${currentId} ${text}`);
+  const { decode } = schema?.warning?.(schema as Schema<never, unknown>, onWarning) ?? schema ?? {};
   if (!schema || !decode) {
     return undefined;
   }
   return (id, message, bytes) => {
-    current = id;
+    currentId = id;
     try {
-      return (writers?.decodeOf(message) ?? decode)(bytes) as T;
+      return (writerSchemas?.decoderFor(message) ?? decode)(bytes) as T;
     } catch (cause) {
-      const what = schema.subject === undefined ? "the schema" : `schema ${schema.subject}`;
-      const problem = `message ${id} does not match ${what}`;
+      const schemaLabel = schema.subject === undefined ? "the schema" : `schema ${schema.subject}`;
+      const problem = `message ${id} does not match ${schemaLabel}`;
       throw isStackOverflow(cause)
-        ? new DanubeError("SCHEMA_REJECTED", `${problem}: ${stackLimit}`)
+        ? new DanubeError("SCHEMA_REJECTED", `${problem}: ${stackLimitMessage}`)
         : new DanubeError("SCHEMA_REJECTED", `${problem}: ${errorMessage(cause)}`, { cause });
     }
   };
@@ -56,7 +56,7 @@ export function checkDecoder(schema: unknown, name: string = "schema"): void {
  * messages do not indicate which encoding they use. For those schemas, this function queries a broker, retrying until
  * `signal` aborts.
  */
-export async function schemaAsWritten(
+export async function resolveDecoder(
   { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs }: Cluster,
   topic: string,
   schema: PayloadDecoder<unknown> | undefined,
@@ -66,13 +66,13 @@ export async function schemaAsWritten(
   if (!decode) {
     return schema;
   }
-  const ask = () => seeds.ask((url) => hasRegistry(brokers, directTarget(url), { timeoutMs, signal }));
-  const isNew = await recover(ask, {
+  const query = () => seeds.query((url) => hasRegistry(brokers, directTarget(url), { timeoutMs, signal }));
+  const supportsRegistry = await recover(query, {
     backoff,
     events,
     topic,
     signal,
-    judge: (reason) => judge("HealthCheck", reason, topic),
+    classify: (reason) => classify("HealthCheck", reason, topic),
   });
-  return isNew ? schema : { ...schema, decode };
+  return supportsRegistry ? schema : { ...schema, decode };
 }

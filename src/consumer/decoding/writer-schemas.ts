@@ -5,7 +5,7 @@ import { timeLimit } from "../../lib/timeout.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import { createRegistry } from "../../registry/registry.ts";
 import type { RegisteredSchema } from "../../registry/schemas.ts";
-import { sameDefinition } from "../../schema/definitions.ts";
+import { isSameDefinition } from "../../schema/definitions.ts";
 import type { PayloadDecoder } from "../../schema/schema.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 
@@ -14,15 +14,15 @@ type Decode = (bytes: Uint8Array) => unknown;
 /** Fetches and caches writer schemas, for formats that need the writer schema to decode a payload. */
 export interface WriterSchemas {
   /**
-   * Calls `then` once the message's writer schema has loaded or failed to load, synchronously if possible. Callbacks
+   * Calls `callback` once the message's writer schema has loaded or failed to load, synchronously if possible. Callbacks
    * run in call order.
    */
-  whenKnown(message: DeliveredMessage, then: () => void): void;
+  whenLoaded(message: DeliveredMessage, callback: () => void): void;
   /** Returns the decoder for the message. Throws a `DanubeError` if its writer schema failed to load. */
-  decodeOf(message: DeliveredMessage): Decode;
+  decoderFor(message: DeliveredMessage): Decode;
 }
 
-const patienceMs = 10_000;
+const fetchTimeoutMs = 10_000;
 
 /** Creates the writer schema cache. Returns `undefined` if `schema` does not need writer schemas to decode. */
 export function createWriterSchemas(
@@ -34,14 +34,14 @@ export function createWriterSchemas(
   if (!decode || !decodeWith) {
     return undefined;
   }
-  const own = decode as Decode;
-  const withOther = decodeWith;
+  const defaultDecoder = decode as Decode;
+  const createDecoder = decodeWith;
   const registry = createRegistry(cluster);
   const decoders = new Map<string, Decode>();
   // A failed load is retried for each message that uses the schema.
   const failures = new Map<string, DanubeError>();
-  let waiting = 0;
-  let last = Promise.resolve();
+  let pendingCount = 0;
+  let queueTail = Promise.resolve();
   const keyOf = ({ schemaId, schemaVersion }: DeliveredMessage) =>
     schemaId === undefined ? undefined : `${schemaId} ${schemaVersion ?? ""}`;
 
@@ -51,13 +51,13 @@ export function createWriterSchemas(
    */
   async function fetchSchema(schemaId: bigint, version: number | undefined): Promise<RegisteredSchema> {
     for (;;) {
-      const limit = timeLimit(patienceMs);
+      const limit = timeLimit(fetchTimeoutMs);
       const outageAtStart = cluster.tokenOutage();
       try {
         return await registry.get(schemaId, version, limit.signal);
       } catch (error) {
         const lackedToken = isTokenFailure(error) || outageAtStart || cluster.tokenOutage();
-        if (!limit.isOver() || !lackedToken || isClosed()) {
+        if (!limit.isExpired() || !lackedToken || isClosed()) {
           throw error;
         }
       } finally {
@@ -69,37 +69,40 @@ export function createWriterSchemas(
   async function load(key: string, { schemaId = 0n, schemaVersion }: DeliveredMessage): Promise<void> {
     try {
       const writer = await fetchSchema(schemaId, schemaVersion);
-      decoders.set(key, sameDefinition(writer.definition, definition) ? own : withOther(writer.definition));
+      decoders.set(
+        key,
+        isSameDefinition(writer.definition, definition) ? defaultDecoder : createDecoder(writer.definition),
+      );
       failures.delete(key);
     } catch (cause) {
-      const words = `cannot load the writer schema (ID ${schemaId}, version ${schemaVersion}): ${errorText(cause)}`;
-      failures.set(key, new DanubeError("SCHEMA_REJECTED", words, { cause }));
+      const message = `cannot load the writer schema (ID ${schemaId}, version ${schemaVersion}): ${errorText(cause)}`;
+      failures.set(key, new DanubeError("SCHEMA_REJECTED", message, { cause }));
     }
   }
 
   return {
-    whenKnown(message, then) {
+    whenLoaded(message, callback) {
       const key = keyOf(message);
-      if (waiting === 0 && (key === undefined || decoders.has(key))) {
-        then();
+      if (pendingCount === 0 && (key === undefined || decoders.has(key))) {
+        callback();
         return;
       }
-      waiting++;
-      last = last.then(async () => {
+      pendingCount++;
+      queueTail = queueTail.then(async () => {
         if (key !== undefined && !decoders.has(key)) {
           await load(key, message);
         }
-        waiting--;
-        then();
+        pendingCount--;
+        callback();
       });
     },
-    decodeOf(message) {
+    decoderFor(message) {
       const key = keyOf(message) ?? "";
       const failure = failures.get(key);
       if (failure) {
         throw failure;
       }
-      return decoders.get(key) ?? own;
+      return decoders.get(key) ?? defaultDecoder;
     },
   };
 }

@@ -1,4 +1,4 @@
-import { getsAll } from "../../protocol/subscription-type.ts";
+import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { attribute } from "../../wire/attributes.ts";
 import type { Delivery, DeliverySource } from "../delivery.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
@@ -8,7 +8,7 @@ import { HandledIds } from "./handled-ids.ts";
  * Unhandled messages by deduplication key. Each entry records the subscription that is handling the message and the
  * subscriptions that hold a duplicate of it.
  */
-type Claims = Map<string, { delivery: Delivery; by: Duplicates; waiting: Duplicates[] }>;
+type Claims = Map<string, { delivery: Delivery; holder: DuplicateFilter; waiters: DuplicateFilter[] }>;
 
 const processClaims: Claims = new Map();
 
@@ -28,7 +28,7 @@ export interface RequestDeduplication {
  * name in this process. A duplicate of a handled message is acknowledged. If the original is still being handled, the
  * duplicate is held until the outcome is known. A duplicate of a parked message is delivered, and supersedes it.
  */
-export class Duplicates {
+export class DuplicateFilter {
   /** Number of duplicates discarded. */
   count = 0;
   readonly waiting: Delivery[] = [];
@@ -38,56 +38,56 @@ export class Duplicates {
   /** Parked messages by deduplication key. They hold no claim, because their duplicates would fill the window. */
   #parked: Map<string, Delivery> | undefined;
   readonly #options: Pick<ResolvedSubscribeOptions, "topic" | "subscription" | "type">;
-  readonly #handled: HandledIds;
+  readonly #handledIds: HandledIds;
   readonly #claims: Claims;
   readonly #deliver: (delivery: Delivery) => void;
   /**
    * Partitions whose messages are held back to preserve order, because the previous consumer is still handling the
    * original of a duplicate.
    */
-  #blocked: DeliverySource[] = [];
+  #blockedSources: DeliverySource[] = [];
 
   constructor(
     options: Pick<ResolvedSubscribeOptions, "topic" | "subscription" | "type">,
     cluster: string,
-    inRequest: RequestDeduplication | undefined,
+    requestState: RequestDeduplication | undefined,
     deliver: (delivery: Delivery) => void,
   ) {
     this.#options = options;
-    this.#claims = inRequest?.claims ?? processClaims;
-    this.#handled = new HandledIds(options.topic, options.subscription, cluster, inRequest?.unconfirmed);
+    this.#claims = requestState?.claims ?? processClaims;
+    this.#handledIds = new HandledIds(options.topic, options.subscription, cluster, requestState?.unconfirmed);
     this.#deliver = deliver;
   }
 
   admit(delivery: Delivery): void {
     const { source, message } = delivery;
     // Remove the deduplication IDs, so that a message that forwards these attributes is not treated as a duplicate.
-    if (attribute.sentId in message.attributes) {
-      delete message.attributes[attribute.sentId];
+    if (attribute.generatedId in message.attributes) {
+      delete message.attributes[attribute.generatedId];
     }
-    if (attribute.givenId in message.attributes) {
-      delete message.attributes[attribute.givenId];
+    if (attribute.customId in message.attributes) {
+      delete message.attributes[attribute.customId];
     }
     const isNew = delivery.attempts === 0;
-    const id = this.#isClosed || (this.#isPaused && isNew) ? undefined : this.#handled.keyOf(delivery);
+    const id = this.#isClosed || (this.#isPaused && isNew) ? undefined : this.#handledIds.keyOf(delivery);
     const claim = id && this.#claims.get(id);
     if (delivery.isLost) {
-      source.forget(delivery);
-    } else if (this.#blocked.includes(source)) {
+      source.discard(delivery);
+    } else if (this.#blockedSources.includes(source)) {
       this.waiting.push(delivery);
-    } else if (id && this.#handled.has(delivery, id)) {
+    } else if (id && this.#handledIds.has(delivery, id)) {
       // A message that was parked has been counted as received.
       this.count += isNew ? 1 : 0;
-      source.handled(delivery);
+      source.markHandled(delivery);
     } else if (claim) {
-      claim.waiting = [...new Set(claim.waiting).add(this)];
+      claim.waiters = [...new Set(claim.waiters).add(this)];
       this.waiting.push(delivery);
-      if (claim.by !== this && getsAll(this.#options.type)) {
-        this.#blocked.push(source);
+      if (claim.holder !== this && isSingleConsumer(this.#options.type)) {
+        this.#blockedSources.push(source);
       }
     } else {
       if (id) {
-        this.#claims.set(id, { delivery, by: this, waiting: [] });
+        this.#claims.set(id, { delivery, holder: this, waiters: [] });
       }
       this.#deliver(delivery);
     }
@@ -98,14 +98,14 @@ export class Duplicates {
    * handle.
    */
   settle(delivery: Delivery): void {
-    const id = this.#handled.keyOf(delivery);
+    const id = this.#handledIds.keyOf(delivery);
     if (!id) {
       return;
     }
     // An application resends an event in order to have it handled, even after a dead letter or an expiry. In contrast,
     // a producer's retry is the same message, and shares the outcome of the original.
-    if (delivery.givenId === undefined ? delivery.isHandled : delivery.hasSucceeded) {
-      this.#handled.add(delivery, id);
+    if (delivery.customId === undefined ? delivery.isHandled : delivery.hasSucceeded) {
+      this.#handledIds.add(delivery, id);
       this.#supersede(id, delivery);
     }
     this.#release(id, delivery);
@@ -113,12 +113,12 @@ export class Duplicates {
 
   /** Called in Workers when the broker has accepted the acknowledgement of a message. */
   confirm(delivery: Delivery): void {
-    this.#handled.confirm(delivery);
+    this.#handledIds.confirm(delivery);
   }
 
   /** Releases the claim on a message that `run` has parked. */
   park(delivery: Delivery): void {
-    const id = this.#handled.keyOf(delivery);
+    const id = this.#handledIds.keyOf(delivery);
     if (!id) {
       return;
     }
@@ -133,7 +133,7 @@ export class Duplicates {
 
   /** Admits a parked message again, because a duplicate may have claimed its ID in the meantime. */
   unpark(delivery: Delivery): void {
-    const id = this.#handled.keyOf(delivery);
+    const id = this.#handledIds.keyOf(delivery);
     if (id && this.#parked?.get(id) === delivery) {
       this.#parked.delete(id);
     }
@@ -148,8 +148,8 @@ export class Duplicates {
     this.#isPaused = true;
     this.#isClosed ||= isClosed;
     this.#admitWaiting();
-    for (const { by, delivery } of this.#claims.values()) {
-      if (by === this && (isClosed || delivery.attempts === 0)) {
+    for (const { holder, delivery } of this.#claims.values()) {
+      if (holder === this && (isClosed || delivery.attempts === 0)) {
         this.settle(delivery);
       }
     }
@@ -169,7 +169,7 @@ export class Duplicates {
     this.#parked?.delete(id);
     // A lost message belongs to another consumer. If the successor is a redelivery, the Ack would apply to both.
     if (parked && !parked.isLost && parked.id !== successor.id) {
-      parked.source.handled(parked);
+      parked.source.markHandled(parked);
     }
   }
 
@@ -177,14 +177,14 @@ export class Duplicates {
     const claim = this.#claims.get(id);
     if (claim?.delivery === delivery) {
       this.#claims.delete(id);
-      for (const other of claim.waiting) {
-        other.#admitWaiting();
+      for (const waiter of claim.waiters) {
+        waiter.#admitWaiting();
       }
     }
   }
 
   #admitWaiting(): void {
-    this.#blocked = [];
+    this.#blockedSources = [];
     for (const delivery of this.waiting.splice(0)) {
       this.admit(delivery);
     }

@@ -1,4 +1,4 @@
-import { RecentSet, setNewest } from "../../lib/bounded-collections.ts";
+import { RecentSet, setBounded } from "../../lib/bounded-collections.ts";
 import { epochOf } from "../../protocol/subscription-epochs.ts";
 import type { Delivery } from "../delivery.ts";
 import { createSequenceSet } from "./sequence-set.ts";
@@ -7,12 +7,12 @@ import { createSequenceSet } from "./sequence-set.ts";
  * The IDs of handled messages that were sent with `deduplicate`. Holds 16 million IDs from one producer, or 1,000 IDs
  * from each of 16,384 producers. Uses 2 MiB for the bitmaps and about 2 MiB for the keys.
  */
-const sentIds = createSequenceSet(16_384);
+const generatedIds = createSequenceSet(16_384);
 /**
  * The `deduplicationId` values of handled messages. Keeps the most recent 50,000 to 100,000 values, which take up to
  * about 10 MiB if they are UUIDs.
  */
-const givenIds = new RecentSet<string>(50_000);
+const customIds = new RecentSet<string>(50_000);
 /** Matches the largest delivery window. */
 const maxUnconfirmed = 10_000;
 
@@ -39,40 +39,40 @@ export class HandledIds {
   }
 
   /** Returns the key shared by a message and its duplicates, or `undefined` if it has no deduplication ID. */
-  keyOf({ givenId, sentId }: Delivery): string | undefined {
-    if (givenId !== undefined) {
-      return `${this.#scope()} ${this.#cluster} ${givenId}`;
+  keyOf({ customId, generatedId }: Delivery): string | undefined {
+    if (customId !== undefined) {
+      return `${this.#scope()} ${this.#cluster} ${customId}`;
     }
-    return sentId && `${this.#scope()} ${sentId}`;
+    return generatedId && `${this.#scope()} ${generatedId}`;
   }
 
   has(delivery: Delivery, key: string): boolean {
     if (this.#unconfirmed?.has(key)) {
       return true;
     }
-    return delivery.givenId === undefined ? sentIds.has(...sessionAndSequence(key)) : givenIds.has(key);
+    return delivery.customId === undefined ? generatedIds.has(...parseSequenceKey(key)) : customIds.has(key);
   }
 
   add(delivery: Delivery, key: string): void {
     if (this.#unconfirmed && delivery.source.isReliable()) {
-      setNewest(this.#unconfirmed, key, true, maxUnconfirmed);
+      setBounded(this.#unconfirmed, key, true, maxUnconfirmed);
     } else {
-      this.#share(delivery, key);
+      this.#commit(delivery, key);
     }
   }
 
   confirm(delivery: Delivery): void {
     const key = this.keyOf(delivery);
     if (key && this.#unconfirmed?.delete(key)) {
-      this.#share(delivery, key);
+      this.#commit(delivery, key);
     }
   }
 
-  #share(delivery: Delivery, key: string): void {
-    if (delivery.givenId === undefined) {
-      sentIds.add(...sessionAndSequence(key));
+  #commit(delivery: Delivery, key: string): void {
+    if (delivery.customId === undefined) {
+      generatedIds.add(...parseSequenceKey(key));
     } else {
-      givenIds.add(key);
+      customIds.add(key);
     }
   }
 
@@ -82,7 +82,7 @@ export class HandledIds {
   }
 }
 
-function sessionAndSequence(key: string): [session: string, sequence: number] {
+function parseSequenceKey(key: string): [session: string, sequence: number] {
   const [session = "", sequence] = key.split("-");
   return [session, Number(sequence)];
 }

@@ -1,4 +1,4 @@
-import { setNewest } from "../../lib/bounded-collections.ts";
+import { setBounded } from "../../lib/bounded-collections.ts";
 
 /** A set of message sequence numbers, grouped by producer session. */
 export interface SequenceSet {
@@ -16,7 +16,7 @@ export function createSequenceSet(maxBlocks: number): SequenceSet {
   // Ordered from least to most recently used.
   const blocks = new Map<string, Uint32Array>();
 
-  function use(session: string, sequence: number): Uint32Array | undefined {
+  function touchBlock(session: string, sequence: number): Uint32Array | undefined {
     const key = `${session} ${Math.floor(sequence / blockLength)}`;
     const block = blocks.get(key);
     if (block) {
@@ -26,19 +26,19 @@ export function createSequenceSet(maxBlocks: number): SequenceSet {
     return block;
   }
 
-  function create(session: string, sequence: number): Uint32Array {
+  function createBlock(session: string, sequence: number): Uint32Array {
     const block = new Uint32Array(blockLength / wordBits);
-    setNewest(blocks, `${session} ${Math.floor(sequence / blockLength)}`, block, maxBlocks);
+    setBounded(blocks, `${session} ${Math.floor(sequence / blockLength)}`, block, maxBlocks);
     return block;
   }
 
   return {
     has(session, sequence) {
-      const word = use(session, sequence)?.[(sequence % blockLength) >>> wordShift] ?? 0;
+      const word = touchBlock(session, sequence)?.[(sequence % blockLength) >>> wordShift] ?? 0;
       return (word & (1 << (sequence % wordBits))) !== 0;
     },
     add(session, sequence) {
-      const block = use(session, sequence) ?? create(session, sequence);
+      const block = touchBlock(session, sequence) ?? createBlock(session, sequence);
       const index = (sequence % blockLength) >>> wordShift;
       block[index] = (block[index] as number) | (1 << (sequence % wordBits));
     },

@@ -4,20 +4,20 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import type { EventLog } from "../../events.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
 import type { InFlightMessage } from "../dispatch/in-flight-message.ts";
-import type { OnTaken } from "../dispatch/run.ts";
+import type { DequeueListener } from "../dispatch/run.ts";
 import type { RunOptions } from "../subscription.ts";
 
 /** Number of keyless messages that must be queued, while a handler slot is idle, to trigger the warning. */
-const fewWaiting = 4;
-const askMs = 5_000;
+const keylessWarningThreshold = 4;
+const queryTimeoutMs = 5_000;
 
 /** Warns if the topic is non-reliable. Another application may have created it with the `createProducer` default. */
 export async function checkDispatch(cluster: Cluster, topic: string, topicName: string): Promise<void> {
   const { assigned, target } = await cluster.ownership.owner(topicName);
-  if (assigned && (await isNonReliable(cluster.brokers, target, topicName, { timeoutMs: askMs }))) {
-    const words = `"create" requests a reliable topic, but ${topic} already exists as non-reliable, so messages published while no consumer is connected are lost`;
-    const how = `delete the topic (danube topics delete ${topic}) and set dispatch: "reliable" on its producers`;
-    cluster.events.warn("TOPIC_NOT_RELIABLE", `${words}; ${how}`, { options: ["create"] });
+  if (assigned && (await isNonReliable(cluster.brokers, target, topicName, { timeoutMs: queryTimeoutMs }))) {
+    const problem = `"create" requests a reliable topic, but ${topic} already exists as non-reliable, so messages published while no consumer is connected are lost`;
+    const fix = `delete the topic (danube topics delete ${topic}) and set dispatch: "reliable" on its producers`;
+    cluster.events.warn("TOPIC_NOT_RELIABLE", `${problem}; ${fix}`, { options: ["create"] });
   }
 }
 
@@ -25,20 +25,24 @@ export async function checkDispatch(cluster: Cluster, topic: string, topicName: 
  * Returns a callback that warns when messages without a key limit concurrency. With the default `order: "key"`, such
  * messages are handled one at a time per partition.
  */
-export function watchKeys(events: EventLog, partitions: number, options: RunOptions | undefined): OnTaken {
+export function createConcurrencyCheck(
+  events: EventLog,
+  partitions: number,
+  options: RunOptions | undefined,
+): DequeueListener {
   const concurrency = options?.concurrency ?? 1;
-  let isOver = options?.order !== undefined || concurrency <= partitions;
+  let isDisabled = options?.order !== undefined || concurrency <= partitions;
   return (running, waiting) => {
     let count = 0;
-    for (const { delivery } of isOver || running >= concurrency ? [] : waiting) {
+    for (const { delivery } of isDisabled || running >= concurrency ? [] : waiting) {
       if (delivery.message.routingKey) {
         return;
       }
-      if (++count === fewWaiting) {
-        isOver = true;
-        const words = `concurrency is limited to ${partitions} instead of ${concurrency}: messages from ${delivery.source.topic} have no key, so run() handles them in order`;
-        const how = `if order does not matter, use run(handler, { concurrency: ${concurrency}, order: "none" })`;
-        return events.warn("CONCURRENCY_UNUSED", `${words}; ${how}`);
+      if (++count === keylessWarningThreshold) {
+        isDisabled = true;
+        const problem = `concurrency is limited to ${partitions} instead of ${concurrency}: messages from ${delivery.source.topic} have no key, so run() handles them in order`;
+        const fix = `if order does not matter, use run(handler, { concurrency: ${concurrency}, order: "none" })`;
+        return events.warn("CONCURRENCY_UNUSED", `${problem}; ${fix}`);
       }
     }
   };
@@ -48,7 +52,7 @@ export function watchKeys(events: EventLog, partitions: number, options: RunOpti
  * Warns if `close()` has given up on messages. Until then, a forgotten `ack()` or an abandoned iterator cannot be
  * distinguished from slow work. A timeout of 0 is an explicit request not to wait.
  */
-export function warnOfClose<T>(
+export function warnIfCloseTimedOut<T>(
   events: EventLog,
   aborted: readonly InFlightMessage<T>[],
   subscription: string,
@@ -58,9 +62,9 @@ export function warnOfClose<T>(
   if (unhandled.length === 0 || timeoutMs === 0) {
     return;
   }
-  const isAckMissing = unhandled.some(({ throughAt, outcome }) => throughAt !== undefined && !outcome);
-  const what = isAckMissing ? "acked or nacked" : "handled";
-  const problem = `closing subscription ${subscription} timed out after ${timeoutMs / 1_000} s while waiting for ${unhandled.length} message(s) to be ${what}`;
+  const isAckMissing = unhandled.some(({ finishedAt, outcome }) => finishedAt !== undefined && !outcome);
+  const expectedOutcome = isAckMissing ? "acked or nacked" : "handled";
+  const problem = `closing subscription ${subscription} timed out after ${timeoutMs / 1_000} s while waiting for ${unhandled.length} message(s) to be ${expectedOutcome}`;
   const apiHint = isAckMissing
     ? "; call ack() or nack() for every message, including skipped ones"
     : '; increase "timeoutMs" for slow handlers, and exit loops with break or stop() before calling close()';

@@ -1,17 +1,17 @@
 import { explainConsumerStall } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Condition } from "../../cluster/health/stall-monitor.ts";
-import { askOwner, type NewFeature } from "../../cluster/routing/admin-query.ts";
+import { type FeatureRequirement, queryOwner } from "../../cluster/routing/admin-query.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import { type BrokerDiagnosis, toDiagnosis } from "../../protocol/topic-admin.ts";
 import type { SubscribeOptions } from "../options.ts";
 import type { Explanation, SubscriptionStatus } from "../subscription.ts";
 
-const askMs = 3_000;
-const feature: NewFeature = {
+const queryTimeoutMs = 3_000;
+const feature: FeatureRequirement = {
   name: "subscription diagnosis",
-  instead: "use `danube subscriptions backlog` to read the broker metrics instead",
+  alternative: "use `danube subscriptions backlog` to read the broker metrics instead",
 };
 
 /** See `Subscription.explain`. */
@@ -25,27 +25,29 @@ export async function explain(
   const reasons = new Set(conditions.map(({ message }) => message));
   if (reasons.size === 0) {
     const mayExpectEarlier = received === 0 && (from === undefined || from === "next");
-    const early = mayExpectEarlier
+    const positionHint = mayExpectEarlier
       ? '; a new subscription does not receive earlier messages unless "from" specifies an earlier position'
       : "";
-    reasons.add(`the client is waiting for messages${early}`);
+    reasons.add(`the client is waiting for messages${positionHint}`);
   }
-  const limit = timeLimit(askMs);
+  const limit = timeLimit(queryTimeoutMs);
   const diagnose = (topic: string) =>
-    askOwner(cluster, feature, topic, limit.signal, (ask) => ask(explainConsumerStall, { topic, subscription })).then(
+    queryOwner(cluster, feature, topic, limit.signal, (query) =>
+      query(explainConsumerStall, { topic, subscription }),
+    ).then(
       (response) => toDiagnosis(response, subscription),
       (error) => void reasons.add(`no diagnosis available from the broker: ${errorText(error)}`),
     );
   const partitions = await Promise.all(
-    status.partitions.map(async (one) => ({ ...one, broker: await diagnose(one.topic) })),
+    status.partitions.map(async (partition) => ({ ...partition, broker: await diagnose(partition.topic) })),
   );
   limit.end();
-  const said = partitions.flatMap(({ topic, broker }) => (broker ? [adviceOf(topic, broker)] : []));
-  return { reasons: [...reasons, ...said], partitions };
+  const brokerAdvice = partitions.flatMap(({ topic, broker }) => (broker ? [formatAdvice(topic, broker)] : []));
+  return { reasons: [...reasons, ...brokerAdvice], partitions };
 }
 
 /** Translates a broker's diagnosis into advice for users of this client. */
-export function adviceOf(topic: string, { status, backlog, consumers, open, diagnosis }: BrokerDiagnosis): string {
+export function formatAdvice(topic: string, { status, backlog, consumers, open, diagnosis }: BrokerDiagnosis): string {
   const advice: Record<string, string> = {
     subscription_not_found:
       "has no such subscription, so no messages are retained for it; check the name or start a consumer",

@@ -8,7 +8,7 @@ import type { PartitionConsumer } from "../partition/ports.ts";
 type Finding = Pick<Condition, "level" | "message">;
 
 /** Returns the conditions of a subscription that are not stalls. */
-export function findingsOf<T>(
+export function collectFindings<T>(
   dispatcher: DispatcherSnapshot<T>,
   consumers: readonly PartitionConsumer[],
   stuckAfterMs: number = Number.POSITIVE_INFINITY,
@@ -17,9 +17,9 @@ export function findingsOf<T>(
   if (failure) {
     return [{ level: "dead", message: `the subscription failed: ${failure.message}; subscribe again` }];
   }
-  const found: Finding[] = [];
-  const add = (level: Level, message: string) => found.push({ level, message });
-  const partitions = consumers.map((one) => ({ ...one.status(), isFull: one.isFull() }));
+  const findings: Finding[] = [];
+  const add = (level: Level, message: string) => findings.push({ level, message });
+  const partitions = consumers.map((consumer) => ({ ...consumer.status(), isFull: consumer.isFull() }));
   for (const { topic, state, error } of partitions) {
     if (state === "recovering") {
       add("unready", `reconnecting to the broker for ${topic}${error ? `: ${error.message}` : ""}`);
@@ -34,28 +34,30 @@ export function findingsOf<T>(
   } else if (!reader) {
     add("note", `no loop or run() is consuming the subscription; ${queued} message(s) queued`);
   }
-  const running = [...inFlight].filter(({ throughAt }) => throughAt === undefined);
+  const running = [...inFlight].filter(({ finishedAt }) => finishedAt === undefined);
   const [oldest] = running;
-  const waiting = partitions.reduce((sum, one) => sum + one.unacknowledged, 0) - inFlight.size;
+  const waitingCount = partitions.reduce((sum, partition) => sum + partition.unacknowledged, 0) - inFlight.size;
   if (oldest) {
-    const ms = Math.round(now() - oldest.handedAt);
-    const words = `a handler or loop has been processing message ${oldest.message.id} for ${ms} ms, with ${Math.max(0, waiting)} other message(s) unacknowledged`;
-    const ifStuck = reader?.hasHandlerTimeout ? "" : "; if it is stuck, add a timeout to the operation it awaits";
-    const ifSlow = running.length < (reader?.concurrency ?? 1) ? "" : '; if it is slow, increase "concurrency"';
-    add(ms >= stuckAfterMs ? "dead" : "note", `${words}${ifStuck}${ifSlow}`);
+    const ms = Math.round(now() - oldest.startedAt);
+    const problem = `a handler or loop has been processing message ${oldest.message.id} for ${ms} ms, with ${Math.max(0, waitingCount)} other message(s) unacknowledged`;
+    const stuckHint = reader?.hasHandlerTimeout ? "" : "; if it is stuck, add a timeout to the operation it awaits";
+    const slowHint = running.length < (reader?.concurrency ?? 1) ? "" : '; if it is slow, increase "concurrency"';
+    add(ms >= stuckAfterMs ? "dead" : "note", `${problem}${stuckHint}${slowHint}`);
   }
-  const unanswered = [...inFlight].filter(({ throughAt, outcome }) => throughAt !== undefined && !outcome).length;
-  if (unanswered > 0) {
+  const awaitingAckCount = [...inFlight].filter(
+    ({ finishedAt, outcome }) => finishedAt !== undefined && !outcome,
+  ).length;
+  if (awaitingAckCount > 0) {
     add(
       "note",
-      `${unanswered} message(s) waiting for message.ack(); call ack() or nack() for every message, including skipped ones`,
+      `${awaitingAckCount} message(s) waiting for message.ack(); call ack() or nack() for every message, including skipped ones`,
     );
   }
-  if (waiting > 0 && reader?.parked?.().length) {
+  if (waitingCount > 0 && reader?.parked?.().length) {
     const alternative = dispatcher.config.deadLetters ? "" : ' or set "deadLetter"';
     add("note", `messages were parked after repeated handler failures; call run() again${alternative}`);
-  } else if (reader && waiting > 0 && inFlight.size === 0) {
-    add("note", `${waiting} message(s) waiting for a retry; see the "handler-failed" event for the errors`);
+  } else if (reader && waitingCount > 0 && inFlight.size === 0) {
+    add("note", `${waitingCount} message(s) waiting for a retry; see the "handler-failed" event for the errors`);
   }
   for (const { topic, unacknowledged } of partitions.filter(({ isFull }) => isFull)) {
     add(
@@ -63,5 +65,5 @@ export function findingsOf<T>(
       `the delivery window for ${topic} is full: the broker pauses delivery until one of ${unacknowledged} outstanding messages is acknowledged`,
     );
   }
-  return found;
+  return findings;
 }

@@ -1,4 +1,4 @@
-import { type StallReport, sampleMs, stalledAfterMs } from "../../cluster/health/stall-monitor.ts";
+import { type StallReport, sampleIntervalMs, stalledAfterMs } from "../../cluster/health/stall-monitor.ts";
 import { now } from "../../lib/time.ts";
 import type { Outage } from "../partition/ports.ts";
 
@@ -9,7 +9,7 @@ export type Outages = ReadonlyMap<string, Outage>;
  * Detects partitions that have no responding broker. It counts samples instead of reading the clock, because a process
  * that was paused has not had the chance to reconnect.
  */
-export class ReceiveStall {
+export class ReceiveStallDetector {
   readonly #outages: () => Outages;
   #observed: Map<string, { since: number; ms: number }> | undefined;
 
@@ -22,9 +22,12 @@ export class ReceiveStall {
     const previous = this.#observed;
     this.#observed = undefined;
     for (const [partition, { since }] of this.#outages()) {
-      const before = previous?.get(partition);
+      const previousSample = previous?.get(partition);
       this.#observed ??= new Map();
-      this.#observed.set(partition, { since, ms: before?.since === since ? before.ms + sampleMs : 0 });
+      this.#observed.set(partition, {
+        since,
+        ms: previousSample?.since === since ? previousSample.ms + sampleIntervalMs : 0,
+      });
     }
   }
 
@@ -37,9 +40,9 @@ export class ReceiveStall {
     if (!first) {
       return [];
     }
-    const others = stalled.length > 1 ? ` and ${stalled.length - 1} other partition(s)` : "";
+    const othersSuffix = stalled.length > 1 ? ` and ${stalled.length - 1} other partition(s)` : "";
     const seconds = Math.round((now() - first.since) / 1_000);
-    const problem = `subscription ${subscription} has been unable to receive from ${first.partition}${others} for ${seconds} s`;
+    const problem = `subscription ${subscription} has been unable to receive from ${first.partition}${othersSuffix} for ${seconds} s`;
     const message = `${problem} (${first.error.message}); the client keeps retrying; check the brokers and the network`;
     return [{ code: "RECEIVE_STALLED", level: "unready", topic, subscription, message }];
   }

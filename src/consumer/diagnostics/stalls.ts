@@ -7,7 +7,7 @@ import type { DispatcherSnapshot } from "../dispatch/dispatcher.ts";
 import { isStopped } from "../dispatch/dispatcher-state.ts";
 import type { PartitionConsumer } from "../partition/ports.ts";
 
-type Found = Pick<StallReport, "code" | "level" | "message">;
+type StallFinding = Pick<StallReport, "code" | "level" | "message">;
 
 /** As long as possible, given that a stall must be reported within 30 s. */
 const minAckWaitMs = 28_000;
@@ -16,7 +16,7 @@ const minAckWaitMs = 28_000;
  * Returns the stall reports for a subscription. Each code is reported at most once, even if it affects several
  * partitions.
  */
-export function stallsOf<T>(
+export function detectStalls<T>(
   dispatcher: DispatcherSnapshot<T>,
   consumers: readonly PartitionConsumer[],
   { topic, subscription }: { topic: string; subscription: string },
@@ -24,28 +24,28 @@ export function stallsOf<T>(
   if (isStopped(dispatcher.state)) {
     return [];
   }
-  const found = [
-    failedRun(dispatcher, `subscription ${subscription} on ${topic}`),
-    missingAcks(dispatcher),
+  const findings = [
+    detectFailedRun(dispatcher, `subscription ${subscription} on ${topic}`),
+    detectMissingAcks(dispatcher),
     ...consumers.flatMap((consumer) => [
-      blockedWindow(dispatcher, consumer, subscription),
-      ...consumer.suspicions().map((suspicion): Found => ({ ...suspicion, level: "degraded" })),
+      detectBlockedWindow(dispatcher, consumer, subscription),
+      ...consumer.suspicions().map((suspicion): StallFinding => ({ ...suspicion, level: "degraded" })),
     ]),
-  ].filter((one) => one !== undefined);
-  return found
-    .filter(({ code }, i) => found.findIndex((other) => other.code === code) === i)
-    .map((one) => ({ ...one, topic, subscription }));
+  ].filter((finding) => finding !== undefined);
+  return findings
+    .filter(({ code }, i) => findings.findIndex((other) => other.code === code) === i)
+    .map((finding) => ({ ...finding, topic, subscription }));
 }
 
 /**
  * Detects a failed `run` that was not restarted. Allows a grace period, because applications may retry after a pause.
  */
-function failedRun<T>({ runFailure, failure }: DispatcherSnapshot<T>, what: string): Found | undefined {
+function detectFailedRun<T>({ runFailure, failure }: DispatcherSnapshot<T>, label: string): StallFinding | undefined {
   if (!runFailure || now() - runFailure.at < stalledAfterMs) {
     return undefined;
   }
   const fix = failure ? "subscribe again" : "fix the cause and call run() again";
-  const message = `${what} has not been consumed since run() failed (${errorMessage(runFailure.error)}); ${fix}, or exit the process`;
+  const message = `${label} has not been consumed since run() failed (${errorMessage(runFailure.error)}); ${fix}, or exit the process`;
   return { code: "RUN_FAILED", level: "dead", message };
 }
 
@@ -53,17 +53,21 @@ function failedRun<T>({ runFailure, failure }: DispatcherSnapshot<T>, what: stri
  * Detects a delivery window filled by messages that an application with `ack: "manual"` did not acknowledge. A late ack
  * looks like a forgotten one until it arrives, so an application that has acknowledged late is given more time.
  */
-function missingAcks<T>({ inFlight, config, longestAckDelayMs }: DispatcherSnapshot<T>): Found | undefined {
+function detectMissingAcks<T>({
+  inFlight,
+  config,
+  longestAckDelayMs,
+}: DispatcherSnapshot<T>): StallFinding | undefined {
   if (config.options.ack !== "manual") {
     return undefined;
   }
   const waitMs = Math.max(minAckWaitMs, 2 * longestAckDelayMs);
-  const left = [...inFlight].filter(({ outcome, throughAt = now() }) => !outcome && now() - throughAt >= waitMs);
-  for (const source of new Set(left.map(({ delivery }) => delivery.source))) {
-    const count = left.filter(({ delivery }) => delivery.source === source).length;
+  const overdue = [...inFlight].filter(({ outcome, finishedAt = now() }) => !outcome && now() - finishedAt >= waitMs);
+  for (const source of new Set(overdue.map(({ delivery }) => delivery.source))) {
+    const count = overdue.filter(({ delivery }) => delivery.source === source).length;
     // Allow for one message fewer: the client holds back the Ack of the newest message, even if the application has
     // acknowledged that message.
-    if (count >= source.window() - 1 && source.isReliable()) {
+    if (count >= source.windowSize() - 1 && source.isReliable()) {
       const problem = `${count} messages from ${source.topic} have been waiting for message.ack() for at least ${Math.floor(waitMs / 1_000)} s, so the delivery window is full or nearly full`;
       const fix =
         "unless they are still being processed, call ack() or nack() for every message, including skipped ones";
@@ -77,13 +81,14 @@ function missingAcks<T>({ inFlight, config, longestAckDelayMs }: DispatcherSnaps
  * Detects a delivery window that is blocked by retries or by a stuck key. A window that is filled by long-running jobs
  * is not reported.
  */
-function blockedWindow<T>(
+function detectBlockedWindow<T>(
   dispatcher: DispatcherSnapshot<T>,
   consumer: PartitionConsumer,
   subscription: string,
-): Found | undefined {
-  const blocking = dispatcher.reader ? consumer.blockingFor(stalledAfterMs) : [];
-  const cause = blocking.length > 0 && (retriesIn(dispatcher, blocking) ?? stuckKeyIn(dispatcher, blocking));
+): StallFinding | undefined {
+  const blocking = dispatcher.reader ? consumer.blockingDeliveries(stalledAfterMs) : [];
+  const cause =
+    blocking.length > 0 && (describeRetries(dispatcher, blocking) ?? describeStuckKey(dispatcher, blocking));
   if (!cause) {
     return undefined;
   }
@@ -92,7 +97,7 @@ function blockedWindow<T>(
   return { code: "WINDOW_BLOCKED", level: "degraded", message: `${problem}, ${cause}` };
 }
 
-function retriesIn<T>(dispatcher: DispatcherSnapshot<T>, blocking: readonly Delivery[]): string | undefined {
+function describeRetries<T>(dispatcher: DispatcherSnapshot<T>, blocking: readonly Delivery[]): string | undefined {
   const { failedAt, inFlight, queued, config } = dispatcher;
   const failed = blocking.filter((delivery) => failedAt?.has(delivery));
   // A message that has failed only once may just be queued behind a running handler.
@@ -103,15 +108,16 @@ function retriesIn<T>(dispatcher: DispatcherSnapshot<T>, blocking: readonly Deli
   return culprit && `with ${failed.length} waiting for a retry (for example ${publicId(culprit)}); ${fix}`;
 }
 
-function stuckKeyIn<T>({ reader }: DispatcherSnapshot<T>, blocking: readonly Delivery[]): string | undefined {
+function describeStuckKey<T>({ reader }: DispatcherSnapshot<T>, blocking: readonly Delivery[]): string | undefined {
   const source = blocking[0]?.source;
-  const waiting = reader?.waitingForKey?.().filter((one) => one.source === source && one.message.routingKey) ?? [];
+  const waiting =
+    reader?.waitingForKey?.().filter((delivery) => delivery.source === source && delivery.message.routingKey) ?? [];
   if (2 * waiting.length < blocking.length) {
     return undefined;
   }
   const key = JSON.stringify(waiting.at(-1)?.message.routingKey);
-  const ifHung = reader?.hasHandlerTimeout ? "" : ', or set "handlerTimeoutMs" in run() if a handler hangs';
-  const fix = `to avoid this, increase max_unacked_messages on the brokers${ifHung}`;
+  const timeoutHint = reader?.hasHandlerTimeout ? "" : ', or set "handlerTimeoutMs" in run() if a handler hangs';
+  const fix = `to avoid this, increase max_unacked_messages on the brokers${timeoutHint}`;
   return `with ${waiting.length} queued behind a handler for the same key (for example ${key}); ${fix}`;
 }
 
@@ -119,7 +125,7 @@ function stuckKeyIn<T>({ reader }: DispatcherSnapshot<T>, blocking: readonly Del
 const tokenStalledAfterMs = 10_000;
 
 /** Reports a subscription that has no token. Its streams may stay open, so it can appear to be working. */
-export function tokenStall(
+export function detectTokenStall(
   outage: Readonly<TokenOutage> | undefined,
   { topic, subscription }: { topic: string; subscription: string },
 ): StallReport[] {

@@ -2,12 +2,12 @@ import { DanubeError } from "../../errors.ts";
 import { expireAfter } from "../../lib/timeout.ts";
 import { publicId } from "../delivery.ts";
 import type { Handler, HandlerContext } from "../subscription.ts";
-import { callAs } from "./caller-context.ts";
+import { runAsCaller } from "./caller-context.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { InFlightMessage } from "./in-flight-message.ts";
 
 /** The maximum time to wait for a timed-out handler to settle. */
-const maxStoppingMs = 5_000;
+const maxSettleWaitMs = 5_000;
 
 interface HandlerFailure {
   readonly error: unknown;
@@ -22,7 +22,7 @@ interface HandlerFailure {
 export async function callHandler<T>(
   dispatcher: Dispatcher<T>,
   handler: Handler<T>,
-  one: InFlightMessage<T>,
+  attempt: InFlightMessage<T>,
   timeoutMs: number | undefined,
 ): Promise<HandlerFailure | undefined> {
   let timeout: DanubeError | undefined;
@@ -31,28 +31,30 @@ export async function callHandler<T>(
   const context: HandlerContext = {
     // A late checkpoint would overwrite those of the next attempt.
     checkpoint: (value) =>
-      timeout ? Promise.reject(tooLate(timeout)) : one.tasks.checkpoint(one.delivery, one.controller.signal, value),
+      timeout
+        ? Promise.reject(lateCheckpointError(timeout))
+        : attempt.tasks.checkpoint(attempt.delivery, attempt.controller.signal, value),
     get signal() {
-      return one.controller.signal;
+      return attempt.controller.signal;
     },
   };
-  const call = () => callAs({ messages: [one] }, () => handler(one.message, context));
+  const call = () => runAsCaller({ messages: [attempt] }, () => handler(attempt.message, context));
 
-  function callWithin(ms: number): Promise<unknown> {
+  function callWithTimeout(ms: number): Promise<unknown> {
     return new Promise((resolve, reject) => {
       stopTimer = expireAfter(() => {
-        const message = `the handler for message ${publicId(one.delivery)} exceeded "handlerTimeoutMs" (${ms} ms)`;
+        const message = `the handler for message ${publicId(attempt.delivery)} exceeded "handlerTimeoutMs" (${ms} ms)`;
         timeout = new DanubeError("TIMEOUT", message);
         reject(timeout);
-        one.timeOut(timeout);
-        stopped = dispatcher.releaseAfter(one, settled, Math.min(ms, maxStoppingMs));
+        attempt.timeOut(timeout);
+        stopped = dispatcher.releaseAfter(attempt, settled, Math.min(ms, maxSettleWaitMs));
       }, ms);
       const settled = Promise.resolve(call()).then(resolve, reject);
     });
   }
 
   try {
-    await (timeoutMs === undefined ? call() : callWithin(timeoutMs));
+    await (timeoutMs === undefined ? call() : callWithTimeout(timeoutMs));
     return undefined;
   } catch (error) {
     return { error, stopped };
@@ -61,6 +63,6 @@ export async function callHandler<T>(
   }
 }
 
-function tooLate(cause: DanubeError): DanubeError {
+function lateCheckpointError(cause: DanubeError): DanubeError {
   return new DanubeError("CANCELED", `checkpoint not saved: ${cause.message}`, { cause });
 }

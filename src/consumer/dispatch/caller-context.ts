@@ -20,32 +20,32 @@ export interface Caller {
 
 /** The subset of `node:async_hooks` used here. A typed import would make this file depend on Node's types. */
 interface AsyncHooks {
-  AsyncResource: new (type: string) => { runInAsyncScope<T>(inside: () => T): T };
+  AsyncResource: new (type: string) => { runInAsyncScope<T>(callback: () => T): T };
   AsyncLocalStorage: new () => {
-    run<T>(callers: readonly Caller[], inside: () => T): T;
+    run<T>(callers: readonly Caller[], callback: () => T): T;
     enterWith(callers: readonly Caller[]): void;
     getStore(): readonly Caller[] | undefined;
   };
 }
 
-type Runtime = { getBuiltinModule?(name: string): AsyncHooks | undefined; nextTick?(work: () => void): void };
+type Runtime = { getBuiltinModule?(name: string): AsyncHooks | undefined; nextTick?(callback: () => void): void };
 
-const found = (globalThis as { process?: Runtime & { versions?: { node?: string } } }).process;
+const globalProcess = (globalThis as { process?: Runtime & { versions?: { node?: string } } }).process;
 // Edge runtimes have a `process` whose functions throw.
-const runtime = found?.versions?.node ? found : undefined;
+const runtime = globalProcess?.versions?.node ? globalProcess : undefined;
 const hooks = runtime?.getBuiltinModule?.("node:async_hooks");
 const storage = hooks && new hooks.AsyncLocalStorage();
-const callers = () => storage?.getStore() ?? [];
+const currentCallers = () => storage?.getStore() ?? [];
 /**
  * Returns the current callers plus `caller`, omitting finished loops. There are several callers if a handler itself
  * consumes a subscription.
  */
-const and = (caller: Caller) => [...callers().filter(({ messages }) => messages.length > 0), caller];
+const appendCaller = (caller: Caller) => [...currentCallers().filter(({ messages }) => messages.length > 0), caller];
 
 /** Calls a handler in a separate async context, so that any context it enters does not leak into the next handler. */
-export function callAs<T>(caller: Caller, handler: () => T): T {
+export function runAsCaller<T>(caller: Caller, handler: () => T): T {
   return hooks && storage
-    ? new hooks.AsyncResource("danube").runInAsyncScope(() => storage.run(and(caller), handler))
+    ? new hooks.AsyncResource("danube").runInAsyncScope(() => storage.run(appendCaller(caller), handler))
     : handler();
 }
 
@@ -65,9 +65,9 @@ export class LoopResult<V> implements IteratorYieldResult<V> {
   }
 
   get value(): V {
-    if (storage && canEnterContexts && !callers().includes(this.#loop)) {
+    if (storage && canEnterContexts && !currentCallers().includes(this.#loop)) {
       try {
-        storage.enterWith(and(this.#loop));
+        storage.enterWith(appendCaller(this.#loop));
       } catch {
         // Workers do not implement `enterWith`.
       }
@@ -83,8 +83,8 @@ export class LoopResult<V> implements IteratorYieldResult<V> {
  * them. Scheduling order distinguishes such a callback from a handler: `nextTick` callbacks run before microtasks after
  * a timer or event callback, but after microtasks in a handler, which itself runs as a microtask.
  */
-export function messagesOfCaller(): Promise<readonly object[]> {
-  const messages = callers().flatMap((caller) => caller.messages);
+export function getCallerMessages(): Promise<readonly object[]> {
+  const messages = currentCallers().flatMap((caller) => caller.messages);
   return new Promise((resolve) => {
     void Promise.resolve(messages).then(resolve);
     runtime?.nextTick?.(() => resolve([]));

@@ -1,19 +1,19 @@
 import { closedError, DanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
-import { EndSignal, unlessAborted } from "../../lib/abort.ts";
+import { LazyAbortController, unlessAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { expireAfter, waitFor } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
-import type { DeadLetters } from "../dead-letters/publisher.ts";
-import { Duplicates, type RequestDeduplication } from "../deduplication/duplicate-filter.ts";
+import type { DeadLetterPublisher } from "../dead-letters/publisher.ts";
+import { DuplicateFilter, type RequestDeduplication } from "../deduplication/duplicate-filter.ts";
 import { type Delivery, type DeliverySource, publicId } from "../delivery.ts";
 import { skipExpired } from "../jobs/deadlines.ts";
-import type { Tasks } from "../jobs/services.ts";
+import type { TaskServices } from "../jobs/services.ts";
 import type { NackOptions } from "../message.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
 import type { ReadOptions, SubscriptionStatus } from "../subscription.ts";
-import { callAs } from "./caller-context.ts";
+import { runAsCaller } from "./caller-context.ts";
 import { type DispatcherEvent, type DispatcherState, isStopped, nextState } from "./dispatcher-state.ts";
 import { type InFlightListener, InFlightMessage } from "./in-flight-message.ts";
 import { Reader, type ReaderInfo } from "./reader.ts";
@@ -30,9 +30,9 @@ export function retryDelayMs(attempt: number): number {
 /** The settings and services of a dispatcher and its readers. */
 export interface DispatcherConfig<T> {
   readonly events: EventLog;
-  readonly tasks: Tasks;
+  readonly tasks: TaskServices;
   readonly options: Pick<ResolvedSubscribeOptions, "topic" | "subscription" | "type" | "ack">;
-  readonly deadLetters?: DeadLetters<T> | undefined;
+  readonly deadLetters?: DeadLetterPublisher<T> | undefined;
   /** The scope of the duplicate filter. */
   readonly clusterName: string;
   readonly requestDeduplication?: RequestDeduplication | undefined;
@@ -70,20 +70,20 @@ export class Dispatcher<T> implements InFlightListener<T> {
   #isClosed = false;
   #reader: Reader | undefined;
   #inFlight = new Set<InFlightMessage<T>>();
-  #duplicates: Duplicates | undefined;
+  #filter: DuplicateFilter | undefined;
   #decode: InFlightListener<T>["decode"];
   /** Interrupts the delays of nacked messages when the dispatcher stops. */
-  #retryDelays = new EndSignal();
+  #retryDelays = new LazyAbortController();
   /** Ends when the timeout of `stop()` or `close()` expires. */
-  #shutdownTimeout = new EndSignal();
+  #shutdownTimeout = new LazyAbortController();
   /** The source of {@link resumeSignal}. */
-  #resumed: AbortController | undefined;
+  #resumeController: AbortController | undefined;
   #failure: DanubeError | undefined;
   #runFailure: DispatcherSnapshot<T>["runFailure"];
   #failedAt: WeakMap<Delivery, number> | undefined;
   #longestAckDelayMs = 0;
   #nackCounts: WeakMap<Delivery, number> | undefined;
-  #exempt: readonly object[] | undefined;
+  #exemptMessages: readonly object[] | undefined;
   /** Number of nacked messages that are waiting for their retry or being dead-lettered. */
   #pendingNacks = 0;
   #idleWaiters: (() => void)[] | undefined;
@@ -120,7 +120,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
 
   /** `withheld` is the number of new messages that are waiting for the outcome of their original. */
   counts(): MessageCounts & { duplicates: number; withheld: number } {
-    const { count: duplicates = 0, waiting = [] } = this.#duplicates ?? {};
+    const { count: duplicates = 0, waiting = [] } = this.#filter ?? {};
     return { ...this.#counts, duplicates, withheld: waiting.filter(({ attempts }) => attempts === 0).length };
   }
 
@@ -131,39 +131,39 @@ export class Dispatcher<T> implements InFlightListener<T> {
 
   /** Called when a partition no longer holds the message. */
   onSettled(delivery: Delivery): void {
-    this.#duplicates?.settle(delivery);
+    this.#filter?.settle(delivery);
   }
 
   onAckConfirmed(delivery: Delivery): void {
-    this.#duplicates?.confirm(delivery);
+    this.#filter?.confirm(delivery);
   }
 
   /** Created lazily, because applications may have thousands of idle subscriptions. */
-  #duplicateFilter(): Duplicates {
+  #duplicateFilter(): DuplicateFilter {
     const { options, clusterName, requestDeduplication } = this.config;
-    this.#duplicates ??= new Duplicates(options, clusterName, requestDeduplication, (delivery) =>
+    this.#filter ??= new DuplicateFilter(options, clusterName, requestDeduplication, (delivery) =>
       delivery.attempts === 0 ? this.#enqueue(delivery) : this.requeue(delivery),
     );
-    return this.#duplicates;
+    return this.#filter;
   }
 
   #enqueue(delivery: Delivery): void {
     const { source } = delivery;
     this.#queue.push(delivery);
-    while (!source.isReliable() && this.#queue.size() > (source.isBehind() ? 0 : maxBuffered)) {
+    while (!source.isReliable() && this.#queue.size() > (source.isBufferFull() ? 0 : maxBuffered)) {
       const oldest = this.#queue.shift();
-      oldest?.source.forget(oldest);
+      oldest?.source.discard(oldest);
       this.#counts.dropped++;
-      const words = `dropping the oldest messages from non-reliable topic ${source.topic}: they arrive faster than they are handled`;
-      this.config.events.warn("MESSAGES_DROPPED", words);
+      const message = `dropping the oldest messages from non-reliable topic ${source.topic}: they arrive faster than they are handled`;
+      this.config.events.warn("MESSAGES_DROPPED", message);
     }
   }
 
   /** Drops queued messages that were lost to another consumer. If the loss is certain, also aborts running handlers. */
-  lose(source: DeliverySource, isCertain: boolean): void {
+  dropLost(source: DeliverySource, isCertain: boolean): void {
     const isLost = (delivery: Delivery) => delivery.isLost && delivery.source === source;
     for (const delivery of this.#queue.remove(isLost)) {
-      source.forget(delivery);
+      source.discard(delivery);
     }
     this.abort((delivery) => isCertain && isLost(delivery));
   }
@@ -181,7 +181,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
       this.#resume();
     }
     this.#runFailure = undefined;
-    this.#shutdownTimeout = new EndSignal();
+    this.#shutdownTimeout = new LazyAbortController();
     this.#reader = new Reader(options, info, () => {
       onEnd?.();
       this.#queue.wake();
@@ -212,7 +212,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
 
   #resume(): void {
     this.abortResumeSignal();
-    this.#retryDelays = new EndSignal();
+    this.#retryDelays = new LazyAbortController();
     this.#duplicateFilter().resume(this.#queue.remove(({ attempts }) => attempts === 0));
   }
 
@@ -270,7 +270,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
 
   /** Returns a message that the reader has taken to its position in the queue. */
   requeue(delivery: Delivery): void {
-    this.#queue.putBack(delivery);
+    this.#queue.requeue(delivery);
   }
 
   /** Records that `run` keeps a failed message unacknowledged. */
@@ -286,24 +286,24 @@ export class Dispatcher<T> implements InFlightListener<T> {
 
   startAttempt(delivery: Delivery): InFlightMessage<T> {
     delivery.attempts++;
-    const one = new InFlightMessage(delivery, this, this.config.tasks);
+    const attempt = new InFlightMessage(delivery, this, this.config.tasks);
     // V8 retains deleted entries of a long-lived set until the next full collection.
-    if (delivery.place % 1_024 === 0) {
+    if (delivery.arrivalIndex % 1_024 === 0) {
       this.#inFlight = new Set(this.#inFlight);
     }
-    this.#inFlight.add(one);
-    return one;
+    this.#inFlight.add(attempt);
+    return attempt;
   }
 
   /** Called when the application has finished with the message without an error. */
-  finish(one: InFlightMessage<T>): void {
-    one.finish(this.config.options.ack === "auto" ? "ack" : undefined);
+  finish(attempt: InFlightMessage<T>): void {
+    attempt.finish(this.config.options.ack === "auto" ? "ack" : undefined);
   }
 
   /** Keeps a timed-out attempt in flight until its handler has settled, for at most `ms`. */
-  async releaseAfter(one: InFlightMessage<T>, settled: Promise<void>, ms: number): Promise<void> {
-    await this.#shutdownTimeout.during((signal) => waitFor(unlessAborted(settled, signal), ms));
-    one.release();
+  async releaseAfter(attempt: InFlightMessage<T>, settled: Promise<void>, ms: number): Promise<void> {
+    await this.#shutdownTimeout.withSignal((signal) => waitFor(unlessAborted(settled, signal), ms));
+    attempt.release();
   }
 
   /** Stops waiting for handlers that have timed out, or that time out later. */
@@ -311,7 +311,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     this.#shutdownTimeout.end();
   }
 
-  tellFailed(delivery: Delivery, cause: unknown, type: "handler-failed" | "dead-lettered" = "handler-failed"): void {
+  reportFailure(delivery: Delivery, cause: unknown, type: "handler-failed" | "dead-lettered" = "handler-failed"): void {
     this.#failedAt ??= new WeakMap();
     this.#failedAt.set(delivery, now());
     const id = publicId(delivery);
@@ -325,61 +325,63 @@ export class Dispatcher<T> implements InFlightListener<T> {
    * was acknowledged, `"aborted"` if `stop()`, `close()` or a takeover interrupted the operation, and `"open"`
    * otherwise.
    */
-  async giveUp(one: InFlightMessage<T>, error: unknown): Promise<"settled" | "open" | "aborted"> {
+  async abandon(attempt: InFlightMessage<T>, error: unknown): Promise<"settled" | "open" | "aborted"> {
     const { deadLetters, events, tasks } = this.config;
-    const { delivery } = one;
+    const { delivery } = attempt;
     // Create a new attempt with a fresh signal, because `handlerTimeoutMs` may have aborted the failed attempt's
     // signal.
-    const last = new InFlightMessage(delivery, this, tasks);
-    last.outcome = "failed";
-    const { signal } = last.controller;
-    this.#inFlight.add(last);
+    const finalAttempt = new InFlightMessage(delivery, this, tasks);
+    finalAttempt.outcome = "failed";
+    const { signal } = finalAttempt.controller;
+    this.#inFlight.add(finalAttempt);
     try {
-      const request = await tasks.replies.fail(delivery, signal, error);
+      const replyOutcome = await tasks.replies.fail(delivery, signal, error);
       signal.throwIfAborted();
       if (deadLetters) {
-        await callAs({ messages: [last] }, () => deadLetters.take(last.message, delivery, error, signal));
-        this.tellFailed(delivery, error, "dead-lettered");
-        this.onAck(one, "deadLettered");
-      } else if (request) {
+        await runAsCaller({ messages: [finalAttempt] }, () =>
+          deadLetters.publish(finalAttempt.message, delivery, error, signal),
+        );
+        this.reportFailure(delivery, error, "dead-lettered");
+        this.onAck(attempt, "deadLettered");
+      } else if (replyOutcome) {
         // Acknowledge instead of parking, so that one requester's failures cannot fill the window and block others.
-        delivery.source.handled(delivery);
-        if (request === "unanswered") {
+        delivery.source.markHandled(delivery);
+        if (replyOutcome === "unanswered") {
           const problem = `request ${publicId(delivery)} failed (${errorText(error)}) and was dropped without notifying the requester`;
           events.warn("REQUEST_DROPPED", `${problem}; set "deadLetter" to keep failed requests`);
         }
       }
     } catch (reason) {
       if (!signal.aborted) {
-        const words = `cannot pass failed message ${publicId(delivery)} to "deadLetter"`;
-        events.warn("DEAD_LETTER_FAILED", `${words}: ${errorText(reason)}`);
+        const problem = `cannot pass failed message ${publicId(delivery)} to "deadLetter"`;
+        events.warn("DEAD_LETTER_FAILED", `${problem}: ${errorText(reason)}`);
       }
     }
-    this.#inFlight.delete(last);
+    this.#inFlight.delete(finalAttempt);
     this.#notifyIfIdle();
     return delivery.isHandled ? "settled" : signal.aborted ? "aborted" : "open";
   }
 
-  onAck({ delivery, message }: InFlightMessage<T>, as: "handled" | "deadLettered" = "handled"): void {
+  onAck({ delivery, message }: InFlightMessage<T>, counter: "handled" | "deadLettered" = "handled"): void {
     if (!delivery.isHandled) {
-      this.#counts[as]++;
-      delivery.hasSucceeded = as === "handled";
+      this.#counts[counter]++;
+      delivery.hasSucceeded = counter === "handled";
       // `Telemetry` recognizes the acknowledged message by the identity of its attributes object.
       delivery.message.attributes = message.attributes;
-      delivery.source.handled(delivery);
+      delivery.source.markHandled(delivery);
     }
   }
 
-  onThrough(one: InFlightMessage<T>): void {
-    this.#inFlight.delete(one);
-    if (one.throughAt) {
-      this.#longestAckDelayMs = Math.max(this.#longestAckDelayMs, now() - one.throughAt);
+  onComplete(attempt: InFlightMessage<T>): void {
+    this.#inFlight.delete(attempt);
+    if (attempt.finishedAt) {
+      this.#longestAckDelayMs = Math.max(this.#longestAckDelayMs, now() - attempt.finishedAt);
     }
-    if (one.outcome === "left") {
-      this.#queue.putBack(one.delivery);
-    } else if (typeof one.outcome === "object") {
+    if (attempt.outcome === "left") {
+      this.#queue.requeue(attempt.delivery);
+    } else if (typeof attempt.outcome === "object") {
       this.#pendingNacks++;
-      void this.#refused(one, one.outcome).finally(() => --this.#pendingNacks === 0 && this.#queue.wake());
+      void this.#handleNack(attempt, attempt.outcome).finally(() => --this.#pendingNacks === 0 && this.#queue.wake());
     }
     if (this.#idleWaiters) {
       // Defer the check, because `run` may still dead-letter the message and `idle()` must wait for the dead-lettering.
@@ -415,13 +417,13 @@ export class Dispatcher<T> implements InFlightListener<T> {
 
   /** Returns a signal that aborts when reading resumes after a stop. */
   resumeSignal(): AbortSignal {
-    this.#resumed ??= new AbortController();
-    return this.#resumed.signal;
+    this.#resumeController ??= new AbortController();
+    return this.#resumeController.signal;
   }
 
   abortResumeSignal(): void {
-    this.#resumed?.abort();
-    this.#resumed = undefined;
+    this.#resumeController?.abort();
+    this.#resumeController = undefined;
   }
 
   /** Rejects further readers. The current one is not affected. */
@@ -434,10 +436,10 @@ export class Dispatcher<T> implements InFlightListener<T> {
     this.#duplicateFilter().pause(true);
   }
 
-  abort(which: (delivery: Delivery) => boolean = () => true): void {
-    for (const one of [...this.#inFlight]) {
-      if (which(one.delivery)) {
-        one.controller.abort();
+  abort(predicate: (delivery: Delivery) => boolean = () => true): void {
+    for (const attempt of [...this.#inFlight]) {
+      if (predicate(attempt.delivery)) {
+        attempt.controller.abort();
       }
     }
   }
@@ -465,18 +467,18 @@ export class Dispatcher<T> implements InFlightListener<T> {
    * waiting for them would deadlock.
    */
   exempt(messages: readonly object[]): void {
-    this.#exempt = [...(this.#exempt ?? []), ...messages];
+    this.#exemptMessages = [...(this.#exemptMessages ?? []), ...messages];
     this.#notifyIfIdle();
   }
 
   /** Returns the attempts that `idle()` waits for. */
-  awaited(): InFlightMessage<T>[] {
-    return [...this.#inFlight].filter((one) => !this.#exempt?.includes(one));
+  pendingAttempts(): InFlightMessage<T>[] {
+    return [...this.#inFlight].filter((attempt) => !this.#exemptMessages?.includes(attempt));
   }
 
   #notifyIfIdle(): void {
     const isDraining = this.#reader && !isStopped(this.#state) && this.#inFlight.size === 0;
-    if (!isDraining && this.awaited().length === 0) {
+    if (!isDraining && this.pendingAttempts().length === 0) {
       for (const resolve of this.#idleWaiters?.splice(0) ?? []) {
         resolve();
       }
@@ -484,20 +486,23 @@ export class Dispatcher<T> implements InFlightListener<T> {
   }
 
   /** Handles a `nack()` that was called in a loop, or after the handler returned. */
-  async #refused(one: InFlightMessage<T>, { delayMs, reason = "nack() was called" }: NackOptions): Promise<void> {
-    const { delivery } = one;
-    this.tellFailed(delivery, new Error(reason));
+  async #handleNack(
+    attempt: InFlightMessage<T>,
+    { delayMs, reason = "nack() was called" }: NackOptions,
+  ): Promise<void> {
+    const { delivery } = attempt;
+    this.reportFailure(delivery, new Error(reason));
     this.#nackCounts ??= new WeakMap();
     const count = (this.#nackCounts.get(delivery) ?? 0) + 1;
     this.#nackCounts.set(delivery, count);
     // Avoid unnecessary awaits: the next message must not overtake one that was nacked with no delay.
-    const isLastTry = this.config.deadLetters && count > defaultRetries && !delivery.isLost;
-    if (isLastTry && (await this.giveUp(one, new Error(reason))) === "settled") {
+    const isLastAttempt = this.config.deadLetters && count > defaultRetries && !delivery.isLost;
+    if (isLastAttempt && (await this.abandon(attempt, new Error(reason))) === "settled") {
       return;
     }
     if (delayMs !== 0) {
-      await this.#retryDelays.during((signal) => sleep(delayMs ?? retryDelayMs(delivery.attempts), signal));
+      await this.#retryDelays.withSignal((signal) => sleep(delayMs ?? retryDelayMs(delivery.attempts), signal));
     }
-    this.#queue.putBack(delivery);
+    this.#queue.requeue(delivery);
   }
 }

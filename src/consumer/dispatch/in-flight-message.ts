@@ -5,9 +5,9 @@ import { type Attempt, ReceivedMessage } from "./received-message.ts";
 
 /** An in-flight message's view of the dispatcher. */
 export interface InFlightListener<T> extends Pick<Attempt<T>, "decode"> {
-  onAck(one: InFlightMessage<T>): void;
+  onAck(attempt: InFlightMessage<T>): void;
   /** Called when the application has finished with the message and its outcome is known. */
-  onThrough(one: InFlightMessage<T>): void;
+  onComplete(attempt: InFlightMessage<T>): void;
 }
 
 /**
@@ -19,7 +19,7 @@ export class InFlightMessage<T> implements Attempt<T> {
   readonly decode: Attempt<T>["decode"];
   readonly tasks: Attempt<T>["tasks"];
   readonly message: Message<T>;
-  readonly handedAt: number = now();
+  readonly startedAt: number = now();
   /**
    * The result of the attempt, once known. `"left"` means that a loop exited with `break` or an error, and the message
    * can still be acknowledged. `"failed"` means that `run` decides whether to retry it.
@@ -29,7 +29,7 @@ export class InFlightMessage<T> implements Attempt<T> {
    * The time at which the application finished with the message, or 0 if the outcome was already known at that time.
    * With `ack: "manual"`, the application may ack or nack the message much later.
    */
-  throughAt: number | undefined;
+  finishedAt: number | undefined;
   /** Whether the handler has exceeded `handlerTimeoutMs`, and the attempt stays in flight until the handler stops. */
   isStopping = false;
   readonly #listener: InFlightListener<T>;
@@ -53,14 +53,14 @@ export class InFlightMessage<T> implements Attempt<T> {
     if (this.outcome === undefined || this.outcome === "left") {
       this.outcome = "ack";
       this.#listener.onAck(this);
-      this.#end();
+      this.#notifyIfComplete();
     }
   }
 
   onNack(options: NackOptions): void {
     if (this.outcome === undefined) {
       this.outcome = options;
-      this.#end();
+      this.#notifyIfComplete();
     }
   }
 
@@ -70,8 +70,8 @@ export class InFlightMessage<T> implements Attempt<T> {
       this.onAck();
     }
     this.outcome = outcome === "failed" ? outcome : (this.outcome ?? outcome);
-    this.throughAt = this.outcome ? 0 : now();
-    this.#end();
+    this.finishedAt = this.outcome ? 0 : now();
+    this.#notifyIfComplete();
   }
 
   /** Fails the attempt before aborting its signal, so that the handler cannot ack or nack in response to the signal. */
@@ -84,12 +84,12 @@ export class InFlightMessage<T> implements Attempt<T> {
   /** Called when a timed-out handler has settled, or is no longer waited for. */
   release(): void {
     this.isStopping = false;
-    this.#end();
+    this.#notifyIfComplete();
   }
 
-  #end(): void {
-    if (this.throughAt !== undefined && this.outcome !== undefined && !this.isStopping) {
-      this.#listener.onThrough(this);
+  #notifyIfComplete(): void {
+    if (this.finishedAt !== undefined && this.outcome !== undefined && !this.isStopping) {
+      this.#listener.onComplete(this);
     }
   }
 }

@@ -15,16 +15,19 @@ import { checkReadOptions, type Reader } from "./reader.ts";
  * Idle time after which a partial batch is yielded. A short time is enough, because brokers send available messages
  * immediately.
  */
-const quietMs = 25;
+const batchIdleMs = 25;
 
 /** See `Subscription.messages`. */
-export function messagesOf<T>(dispatcher: Dispatcher<T>, options: ReadOptions = {}): AsyncIterableIterator<Message<T>> {
+export function iterateMessages<T>(
+  dispatcher: Dispatcher<T>,
+  options: ReadOptions = {},
+): AsyncIterableIterator<Message<T>> {
   checkReadOptions("messages", options);
   return new Loop(dispatcher, options);
 }
 
 /** See `Subscription.batches`. `isFull` returns whether every partition's delivery window is full. */
-export function batchesOf<T>(
+export function iterateBatches<T>(
   dispatcher: Dispatcher<T>,
   isFull: () => boolean,
   options: BatchOptions = {},
@@ -32,10 +35,10 @@ export function batchesOf<T>(
   checkReadOptions("batches", options);
   const { limit = 100, forMs = 1_000, signal } = options;
   return new Loop(dispatcher, { signal }, async (batch, reader) => {
-    const endsAt = now() + forMs;
+    const deadline = now() + forMs;
     while (batch.length < limit && !reader.reason) {
-      if (!dispatcher.hasQueued() && !isFull() && now() < endsAt) {
-        await waitFor(dispatcher.queueChanged(), Math.min(quietMs, endsAt - now()));
+      if (!dispatcher.hasQueued() && !isFull() && now() < deadline) {
+        await waitFor(dispatcher.queueChanged(), Math.min(batchIdleMs, deadline - now()));
       }
       const delivery = dispatcher.shift();
       if (!delivery) {
@@ -47,7 +50,7 @@ export function batchesOf<T>(
 }
 
 /** Fills a batch that already contains its first message. */
-type Gather = (batch: Delivery[], reader: Reader) => Promise<void>;
+type FillBatch = (batch: Delivery[], reader: Reader) => Promise<void>;
 
 /**
  * An async iterator over messages or batches. Yielded messages count as handled when the next value is requested, and
@@ -56,21 +59,21 @@ type Gather = (batch: Delivery[], reader: Reader) => Promise<void>;
 class Loop<T, V> implements AsyncIterableIterator<V>, LockstepSource<V> {
   readonly #dispatcher: Dispatcher<T>;
   readonly #iterator: AsyncGenerator<V, void>;
-  readonly #given: { messages: InFlightMessage<T>[] } = { messages: [] };
+  readonly #caller: { messages: InFlightMessage<T>[] } = { messages: [] };
   #reader: Reader | undefined;
-  #calls = 0;
+  #nextCallCount = 0;
 
-  constructor(dispatcher: Dispatcher<T>, options: ReadOptions, gather?: Gather) {
+  constructor(dispatcher: Dispatcher<T>, options: ReadOptions, fillBatch?: FillBatch) {
     this.#dispatcher = dispatcher;
-    this.#iterator = this.#read(options, gather);
+    this.#iterator = this.#read(options, fillBatch);
   }
 
   async next(): Promise<IteratorResult<V, void>> {
-    if (this.#calls++ < inspectedCalls && isCalledByStream(new Error())) {
+    if (this.#nextCallCount++ < inspectedCalls && isCalledByStream(new Error())) {
       this.onReadAhead();
     }
     const result = await this.#iterator.next();
-    return result.done ? result : new LoopResult(this.#given, result.value);
+    return result.done ? result : new LoopResult(this.#caller, result.value);
   }
 
   return(): Promise<IteratorResult<V, void>> {
@@ -96,16 +99,16 @@ class Loop<T, V> implements AsyncIterableIterator<V>, LockstepSource<V> {
     return this;
   }
 
-  async *#read(options: ReadOptions, gather: Gather | undefined): AsyncGenerator<V, void> {
+  async *#read(options: ReadOptions, fillBatch: FillBatch | undefined): AsyncGenerator<V, void> {
     const dispatcher = this.#dispatcher;
-    const given = this.#given;
+    const caller = this.#caller;
     this.#reader = dispatcher.startReader(options);
     try {
       for (let count = 0; count !== options.limit; count++) {
         const first = await dispatcher.take();
         const batch = first ? [first] : [];
-        if (first && gather) {
-          await gather(batch, this.#reader);
+        if (first && fillBatch) {
+          await fillBatch(batch, this.#reader);
         }
         if (!first || isStopped(dispatcher.state)) {
           // close() does not wait for messages that the application has not received yet.
@@ -114,16 +117,16 @@ class Loop<T, V> implements AsyncIterableIterator<V>, LockstepSource<V> {
           }
           return;
         }
-        given.messages = batch.map((delivery) => dispatcher.startAttempt(delivery));
-        yield (gather ? given.messages.map(({ message }) => message) : given.messages[0]?.message) as V;
-        for (const one of given.messages) {
-          dispatcher.finish(one);
+        caller.messages = batch.map((delivery) => dispatcher.startAttempt(delivery));
+        yield (fillBatch ? caller.messages.map(({ message }) => message) : caller.messages[0]?.message) as V;
+        for (const attempt of caller.messages) {
+          dispatcher.finish(attempt);
         }
-        given.messages = [];
+        caller.messages = [];
       }
     } finally {
-      for (const one of given.messages.splice(0)) {
-        one.finish("left");
+      for (const attempt of caller.messages.splice(0)) {
+        attempt.finish("left");
       }
       dispatcher.endReader();
     }

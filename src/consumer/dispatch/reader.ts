@@ -50,8 +50,8 @@ export class Reader {
   }
 }
 
-export function checkReadOptions(name: string, options: ReadOptions, others: string[] = []): void {
-  checkOptions(`the options of ${name}()`, options, [...others, "limit", "forMs", "signal"]);
+export function checkReadOptions(name: string, options: ReadOptions, extraKeys: string[] = []): void {
+  checkOptions(`the options of ${name}()`, options, [...extraKeys, "limit", "forMs", "signal"]);
   const { limit = 1, forMs = 0, signal } = options;
   checkInteger("limit", limit, 1);
   checkInteger("forMs", forMs, 0);

@@ -2,13 +2,13 @@ import { toBase64 } from "../../lib/bytes.ts";
 import { checkInteger, checkOptions, checkString } from "../../lib/check.ts";
 import { parseJson } from "../../lib/json.ts";
 import { attribute } from "../../wire/attributes.ts";
-import { attributesOn } from "../../wire/control-attributes.ts";
+import { filterAttributesFor } from "../../wire/control-attributes.ts";
 import { type DeadLetter, readDeadLetter } from "../dead-letters/attributes.ts";
 import type { DecodePayload } from "../decoding/payload-decoder.ts";
 import { type Delivery, offsetOf, publicId } from "../delivery.ts";
 import { checkpointOf } from "../jobs/checkpoint.ts";
 import type { Contents } from "../jobs/payload.ts";
-import type { Tasks } from "../jobs/services.ts";
+import type { TaskServices } from "../jobs/services.ts";
 import type { Message, NackOptions } from "../message.ts";
 
 /** The in-flight attempt that receives the application's `ack` and `nack` calls. */
@@ -16,14 +16,14 @@ export interface Attempt<T> {
   readonly delivery: Delivery;
   /** Decodes the payload. If `undefined`, the payload is the raw bytes. */
   readonly decode: DecodePayload<T> | undefined;
-  readonly tasks: Tasks;
+  readonly tasks: TaskServices;
   readonly controller: AbortController;
   onAck(): void;
   onNack(options: NackOptions): void;
 }
 
-const lenient = /* @__PURE__ */ new TextDecoder();
-const strict = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true });
+const lenientDecoder = /* @__PURE__ */ new TextDecoder();
+const strictDecoder = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true });
 
 /**
  * The public message object. Each attempt gets separate bytes and attributes, which the handler may modify. Fields are
@@ -73,7 +73,7 @@ export class ReceivedMessage<T> implements Message<T> {
     }
     if (attribute.checkpoint in message.attributes) {
       // Remove the checkpoint attribute, so that forwarding the attributes does not attach it to another message.
-      this.attributes = attributesOn("forward", this.attributes);
+      this.attributes = filterAttributesFor("forward", this.attributes);
     }
     try {
       this.payload = decode ? decode(this.id, message, this.bytes) : (this.bytes as T);
@@ -88,12 +88,12 @@ export class ReceivedMessage<T> implements Message<T> {
   }
 
   /** The schema ID and version, which the CLI preserves when it copies a message. */
-  get schemaMark(): Pick<Delivery["message"], "schemaId" | "schemaVersion"> {
+  get schemaTag(): Pick<Delivery["message"], "schemaId" | "schemaVersion"> {
     return this.#inFlight.delivery.message;
   }
 
   get text(): () => string {
-    return () => lenient.decode(this.bytes);
+    return () => lenientDecoder.decode(this.bytes);
   }
 
   get json(): <J = unknown>() => J {
@@ -123,13 +123,13 @@ export class ReceivedMessage<T> implements Message<T> {
   /** Serializes the payload as text if it is valid UTF-8, otherwise as base64. */
   toJSON(): object {
     const { id, topic, partition, offset, key, attributes, producer, publishedAt, attempt, bytes } = this;
-    return { id, topic, partition, offset, key, attributes, producer, publishedAt, attempt, ...inJson(bytes) };
+    return { id, topic, partition, offset, key, attributes, producer, publishedAt, attempt, ...payloadToJson(bytes) };
   }
 }
 
-function inJson(bytes: Uint8Array): { text: string } | { base64: string } {
+function payloadToJson(bytes: Uint8Array): { text: string } | { base64: string } {
   try {
-    return { text: strict.decode(bytes) };
+    return { text: strictDecoder.decode(bytes) };
   } catch {
     return { base64: toBase64(bytes) };
   }

@@ -19,14 +19,14 @@ type Task = InFlightItem & { readonly delivery: Delivery };
  * Called after each message is taken from the queue, with the number of running handlers and the messages that are
  * waiting for a handler.
  */
-export type OnTaken = (running: number, waiting: ReadonlySet<Task>) => void;
+export type DequeueListener = (running: number, waiting: ReadonlySet<Task>) => void;
 
 /** See `Subscription.run`. */
 export async function run<T>(
   dispatcher: Dispatcher<T>,
   handler: Handler<T>,
   options: RunOptions = {},
-  onTaken?: OnTaken,
+  onDequeue?: DequeueListener,
 ): Promise<RunResult> {
   checkFunction("handler", handler);
   checkReadOptions("run", options, ["concurrency", "order", "retries", "handlerTimeoutMs"]);
@@ -39,18 +39,18 @@ export async function run<T>(
     checkInteger("handlerTimeoutMs", handlerTimeoutMs, 1);
   }
   const { events, deadLetters } = dispatcher.config;
-  const over = new AbortController();
+  const endController = new AbortController();
   const waiting = new Set<Task>();
   let parked: Delivery[] = [];
   // A parked message is acknowledged once a duplicate has superseded it.
-  const stillParked = () => parked.filter(({ isHandled }) => !isHandled);
-  let taken = 0;
+  const getParked = () => parked.filter(({ isHandled }) => !isHandled);
+  let dequeuedCount = 0;
   let running = 0;
   let handled = 0;
   let failed = 0;
   let failure: unknown;
-  let whenDone: (() => void) | undefined;
-  const oneDone = () => new Promise<void>((resolve) => (whenDone = resolve));
+  let onTaskDone: (() => void) | undefined;
+  const waitForAnyTask = () => new Promise<void>((resolve) => (onTaskDone = resolve));
 
   const window = createInFlightWindow<Task>({
     order: order === "none" ? "none" : "key",
@@ -62,7 +62,7 @@ export async function run<T>(
       void handle(task.delivery).finally(() => {
         running--;
         window.done(task);
-        whenDone?.();
+        onTaskDone?.();
       });
     },
   });
@@ -70,39 +70,39 @@ export async function run<T>(
   /** Calls the handler until it succeeds, retries are exhausted, the run ends, or another consumer takes over. */
   async function handle(delivery: Delivery): Promise<void> {
     if (dispatcher.skipIfExpired(delivery)) {
-      return void taken--;
+      return void dequeuedCount--;
     }
     for (let attempt = 1; !delivery.isLost && !reader.reason; attempt++) {
-      const one = dispatcher.startAttempt(delivery);
-      const thrown = await callHandler(dispatcher, handler, one, handlerTimeoutMs);
+      const inFlight = dispatcher.startAttempt(delivery);
+      const handlerFailure = await callHandler(dispatcher, handler, inFlight, handlerTimeoutMs);
       try {
-        const nack = typeof one.outcome === "object" ? one.outcome : undefined;
-        if (one.outcome === "ack" || !(nack || thrown)) {
+        const nack = typeof inFlight.outcome === "object" ? inFlight.outcome : undefined;
+        if (inFlight.outcome === "ack" || !(nack || handlerFailure)) {
           handled++;
-          return dispatcher.finish(one);
+          return dispatcher.finish(inFlight);
         }
-        const error = thrown ? thrown.error : new Error(nack?.reason ?? "the handler called nack()");
-        one.finish("failed");
-        dispatcher.tellFailed(delivery, error);
-        if (delivery.isLost || (reader.reason && one.controller.signal.aborted)) {
+        const error = handlerFailure ? handlerFailure.error : new Error(nack?.reason ?? "the handler called nack()");
+        inFlight.finish("failed");
+        dispatcher.reportFailure(delivery, error);
+        if (delivery.isLost || (reader.reason && inFlight.controller.signal.aborted)) {
           // The attempt was interrupted, so do not retry or dead-letter the message.
           break;
         }
         // Do not retry if the reply topic is unreachable: a retry would repeat the work and fail to reply again.
-        const delayMs = !one.tasks.replies.isUnreachable(delivery) && delayOf(retries, error, attempt);
+        const delayMs = !inFlight.tasks.replies.isUnreachable(delivery) && resolveRetryDelay(retries, error, attempt);
         if (delayMs === false) {
-          const outcome = await dispatcher.giveUp(one, error);
+          const outcome = await dispatcher.abandon(inFlight, error);
           if (outcome === "aborted") {
             break;
           }
           failed++;
           return outcome === "settled" ? undefined : park(delivery, error);
         }
-        await sleep(nack?.delayMs ?? delayMs, over.signal);
+        await sleep(nack?.delayMs ?? delayMs, endController.signal);
       } finally {
         // A timed-out handler keeps its slot and key, so that it does not overlap its retry or the next message.
-        if (thrown?.stopped) {
-          await thrown.stopped;
+        if (handlerFailure?.stopped) {
+          await handlerFailure.stopped;
         }
       }
     }
@@ -116,12 +116,12 @@ export async function run<T>(
   function park(delivery: Delivery, cause: unknown): void {
     const { source, attempts } = delivery;
     dispatcher.park(delivery);
-    parked = [...stillParked(), delivery];
-    const remedy = deadLetters ? "" : '; set "deadLetter" in subscribe() to send failed messages to another topic';
-    const words = `message ${publicId(delivery)} failed after ${attempts} attempt(s) and is parked until the next run`;
-    events.warn("MESSAGE_SET_ASIDE", `${words}: ${errorText(cause)}${remedy}`);
-    const count = parked.filter((one) => one.source === source).length;
-    if (count >= source.window() / 2) {
+    parked = [...getParked(), delivery];
+    const hint = deadLetters ? "" : '; set "deadLetter" in subscribe() to send failed messages to another topic';
+    const problem = `message ${publicId(delivery)} failed after ${attempts} attempt(s) and is parked until the next run`;
+    events.warn("MESSAGE_SET_ASIDE", `${problem}: ${errorText(cause)}${hint}`);
+    const count = parked.filter((other) => other.source === source).length;
+    if (count >= source.windowSize() / 2) {
       const message = `${count} messages from ${source.topic} failed and are parked, filling at least half of the delivery window`;
       failure ??= new DanubeError("HANDLER_FAILED", `${message}: ${errorText(cause)}`, { cause });
       reader.end();
@@ -133,10 +133,10 @@ export async function run<T>(
     hasHandlerTimeout: handlerTimeoutMs !== undefined,
     waitingForKey: () =>
       order === "key" && running < concurrency ? Array.from(waiting, ({ delivery }) => delivery) : [],
-    parked: stillParked,
+    parked: getParked,
   };
   const reader = dispatcher.startReader(options, info, () => {
-    over.abort();
+    endController.abort();
     // Requeue the messages whose handler has not started, so that the next reader receives them.
     for (const task of waiting) {
       if (window.remove(task) && waiting.delete(task)) {
@@ -145,19 +145,19 @@ export async function run<T>(
     }
   });
   try {
-    while ((taken < limit || running > 0) && !reader.reason) {
-      const delivery = taken < limit && waiting.size < maxWaiting ? await dispatcher.take() : undefined;
+    while ((dequeuedCount < limit || running > 0) && !reader.reason) {
+      const delivery = dequeuedCount < limit && waiting.size < maxWaiting ? await dispatcher.take() : undefined;
       if (delivery && reader.reason) {
         dispatcher.requeue(delivery);
       } else if (delivery) {
         const task: Task = { delivery };
-        taken++;
+        dequeuedCount++;
         waiting.add(task);
         window.add(task);
-        onTaken?.(running, waiting);
+        onDequeue?.(running, waiting);
       } else if (running > 0) {
         // While a key-shared subscription is draining, more messages may arrive until its handlers have finished.
-        await oneDone();
+        await waitForAnyTask();
       } else {
         reader.end();
       }
@@ -166,9 +166,9 @@ export async function run<T>(
     failure = error;
   }
   while (running > 0) {
-    await oneDone();
+    await waitForAnyTask();
   }
-  for (const delivery of stillParked()) {
+  for (const delivery of getParked()) {
     dispatcher.unpark(delivery);
   }
   dispatcher.endReader(failure);
@@ -178,7 +178,11 @@ export async function run<T>(
   return { handled, failed, reason: reader.reason ?? "limit" };
 }
 
-function delayOf(retries: NonNullable<RunOptions["retries"]>, error: unknown, attempt: number): number | false {
+function resolveRetryDelay(
+  retries: NonNullable<RunOptions["retries"]>,
+  error: unknown,
+  attempt: number,
+): number | false {
   // Retrying cannot fix a payload that the schema cannot decode.
   if (isDanubeError(error) && error.code === "SCHEMA_REJECTED") {
     return false;

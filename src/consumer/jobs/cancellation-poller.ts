@@ -2,18 +2,18 @@ import type { ClientContext } from "../../context.ts";
 import { now } from "../../lib/time.ts";
 import { delay } from "../../lib/timers.ts";
 import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
-import { wasCancelledHere } from "../../protocol/canceled-tasks.ts";
+import { wasCanceledLocally } from "../../protocol/canceled-tasks.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
 import { attribute } from "../../wire/attributes.ts";
 import type { Delivery, DeliverySource } from "../delivery.ts";
-import { isUnkept } from "./checkpoint.ts";
-import { continuesExpired, isExpiredJob } from "./expired-jobs.ts";
+import { isFromNonReliableTopic } from "./checkpoint.ts";
+import { continueIfExpired, isExpiredJob } from "./expired-jobs.ts";
 
-const askEveryMs = 2_000;
-const maxCalls = 64;
+const pollIntervalMs = 2_000;
+const maxConcurrentCalls = 64;
 
 /** A partition whose subscription does not respond. */
-interface Blocked {
+interface BlockedPartition {
   /** The time of the first timeout. */
   readonly since: number;
   nextPollAt: number;
@@ -23,11 +23,11 @@ interface Blocked {
  * Detects cancelled tasks by periodically requesting a zero-length lease extension for each task message. Brokers do
  * not notify consumers of cancellations.
  */
-export class CancelWatch {
+export class CancellationPoller {
   readonly #client: ClientContext;
   /** The watched messages, each mapped to whether the broker reported it as gone in the previous poll. */
-  readonly #open = new Map<Delivery, boolean>();
-  readonly #blocked = new WeakMap<DeliverySource, Blocked>();
+  readonly #watched = new Map<Delivery, boolean>();
+  readonly #blocked = new WeakMap<DeliverySource, BlockedPartition>();
   #isRunning = false;
 
   constructor(client: ClientContext) {
@@ -39,71 +39,74 @@ export class CancelWatch {
     // A delivery shows that the subscription has resumed.
     this.#blocked.delete(delivery.source);
     if ((attribute.root in attributes || attribute.parent in attributes) && delivery.source.isReliable()) {
-      this.#open.set(delivery, false);
-      this.#later();
+      this.#watched.set(delivery, false);
+      this.#schedulePoll();
     }
   }
 
   delete(delivery: Delivery): void {
-    this.#open.delete(delivery);
+    this.#watched.delete(delivery);
   }
 
   close(): void {
-    this.#open.clear();
+    this.#watched.clear();
   }
 
-  #later(): void {
-    if (!this.#isRunning && this.#open.size > 0 && !this.#client.closing.aborted) {
+  #schedulePoll(): void {
+    if (!this.#isRunning && this.#watched.size > 0 && !this.#client.closing.aborted) {
       this.#isRunning = true;
-      delay(() => void this.#askAll(), askEveryMs);
+      delay(() => void this.#pollAll(), pollIntervalMs);
     }
   }
 
-  async #askAll(): Promise<void> {
+  async #pollAll(): Promise<void> {
     // Check the newest messages first, so that aborting a handler does not start the next message of the same task.
-    for (const left = [...this.#open.keys()]; left.length > 0; ) {
-      const some = left.splice(-maxCalls);
-      const answers = await Promise.all(some.map((one) => this.#isGone(one).catch(() => false)));
-      for (const [i, delivery] of some.entries()) {
-        if (answers[i] && this.#open.delete(delivery)) {
+    for (const remaining = [...this.#watched.keys()]; remaining.length > 0; ) {
+      const batch = remaining.splice(-maxConcurrentCalls);
+      const results = await Promise.all(batch.map((delivery) => this.#isGone(delivery).catch(() => false)));
+      for (const [i, delivery] of batch.entries()) {
+        if (results[i] && this.#watched.delete(delivery)) {
           delivery.source.abandon(delivery);
         }
       }
     }
     this.#isRunning = false;
-    this.#later();
+    this.#schedulePoll();
   }
 
   async #isGone(delivery: Delivery): Promise<boolean> {
     const { cluster, closing: signal } = this.#client;
     const { source, message } = delivery;
-    const holds = source.holds(delivery);
-    if (holds === undefined || isExpiredJob(delivery)) {
+    const expectsAck = source.expectsAck(delivery);
+    if (expectsAck === undefined || isExpiredJob(delivery)) {
       return false;
     }
     // A blocked subscription does not respond, so only cancellations made by this process are known.
     if (!this.#claimPoll(source)) {
-      return wasCancelledHere(message);
+      return wasCanceledLocally(message);
     }
     const { target } = await cluster.ownership.owner(message.msgId?.topicName ?? "", signal);
-    const limits = { timeoutMs: askEveryMs, signal };
-    const answer = await extendLease(cluster.brokers, target, message, source.subscription, 0, limits).catch(
+    const limits = { timeoutMs: pollIntervalMs, signal };
+    const response = await extendLease(cluster.brokers, target, message, source.subscription, 0, limits).catch(
       (reason) => (isTimeout(reason) ? ("blocked" as const) : Promise.reject(reason)),
     );
-    if (answer === "blocked") {
+    if (response === "blocked") {
       this.#blocked.set(source, this.#blocked.get(source) ?? { since: now(), nextPollAt: now() });
-      return wasCancelledHere(message);
+      return wasCanceledLocally(message);
     }
     this.#blocked.delete(source);
-    if (answer === "unsupported" || (answer === "gone" && (await isUnkept(cluster, target, delivery)))) {
-      this.#open.delete(delivery);
+    if (
+      response === "unsupported" ||
+      (response === "gone" && (await isFromNonReliableTopic(cluster, target, delivery)))
+    ) {
+      this.#watched.delete(delivery);
     }
-    const wasGone = this.#open.get(delivery);
+    const wasGone = this.#watched.get(delivery);
     if (wasGone !== undefined) {
-      this.#open.set(delivery, answer === "gone");
+      this.#watched.set(delivery, response === "gone");
     }
     // A new owner may not have dispatched the message yet.
-    return answer === "gone" && (holds || wasGone === true) && !continuesExpired(delivery, cluster.events);
+    return response === "gone" && (expectsAck || wasGone === true) && !continueIfExpired(delivery, cluster.events);
   }
 
   /**
@@ -119,7 +122,7 @@ export class CancelWatch {
     if (now() < blocked.nextPollAt) {
       return false;
     }
-    blocked.nextPollAt = now() + Math.max(askEveryMs, now() - blocked.since);
+    blocked.nextPollAt = now() + Math.max(pollIntervalMs, now() - blocked.since);
     return true;
   }
 }

@@ -1,42 +1,42 @@
 import { reportProgress } from "../../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Target } from "../../cluster/connections/connection-pool.ts";
-import { withinTime } from "../../cluster/errors/operation-timeout.ts";
-import { askOwner, type NewFeature, type TimedAsk } from "../../cluster/routing/admin-query.ts";
+import { runWithTimeout } from "../../cluster/errors/operation-timeout.ts";
+import { type FeatureRequirement, queryOwner, type TimedQuery } from "../../cluster/routing/admin-query.ts";
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
-import { setNewest } from "../../lib/bounded-collections.ts";
+import { setBounded } from "../../lib/bounded-collections.ts";
 import { fromBase64, toBase64 } from "../../lib/bytes.ts";
 import { createKeyedLock } from "../../lib/keyed-lock.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
-import { type DispatcherCall, unlessBlocked } from "../../protocol/blocked-dispatcher.ts";
+import { type DispatcherCall, runUnlessBlocked } from "../../protocol/blocked-dispatcher.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
 import { epochOf } from "../../protocol/subscription-epochs.ts";
 import { attribute } from "../../wire/attributes.ts";
 import { checkpointAttributes, checkpointOwner, ownerName } from "../../wire/checkpoint-owner.ts";
 import { type Delivery, offsetOf, publicId } from "../delivery.ts";
-import { limitsOfCall } from "./call-limits.ts";
-import { continuesExpired, isExpiredJob } from "./expired-jobs.ts";
-import { bytesOf, type Contents, contentsOf } from "./payload.ts";
+import { handlerCallLimits } from "./call-limits.ts";
+import { continueIfExpired, isExpiredJob } from "./expired-jobs.ts";
+import { type Contents, createContents, encodeContents } from "./payload.ts";
 
 const maxBytes = 65_536;
-const feature: NewFeature = {
+const feature: FeatureRequirement = {
   name: "checkpoint()",
   permission: "Consume",
-  instead: "without a checkpoint, a redelivered job restarts from the beginning",
+  alternative: "without a checkpoint, a redelivered job restarts from the beginning",
 };
 /** Time that the broker needs, after a stream opens, to redeliver all messages that this consumer still owns. */
-const copiesMs = 3_000;
-const lookMs = 50;
+const redeliveryWaitMs = 3_000;
+const pollIntervalMs = 50;
 
 /**
  * Checkpoints that could not be stored on a broker, oldest first. Subscriptions that this process opens later can also
  * read them.
  */
-const inProcess = new Map<string, string>();
-const maxInProcess = 1_000;
+const localCheckpoints = new Map<string, string>();
+const maxLocalCheckpoints = 1_000;
 const keyOf = ({ id, source }: Delivery) => `${epochOf(source.topic, source.subscription)} ${id}`;
 const ownerOf = ({ source }: Delivery) => ownerName(source.topic, source.subscription);
 
@@ -49,18 +49,18 @@ export function hasForeignCheckpoint(delivery: Delivery): boolean {
 export function checkpointOf(delivery: Delivery): Contents | undefined {
   const text =
     (hasForeignCheckpoint(delivery) ? undefined : delivery.message.attributes[attribute.checkpoint]) ??
-    (inProcess.size > 0 ? inProcess.get(keyOf(delivery)) : undefined);
+    (localCheckpoints.size > 0 ? localCheckpoints.get(keyOf(delivery)) : undefined);
   try {
-    return text === undefined ? undefined : contentsOf(fromBase64(text));
+    return text === undefined ? undefined : createContents(fromBase64(text));
   } catch {
     // A producer set the attribute to invalid base64.
     return undefined;
   }
 }
 
-export function forgetCheckpoint(delivery: Delivery): void {
-  if (inProcess.size > 0 && delivery.isHandled) {
-    inProcess.delete(keyOf(delivery));
+export function deleteLocalCheckpoint(delivery: Delivery): void {
+  if (localCheckpoints.size > 0 && delivery.isHandled) {
+    localCheckpoints.delete(keyOf(delivery));
   }
 }
 
@@ -68,7 +68,7 @@ export function forgetCheckpoint(delivery: Delivery): void {
  * Whether the topic is non-reliable. If the message has offset 0, queries the broker, because offset 0 occurs on both
  * reliable and non-reliable topics.
  */
-export async function isUnkept(
+export async function isFromNonReliableTopic(
   { brokers, attemptTimeoutMs: timeoutMs }: Cluster,
   target: Target,
   { source, message }: Delivery,
@@ -80,7 +80,7 @@ export async function isUnkept(
 }
 
 /** Why a checkpoint is kept only in this process. */
-type Unkept = "unsupported" | "blocked" | "expired";
+type LocalOnlyReason = "unsupported" | "blocked" | "expired";
 
 /**
  * Minimum interval between checkpoints sent to a blocked subscription. The broker queues only 32 commands per
@@ -89,17 +89,21 @@ type Unkept = "unsupported" | "blocked" | "expired";
 const blockedRetryMs = 10_000;
 
 /** See `HandlerContext.checkpoint`. */
-export function createCheckpoints({
+export function createCheckpointWriter({
   cluster,
   options,
   closing,
-}: ClientContext): (delivery: Delivery, handler: AbortSignal, value: unknown) => Promise<void> {
-  const inOrder = createKeyedLock();
+}: ClientContext): (delivery: Delivery, handlerSignal: AbortSignal, value: unknown) => Promise<void> {
+  const lock = createKeyedLock();
   /** When a checkpoint request for each message last timed out. */
   const blockedAt = new WeakMap<Delivery, number>();
   let hasWarnedUnsupported = false;
 
-  async function report(delivery: Delivery, checkpoint: Uint8Array, signal: AbortSignal): Promise<Unkept | undefined> {
+  async function persist(
+    delivery: Delivery,
+    checkpoint: Uint8Array,
+    signal: AbortSignal,
+  ): Promise<LocalOnlyReason | undefined> {
     const topic = delivery.message.msgId?.topicName ?? "";
     const isRunning = !delivery.isLost && !delivery.isHandled;
     if (isRunning && isExpiredJob(delivery)) {
@@ -108,17 +112,17 @@ export function createCheckpoints({
     if (isRunning && now() - (blockedAt.get(delivery) ?? Number.NEGATIVE_INFINITY) < blockedRetryMs) {
       return "blocked";
     }
-    return askOwner<Unkept | undefined>(cluster, feature, topic, signal, async (ask, target) => {
-      if (await isUnkept(cluster, target, delivery)) {
+    return queryOwner<LocalOnlyReason | undefined>(cluster, feature, topic, signal, async (query, target) => {
+      if (await isFromNonReliableTopic(cluster, target, delivery)) {
         return "unsupported";
       }
-      const isAccepted = await offer(delivery, checkpoint, { target, topic, signal }, ask);
-      if (isAccepted === "blocked") {
+      const result = await sendCheckpoint(delivery, checkpoint, { target, topic, signal }, query);
+      if (result === "blocked") {
         onBlocked(delivery);
         return "blocked";
       }
       blockedAt.delete(delivery);
-      return isAccepted ? undefined : onRejected(delivery);
+      return result ? undefined : onRejected(delivery);
     }).catch((error) => (isDanubeError(error) && error.code === "UNSUPPORTED" ? "unsupported" : Promise.reject(error)));
   }
 
@@ -126,32 +130,32 @@ export function createCheckpoints({
    * Sends the checkpoint and resolves with whether the broker accepted it. First checks that this consumer owns the
    * message, because brokers do not check ownership.
    */
-  async function offer(
+  async function sendCheckpoint(
     delivery: Delivery,
     checkpoint: Uint8Array,
     call: DispatcherCall,
-    ask: TimedAsk,
+    query: TimedQuery,
   ): Promise<boolean | "blocked"> {
     const { message, source } = delivery;
     for (;;) {
-      const isOwned = await isOwn(delivery, call.signal);
+      const isOwned = await confirmOwnership(delivery, call.signal);
       if (isOwned) {
         const request = { msgId: message.msgId, subscriptionName: source.subscription, checkpoint };
-        return unlessBlocked(
+        return runUnlessBlocked(
           cluster,
           call,
-          async ({ timeoutMs }) => (await ask(reportProgress, request, timeoutMs)).accepted,
+          async ({ timeoutMs }) => (await query(reportProgress, request, timeoutMs)).accepted,
         );
       }
       if (delivery.isLost || delivery.isHandled) {
         return false;
       }
       // A blocked subscription cannot extend leases or open streams, but it cannot reassign the message either.
-      const answer = await unlessBlocked(cluster, call, (limits) =>
+      const response = await runUnlessBlocked(cluster, call, (limits) =>
         extendLease(cluster.brokers, call.target, message, source.subscription, 0, limits),
       );
-      if (answer === "blocked") {
-        return answer;
+      if (response === "blocked") {
+        return response;
       }
       if (isOwned === false) {
         return false;
@@ -168,37 +172,40 @@ export function createCheckpoints({
     blockedAt.set(delivery, now());
   }
 
-  function onRejected(delivery: Delivery): Unkept {
-    if (continuesExpired(delivery, cluster.events)) {
+  function onRejected(delivery: Delivery): LocalOnlyReason {
+    if (continueIfExpired(delivery, cluster.events)) {
       return "expired";
     }
     delivery.source.abandon(delivery);
-    const words = `message ${publicId(delivery)} was reassigned to another consumer, cancelled or already acknowledged`;
-    throw new DanubeError("CANCELED", `checkpoint not saved: ${words}`);
+    const problem = `message ${publicId(delivery)} was reassigned to another consumer, cancelled or already acknowledged`;
+    throw new DanubeError("CANCELED", `checkpoint not saved: ${problem}`);
   }
 
-  return async (delivery, handler, value) => {
-    const bytes = bytesOf("checkpoint", value);
+  return async (delivery, handlerSignal, value) => {
+    const bytes = encodeContents("checkpoint", value);
     if (bytes.length > maxBytes) {
-      const words = `checkpoint size ${bytes.length} exceeds the limit of ${maxBytes} bytes`;
-      throw new DanubeError("MESSAGE_TOO_LARGE", `${words}; store the data elsewhere and checkpoint a reference to it`);
+      const problem = `checkpoint size ${bytes.length} exceeds the limit of ${maxBytes} bytes`;
+      throw new DanubeError(
+        "MESSAGE_TOO_LARGE",
+        `${problem}; store the data elsewhere and checkpoint a reference to it`,
+      );
     }
     const key = keyOf(delivery);
     const text = toBase64(bytes);
-    const limits = { name: feature.name, closing, ...limitsOfCall(handler, options.sendTimeoutMs) };
-    const unkept = await withinTime(cluster, limits, (signal) =>
-      inOrder(key, signal, () => report(delivery, bytes, signal)),
+    const limits = { name: feature.name, closing, ...handlerCallLimits(handlerSignal, options.sendTimeoutMs) };
+    const localOnlyReason = await runWithTimeout(cluster, limits, (signal) =>
+      lock(key, signal, () => persist(delivery, bytes, signal)),
     );
     delivery.message.attributes = { ...delivery.message.attributes, ...checkpointAttributes(text, ownerOf(delivery)) };
-    inProcess.delete(key);
-    if (unkept) {
-      setNewest(inProcess, key, text, maxInProcess);
+    localCheckpoints.delete(key);
+    if (localOnlyReason) {
+      setBounded(localCheckpoints, key, text, maxLocalCheckpoints);
     }
-    if (unkept === "unsupported" && !hasWarnedUnsupported) {
+    if (localOnlyReason === "unsupported" && !hasWarnedUnsupported) {
       hasWarnedUnsupported = true;
-      const words =
+      const message =
         "checkpoints are stored only in this process: persisting them requires a reliable topic and Danube 0.17 or later";
-      cluster.events.warn("CHECKPOINT_NOT_KEPT", words);
+      cluster.events.warn("CHECKPOINT_NOT_KEPT", message);
     }
   };
 }
@@ -207,18 +214,18 @@ export function createCheckpoints({
  * Whether this consumer owns the message. Waits briefly for a redelivery if necessary. Resolves with `undefined` if no
  * stream opens in time.
  */
-async function isOwn(delivery: Delivery, signal: AbortSignal): Promise<boolean | undefined> {
+async function confirmOwnership(delivery: Delivery, signal: AbortSignal): Promise<boolean | undefined> {
   let missingMs = 0;
   let detachedMs = 0;
-  while (missingMs < copiesMs && !delivery.isHandled) {
+  while (missingMs < redeliveryWaitMs && !delivery.isHandled) {
     signal.throwIfAborted();
-    const holds = delivery.source.holds(delivery);
-    if (holds || detachedMs >= copiesMs) {
-      return holds || undefined;
+    const expectsAck = delivery.source.expectsAck(delivery);
+    if (expectsAck || detachedMs >= redeliveryWaitMs) {
+      return expectsAck || undefined;
     }
-    missingMs = holds === false ? missingMs + lookMs : 0;
-    detachedMs += holds === undefined ? lookMs : 0;
-    await sleep(lookMs, signal);
+    missingMs = expectsAck === false ? missingMs + pollIntervalMs : 0;
+    detachedMs += expectsAck === undefined ? pollIntervalMs : 0;
+    await sleep(pollIntervalMs, signal);
   }
   return false;
 }

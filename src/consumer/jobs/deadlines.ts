@@ -5,19 +5,19 @@ import type { Delivery } from "../delivery.ts";
 import { checkpointOf } from "./checkpoint.ts";
 
 /** How far the local clock may be ahead of the producer's clock. */
-const skewMs = 2_000;
+const maxClockSkewMs = 2_000;
 
 /** Returns the time until a message's deadline, in milliseconds, allowing for clock skew. */
-export function remainingMs({ message: { attributes, publishTime }, sentAt }: Delivery): number {
+export function remainingMs({ message: { attributes, publishTime }, deliveredAt }: Delivery): number {
   const deadline = attributes[attribute.deadline];
   if (deadline === undefined || !/^\d+$/.test(deadline)) {
     return Number.POSITIVE_INFINITY;
   }
   // A message that has spent its whole time to live in this process has expired, regardless of clock skew.
-  const byStay = Number(deadline) - publishTime - (now() - sentAt);
-  const byClock = Number(deadline) + skewMs - Date.now();
+  const remainingTtlMs = Number(deadline) - publishTime - (now() - deliveredAt);
+  const untilDeadlineMs = Number(deadline) + maxClockSkewMs - Date.now();
   // A reply's deadline and publish time come from different clocks, so they cannot be compared.
-  return isReply(attributes) ? byClock : Math.min(byClock, byStay);
+  return isReply(attributes) ? untilDeadlineMs : Math.min(untilDeadlineMs, remainingTtlMs);
 }
 
 const isReply = (attributes: object) => attribute.correlation in attributes && !(attribute.replyTo in attributes);
@@ -29,12 +29,12 @@ export function skipExpired(delivery: Delivery, events: EventLog, counts: { expi
   }
   const { source, message } = delivery;
   if (counts.expired++ === 0 && !isReply(message.attributes)) {
-    const words = `skipping messages from ${source.topic} whose time to live has expired (see status().expired)`;
+    const problem = `skipping messages from ${source.topic} whose time to live has expired (see status().expired)`;
     events.warn(
       "MESSAGES_EXPIRED",
-      `${words}; if the messages are recent, check for clock skew between producer and consumer`,
+      `${problem}; if the messages are recent, check for clock skew between producer and consumer`,
     );
   }
-  source.handled(delivery);
+  source.markHandled(delivery);
   return true;
 }

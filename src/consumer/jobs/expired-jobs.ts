@@ -1,5 +1,5 @@
 import type { EventLog } from "../../events.ts";
-import { tasksOf, wasCancelledHere } from "../../protocol/canceled-tasks.ts";
+import { tasksOf, wasCanceledLocally } from "../../protocol/canceled-tasks.ts";
 import { attribute } from "../../wire/attributes.ts";
 import { type Delivery, publicId } from "../delivery.ts";
 
@@ -7,24 +7,24 @@ import { type Delivery, publicId } from "../delivery.ts";
 // topic move. No other consumer will receive a dropped message, so the running handler must be allowed to finish.
 
 /** How far the local clock may be behind the broker's clock. */
-const skewMs = 2_000;
+const maxClockSkewMs = 2_000;
 const dropped = new WeakSet<Delivery>();
 
 /** Whether the broker dropped the message as expired while its handler was still running. */
 export function isExpiredJob(delivery: Delivery): boolean {
-  return dropped.has(delivery) && !wasCancelledHere(delivery.message);
+  return dropped.has(delivery) && !wasCanceledLocally(delivery.message);
 }
 
 /** Call when the broker no longer tracks a message. Returns whether its handler should continue anyway. */
-export function continuesExpired(delivery: Delivery, events: Pick<EventLog, "warn">): boolean {
+export function continueIfExpired(delivery: Delivery, events: Pick<EventLog, "warn">): boolean {
   const { attributes } = delivery.message;
   const isRunning = delivery.attempts > 0 && !delivery.isLost && !delivery.isHandled;
-  const isExpired = Number(attributes[attribute.deadline]) < Date.now() + skewMs;
-  if (isRunning && isExpired && !dropped.has(delivery) && !wasCancelledHere(delivery.message)) {
+  const isExpired = Number(attributes[attribute.deadline]) < Date.now() + maxClockSkewMs;
+  if (isRunning && isExpired && !dropped.has(delivery) && !wasCanceledLocally(delivery.message)) {
     dropped.add(delivery);
     const problem = `the broker dropped message ${publicId(delivery)} because its time to live expired`;
-    const doubt = tasksOf(attributes).length > 0 ? " even if another process has cancelled its task" : "";
-    const effect = `the handler continues${doubt}, but the broker will not redeliver it or store its checkpoints`;
+    const caveat = tasksOf(attributes).length > 0 ? " even if another process has cancelled its task" : "";
+    const effect = `the handler continues${caveat}, but the broker will not redeliver it or store its checkpoints`;
     events.warn("JOB_EXPIRED", `${problem}; ${effect}; raise "ttlMs" to cover processing`);
   }
   return isExpiredJob(delivery);

@@ -1,7 +1,7 @@
 import { utf8 } from "../../lib/bytes.ts";
 import { describe } from "../../lib/check.ts";
-import { bytesIn } from "../../lib/cross-realm.ts";
-import { checkNothingEmptied, parseJson } from "../../lib/json.ts";
+import { asBytes } from "../../lib/cross-realm.ts";
+import { checkNoContentLost, parseJson } from "../../lib/json.ts";
 
 /** The contents of a checkpoint or a reply, readable as bytes, text or JSON. */
 export interface Contents {
@@ -17,7 +17,7 @@ export interface Contents {
   readonly json: <J = unknown>() => J;
 }
 
-export function contentsOf(bytes: Uint8Array): Contents {
+export function createContents(bytes: Uint8Array): Contents {
   const text = () => new TextDecoder().decode(bytes);
   // Not enumerable: postMessage cannot copy functions.
   return Object.defineProperties(
@@ -27,8 +27,8 @@ export function contentsOf(bytes: Uint8Array): Contents {
 }
 
 /** Copies bytes, encodes strings as UTF-8, and serializes other values as JSON. */
-export function bytesOf(name: string, value: unknown): Uint8Array {
-  const bytes = bytesIn(value);
+export function encodeContents(name: string, value: unknown): Uint8Array {
+  const bytes = asBytes(value);
   if (bytes) {
     return new Uint8Array(bytes);
   }
@@ -41,6 +41,6 @@ export function bytesOf(name: string, value: unknown): Uint8Array {
       `the ${name} must be bytes, a string or a JSON-serializable value; received ${describe(value)}`,
     );
   }
-  checkNothingEmptied(name, value, text);
+  checkNoContentLost(name, value, text);
   return utf8.encode(text);
 }

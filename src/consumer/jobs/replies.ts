@@ -8,18 +8,18 @@ import type { CreateProducer } from "../../producer/types.ts";
 import { encode, prepare } from "../../schema/encode.ts";
 import { checkSchema } from "../../schema/schema.ts";
 import { attribute } from "../../wire/attributes.ts";
-import { isKeptOn } from "../../wire/control-attributes.ts";
+import { isPreservedOn } from "../../wire/control-attributes.ts";
 import { type Delivery, publicId } from "../delivery.ts";
 import type { ReplyOptions } from "../message.ts";
-import { limitsOfCall } from "./call-limits.ts";
+import { handlerCallLimits } from "./call-limits.ts";
 import { remainingMs } from "./deadlines.ts";
-import { bytesOf } from "./payload.ts";
-import { replyProducers } from "./reply-producers.ts";
+import { encodeContents } from "./payload.ts";
+import { createReplyProducerPool } from "./reply-producers.ts";
 
 const maxErrorLength = 1_000;
 
 /** Sends replies for all subscriptions of a client. `signal` is the handler's signal. */
-export interface Replies {
+export interface ReplySender {
   /** See `Message.reply`. */
   send<R>(request: Delivery, signal: AbortSignal, payload: R, options?: ReplyOptions<R>): Promise<void>;
   /**
@@ -32,11 +32,15 @@ export interface Replies {
 }
 
 /** A no-op implementation for subscriptions with `replies: false`. */
-export const noReplies: Replies = { send: async () => {}, fail: async () => undefined, isUnreachable: () => false };
+export const noopReplySender: ReplySender = {
+  send: async () => {},
+  fail: async () => undefined,
+  isUnreachable: () => false,
+};
 
-export function createReplies(createProducer: CreateProducer, sendTimeoutMs: number): Replies {
-  const withProducer = replyProducers(createProducer);
-  const answered = new WeakSet<Delivery>();
+export function createReplySender(createProducer: CreateProducer, sendTimeoutMs: number): ReplySender {
+  const withProducer = createReplyProducerPool(createProducer);
+  const replied = new WeakSet<Delivery>();
   const unreachable = new WeakSet<Delivery>();
 
   /** Sends a reply. The schema is not registered, because that would bind a shared reply topic to one subject. */
@@ -53,7 +57,7 @@ export function createReplies(createProducer: CreateProducer, sendTimeoutMs: num
       checkSchema(schema);
       await prepare(schema);
     }
-    const bytes = schema ? encode(schema, payload) : bytesOf("reply", payload);
+    const bytes = schema ? encode(schema, payload) : encodeContents("reply", payload);
     const topic = request.message.attributes[attribute.replyTo];
     if (!topic) {
       throw new DanubeError("TOPIC_NOT_FOUND", `cannot reply to message ${publicId(request)}: it has no reply topic`);
@@ -61,17 +65,17 @@ export function createReplies(createProducer: CreateProducer, sendTimeoutMs: num
     try {
       await publish(request, signal, topic, bytes, replyAttributes(request, attributes));
     } catch (error) {
-      if (isFaultOfRequester(error)) {
+      if (isRequesterError(error)) {
         unreachable.add(request);
       }
       throw error;
     }
-    answered.add(request);
+    replied.add(request);
   }
 
   async function publish(
     request: Delivery,
-    handler: AbortSignal,
+    handlerSignal: AbortSignal,
     topic: string,
     bytes: Uint8Array,
     attributes: Record<string, string>,
@@ -80,11 +84,11 @@ export function createReplies(createProducer: CreateProducer, sendTimeoutMs: num
       const message = `cannot reply to request ${publicId(request)}: its reply topic is the same as its request topic`;
       throw new DanubeError("TOPIC_CONFLICT", message);
     }
-    const leftMs = remainingMs(request);
-    if (leftMs <= 0) {
+    const timeLeftMs = remainingMs(request);
+    if (timeLeftMs <= 0) {
       return;
     }
-    const { signal: cancellation, timeoutMs } = limitsOfCall(handler, leftMs);
+    const { signal: cancellation, timeoutMs } = handlerCallLimits(handlerSignal, timeLeftMs);
     const limit = timeLimit(timeoutMs, cancellation);
     const deadline = now() + timeoutMs;
     // The producer must know the deadline, or it would hold the reply for too long after a failover.
@@ -94,25 +98,27 @@ export function createReplies(createProducer: CreateProducer, sendTimeoutMs: num
         send(bytes, { attributes, controlAttributes: "keep", signal: limit.signal, timeoutMs: sendLimitMs() }),
       );
     } catch (error) {
-      const isOver = limit.isOver() || now() >= deadline;
-      if (isOver && timeoutMs === leftMs) {
+      const isExpired = limit.isExpired() || now() >= deadline;
+      if (isExpired && timeoutMs === timeLeftMs) {
         // The request has timed out, so the requester is no longer waiting.
         return;
       }
       const message = `the reply to request ${publicId(request)} was cancelled because its handler was aborted`;
-      throw isOver || limit.signal.aborted ? new DanubeError("CANCELED", message, { cause: handler.reason }) : error;
+      throw isExpired || limit.signal.aborted
+        ? new DanubeError("CANCELED", message, { cause: handlerSignal.reason })
+        : error;
     } finally {
       limit.end();
     }
   }
 
-  async function fail(request: Delivery, signal: AbortSignal, error: unknown): ReturnType<Replies["fail"]> {
+  async function fail(request: Delivery, signal: AbortSignal, error: unknown): ReturnType<ReplySender["fail"]> {
     const { attributes } = request.message;
     if (unreachable.has(request)) {
       return "unanswered";
     }
     // If the handler failed after replying, its remaining work is unfinished, so the message must not be dropped.
-    if (!attributes[attribute.replyTo] || answered.has(request)) {
+    if (!attributes[attribute.replyTo] || replied.has(request)) {
       return undefined;
     }
     if (!(attribute.acceptsError in attributes)) {
@@ -137,20 +143,23 @@ export function createReplies(createProducer: CreateProducer, sendTimeoutMs: num
  * Builds a reply's attributes. If the caller forwards the request's attributes, the request's reply address and task
  * attributes are omitted.
  */
-function replyAttributes({ message }: Delivery, given: Readonly<Record<string, string>> = {}): Record<string, string> {
+function replyAttributes(
+  { message }: Delivery,
+  userAttributes: Readonly<Record<string, string>> = {},
+): Record<string, string> {
   const { [attribute.correlation]: id, [attribute.deadline]: deadline } = message.attributes;
-  const own = Object.entries(given).filter(
-    ([name, value]) => isKeptOn("reply", name) || message.attributes[name] !== value,
+  const entries = Object.entries(userAttributes).filter(
+    ([name, value]) => isPreservedOn("reply", name) || message.attributes[name] !== value,
   );
   return {
-    ...Object.fromEntries(own),
+    ...Object.fromEntries(entries),
     ...(id && { [attribute.correlation]: id }),
     ...(deadline && { [attribute.deadline]: deadline }),
   };
 }
 
 /** Whether a reply failed because the reply topic is invalid, missing or forbidden, or rejected the message. */
-function isFaultOfRequester(error: unknown): boolean {
+function isRequesterError(error: unknown): boolean {
   return (
     !isDanubeError(error) ||
     !(error.retryable || ["CANCELED", "CLOSED", "MESSAGE_TOO_LARGE", "UNAUTHENTICATED"].includes(error.code))

@@ -1,22 +1,22 @@
 import type { ClientContext } from "../../context.ts";
 import type { CreateProducer } from "../../producer/types.ts";
 import type { Delivery } from "../delivery.ts";
-import { CancelWatch } from "./cancellation-poller.ts";
-import { createCheckpoints } from "./checkpoint.ts";
-import { createReplies, type Replies } from "./replies.ts";
+import { CancellationPoller } from "./cancellation-poller.ts";
+import { createCheckpointWriter } from "./checkpoint.ts";
+import { createReplySender, type ReplySender } from "./replies.ts";
 
 /** Support for long-running jobs and request/reply, shared by the subscriptions of a client. */
-export interface Tasks {
+export interface TaskServices {
   checkpoint(delivery: Delivery, signal: AbortSignal, value: unknown): Promise<void>;
-  readonly replies: Replies;
+  readonly replies: ReplySender;
   /** Creates a watcher for cancelled tasks. Called once per subscription. */
-  createCancelWatch(): CancelWatch;
+  createCancellationPoller(): CancellationPoller;
 }
 
-export function createTasks(client: ClientContext, createReplyProducer: CreateProducer): Tasks {
+export function createTaskServices(client: ClientContext, createReplyProducer: CreateProducer): TaskServices {
   return {
-    checkpoint: createCheckpoints(client),
-    replies: createReplies(createReplyProducer, client.options.sendTimeoutMs),
-    createCancelWatch: () => new CancelWatch(client),
+    checkpoint: createCheckpointWriter(client),
+    replies: createReplySender(createReplyProducer, client.options.sendTimeoutMs),
+    createCancellationPoller: () => new CancellationPoller(client),
   };
 }

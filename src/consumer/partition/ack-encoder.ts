@@ -1,7 +1,7 @@
 import { ack, MsgID } from "../../../gen/danube/danube_api_wire.ts";
 import { writeUint32 } from "../../lib/bytes.ts";
 import { prefixBytes } from "../../transport/broker-transport.ts";
-import { prefixed } from "../../transport/grpc/messages.ts";
+import { frameMessage } from "../../transport/grpc/messages.ts";
 import { varintLength, writeVarint } from "../../wire/bytes.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 
@@ -24,9 +24,9 @@ export function createAckEncoder(subscriptionName: string): (message: DeliveredM
   const origins = new Map<bigint, Origin>();
 
   function originOf({ producerId, topicName, brokerAddr }: NonNullable<DeliveredMessage["msgId"]>): Origin {
-    const known = origins.get(producerId);
-    if (known?.topicName === topicName && known.brokerAddr === brokerAddr) {
-      return known;
+    const cached = origins.get(producerId);
+    if (cached?.topicName === topicName && cached.brokerAddr === brokerAddr) {
+      return cached;
     }
     if (origins.size >= maxOrigins) {
       origins.clear();
@@ -41,32 +41,32 @@ export function createAckEncoder(subscriptionName: string): (message: DeliveredM
     const request = Number(requestId);
     const offset = Number(msgId?.topicOffset);
     if (!msgId || !Number.isSafeInteger(request) || !Number.isSafeInteger(offset)) {
-      return prefixed(ack.input.encode({ requestId, msgId, subscriptionName }));
+      return frameMessage(ack.input.encode({ requestId, msgId, subscriptionName }));
     }
     const { encoded } = originOf(msgId);
-    const idLength = encoded.length + varintField(offset);
-    const length = varintField(request) + 1 + varintLength(idLength) + idLength + name.length;
+    const idLength = encoded.length + varintFieldLength(offset);
+    const length = varintFieldLength(request) + 1 + varintLength(idLength) + idLength + name.length;
     const bytes = new Uint8Array(prefixBytes + length);
     writeUint32(bytes, 1, length);
-    let at = writeField(bytes, prefixBytes, 0x08, request);
-    bytes[at++] = 0x12;
-    at = writeVarint(bytes, at, idLength);
-    bytes.set(encoded, at);
-    at = writeField(bytes, at + encoded.length, 0x28, offset);
-    bytes.set(name, at);
+    let pos = writeField(bytes, prefixBytes, 0x08, request);
+    bytes[pos++] = 0x12;
+    pos = writeVarint(bytes, pos, idLength);
+    bytes.set(encoded, pos);
+    pos = writeField(bytes, pos + encoded.length, 0x28, offset);
+    bytes.set(name, pos);
     return bytes;
   };
 }
 
 /** Writes a tagged varint field. Protobuf omits fields whose value is 0. */
-function writeField(bytes: Uint8Array, at: number, tag: number, value: number): number {
+function writeField(bytes: Uint8Array, pos: number, tag: number, value: number): number {
   if (value === 0) {
-    return at;
+    return pos;
   }
-  bytes[at] = tag;
-  return writeVarint(bytes, at + 1, value);
+  bytes[pos] = tag;
+  return writeVarint(bytes, pos + 1, value);
 }
 
-function varintField(value: number): number {
+function varintFieldLength(value: number): number {
   return value === 0 ? 0 : 1 + varintLength(value);
 }

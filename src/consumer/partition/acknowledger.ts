@@ -21,9 +21,9 @@ import { createAckEncoder } from "./ack-encoder.ts";
 import type { Session } from "./session.ts";
 
 /** How long an Ack is retried. Matches the broker's default ack timeout, after which the message is redelivered. */
-const giveUpMs = 30_000;
-const firstRetryMs = 100;
-const lastRetryMs = 2_000;
+const retryTimeoutMs = 30_000;
+const initialRetryMs = 100;
+const maxRetryMs = 2_000;
 
 /** Sends the acknowledgements of a session, and retries those that get no response. */
 export class Acknowledger {
@@ -31,9 +31,9 @@ export class Acknowledger {
   readonly #session: Session;
   readonly #encode: (message: DeliveredMessage) => Uint8Array;
   readonly #unsent: AckCall[] = [];
-  #underWay = 0;
-  #count = 0;
-  #flushes: { readonly last: number; left: number; resolve(): void }[] = [];
+  #inFlightCount = 0;
+  #lastSequence = 0;
+  #flushes: { readonly lastSequence: number; remaining: number; resolve(): void }[] = [];
 
   constructor(cluster: Cluster, session: Session) {
     this.#cluster = cluster;
@@ -43,11 +43,11 @@ export class Acknowledger {
 
   send(target: Target, message: DeliveredMessage, onEnd: OnEnd | undefined, onConfirmed?: () => void): void {
     const { brokers, attemptTimeoutMs } = this.#cluster;
-    const call = new AckCall(target, attemptTimeoutMs, this.#encode(message), this.#onOver);
-    call.number = ++this.#count;
+    const call = new AckCall(target, attemptTimeoutMs, this.#encode(message), this.#onComplete);
+    call.sequence = ++this.#lastSequence;
     call.onEnd = onEnd;
     call.onConfirmed = onConfirmed;
-    this.#underWay++;
+    this.#inFlightCount++;
     // Defer sending so that writes are batched. A loop takes several microtasks per message, so each Ack would
     // otherwise be written separately.
     if (this.#unsent.push(call) === 1) {
@@ -61,27 +61,30 @@ export class Acknowledger {
 
   /** Resolves when all acknowledgements sent so far have completed or been abandoned. */
   async flush(): Promise<void> {
-    if (this.#underWay > 0) {
-      await new Promise<void>((resolve) => this.#flushes.push({ last: this.#count, left: this.#underWay, resolve }));
+    if (this.#inFlightCount > 0) {
+      await new Promise<void>((resolve) =>
+        this.#flushes.push({ lastSequence: this.#lastSequence, remaining: this.#inFlightCount, resolve }),
+      );
     }
   }
 
-  readonly #onOver = (call: AckCall, failure?: { reason: unknown }): void => {
+  readonly #onComplete = (call: AckCall, failure?: { reason: unknown }): void => {
     const { closing, stream } = this.#session;
     if (failure && this.#lacksToken(failure.reason) && !stream?.result) {
       // The wait for a token has no limit while the stream is open. On a later stream, the message is redelivered.
-      call.since = now();
+      call.startedAt = now();
     }
-    if (failure && !closing.isOver && this.#mayPass(call, failure.reason)) {
-      const waitMs = Math.min(lastRetryMs, firstRetryMs * 2 ** call.retries++);
-      const again = () => (closing.isOver ? this.#onOver(call, failure) : this.#cluster.brokers.call(call).begin());
-      void closing.during((signal) => sleep(waitMs, signal)).then(again);
+    if (failure && !closing.isEnded && this.#isRetryable(call, failure.reason)) {
+      const waitMs = Math.min(maxRetryMs, initialRetryMs * 2 ** call.retries++);
+      const retry = () =>
+        closing.isEnded ? this.#onComplete(call, failure) : this.#cluster.brokers.call(call).begin();
+      void closing.withSignal((signal) => sleep(waitMs, signal)).then(retry);
       return;
     }
-    this.#underWay--;
+    this.#inFlightCount--;
     call.onEnd?.(failure);
     for (const flush of this.#flushes) {
-      if (call.number <= flush.last && --flush.left === 0) {
+      if (call.sequence <= flush.lastSequence && --flush.remaining === 0) {
         this.#flushes = this.#flushes.filter((other) => other !== flush);
         flush.resolve();
       }
@@ -97,13 +100,13 @@ export class Acknowledger {
    * Whether retrying the Ack may succeed. Most error responses mean that the broker is not waiting for the Ack. No
    * retry is needed in that case or after a topic move, because the message is redelivered.
    */
-  #mayPass({ target, since }: AckCall, reason: unknown): boolean {
-    const isUnanswered =
+  #isRetryable({ target, startedAt }: AckCall, reason: unknown): boolean {
+    const isTransient =
       reason instanceof CallFailure
         ? reason.kind !== "status" || reason.status === Unavailable
         : isTokenFailure(reason);
     const isOwner = targetKey(this.#session.stream?.owner.target ?? target) === targetKey(target);
-    return isUnanswered && isOwner && now() - since < giveUpMs;
+    return isTransient && isOwner && now() - startedAt < retryTimeoutMs;
   }
 }
 
@@ -112,19 +115,19 @@ class AckCall implements BrokerCallRequest<unknown> {
   readonly target: Target;
   readonly timeoutMs: number;
   readonly request: Uint8Array;
-  readonly onOver: (call: AckCall, failure?: { reason: unknown }) => void;
+  readonly onComplete: (call: AckCall, failure?: { reason: unknown }) => void;
   /** The start of the time limit for retries. */
-  since = now();
-  number = 0;
+  startedAt = now();
+  sequence = 0;
   retries = 0;
   onEnd: OnEnd | undefined;
   onConfirmed: (() => void) | undefined;
 
-  constructor(target: Target, timeoutMs: number, request: Uint8Array, onOver: AckCall["onOver"]) {
+  constructor(target: Target, timeoutMs: number, request: Uint8Array, onComplete: AckCall["onComplete"]) {
     this.target = target;
     this.timeoutMs = Math.min(maxTimeoutMs, timeoutMs);
     this.request = request;
-    this.onOver = onOver;
+    this.onComplete = onComplete;
   }
 
   send(transport: BrokerTransport, header: Metadata, call: BrokerCall<unknown>): Cancelable {
@@ -133,13 +136,13 @@ class AckCall implements BrokerCallRequest<unknown> {
 
   onSending(): void {}
 
-  onAnswer(_answer: unknown, lease: Lease): void {
-    lease.done();
+  onResponse(_response: unknown, lease: Lease): void {
+    lease.release();
     this.onConfirmed?.();
-    this.onOver(this);
+    this.onComplete(this);
   }
 
   onFailure(reason: unknown): void {
-    this.onOver(this, { reason });
+    this.onComplete(this, { reason });
   }
 }

@@ -4,15 +4,15 @@ import { CallFailure } from "../../transport/call-failure.ts";
 import { Canceled, DeadlineExceeded, Unavailable } from "../../wire/code.ts";
 
 /** A shorter wait for a response is ordinary latency. */
-const lateMs = 1_000;
+const slowResponseMs = 1_000;
 /** The statuses with which a proxy or a server's timeout ends a call that the broker has not handled. */
-const unhandled: readonly (number | undefined)[] = [Canceled, DeadlineExceeded, Unavailable];
+const noResponseStatuses: readonly (number | undefined)[] = [Canceled, DeadlineExceeded, Unavailable];
 
 /** Whether a call failed because the broker did not respond. */
-export function isUnanswered(reason: unknown): reason is CallFailure {
+export function isNoResponseFailure(reason: unknown): reason is CallFailure {
   return (
     reason instanceof CallFailure &&
-    (reason.kind === "status" ? unhandled.includes(reason.status) : reason.kind !== "aborted")
+    (reason.kind === "status" ? noResponseStatuses.includes(reason.status) : reason.kind !== "aborted")
   );
 }
 
@@ -20,15 +20,15 @@ export function isUnanswered(reason: unknown): reason is CallFailure {
  * Tracks how long a client's consumers have waited for a broker. They share the record, because health checks are
  * rate-limited, and because one consumer's response may be queued behind the messages of another.
  */
-export class BrokerSilence {
+export class BrokerLiveness {
   #pending = 0;
   #since = 0;
   #failure: CallFailure | undefined;
 
   /** Returns the current silence. It has no `failure` while the response may merely be slow. */
   current(): { since: number; failure: CallFailure | undefined } | undefined {
-    const isSilent = this.#failure !== undefined || (this.#pending > 0 && now() - this.#since >= lateMs);
-    return isSilent ? { since: this.#since, failure: this.#failure } : undefined;
+    const isUnresponsive = this.#failure !== undefined || (this.#pending > 0 && now() - this.#since >= slowResponseMs);
+    return isUnresponsive ? { since: this.#since, failure: this.#failure } : undefined;
   }
 
   /** Records the result of a call to the broker. */
@@ -41,7 +41,7 @@ export class BrokerSilence {
       this.onResponse();
       return response;
     } catch (reason) {
-      if (isUnanswered(reason)) {
+      if (isNoResponseFailure(reason)) {
         this.#failure = reason;
       } else if (reason instanceof CallFailure && reason.kind === "status") {
         this.onResponse();
@@ -61,11 +61,11 @@ export class BrokerSilence {
   }
 }
 
-const silences = new WeakMap<object, WeakMap<Target, BrokerSilence>>();
+const livenessByClient = new WeakMap<object, WeakMap<Target, BrokerLiveness>>();
 
-export function silenceOf(client: object, target: Target): BrokerSilence {
-  const byTarget = silences.get(client) ?? new WeakMap();
-  const silence = byTarget.get(target) ?? new BrokerSilence();
-  silences.set(client, byTarget.set(target, silence));
-  return silence;
+export function livenessOf(client: object, target: Target): BrokerLiveness {
+  const byTarget = livenessByClient.get(client) ?? new WeakMap();
+  const liveness = byTarget.get(target) ?? new BrokerLiveness();
+  livenessByClient.set(client, byTarget.set(target, liveness));
+  return liveness;
 }

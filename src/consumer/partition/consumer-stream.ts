@@ -1,5 +1,5 @@
 import type { Cluster } from "../../cluster/cluster.ts";
-import { abortable } from "../../cluster/connections/abortable-call.ts";
+import { runAbortable } from "../../cluster/connections/abortable-call.ts";
 import {
   type BrokerStream,
   type BrokerStreamListener,
@@ -11,20 +11,20 @@ import { NotFound } from "../../wire/code.ts";
 import { type DeliveredMessage, receiveMessages } from "../../wire/delivered-message.ts";
 
 /** The time a broker needs to notice that a stream has ended. */
-export const endedMs = 50;
+export const streamEndDelayMs = 50;
 
 export type StreamEnd =
   /** The broker ended the stream, because another consumer took over or the topic is moving. */
-  | { why: "ended" }
-  | { why: "failed"; reason: unknown }
+  | { kind: "ended" }
+  | { kind: "failed"; reason: unknown }
   /** The broker no longer recognizes the consumer. `mayBeProbe` is set if a standby's probe would look the same. */
-  | { why: "moved"; mayBeProbe?: boolean }
+  | { kind: "moved"; mayBeProbe?: boolean }
   /** The same consumer should open a new stream. `after` marks a suspension, which `flush` does not wait for. */
-  | { why: "renew"; after?: AbortSignal }
+  | { kind: "renew"; after?: AbortSignal }
   /** The consumer should resubscribe. If the `after` signal is set, the consumer first waits for it to abort. */
-  | { why: "resubscribe"; after?: AbortSignal }
+  | { kind: "resubscribe"; after?: AbortSignal }
   /** A standby consumer had to resubscribe and is yielding the stream to the active consumer. */
-  | { why: "offered" };
+  | { kind: "offered" };
 
 /** Identifies a consumer on its broker. */
 export interface ConsumerRef {
@@ -37,7 +37,7 @@ export interface ConsumerRef {
 export interface ConsumerStream extends ConsumerRef {
   /** Set when the stream has ended. */
   readonly result: StreamEnd | undefined;
-  end(why: StreamEnd): void;
+  end(result: StreamEnd): void;
 }
 
 export interface ConsumerStreamListener {
@@ -45,7 +45,7 @@ export interface ConsumerStreamListener {
   onOpen?(stream: ConsumerStream): void;
   onMessage?(message: DeliveredMessage, bytes: number): void;
   /** Called when a stream that had opened ends. */
-  onOver?(stream: ConsumerStream, end: StreamEnd): void;
+  onEnd?(stream: ConsumerStream, end: StreamEnd): void;
 }
 
 /**
@@ -58,12 +58,12 @@ export function openConsumerStream(
   listener: ConsumerStreamListener,
   signal: AbortSignal,
 ): Promise<ConsumerStream> {
-  return abortable(signal, (resolve, reject) => {
+  return runAbortable(signal, (resolve, reject) => {
     const stream = new OpenStream(owner, consumerId, listener, { resolve, reject });
     const request = { target: owner.target, rpc: receiveMessages, request: { consumerId }, timeoutMs };
     return {
       begin: () => (stream.call = openBrokerStream(brokers, request, stream)),
-      cancel: () => stream.end({ why: "ended" }),
+      cancel: () => stream.end({ kind: "ended" }),
     };
   });
 }
@@ -73,7 +73,7 @@ export function isNotFound(reason: unknown): boolean {
   return reason instanceof CallFailure && reason.status === NotFound;
 }
 
-type Opening = { resolve(stream: ConsumerStream): void; reject(reason: unknown): void };
+type PendingOpen = { resolve(stream: ConsumerStream): void; reject(reason: unknown): void };
 
 class OpenStream implements ConsumerStream, BrokerStreamListener<DeliveredMessage> {
   readonly owner: Owner;
@@ -81,21 +81,21 @@ class OpenStream implements ConsumerStream, BrokerStreamListener<DeliveredMessag
   call: BrokerStream | undefined;
   result: StreamEnd | undefined;
   readonly #listener: ConsumerStreamListener;
-  #opening: Opening | undefined;
+  #opening: PendingOpen | undefined;
 
-  constructor(owner: Owner, consumerId: bigint, listener: ConsumerStreamListener, opening: Opening) {
+  constructor(owner: Owner, consumerId: bigint, listener: ConsumerStreamListener, opening: PendingOpen) {
     this.owner = owner;
     this.consumerId = consumerId;
     this.#listener = listener;
     this.#opening = opening;
   }
 
-  end(why: StreamEnd): void {
+  end(result: StreamEnd): void {
     this.call?.cancel();
     if (!this.result) {
-      this.result = why;
+      this.result = result;
       if (!this.#opening) {
-        this.#listener.onOver?.(this, why);
+        this.#listener.onEnd?.(this, result);
       }
     }
   }
@@ -112,11 +112,11 @@ class OpenStream implements ConsumerStream, BrokerStreamListener<DeliveredMessag
 
   onEnd(): void {
     this.#opening?.reject(new CallFailure("lost", `${this.owner.target.url} closed the stream while it was opening`));
-    this.end({ why: "ended" });
+    this.end({ kind: "ended" });
   }
 
   onFailure(reason: unknown): void {
     this.#opening?.reject(reason);
-    this.end({ why: "failed", reason });
+    this.end({ kind: "failed", reason });
   }
 }

@@ -1,12 +1,12 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import { brokerUrlOf } from "../../cluster/connections/connection-pool.ts";
-import { overdueMs } from "../../cluster/routing/owner-poll.ts";
+import { ownerPollDelayMs } from "../../cluster/routing/owner-poll.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { onAbort } from "../../lib/abort.ts";
 import { delay } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
-import { judgeConsumer } from "../errors.ts";
-import { isUnanswered } from "./broker-liveness.ts";
+import { classifyConsumerError } from "../errors.ts";
+import { isNoResponseFailure } from "./broker-liveness.ts";
 import type { SessionView } from "./ports.ts";
 
 /**
@@ -14,7 +14,7 @@ import type { SessionView } from "./ports.ts";
  * the broker may be slow. Once another broker claims the topic, the stream and all calls to its broker fail, as if that
  * broker had crashed.
  */
-export class FailoverWatch {
+export class FailoverWatcher {
   readonly #cluster: Cluster;
   readonly #session: Pick<SessionView, "stream" | "closing">;
   #calls: AbortController[] = [];
@@ -27,28 +27,28 @@ export class FailoverWatch {
   }
 
   /** Runs a call to `owner`. The search starts when the call is overdue, and lasts until a call gets a response. */
-  async during<T>(owner: Owner, signal: AbortSignal, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async run<T>(owner: Owner, signal: AbortSignal, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const knownFailure = this.failureOf(owner);
     if (knownFailure) {
       throw knownFailure;
     }
-    if (owner !== this.#session.stream?.owner || this.#session.closing.isOver) {
+    if (owner !== this.#session.stream?.owner || this.#session.closing.isEnded) {
       return call(signal);
     }
     const controller = new AbortController();
     const stopListening = onAbort(signal, () => controller.abort());
     this.#calls.push(controller);
     this.#stopSearch ??= this.#search(owner);
-    let isSilent = false;
+    let isUnresponsive = false;
     try {
       return await call(controller.signal);
     } catch (reason) {
-      isSilent = isUnanswered(reason);
+      isUnresponsive = isNoResponseFailure(reason);
       throw this.failureOf(owner) ?? reason;
     } finally {
       stopListening?.();
       this.#calls = this.#calls.filter((other) => other !== controller);
-      if (!isSilent && this.#calls.length === 0) {
+      if (!isUnresponsive && this.#calls.length === 0) {
         this.stop();
       }
     }
@@ -68,11 +68,11 @@ export class FailoverWatch {
     let search: AbortController | undefined;
     const stopWaiting = delay(async () => {
       search = new AbortController();
-      const next = await this.#cluster.untilNewOwner(owner, search.signal);
+      const next = await this.#cluster.waitForNewOwner(owner, search.signal);
       if (next && !search.signal.aborted) {
         this.#onNewOwner(owner, next);
       }
-    }, overdueMs);
+    }, ownerPollDelayMs);
     return () => {
       stopWaiting();
       search?.abort();
@@ -84,7 +84,7 @@ export class FailoverWatch {
     const failure = new CallFailure("lost", message);
     this.#failover = { from, failure };
     this.stop();
-    this.#cluster.ownership.forget(from, judgeConsumer("ReceiveMessages", failure, from.topic).error);
+    this.#cluster.ownership.invalidate(from, classifyConsumerError("ReceiveMessages", failure, from.topic).error);
     // The session's next lookup might otherwise start at the unresponsive broker.
     this.#cluster.ownership.confirm(to);
     for (const call of this.#calls) {
@@ -92,7 +92,7 @@ export class FailoverWatch {
     }
     const { stream } = this.#session;
     if (stream?.owner === from) {
-      stream.end({ why: "failed", reason: failure });
+      stream.end({ kind: "failed", reason: failure });
     }
   }
 }

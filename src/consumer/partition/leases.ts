@@ -1,5 +1,5 @@
 import { now } from "../../lib/time.ts";
-import type { LeaseAnswer } from "../../protocol/extend-visibility.ts";
+import type { LeaseResult } from "../../protocol/extend-visibility.ts";
 import type { Delivery } from "../delivery.ts";
 
 /**
@@ -13,17 +13,17 @@ export interface Leases {
    * Called several times per second with the current stream's unacknowledged messages. Extends the leases that are due.
    * Returns whether any lease is about to expire on a broker that does not support extensions.
    */
-  tick(open: readonly Delivery[]): boolean;
-  nextStream(): void;
+  tick(unacked: readonly Delivery[]): boolean;
+  onNewStream(): void;
   /** Whether the lease may have expired, in which case the broker may ignore an acknowledgement. */
-  isOver(delivery: Delivery): boolean;
+  isExpired(delivery: Delivery): boolean;
 }
 
 export interface LeasesOptions {
   /** The broker's ack timeout, measured from each delivery. */
   ackTimeoutMs: number;
   /** Extends a lease by `extensionMs`. Rejects on a transient failure, or if no response arrives within that time. */
-  extend(delivery: Delivery, extensionMs: number): Promise<LeaseAnswer>;
+  extend(delivery: Delivery, extensionMs: number): Promise<LeaseResult>;
   /** Called when the broker no longer tracks a message: it was acknowledged, dropped or revoked, or its topic moved. */
   onGone(delivery: Delivery): void;
 }
@@ -33,21 +33,21 @@ export interface LeasesOptions {
  * 20 s, and further ones at intervals of 40 s, 80 s and then 120 s. Each extension lasts 10 s beyond the next request,
  * which leaves time for retries. A lease with 5 s left counts as expiring.
  */
-const firstAfter = 2 / 3;
-const longestInterval = 4;
-const spare = 1 / 3;
-const atLast = 1 / 6;
+const firstExtensionRatio = 2 / 3;
+const maxIntervalRatio = 4;
+const retryMarginRatio = 1 / 3;
+const expiringRatio = 1 / 6;
 /** Maximum number of concurrent extension requests. Up to 10,000 leases may become due at the same time. */
-const maxCalls = 64;
-const firstRetryMs = 250;
-const lastRetryMs = 2_000;
+const maxConcurrentCalls = 64;
+const initialRetryMs = 250;
+const maxRetryMs = 2_000;
 
 /** The period during which the broker waits for the acknowledgement of one delivery. */
 interface Lease {
   /** The delivery time, which identifies the lease. A redelivery of the same message starts a new lease. */
-  readonly sentAt: number;
-  endsAt: number;
-  askAt: number;
+  readonly deliveredAt: number;
+  expiresAt: number;
+  extendAt: number;
   extensions: number;
   retries: number;
 }
@@ -56,72 +56,75 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
   const leases = new WeakMap<Delivery, Lease>();
   /** Per-stream state. `due` yields the messages that were due at the latest tick and still need an extension. */
   let stream: { isSupported?: boolean; due?: Iterator<Delivery> } = {};
-  let calls = 0;
+  let callsInFlight = 0;
 
   function leaseOf(delivery: Delivery): Lease {
-    const { sentAt } = delivery;
-    const known = leases.get(delivery);
-    const endsAt = sentAt + ackTimeoutMs;
-    const askAt = sentAt + firstAfter * ackTimeoutMs;
-    return known?.sentAt === sentAt ? known : { sentAt, endsAt, askAt, extensions: 0, retries: 0 };
+    const { deliveredAt } = delivery;
+    const existing = leases.get(delivery);
+    const expiresAt = deliveredAt + ackTimeoutMs;
+    const extendAt = deliveredAt + firstExtensionRatio * ackTimeoutMs;
+    return existing?.deliveredAt === deliveredAt
+      ? existing
+      : { deliveredAt, expiresAt, extendAt, extensions: 0, retries: 0 };
   }
 
-  function askNext(): void {
+  function extendDueLeases(): void {
     // Send one request at a time until the broker is known to support extensions.
-    while (stream.isSupported !== false && calls < (stream.isSupported ? maxCalls : 1)) {
+    while (stream.isSupported !== false && callsInFlight < (stream.isSupported ? maxConcurrentCalls : 1)) {
       const delivery = stream.due?.next().value;
       if (!delivery) {
         return;
       }
-      void ask(delivery);
+      void requestExtension(delivery);
     }
   }
 
-  async function ask(delivery: Delivery): Promise<void> {
-    const at = now();
+  async function requestExtension(delivery: Delivery): Promise<void> {
+    const requestedAt = now();
     const lease = leaseOf(delivery);
-    const askedOn = stream;
-    const intervalMs = Math.min(2 * firstAfter * 2 ** lease.extensions, longestInterval) * ackTimeoutMs;
-    const extensionMs = Math.ceil(intervalMs + spare * ackTimeoutMs);
+    const requestStream = stream;
+    const intervalMs = Math.min(2 * firstExtensionRatio * 2 ** lease.extensions, maxIntervalRatio) * ackTimeoutMs;
+    const extensionMs = Math.ceil(intervalMs + retryMarginRatio * ackTimeoutMs);
     leases.set(delivery, lease);
-    lease.askAt = Number.POSITIVE_INFINITY;
-    calls++;
-    const answer = await extend(delivery, extensionMs).catch(() => undefined);
-    calls--;
-    if (answer === "extended") {
+    lease.extendAt = Number.POSITIVE_INFINITY;
+    callsInFlight++;
+    const response = await extend(delivery, extensionMs).catch(() => undefined);
+    callsInFlight--;
+    if (response === "extended") {
       // Danube 0.17 adds the extension to the remaining time, but later versions may count it from the time of the
       // request. Assume the earlier of the two deadlines. An expired lease stays expired.
-      if (at < lease.endsAt) {
-        lease.endsAt = Math.max(lease.endsAt, at + extensionMs);
+      if (requestedAt < lease.expiresAt) {
+        lease.expiresAt = Math.max(lease.expiresAt, requestedAt + extensionMs);
       }
-      lease.askAt = at + intervalMs;
+      lease.extendAt = requestedAt + intervalMs;
       lease.extensions++;
       lease.retries = 0;
-    } else if (answer === "gone") {
-      lease.endsAt = at;
+    } else if (response === "gone") {
+      lease.expiresAt = requestedAt;
     } else {
-      lease.askAt = now() + Math.min(firstRetryMs * 2 ** lease.retries++, lastRetryMs);
+      lease.extendAt = now() + Math.min(initialRetryMs * 2 ** lease.retries++, maxRetryMs);
     }
-    if (answer) {
-      askedOn.isSupported = answer !== "unsupported";
+    if (response) {
+      requestStream.isSupported = response !== "unsupported";
     }
-    if (answer === "gone" && askedOn === stream && delivery.sentAt === lease.sentAt) {
+    if (response === "gone" && requestStream === stream && delivery.deliveredAt === lease.deliveredAt) {
       onGone(delivery);
     }
-    askNext();
+    extendDueLeases();
   }
 
   return {
-    tick(open) {
-      const at = now();
-      stream.due = open.filter((delivery) => at >= leaseOf(delivery).askAt).values();
-      askNext();
-      const isExpiring = ({ endsAt }: Lease) => endsAt - at <= atLast * ackTimeoutMs;
-      return stream.isSupported === false && open.map(leaseOf).some(isExpiring);
+    tick(unacked) {
+      const currentTime = now();
+      stream.due = unacked.filter((delivery) => currentTime >= leaseOf(delivery).extendAt).values();
+      extendDueLeases();
+      const isExpiring = ({ expiresAt }: Lease) => expiresAt - currentTime <= expiringRatio * ackTimeoutMs;
+      return stream.isSupported === false && unacked.map(leaseOf).some(isExpiring);
     },
-    nextStream() {
+    onNewStream() {
       stream = {};
     },
-    isOver: (delivery) => now() - delivery.sentAt >= firstAfter * ackTimeoutMs && now() >= leaseOf(delivery).endsAt,
+    isExpired: (delivery) =>
+      now() - delivery.deliveredAt >= firstExtensionRatio * ackTimeoutMs && now() >= leaseOf(delivery).expiresAt,
   };
 }

@@ -1,6 +1,6 @@
 import { RecentSet } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
-import { readDeduplicationId, readGivenId } from "../../producer/deduplication-id.ts";
+import { readCustomId, readDeduplicationId } from "../../producer/deduplication-id.ts";
 import { type DeliveredMessage, idOf } from "../../wire/delivered-message.ts";
 import { type Delivery, type DeliverySource, offsetOf } from "../delivery.ts";
 
@@ -11,14 +11,14 @@ export interface LedgerListener {
   /** Called when a message has been handled or discarded. */
   onSettled?(delivery: Delivery): void;
   /** Whether the message's acknowledgement must be delayed. Called again whenever the ledger changes. */
-  holdsAck?(delivery: Delivery): boolean;
+  shouldDelayAck?(delivery: Delivery): boolean;
   /** Sends the acknowledgement. Returns whether it was sent before the message's lease expired. */
   acknowledge?(delivery: Delivery): boolean;
   /** Whether the message's lease is still valid. Returns `undefined` while no stream is open. */
   isLeased?(delivery: Delivery): boolean | undefined;
   onAbandoned?(delivery: Delivery): void;
   /** Grants the broker more flow-control credit. */
-  onRoom?(bytes: number): void;
+  onCapacity?(bytes: number): void;
 }
 
 /**
@@ -27,11 +27,11 @@ export interface LedgerListener {
  */
 class Entry implements Delivery {
   readonly id: string;
-  readonly sentId: string | undefined;
-  readonly givenId: string | undefined;
+  readonly generatedId: string | undefined;
+  readonly customId: string | undefined;
   readonly message: DeliveredMessage;
   readonly source: DeliverySource;
-  sentAt: number = Number.NaN;
+  deliveredAt: number = Number.NaN;
   isHandled = false;
   hasSucceeded = false;
   isLost = false;
@@ -44,31 +44,31 @@ class Entry implements Delivery {
   isRefill = false;
   bytes = 0;
   attempts = 0;
-  place = 0;
+  arrivalIndex = 0;
   older: Delivery | undefined;
   newer: Delivery | undefined;
 
   constructor(id: string, message: DeliveredMessage, source: DeliverySource) {
     this.id = id;
-    this.sentId = readDeduplicationId(message.attributes, message.publishTime);
-    this.givenId = readGivenId(message.attributes, source.topic, message.publishTime);
+    this.generatedId = readDeduplicationId(message.attributes, message.publishTime);
+    this.customId = readCustomId(message.attributes, source.topic, message.publishTime);
     this.message = message;
     this.source = source;
   }
 }
 
 /** The broker's default limit on unacknowledged messages. */
-const usualWindow = 10;
+const defaultWindowSize = 10;
 /**
  * Maximum total size of unhandled messages, in bytes. The client reads eagerly up to this limit, because a paused
  * stream blocks other clients.
  */
-const maxHeldBytes = 64 * 1024 * 1024;
+const maxBufferedBytes = 64 * 1024 * 1024;
 /**
  * The maximum expected delay before the broker delivers a message, once the message is published or a window slot
  * becomes free.
  */
-const promptMs = 1_000;
+const maxDeliveryDelayMs = 1_000;
 
 /**
  * Tracks the messages of one partition from arrival to acknowledgement. Performs no I/O.
@@ -83,26 +83,26 @@ export class Ledger implements DeliverySource {
   readonly subscription: string;
   readonly #listener: LedgerListener;
   /** Unacknowledged messages, in arrival order. */
-  #open = new Map<string, Entry>();
-  #added = 0;
+  #unacked = new Map<string, Entry>();
+  #addedCount = 0;
   /** Handled messages whose acknowledgement is being delayed. */
-  readonly #held: Entry[] = [];
+  readonly #delayedAcks: Entry[] = [];
   readonly #acknowledged = new RecentSet<string>(1_000);
   /**
    * IDs of messages whose acknowledgement the broker may have missed or ignored. The capacity matches the largest
    * delivery window, because a redelivery may arrive after many other messages.
    */
-  readonly #uncertain = new RecentSet<string>(10_000);
+  readonly #unconfirmedAcks = new RecentSet<string>(10_000);
   #acknowledgedAt = Number.NEGATIVE_INFINITY;
   #receivedAt = Number.NEGATIVE_INFINITY;
-  #window = usualWindow;
+  #windowSize = defaultWindowSize;
   // Only reliable topics have offsets, starting at 0. If two messages on one stream have offset 0, the topic is
   // non-reliable.
-  #highest = 0;
-  #first: string | undefined;
+  #highestOffset = 0;
+  #firstFingerprint: string | undefined;
   #isReliable = true;
-  #heldBytes = 0;
-  #owedBytes = 0;
+  #bufferedBytes = 0;
+  #pendingCreditBytes = 0;
 
   constructor(names: Pick<DeliverySource, "topic" | "partition" | "subscription">, listener: LedgerListener) {
     this.topic = names.topic;
@@ -114,19 +114,19 @@ export class Ledger implements DeliverySource {
   receive(message: DeliveredMessage, bytes: number): void {
     const offset = offsetOf(message);
     const id = this.#identify(message, offset);
-    const known = this.#open.get(id);
-    const entry = known ?? this.#add(id, message, offset <= this.#highest);
-    entry.sentAt = now();
+    const existing = this.#unacked.get(id);
+    const entry = existing ?? this.#add(id, message, offset <= this.#highestOffset);
+    entry.deliveredAt = now();
     entry.isCurrent = true;
     entry.isLost = false;
-    entry.isRefill = offset > this.#highest && entry.sentAt - this.#acknowledgedAt < promptMs;
-    this.#highest = Math.max(this.#highest, offset);
-    this.#owedBytes += bytes;
-    const isNew = !known && !entry.isHandled;
+    entry.isRefill = offset > this.#highestOffset && entry.deliveredAt - this.#acknowledgedAt < maxDeliveryDelayMs;
+    this.#highestOffset = Math.max(this.#highestOffset, offset);
+    this.#pendingCreditBytes += bytes;
+    const isNew = !existing && !entry.isHandled;
     if (isNew) {
-      this.#receivedAt = entry.sentAt;
+      this.#receivedAt = entry.deliveredAt;
       entry.bytes = bytes;
-      this.#heldBytes += bytes;
+      this.#bufferedBytes += bytes;
     }
     this.release();
     if (isNew) {
@@ -135,25 +135,25 @@ export class Ledger implements DeliverySource {
   }
 
   /**
-   * Switches to a new stream. If `keepsOpen` is set, the broker still expects Acks for the messages of the previous
+   * Switches to a new stream. If `keepsUnacked` is set, the broker still expects Acks for the messages of the previous
    * stream and will not redeliver them.
    */
-  nextStream(keepsOpen: boolean): void {
-    this.#first = undefined;
-    this.#owedBytes = 0;
-    for (const entry of this.#open.values()) {
-      entry.isCurrent = keepsOpen;
+  onNewStream(keepsUnacked: boolean): void {
+    this.#firstFingerprint = undefined;
+    this.#pendingCreditBytes = 0;
+    for (const entry of this.#unacked.values()) {
+      entry.isCurrent = keepsUnacked;
     }
   }
 
   /** Marks messages that have been, or will be, reassigned to another consumer. */
-  lose(deliveries: Iterable<Delivery> = this.#open.values()): void {
+  markLost(deliveries: Iterable<Delivery> = this.#unacked.values()): void {
     for (const delivery of deliveries) {
       (delivery as Entry).isLost = true;
     }
   }
 
-  holds(entry: Entry): boolean | undefined {
+  expectsAck(entry: Entry): boolean | undefined {
     return !entry.isLost && (!this.#listener.isLeased || this.#listener.isLeased(entry)) && entry.isCurrent;
   }
 
@@ -163,39 +163,39 @@ export class Ledger implements DeliverySource {
     }
   }
 
-  handled(entry: Entry): void {
-    if (!entry.isHandled && this.#open.get(entry.id) === entry) {
-      this.#held.push(entry);
+  markHandled(entry: Entry): void {
+    if (!entry.isHandled && this.#unacked.get(entry.id) === entry) {
+      this.#delayedAcks.push(entry);
     }
     entry.isHandled = true;
-    this.#settled(entry);
+    this.#settle(entry);
   }
 
-  forget(entry: Entry): void {
-    if (!entry.isHandled && this.#open.get(entry.id) === entry) {
-      this.#open.delete(entry.id);
+  discard(entry: Entry): void {
+    if (!entry.isHandled && this.#unacked.get(entry.id) === entry) {
+      this.#unacked.delete(entry.id);
     }
-    this.#settled(entry);
+    this.#settle(entry);
   }
 
   /** Sends any acknowledgements and flow-control credit that no longer need to be delayed. */
   release(): void {
     // Iterate in reverse, because older acknowledgements may have been waiting for the most recent one.
-    for (let i = this.#held.length - 1; i >= 0; i--) {
-      const entry = this.#held[i] as Entry;
-      if (!this.#isReliable || !this.#listener.holdsAck?.(entry)) {
-        this.#held.copyWithin(i, i + 1).pop();
-        this.#open.delete(entry.id);
+    for (let i = this.#delayedAcks.length - 1; i >= 0; i--) {
+      const entry = this.#delayedAcks[i] as Entry;
+      if (!this.#isReliable || !this.#listener.shouldDelayAck?.(entry)) {
+        this.#delayedAcks.copyWithin(i, i + 1).pop();
+        this.#unacked.delete(entry.id);
         this.#acknowledgedAt = now();
-        const counts = !this.#isReliable || (entry.isCurrent && this.#listener.acknowledge?.(entry));
-        (counts ? this.#acknowledged : this.#uncertain).add(entry.id);
+        const isAckValid = !this.#isReliable || (entry.isCurrent && this.#listener.acknowledge?.(entry));
+        (isAckValid ? this.#acknowledged : this.#unconfirmedAcks).add(entry.id);
       }
     }
     // For a non-reliable topic, the dispatcher drops the oldest messages instead of applying backpressure.
-    if (this.#owedBytes > 0 && !(this.isBehind() && this.#isReliable)) {
-      const bytes = this.#owedBytes;
-      this.#owedBytes = 0;
-      this.#listener.onRoom?.(bytes);
+    if (this.#pendingCreditBytes > 0 && !(this.isBufferFull() && this.#isReliable)) {
+      const bytes = this.#pendingCreditBytes;
+      this.#pendingCreditBytes = 0;
+      this.#listener.onCapacity?.(bytes);
     }
   }
 
@@ -205,7 +205,7 @@ export class Ledger implements DeliverySource {
 
   /** Whether the topic is known to be reliable. */
   hasOffsets(): boolean {
-    return this.#highest > 0;
+    return this.#highestOffset > 0;
   }
 
   /**
@@ -213,34 +213,34 @@ export class Ledger implements DeliverySource {
    * from timing.
    */
   isFirstDelivery(delivery: Delivery): boolean {
-    const { isRefill, sentAt, message } = delivery as Entry;
-    return isRefill || Math.abs(Date.now() - (now() - sentAt) - message.publishTime) < promptMs;
+    const { isRefill, deliveredAt, message } = delivery as Entry;
+    return isRefill || Math.abs(Date.now() - (now() - deliveredAt) - message.publishTime) < maxDeliveryDelayMs;
   }
 
   /** Time since a new message was last received or a message was last acknowledged. */
-  quietMs(): number {
+  idleMs(): number {
     return now() - Math.max(this.#receivedAt, this.#acknowledgedAt);
   }
 
-  isBehind(): boolean {
-    return this.#heldBytes >= maxHeldBytes;
+  isBufferFull(): boolean {
+    return this.#bufferedBytes >= maxBufferedBytes;
   }
 
-  window(): number {
-    return this.#window;
+  windowSize(): number {
+    return this.#windowSize;
   }
 
-  get open(): ReadonlyMap<string, Delivery> {
-    return this.#open;
+  get unacked(): ReadonlyMap<string, Delivery> {
+    return this.#unacked;
   }
 
   /** The unacknowledged messages received on the current stream. */
-  current(): Delivery[] {
-    return [...this.#open.values()].filter(({ isCurrent }) => isCurrent);
+  currentDeliveries(): Delivery[] {
+    return [...this.#unacked.values()].filter(({ isCurrent }) => isCurrent);
   }
 
-  unhandled(): number {
-    return this.#open.size - this.#held.length;
+  unhandledCount(): number {
+    return this.#unacked.size - this.#delayedAcks.length;
   }
 
   /**
@@ -250,37 +250,37 @@ export class Ledger implements DeliverySource {
    */
   #identify(message: DeliveredMessage, offset: number): string {
     const id = idOf(message);
-    if (offset > 0 || this.#highest > 0) {
+    if (offset > 0 || this.#highestOffset > 0) {
       this.#isReliable = true;
     } else if (this.#isReliable) {
       const fingerprint = `${id} ${contentFingerprint(message)}`;
-      this.#first ??= fingerprint;
-      this.#isReliable = this.#first === fingerprint;
+      this.#firstFingerprint ??= fingerprint;
+      this.#isReliable = this.#firstFingerprint === fingerprint;
     }
-    const isTaken = !this.#isReliable && (this.#open.has(id) || this.#wasHandled(id));
-    return isTaken ? `${id}:${this.#added}` : id;
+    const isIdInUse = !this.#isReliable && (this.#unacked.has(id) || this.#wasHandled(id));
+    return isIdInUse ? `${id}:${this.#addedCount}` : id;
   }
 
   #wasHandled(id: string): boolean {
-    return this.#acknowledged.has(id) || this.#uncertain.has(id);
+    return this.#acknowledged.has(id) || this.#unconfirmedAcks.has(id);
   }
 
-  #add(id: string, message: DeliveredMessage, mayBeCopy: boolean): Entry {
+  #add(id: string, message: DeliveredMessage, mayBeRedelivery: boolean): Entry {
     const entry = new Entry(id, message, this);
-    entry.isHandled = mayBeCopy && this.#isReliable && this.#wasHandled(id);
+    entry.isHandled = mayBeRedelivery && this.#isReliable && this.#wasHandled(id);
     // V8 retains deleted entries of a long-lived map until the next full collection.
-    if (++this.#added % (4 * this.#window) === 0) {
-      this.#open = new Map(this.#open);
+    if (++this.#addedCount % (4 * this.#windowSize) === 0) {
+      this.#unacked = new Map(this.#unacked);
     }
-    this.#window = Math.max(this.#window, this.#open.set(id, entry).size);
+    this.#windowSize = Math.max(this.#windowSize, this.#unacked.set(id, entry).size);
     if (entry.isHandled) {
-      this.#held.unshift(entry);
+      this.#delayedAcks.unshift(entry);
     }
     return entry;
   }
 
-  #settled(entry: Entry): void {
-    this.#heldBytes -= entry.bytes;
+  #settle(entry: Entry): void {
+    this.#bufferedBytes -= entry.bytes;
     entry.bytes = 0;
     this.release();
     this.#listener.onSettled?.(entry);

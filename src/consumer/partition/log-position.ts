@@ -8,24 +8,24 @@ export class LogPosition {
   /** The publish time of the message at `offset`. */
   publishTime: number | undefined;
   /** No message up to `offset` was published after this time, by its producer's clock or by the local one. */
-  #publishedBy = Number.NEGATIVE_INFINITY;
+  #maxPublishTime = Number.NEGATIVE_INFINITY;
 
   advance(message: DeliveredMessage): void {
     if (offsetOf(message) > this.offset || this.isInNewLog(message)) {
       this.offset = offsetOf(message);
       this.publishTime = message.publishTime;
-      this.#publishedBy = Math.max(this.#publishedBy, message.publishTime, Date.now());
+      this.#maxPublishTime = Math.max(this.#maxPublishTime, message.publishTime, Date.now());
     }
   }
 
   clone(): LogPosition {
     const copy = Object.assign(new LogPosition(), this);
-    copy.#publishedBy = this.#publishedBy;
+    copy.#maxPublishTime = this.#maxPublishTime;
     return copy;
   }
 
   /** Whether the message reuses an offset. A redelivery does not, because it was published earlier. */
   isInNewLog(message: DeliveredMessage): boolean {
-    return offsetOf(message) <= this.offset && message.publishTime > this.#publishedBy;
+    return offsetOf(message) <= this.offset && message.publishTime > this.#maxPublishTime;
   }
 }

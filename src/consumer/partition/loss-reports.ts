@@ -18,7 +18,7 @@ export interface Loss extends PublishTimeRange {
  */
 const maxSendDelayMs = 60_000;
 /** The minimum time between two reports of a loss that continues. */
-const reportEveryMs = 10_000;
+const reportIntervalMs = 10_000;
 
 /** Returns a range that covers everything stored between two messages, given their publish times if they are known. */
 export function rangeBetween(previous: number | undefined, next: number = Number.POSITIVE_INFINITY): PublishTimeRange {
@@ -68,7 +68,7 @@ export class LossThrottle {
     const loss = this.#pending;
     this.#pending = undefined;
     this.#cancelTimer?.();
-    this.#cancelTimer = loss && delay(() => this.flush(), reportEveryMs);
+    this.#cancelTimer = loss && delay(() => this.flush(), reportIntervalMs);
     if (loss) {
       this.#report(loss);
     }

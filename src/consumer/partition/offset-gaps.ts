@@ -3,9 +3,9 @@ import { delay } from "../../lib/timers.ts";
 import { type Loss, type PublishTimeRange, rangeBetween } from "./loss-reports.ts";
 
 /** How long to wait for a gap to fill, because messages that are published concurrently may arrive out of order. */
-const lateMs = 1_000;
+const reorderWaitMs = 1_000;
 /** The time within which a replica that has lost its stream shows itself. */
-const otherReplicaMs = 10_000;
+const replicaDetectionMs = 10_000;
 /** The number of gaps that are remembered, in case a topic move delivers their messages after all. */
 const maxGaps = 10_000;
 
@@ -13,15 +13,15 @@ interface Gap extends PublishTimeRange {
   readonly first: number;
   readonly last: number;
   /** When the gap was found, if it followed a reconnection. Another replica may then have handled its messages. */
-  readonly doubtfulSince: number | undefined;
+  readonly uncertainSince: number | undefined;
   /** The offsets that have arrived since, or `undefined` if there are none. */
   filled?: Set<number>;
   isReported?: true;
 }
 
 export interface GapListener {
-  /** `isDoubtful` is set if another replica may have handled the messages while this consumer was disconnected. */
-  onMissed(loss: Loss, isDoubtful: boolean): void;
+  /** `isUncertain` is set if another replica may have handled the messages while this consumer was disconnected. */
+  onMissed(loss: Loss, isUncertain: boolean): void;
   /** Called when messages that were reported as missed arrive, or turn out to have gone to another replica. */
   onRecovered(count: number): void;
 }
@@ -34,26 +34,26 @@ export class OffsetGaps {
   readonly #gaps = new Set<Gap>();
   readonly #listener: GapListener;
   #newestPublishTime: number | undefined;
-  #counted = 0;
-  #sinceReconnect = Number.POSITIVE_INFINITY;
+  #receivedCount = 0;
+  #countSinceReconnect = Number.POSITIVE_INFINITY;
 
   constructor(listener: GapListener) {
     this.#listener = listener;
   }
 
   /**
-   * Records a received message. Ignores gaps among the first `window` messages, which may be redeliveries of messages
+   * Records a received message. Ignores gaps among the first `windowSize` messages, which may be redeliveries of messages
    * that another consumer left unacknowledged.
    */
-  came(offset: number, publishTime: number, window: number): void {
+  record(offset: number, publishTime: number, windowSize: number): void {
     const { next } = this;
-    this.#sinceReconnect++;
-    if (++this.#counted > window && next !== undefined && offset > next) {
-      const doubtfulSince = this.#sinceReconnect <= window ? now() : undefined;
-      this.#open({
+    this.#countSinceReconnect++;
+    if (++this.#receivedCount > windowSize && next !== undefined && offset > next) {
+      const uncertainSince = this.#countSinceReconnect <= windowSize ? now() : undefined;
+      this.#addGap({
         first: next,
         last: offset - 1,
-        doubtfulSince,
+        uncertainSince,
         ...rangeBetween(this.#newestPublishTime, publishTime),
       });
     } else if (offset < (next ?? 0)) {
@@ -66,42 +66,45 @@ export class OffsetGaps {
     }
   }
 
-  /** Treats gaps among the next `window` messages as doubtful. */
+  /** Treats gaps among the next `windowSize` messages as doubtful. */
   onReconnect(): void {
-    this.#sinceReconnect = 0;
+    this.#countSinceReconnect = 0;
   }
 
   /**
    * Called when another replica has had the stream. Withdraws the recent doubtful gaps, and ignores gaps among the next
-   * `window` messages, as at the start.
+   * `windowSize` messages, as at the start.
    */
   onOtherReplica(): void {
-    this.#counted = 0;
+    this.#receivedCount = 0;
     for (const gap of this.#gaps) {
-      if (gap.doubtfulSince !== undefined && now() - gap.doubtfulSince < otherReplicaMs) {
+      if (gap.uncertainSince !== undefined && now() - gap.uncertainSince < replicaDetectionMs) {
         this.#gaps.delete(gap);
         if (gap.isReported) {
-          this.#listener.onRecovered(missingIn(gap));
+          this.#listener.onRecovered(countMissing(gap));
         }
       }
     }
   }
 
   /** Discards the gaps and the expected offset. Called when another consumer takes over. */
-  forget(): void {
+  reset(): void {
     this.onOtherReplica();
     this.#gaps.clear();
     this.next = undefined;
   }
 
-  #open(gap: Gap): void {
+  #addGap(gap: Gap): void {
     this.#gaps.add(gap);
     delay(() => {
       if (this.#gaps.has(gap)) {
         gap.isReported = true;
-        this.#listener.onMissed({ count: missingIn(gap), from: gap.from, to: gap.to }, gap.doubtfulSince !== undefined);
+        this.#listener.onMissed(
+          { count: countMissing(gap), from: gap.from, to: gap.to },
+          gap.uncertainSince !== undefined,
+        );
       }
-    }, lateMs);
+    }, reorderWaitMs);
     const [oldest] = this.#gaps;
     if (this.#gaps.size > maxGaps && oldest?.isReported) {
       this.#gaps.delete(oldest);
@@ -114,7 +117,7 @@ export class OffsetGaps {
       const isInGap = offset >= gap.first && offset <= gap.last && (!gap.isReported || publishTime <= gap.to);
       if (isInGap && !gap.filled?.has(offset)) {
         gap.filled = (gap.filled ?? new Set<number>()).add(offset);
-        if (missingIn(gap) === 0) {
+        if (countMissing(gap) === 0) {
           this.#gaps.delete(gap);
         }
         if (gap.isReported) {
@@ -126,6 +129,6 @@ export class OffsetGaps {
   }
 }
 
-function missingIn({ first, last, filled }: Gap): number {
+function countMissing({ first, last, filled }: Gap): number {
   return last - first + 1 - (filled?.size ?? 0);
 }

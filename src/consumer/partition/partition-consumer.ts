@@ -8,30 +8,30 @@ import {
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { CallOptions } from "../../cluster/connections/broker-client.ts";
 import { brokerUrlOf, targetKey } from "../../cluster/connections/connection-pool.ts";
-import { atOwner } from "../../cluster/routing/owner-retry.ts";
+import { retryOnOwner } from "../../cluster/routing/owner-retry.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { checkCommandQueue } from "../../protocol/blocked-subscription.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
-import { knowsExtendVisibility, knowsKeyShared } from "../../protocol/feature-probes.ts";
+import { supportsExtendVisibility, supportsKeyShared } from "../../protocol/feature-probes.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
 import { hasSubscription } from "../../protocol/subscription-probe.ts";
-import { hasConnectedConsumer, positionOf } from "../../protocol/subscription-queries.ts";
+import { fetchPosition, hasConnectedConsumer } from "../../protocol/subscription-queries.ts";
 import { wireTypes } from "../../protocol/subscription-type.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
-import { type ConsumerCall, judgeConsumer } from "../errors.ts";
+import { type ConsumerCall, classifyConsumerError } from "../errors.ts";
 import { Acknowledger } from "./acknowledger.ts";
-import { silenceOf } from "./broker-liveness.ts";
+import { livenessOf } from "./broker-liveness.ts";
 import { type ConsumerRef, type ConsumerStreamListener, openConsumerStream } from "./consumer-stream.ts";
-import { FailoverWatch } from "./failover-watcher.ts";
+import { FailoverWatcher } from "./failover-watcher.ts";
 import type { Driver, PartitionConsumer, PartitionOptions } from "./ports.ts";
 import { ReplicaCheck } from "./replica-check.ts";
 import { Session } from "./session.ts";
 import { monitorOf } from "./stream-monitor.ts";
 import { TokenOutageGuard } from "./token-outage-guard.ts";
-import { rulesFor } from "./workarounds/index.ts";
+import { createWorkarounds } from "./workarounds/index.ts";
 
 export function createPartitionConsumer(cluster: Cluster, options: PartitionOptions): PartitionConsumer {
   return new BrokerDriver(cluster, options).session;
@@ -43,85 +43,86 @@ class BrokerDriver implements Driver {
   readonly events: Driver["events"];
   readonly disconnected: AbortSignal;
   readonly #cluster: Cluster;
-  readonly #stopNeeding: () => void;
-  readonly #failoverWatch: FailoverWatch;
+  readonly #releaseTopic: () => void;
+  readonly #failoverWatcher: FailoverWatcher;
   #acknowledger: Acknowledger | undefined;
   /** The name of the call in flight, which is needed to classify a failure. */
-  #call: ConsumerCall = "Subscribe";
+  #currentCall: ConsumerCall = "Subscribe";
 
   constructor(cluster: Cluster, options: PartitionOptions) {
     this.events = cluster.events;
     this.disconnected = cluster.closed;
     this.#cluster = cluster;
-    this.#stopNeeding = cluster.ownership.need(options.topicName);
-    const rules = rulesFor(options.type, options.isDisposable).concat(
+    this.#releaseTopic = cluster.ownership.retain(options.topicName);
+    const workarounds = createWorkarounds(options.type, options.isDisposable).concat(
       new TokenOutageGuard(cluster.tokenOutage),
       new ReplicaCheck(),
     );
-    this.session = new Session(options, this, rules);
-    this.#failoverWatch = new FailoverWatch(cluster, this.session);
+    this.session = new Session(options, this, workarounds);
+    this.#failoverWatcher = new FailoverWatcher(cluster, this.session);
   }
 
-  atOwner<T>(work: (owner: Owner) => Promise<T>, signal: AbortSignal) {
+  callOwner<T>(operation: (owner: Owner) => Promise<T>, signal: AbortSignal) {
     const { topicName: topic, type } = this.session.options;
     const { brokers, outages } = this.#cluster;
     // From here on, the lookups follow the topic.
-    this.#failoverWatch.stop();
+    this.#failoverWatcher.stop();
     const call = async (owner: Owner) => {
-      this.#call = "Subscribe";
+      this.#currentCall = "Subscribe";
       if (!owner.assigned) {
         throw new CallFailure("refused", `no broker currently serves ${topic}`);
       }
       // Older brokers reject the key-shared type only for a new subscription. An existing subscription would silently
       // behave as a shared one.
-      if (type === "key-shared" && !(await knowsKeyShared(brokers, owner.target, this.#limits(signal)))) {
-        const words = `${owner.target.url} does not support key-shared subscriptions (requires Danube 0.12 or later)`;
-        const message = `${words}; set "type" to exclusive and use "partitions" to divide the partitions among processes`;
+      if (type === "key-shared" && !(await supportsKeyShared(brokers, owner.target, this.#limits(signal)))) {
+        const problem = `${owner.target.url} does not support key-shared subscriptions (requires Danube 0.12 or later)`;
+        const message = `${problem}; set "type" to exclusive and use "partitions" to divide the partitions among processes`;
         throw withDetails(new DanubeError("UNSUPPORTED", message), { options: ["type", "partitions"] });
       }
-      return work(owner);
+      return operation(owner);
     };
-    const judge = (reason: unknown, owner?: Owner) => judgeConsumer(owner ? this.#call : "TopicLookup", reason, topic);
+    const classify = (reason: unknown, owner?: Owner) =>
+      classifyConsumerError(owner ? this.#currentCall : "TopicLookup", reason, topic);
     const onRetry = (error: DanubeError) => this.session.onRetry(error);
-    return atOwner(this.#cluster, { topic, signal, call, judge, onRetry }).finally(outages.trying(0));
+    return retryOnOwner(this.#cluster, { topic, signal, call, classify, onRetry }).finally(outages.trackOperation(0));
   }
 
   async subscribe(owner: Owner, consumerName: string, signal?: AbortSignal) {
     const { topicName, subscription, type, keys = [] } = this.session.options;
     const request = { topicName, consumerName, subscription, subscriptionType: wireTypes[type], keyFilters: [...keys] };
-    this.#call = "Subscribe";
+    this.#currentCall = "Subscribe";
     const { consumerId } = await this.#cluster.brokers.unary(owner.target, subscribe, request, this.#limits(signal));
     return { owner, consumerId };
   }
 
   receive(consumer: ConsumerRef, listener: ConsumerStreamListener, signal: AbortSignal) {
-    this.#call = "ReceiveMessages";
-    return this.#watched(consumer.owner, signal, (signal) =>
+    this.#currentCall = "ReceiveMessages";
+    return this.#trackCall(consumer.owner, signal, (signal) =>
       openConsumerStream(this.#cluster, consumer, listener, signal),
     );
   }
 
   async isOwner({ target }: Owner, signal: AbortSignal) {
-    const found = await this.#cluster.ownership.owner(this.session.options.topicName, signal);
-    return found.assigned && targetKey(found.target) === targetKey(target);
+    const currentOwner = await this.#cluster.ownership.owner(this.session.options.topicName, signal);
+    return currentOwner.assigned && targetKey(currentOwner.target) === targetKey(target);
   }
 
   forgetOwner(owner: Owner, error: DanubeError) {
-    this.#cluster.ownership.forget(owner, error);
+    this.#cluster.ownership.invalidate(owner, error);
   }
 
-  silenceOf({ target }: Owner) {
-    return silenceOf(this.#cluster.brokers, target);
+  livenessOf({ target }: Owner) {
+    return livenessOf(this.#cluster.brokers, target);
   }
 
   failoverOf(owner: Owner) {
-    return this.#failoverWatch.failureOf(owner);
+    return this.#failoverWatcher.failureOf(owner);
   }
 
   async isAlive({ owner, consumerId: id, call }: ConsumerRef, signal: AbortSignal) {
-    const target = call?.probe ?? owner.target;
+    const target = call?.probeTarget ?? owner.target;
     const request = { client: ClientType.Consumer, id };
-    const { status } = await this.#watched(owner, signal, (signal) =>
+    const { status } = await this.#trackCall(owner, signal, (signal) =>
       this.#cluster.brokers.unary(target, healthCheck, request, this.#limits(signal)),
     );
     return status === ClientStatus.OK;
@@ -129,7 +130,7 @@ class BrokerDriver implements Driver {
 
   isConnected(owner: Owner, signal: AbortSignal) {
     const { topicName, subscription } = this.session.options;
-    return this.#watched(owner, signal, (signal) =>
+    return this.#trackCall(owner, signal, (signal) =>
       hasConnectedConsumer(this.#cluster.brokers, owner.target, topicName, subscription, this.#limits(signal)),
     );
   }
@@ -139,7 +140,7 @@ class BrokerDriver implements Driver {
     return hasSubscription(this.#cluster.brokers, target, topicName, subscription, this.#limits(signal));
   }
 
-  commandQueue({ target }: Owner, signal: AbortSignal) {
+  checkCommandQueue({ target }: Owner, signal: AbortSignal) {
     const { topicName: topic, subscription } = this.session.options;
     return checkCommandQueue(this.#cluster, { target, topic, signal }, subscription);
   }
@@ -148,16 +149,16 @@ class BrokerDriver implements Driver {
     return !(await isNonReliable(this.#cluster.brokers, target, this.session.options.topicName, this.#limits(signal)));
   }
 
-  position({ target }: Owner, signal: AbortSignal) {
+  fetchPosition({ target }: Owner, signal: AbortSignal) {
     const { topicName, subscription } = this.session.options;
-    return positionOf(this.#cluster.brokers, target, topicName, subscription, this.#limits(signal));
+    return fetchPosition(this.#cluster.brokers, target, topicName, subscription, this.#limits(signal));
   }
 
-  async knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal) {
+  async supports(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal) {
     return call === "Nack"
       ? (await this.isLoaded(owner, signal)) !== undefined
-      : this.#watched(owner, signal, (signal) =>
-          knowsExtendVisibility(this.#cluster.brokers, owner.target, this.#limits(signal)),
+      : this.#trackCall(owner, signal, (signal) =>
+          supportsExtendVisibility(this.#cluster.brokers, owner.target, this.#limits(signal)),
         );
   }
 
@@ -188,18 +189,18 @@ class BrokerDriver implements Driver {
     await this.#acknowledger?.flush();
   }
 
-  monitor(isOn: boolean) {
-    monitorOf(this.#cluster.brokers)[isOn ? "add" : "delete"](this.session);
+  setMonitoring(isEnabled: boolean) {
+    monitorOf(this.#cluster.brokers)[isEnabled ? "add" : "delete"](this.session);
   }
 
   close() {
-    this.#stopNeeding();
-    this.#failoverWatch.stop();
+    this.#releaseTopic();
+    this.#failoverWatcher.stop();
   }
 
   /** Runs a call that shows whether the owner responds. */
-  #watched<T>(owner: Owner, signal: AbortSignal, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    return this.#failoverWatch.during(owner, signal, (signal) => this.silenceOf(owner).track(call(signal)));
+  #trackCall<T>(owner: Owner, signal: AbortSignal, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    return this.#failoverWatcher.run(owner, signal, (signal) => this.livenessOf(owner).track(call(signal)));
   }
 
   #limits(signal?: AbortSignal, timeoutMs = this.#cluster.attemptTimeoutMs): CallOptions {

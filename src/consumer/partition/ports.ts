@@ -4,17 +4,17 @@ import type { CallOptions } from "../../cluster/connections/broker-client.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import type { DanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
-import type { EndSignal } from "../../lib/abort.ts";
+import type { LazyAbortController } from "../../lib/abort.ts";
 import type { KeyedLock } from "../../lib/keyed-lock.ts";
 import type { CommandQueueState } from "../../protocol/blocked-subscription.ts";
-import type { LeaseAnswer } from "../../protocol/extend-visibility.ts";
+import type { LeaseResult } from "../../protocol/extend-visibility.ts";
 import type { SubscriptionType } from "../../protocol/subscription-type.ts";
 import type { CallFailure } from "../../transport/call-failure.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { Delivery, DeliverySource } from "../delivery.ts";
 import type { AcknowledgeHook } from "../hooks.ts";
 import type { SubscribedPartition } from "../subscription.ts";
-import type { BrokerSilence } from "./broker-liveness.ts";
+import type { BrokerLiveness } from "./broker-liveness.ts";
 import type { ConsumerRef, ConsumerStream, ConsumerStreamListener } from "./consumer-stream.ts";
 import type { Leases } from "./leases.ts";
 import type { Ledger, LedgerListener } from "./ledger.ts";
@@ -36,7 +36,7 @@ export interface PartitionConsumer {
   /** Whether the delivery window appears to be full. */
   isFull(): boolean;
   /** Returns the messages that fill the window if it has been stalled for `ms`, otherwise an empty array. */
-  blockingFor(ms: number): Delivery[];
+  blockingDeliveries(ms: number): Delivery[];
   /** Returns the stalls or losses that a known broker issue may have caused. */
   suspicions(): Suspicion[];
   /** Resolves when pending acknowledgements have completed. */
@@ -45,7 +45,7 @@ export interface PartitionConsumer {
    * Notifies the consumer that reading is paused until the `resumed` signal aborts. Resolves when no more messages are
    * expected. Never rejects.
    */
-  leave(resumed: AbortSignal, isBusy: () => boolean): Promise<void>;
+  pause(resumed: AbortSignal, isBusy: () => boolean): Promise<void>;
   /**
    * Closes the stream until `resumed` aborts, then reopens it. If the broker has forgotten the consumer in the meantime,
    * resolves with `false` and leaves the stream closed. Never rejects.
@@ -117,25 +117,25 @@ export type PartitionEvent =
   | { type: "retry" | "failed"; error: DanubeError };
 
 /** The two calls that a consumer makes to open a stream. */
-export interface JoinCalls {
+export interface AttachCalls {
   subscribe(owner: Owner, name: string, signal?: AbortSignal): Promise<ConsumerRef>;
   receive(consumer: ConsumerRef, listener: ConsumerStreamListener, signal: AbortSignal): Promise<ConsumerStream>;
 }
 
 /** Performs all I/O for a session. Queries reject if no broker responds. */
-export interface Driver extends JoinCalls {
+export interface Driver extends AttachCalls {
   readonly events: Pick<EventLog, "emit" | "warn">;
   /** Aborted when the client has closed its connections. */
   readonly disconnected?: AbortSignal;
   /**
-   * Runs `work` against the topic's owner until it succeeds or fails permanently. Calls the session's `onRetry` before
+   * Runs `operation` against the topic's owner until it succeeds or fails permanently. Calls the session's `onRetry` before
    * each retry.
    */
-  atOwner<T>(work: (owner: Owner) => Promise<T>, signal: AbortSignal): Promise<T>;
+  callOwner<T>(operation: (owner: Owner) => Promise<T>, signal: AbortSignal): Promise<T>;
   isOwner(owner: Owner, signal: AbortSignal): Promise<boolean>;
   forgetOwner(owner: Owner, error: DanubeError): void;
   /** Returns the record of how long the owner has not responded. */
-  silenceOf(owner: Owner): Pick<BrokerSilence, "current" | "onResponse">;
+  livenessOf(owner: Owner): Pick<BrokerLiveness, "current" | "onResponse">;
   /** Returns a failure if another broker has taken over while `owner` was not responding. */
   failoverOf(owner: Owner): CallFailure | undefined;
   /** Whether HealthCheck reports OK for the consumer. */
@@ -151,31 +151,31 @@ export interface Driver extends JoinCalls {
    */
   isLoaded(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
   /** Checks whether the subscription accepts commands. */
-  commandQueue(owner: Owner, signal: AbortSignal): Promise<CommandQueueState>;
+  checkCommandQueue(owner: Owner, signal: AbortSignal): Promise<CommandQueueState>;
   isReliable(owner: Owner, signal: AbortSignal): Promise<boolean>;
   /**
    * Fetches the topic's next offset and the subscription's backlog. Resolves with `undefined` if this client cannot
    * query them.
    */
-  position(owner: Owner, signal: AbortSignal): Promise<{ end: number; backlog: number | undefined } | undefined>;
+  fetchPosition(owner: Owner, signal: AbortSignal): Promise<{ end: number; backlog: number | undefined } | undefined>;
   /**
    * Whether the broker supports the call. Nack requires Danube 0.10 or later, and ExtendVisibility requires 0.17 or
    * later.
    */
-  knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal): Promise<boolean>;
+  supports(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal): Promise<boolean>;
   extend(
     owner: Owner,
     message: Pick<DeliveredMessage, "msgId">,
     ms: number,
     limits: Partial<CallOptions>,
-  ): Promise<LeaseAnswer>;
+  ): Promise<LeaseResult>;
   nack(owner: Owner, message: DeliveredMessage, delayMs: number): Promise<unknown>;
   /** Calls `onConfirmed` if the broker accepts the acknowledgement. */
   acknowledge(owner: Owner, message: DeliveredMessage, onConfirmed?: () => void): void;
   /** Resolves when all acknowledgements sent so far have completed. */
   flush(): Promise<void>;
   /** Starts or stops periodic calls to the session's `tick` and `check`. */
-  monitor(isOn: boolean): void;
+  setMonitoring(isEnabled: boolean): void;
   close(): void;
 }
 
@@ -183,7 +183,7 @@ export interface Driver extends JoinCalls {
 export interface SessionView extends Pick<PartitionConsumer, "flush"> {
   readonly options: PartitionOptions;
   readonly driver: Driver;
-  readonly closing: EndSignal;
+  readonly closing: LazyAbortController;
   /** Whether a caller is waiting for `open`. */
   readonly isOpening: boolean;
   /** The stream that was opened last. */
@@ -195,7 +195,7 @@ export interface SessionView extends Pick<PartitionConsumer, "flush"> {
   /** Replaces the current stream. */
   renew(): void;
   /** Marks messages as lost to another consumer. Defaults to all unacknowledged messages. */
-  lose(isCertain: boolean, deliveries?: Delivery[]): void;
+  markLost(isCertain: boolean, deliveries?: Delivery[]): void;
 }
 
 /** Whether the consumer is waiting for a blocked subscription. Without a stream, it has no other suspicion. */

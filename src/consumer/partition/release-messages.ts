@@ -2,45 +2,56 @@ import { onAbort } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
 import { type Delivery, offsetOf } from "../delivery.ts";
-import { endedMs } from "./consumer-stream.ts";
+import { streamEndDelayMs } from "./consumer-stream.ts";
 import type { SessionView } from "./ports.ts";
 
 /**
  * The polling interval, which is also the delay before any message is released. Most applications close the
  * subscription within this time, and closing releases all messages together and in order.
  */
-const lookMs = 250;
+const pollIntervalMs = 250;
 /**
  * Redelivery delays for the first, second and third Nack of a message. The strictest built-in broker policy allows only
  * three Nacks.
  */
-const delaysMs = [1_000, 2_000, 4_000];
+const nackDelaysMs = [1_000, 2_000, 4_000];
 
 /**
  * Releases a shared subscription's messages to other consumers while the application is not reading. Ending the stream
  * would also release messages that are being handled, so queued messages are nacked while handlers are busy. Returns a
  * function to call before the stream ends.
  */
-export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () => boolean): () => Promise<unknown> {
+export function releaseMessages(
+  session: SessionView,
+  resumed: AbortSignal,
+  isBusy: () => boolean,
+): () => Promise<unknown> {
   const { driver } = session;
-  const nacks = new Map<string, number>();
+  const nackCounts = new Map<string, number>();
   let dueAt = 0;
-  const waiting = () => session.messages?.ledger.current().filter(isWaiting) ?? [];
+  const getWaiting = () => session.messages?.ledger.currentDeliveries().filter(isWaiting) ?? [];
   // Nacking a message that was already delivered many times would dead-letter it or stop the subscription.
-  const fresh = () => waiting().filter((one) => !nacks.has(one.id) && session.messages?.ledger.isFirstDelivery(one));
+  const getFirstDeliveries = () =>
+    getWaiting().filter(
+      (delivery) => !nackCounts.has(delivery.id) && session.messages?.ledger.isFirstDelivery(delivery),
+    );
   // The probe nacks a nonexistent message, which also makes the broker send any redeliveries that are due.
-  const askForNack = () => session.stream && driver.knows(session.stream.owner, "Nack", resumed).catch(() => undefined);
+  const probeNack = () =>
+    session.stream && driver.supports(session.stream.owner, "Nack", resumed).catch(() => undefined);
 
-  async function refuse(deliveries: Delivery[], delayMs: number): Promise<void> {
+  async function nackAll(deliveries: Delivery[], delayMs: number): Promise<void> {
     const { stream } = session;
     if (stream && !stream.result) {
-      session.lose(false, deliveries);
+      session.markLost(false, deliveries);
       for (const { id } of deliveries) {
-        nacks.set(id, (nacks.get(id) ?? 0) + 1);
+        nackCounts.set(id, (nackCounts.get(id) ?? 0) + 1);
       }
-      dueAt = now() + delayMs + endedMs;
-      const delayOf = (one: Delivery) => Math.ceil(delayMs) + (one === deliveries.at(-1) ? endedMs : 0);
-      await Promise.allSettled(deliveries.map((one) => driver.nack(stream.owner, one.message, delayOf(one))));
+      dueAt = now() + delayMs + streamEndDelayMs;
+      const delayOf = (delivery: Delivery) =>
+        Math.ceil(delayMs) + (delivery === deliveries.at(-1) ? streamEndDelayMs : 0);
+      await Promise.allSettled(
+        deliveries.map((delivery) => driver.nack(stream.owner, delivery.message, delayOf(delivery))),
+      );
     }
   }
 
@@ -49,59 +60,68 @@ export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () 
    * newest message must be released last (see `redelivery-waits-for-publish`). It is nacked either alone or after the
    * most recently returned message, which the broker will deliver to another consumer next.
    */
-  async function refuseInRounds(rest: Delivery[]): Promise<void> {
+  async function nackInRounds(remaining: Delivery[]): Promise<void> {
     const { stream } = session;
-    let round = rest.splice(0, Math.max(1, rest.length - 2));
-    let isLastBack = false;
+    let round = remaining.splice(0, Math.max(1, remaining.length - 2));
+    let isLastRedelivered = false;
     while (round.length > 0 && session.stream === stream && isBusy() && !resumed.aborted) {
-      const delayMs = delaysMs[Math.max(...round.map(({ id }) => nacks.get(id) ?? 0))];
+      const delayMs = nackDelaysMs[Math.max(...round.map(({ id }) => nackCounts.get(id) ?? 0))];
       if (delayMs === undefined) {
         return;
       }
-      await refuse(round.filter(isWaiting), delayMs);
-      await sleep(delayMs + endedMs, resumed);
-      await askForNack();
-      await sleep(endedMs, resumed);
-      const back = waiting().filter(({ id }) => nacks.has(id));
-      if (back.length >= round.length && (round.length > 1 || isLastBack) && !resumed.aborted) {
+      await nackAll(round.filter(isWaiting), delayMs);
+      await sleep(delayMs + streamEndDelayMs, resumed);
+      await probeNack();
+      await sleep(streamEndDelayMs, resumed);
+      const redelivered = getWaiting().filter(({ id }) => nackCounts.has(id));
+      if (redelivered.length >= round.length && (round.length > 1 || isLastRedelivered) && !resumed.aborted) {
         // No other consumer is connected. Nack the remaining messages too, so that the next reader receives all
         // messages in order.
-        return refuse(fresh(), 1_000);
+        return nackAll(getFirstDeliveries(), 1_000);
       }
-      isLastBack = back.at(-1)?.id === round.at(-1)?.id;
-      const older = waiting().filter(({ message }) => offsetOf(message) < offsetOf(rest[0]?.message ?? message));
-      round = back.concat(rest.length > 1 || older.length <= (isLastBack ? 1 : 0) ? rest.splice(0, 1) : []);
+      isLastRedelivered = redelivered.at(-1)?.id === round.at(-1)?.id;
+      const older = getWaiting().filter(
+        ({ message }) => offsetOf(message) < offsetOf(remaining[0]?.message ?? message),
+      );
+      round = redelivered.concat(
+        remaining.length > 1 || older.length <= (isLastRedelivered ? 1 : 0) ? remaining.splice(0, 1) : [],
+      );
     }
   }
 
   async function watch(): Promise<void> {
-    let hasNack: boolean | undefined;
+    let supportsNack: boolean | undefined;
     // The messages that were queued at the first poll. Later arrivals may have been released by another consumer that
     // is stopping.
-    let first: Delivery[] | undefined;
+    let initialBatch: Delivery[] | undefined;
     // Brokers without Nack retain no messages for a shared subscription that has no stream.
-    for (await sleep(lookMs, resumed); hasNack !== false && !resumed.aborted; await sleep(lookMs, resumed)) {
+    for (
+      await sleep(pollIntervalMs, resumed);
+      supportsNack !== false && !resumed.aborted;
+      await sleep(pollIntervalMs, resumed)
+    ) {
       const { stream, messages } = session;
-      const hasOpen = messages?.ledger.isReliable() && messages.ledger.unhandled() > 0;
-      first ??= fresh();
-      hasNack ??= hasOpen ? await askForNack() : undefined;
-      if (hasNack && isBusy()) {
-        await refuseInRounds(first.splice(0));
-      } else if (hasNack && hasOpen) {
+      const hasUnhandled = messages?.ledger.isReliable() && messages.ledger.unhandledCount() > 0;
+      initialBatch ??= getFirstDeliveries();
+      supportsNack ??= hasUnhandled ? await probeNack() : undefined;
+      if (supportsNack && isBusy()) {
+        await nackInRounds(initialBatch.splice(0));
+      } else if (supportsNack && hasUnhandled) {
         await session.flush();
         if (!resumed.aborted && stream && !stream.result) {
-          stream.end({ why: "resubscribe", after: resumed });
-          return session.lose(true);
+          stream.end({ kind: "resubscribe", after: resumed });
+          return session.markLost(true);
         }
       }
     }
   }
 
   /** Nacks the remaining queued messages, so that they do not overtake those that the broker is still delaying. */
-  const refuseRest = async () => now() < dueAt && fresh().length > 0 && refuse(fresh(), dueAt - now());
-  onAbort(resumed, refuseRest);
+  const nackRemaining = async () =>
+    now() < dueAt && getFirstDeliveries().length > 0 && nackAll(getFirstDeliveries(), dueAt - now());
+  onAbort(resumed, nackRemaining);
   void watch();
-  return async () => resumed.aborted || refuseRest();
+  return async () => resumed.aborted || nackRemaining();
 }
 
 const isWaiting = ({ attempts, isLost, isHandled }: Delivery) => attempts === 0 && !isLost && !isHandled;

@@ -1,13 +1,13 @@
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import type { SessionView } from "./ports.ts";
-import type { Rule } from "./workarounds/workaround.ts";
+import type { Workaround } from "./workarounds/workaround.ts";
 
 /**
  * While a consumer is disconnected, another replica may take over and handle messages. Their offsets then look like a
  * loss. Danube 0.17 and later tell whether such a replica is connected. On earlier versions, that replica shows itself
  * by taking the stream for a moment.
  */
-export class ReplicaCheck implements Rule {
+export class ReplicaCheck implements Workaround {
   #wasDisconnected = false;
 
   onRetry({ options }: SessionView): void {

@@ -7,11 +7,16 @@ import { now } from "../../lib/time.ts";
 import { waitFor } from "../../lib/timeout.ts";
 import { delay, sleep } from "../../lib/timers.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
-import { type ConsumerRef, type ConsumerStream, type ConsumerStreamListener, endedMs } from "./consumer-stream.ts";
+import {
+  type ConsumerRef,
+  type ConsumerStream,
+  type ConsumerStreamListener,
+  streamEndDelayMs,
+} from "./consumer-stream.ts";
 import type { Driver } from "./ports.ts";
 
 /** The state and actions available to a session that has lost its stream, possibly to a competing consumer. */
-export interface Contest {
+export interface StreamContention {
   readonly consumer: ConsumerRef;
   readonly signal: AbortSignal;
   /** Whether the session is already on standby and the application has been notified. */
@@ -26,177 +31,186 @@ export interface Contest {
    * Opens the stream, or resolves with `undefined` on failure. If another consumer is active, that consumer reclaims
    * the stream immediately, without interrupting its handlers.
    */
-  take(listener: ConsumerStreamListener): Promise<ConsumerStream | undefined>;
+  takeStream(listener: ConsumerStreamListener): Promise<ConsumerStream | undefined>;
   /** Yields to another consumer that is, or appears to be, active. */
   concede(isCertain: boolean): void;
 }
 
 const pollMs = 500;
 /** The maximum time a live consumer needs to reclaim its stream, even on a slow connection. */
-const returnMs = 2_000;
+const reclaimTimeoutMs = 2_000;
 /** How long another consumer may hold the stream when it is only probing for an active reader. */
-export const borrowedMs = 1_000;
+export const maxProbeHoldMs = 1_000;
 /**
  * Time without an open stream after which a standby takes over. This is longer than a probe by another standby lasts.
  */
-const goneMs = 3_000;
+const takeoverDelayMs = 3_000;
 /** Random jitter, so that standbys do not all take over together. */
-const spreadMs = 2_000;
-const about = (ms: number) => ms * (0.5 + Math.random());
+const takeoverJitterMs = 2_000;
+const withJitter = (ms: number) => ms * (0.5 + Math.random());
 
 /**
  * Waits until the session should reopen its stream. Resolves with whether the broker still knew the session's consumer.
  */
-export async function standBy(driver: Driver, contest: Contest): Promise<boolean> {
-  const { consumer, signal } = contest;
+export async function standBy(driver: Driver, contention: StreamContention): Promise<boolean> {
+  const { consumer, signal } = contention;
   const isConnected = () => driver.isConnected(consumer.owner, signal);
   const isKnown = () => driver.isAlive(consumer, signal).catch(() => false);
-  const answer = await isConnected().catch(() => "none");
-  if (answer === "none" || !((await isKnown()) || contest.isStandby)) {
+  const response = await isConnected().catch(() => "none");
+  if (response === "none" || !((await isKnown()) || contention.isStandby)) {
     return false;
   }
   // If the query fails, the other consumer may still be active. Stop waiting only if the broker no longer knows this
   // session's consumer.
   const isOpen = async () => (await isConnected().catch(() => undefined)) ?? (await isKnown());
-  await (answer === undefined ? claim(driver, contest, isKnown) : watch(contest, isOpen));
+  await (response === undefined
+    ? standByWithProbes(driver, contention, isKnown)
+    : waitWhileConnected(contention, isOpen));
   return true;
 }
 
 /**
- * Waits on standby while the broker reports an open stream. For brokers whose report may be wrong, the `isRead`
+ * Waits on standby while the broker reports an open stream. For brokers whose report may be wrong, the `hasReader`
  * callback verifies that a consumer is really reading. The callback receives how long the stream was previously
  * reported closed, and whether the session has conceded with certainty.
  */
-export async function watch(
-  { isStandby, mayBeTaken, concede, signal }: Contest,
+export async function waitWhileConnected(
+  { isStandby, mayBeTaken, concede, signal }: StreamContention,
   isOpen: () => Promise<boolean | undefined>,
-  isRead?: (closedMs: number, isCertain: boolean) => Promise<boolean>,
+  hasReader?: (closedMs: number, isCertain: boolean) => Promise<boolean>,
 ): Promise<void> {
-  const since = now();
-  const goneAfterMs = goneMs + spreadMs * Math.random();
-  let isDoubted = isStandby;
+  const startedAt = now();
+  const takeoverAfterMs = takeoverDelayMs + takeoverJitterMs * Math.random();
+  let hasConceded = isStandby;
   let isCertain = isStandby;
   let closedMs = 0;
   while (!signal.aborted) {
     if (!(await isOpen())) {
       closedMs += pollMs;
       // A consumer briefly has no stream just after it subscribes.
-      const isOpening = !isRead && mayBeTaken && now() - since < returnMs;
-      if (isDoubted ? closedMs >= (isCertain ? goneAfterMs : returnMs) : !isOpening) {
+      const isOpening = !hasReader && mayBeTaken && now() - startedAt < reclaimTimeoutMs;
+      if (hasConceded ? closedMs >= (isCertain ? takeoverAfterMs : reclaimTimeoutMs) : !isOpening) {
         return;
       }
     } else if (mayBeTaken) {
-      if (!isDoubted && now() - since >= borrowedMs) {
-        isDoubted = true;
+      if (!hasConceded && now() - startedAt >= maxProbeHoldMs) {
+        hasConceded = true;
         concede(false);
       }
-      if ((!isRead || (await isRead(closedMs, isCertain))) && isDoubted && !isCertain) {
+      if ((!hasReader || (await hasReader(closedMs, isCertain))) && hasConceded && !isCertain) {
         isCertain = true;
         concede(true);
       }
       closedMs = 0;
-    } else if (!isStandby || now() - since >= goneMs) {
+    } else if (!isStandby || now() - startedAt >= takeoverDelayMs) {
       // If the network drops packets, the broker considers a dead stream open until the next write to that stream.
       return;
     }
     // Poll frequently at first, because a probing consumer holds the stream only briefly.
-    await sleep(isDoubted ? pollMs : Math.max(endedMs, (now() - since) / 4), signal);
+    await sleep(hasConceded ? pollMs : Math.max(streamEndDelayMs, (now() - startedAt) / 4), signal);
   }
 }
 
 /**
- * How many times a consumer reclaims its stream before it concedes. Consumers younger than `newMs` try more often, so
+ * How many times a consumer reclaims its stream before it concedes. Consumers younger than `newConsumerAgeMs` try more often, so
  * that the newest consumer wins. The last attempt is slightly delayed, so that standbys that probe simultaneously do
  * not win.
  */
-const claims = 2;
-const claimsOfNew = 4;
-const newMs = 10_000;
-const laterMs = 1_000;
+const maxReclaims = 2;
+const maxReclaimsWhenNew = 4;
+const newConsumerAgeMs = 10_000;
+const finalReclaimDelayMs = 1_000;
 /** Delay before a standby first takes the stream to check whether the active consumer is still alive. */
-const askFirstMs = 5_000;
-const askEveryMs = 60_000;
+const firstProbeDelayMs = 5_000;
+const probeIntervalMs = 60_000;
 /** How long a probing standby waits for the active consumer to reclaim the stream. */
-const answerMs = 4_000;
+const probeTimeoutMs = 4_000;
 /**
  * Probe interval while the active consumer is processing a long-running job. Each probe adds two to the delivery count
  * of every unacknowledged message.
  */
-const askPatientlyMs = 300_000;
+const longJobProbeIntervalMs = 300_000;
 
 /**
  * Standby logic for clients that lack the ManageTopic permission. Such clients can only query whether the consumer
  * exists.
  */
-async function claim(driver: Driver, contest: Contest, isKnown: () => Promise<boolean>): Promise<void> {
-  const { consumer, isStandby, mayBeTaken, ageMs, losses, concede, take, signal } = contest;
+async function standByWithProbes(
+  driver: Driver,
+  contention: StreamContention,
+  isKnown: () => Promise<boolean>,
+): Promise<void> {
+  const { consumer, isStandby, mayBeTaken, ageMs, losses, concede, takeStream, signal } = contention;
   if (!isStandby) {
-    if (losses <= (ageMs < newMs ? claimsOfNew : claims)) {
-      return sleep(ageMs < newMs || losses < claims ? 0 : about(laterMs), signal);
+    if (losses <= (ageMs < newConsumerAgeMs ? maxReclaimsWhenNew : maxReclaims)) {
+      return sleep(ageMs < newConsumerAgeMs || losses < maxReclaims ? 0 : withJitter(finalReclaimDelayMs), signal);
     }
     if (!mayBeTaken) {
-      return sleep(returnMs, signal);
+      return sleep(reclaimTimeoutMs, signal);
     }
     concede(true);
   }
-  let askedAt = now();
-  let askAt = now() + about(askFirstMs);
-  let seen: DeliveredMessage | undefined;
-  const goneAfterMs = goneMs + spreadMs * Math.random();
-  // If the broker still does not know the consumer after `goneAfterMs`, the topic has moved and the active consumer has
+  let lastProbeAt = now();
+  let nextProbeAt = now() + withJitter(firstProbeDelayMs);
+  let probedMessage: DeliveredMessage | undefined;
+  const takeoverAfterMs = takeoverDelayMs + takeoverJitterMs * Math.random();
+  // If the broker still does not know the consumer after `takeoverAfterMs`, the topic has moved and the active consumer has
   // followed it.
-  for (let unknownMs = 0; unknownMs < goneAfterMs && !signal.aborted; ) {
+  for (let unknownMs = 0; unknownMs < takeoverAfterMs && !signal.aborted; ) {
     await sleep(pollMs, signal);
     unknownMs = (await isKnown()) ? 0 : unknownMs + pollMs;
-    if (unknownMs > 0 || now() < askAt) {
+    if (unknownMs > 0 || now() < nextProbeAt) {
       continue;
     }
-    askAt = now() + about(askEveryMs);
-    const long = now() - askedAt < askPatientlyMs && seen;
-    if (long && (await driver.extend(consumer.owner, long, 0, { signal }).catch(() => {})) === "extended") {
+    nextProbeAt = now() + withJitter(probeIntervalMs);
+    const longJob = now() - lastProbeAt < longJobProbeIntervalMs && probedMessage;
+    if (longJob && (await driver.extend(consumer.owner, longJob, 0, { signal }).catch(() => {})) === "extended") {
       continue;
     }
-    const came: DeliveredMessage[] = [];
-    const over = new AbortController();
-    const taken = await take({ onMessage: (message) => came.push(message), onOver: () => over.abort() });
-    if (taken) {
-      await waitFor(untilAborted(over.signal, signal), answerMs);
-      if (!taken.result) {
-        return taken.end({ why: "ended" });
+    const received: DeliveredMessage[] = [];
+    const streamEnded = new AbortController();
+    const probeStream = await takeStream({
+      onMessage: (message) => received.push(message),
+      onEnd: () => streamEnded.abort(),
+    });
+    if (probeStream) {
+      await waitFor(untilAborted(streamEnded.signal, signal), probeTimeoutMs);
+      if (!probeStream.result) {
+        return probeStream.end({ kind: "ended" });
       }
     }
-    askedAt = now();
-    seen = came[0];
+    lastProbeAt = now();
+    probedMessage = received[0];
   }
 }
 
 /** The time a newer consumer needs to reclaim its stream. */
-const settledMs = 300;
+const stableAfterMs = 300;
 
 /**
  * Buffers the messages of a reclaimed stream until the stream is stable, because another consumer may receive the same
  * messages.
  */
-export function onceSettled(listener: Required<ConsumerStreamListener>): ConsumerStreamListener {
-  const held: [message: DeliveredMessage, bytes: number][] = [];
+export function bufferUntilStable(listener: Required<ConsumerStreamListener>): ConsumerStreamListener {
+  const buffered: [message: DeliveredMessage, bytes: number][] = [];
   let stopWaiting: (() => void) | undefined;
   return {
     onOpen(stream) {
       listener.onOpen(stream);
       stopWaiting = delay(() => {
         stopWaiting = undefined;
-        for (const [message, bytes] of held.splice(0)) {
+        for (const [message, bytes] of buffered.splice(0)) {
           // Delivering the first message may end the stream.
           if (!stream.result) {
             listener.onMessage(message, bytes);
           }
         }
-      }, settledMs);
+      }, stableAfterMs);
     },
-    onMessage: (message, bytes) => (stopWaiting ? held.push([message, bytes]) : listener.onMessage(message, bytes)),
-    onOver(stream, end) {
+    onMessage: (message, bytes) => (stopWaiting ? buffered.push([message, bytes]) : listener.onMessage(message, bytes)),
+    onEnd(stream, end) {
       stopWaiting?.();
-      listener.onOver(stream, end);
+      listener.onEnd(stream, end);
     },
   };
 }

@@ -2,7 +2,7 @@ import { clearInterval, now, setInterval } from "../../lib/time.ts";
 import { unrefTimer } from "../../lib/timers.ts";
 
 /** A consumer with an open stream that needs periodic checks. */
-interface Monitored {
+interface MonitoredConsumer {
   /** Called several times per second. Performs no I/O itself. */
   tick(): void;
   /** Runs a health check against the broker. */
@@ -10,7 +10,7 @@ interface Monitored {
 }
 
 const tickMs = 250;
-const checkEveryMs = 1_000;
+const checkIntervalMs = 1_000;
 const maxChecksPerSecond = 50;
 const monitors = new WeakMap<object, StreamMonitor>();
 
@@ -25,33 +25,33 @@ export function monitorOf(client: object): StreamMonitor {
  * consumers, each is checked once per second, so a topic move is detected within two seconds.
  */
 class StreamMonitor {
-  readonly #all = new Map<Monitored, { dueAt: number }>();
+  readonly #consumers = new Map<MonitoredConsumer, { dueAt: number }>();
   #timer: ReturnType<typeof setInterval> | undefined;
 
-  add(one: Monitored): void {
-    this.#all.set(one, { dueAt: now() + checkEveryMs });
+  add(consumer: MonitoredConsumer): void {
+    this.#consumers.set(consumer, { dueAt: now() + checkIntervalMs });
     this.#timer ??= setInterval(() => this.#tick(now()), tickMs);
     // Open streams, and sessions waiting for one, already keep the process alive.
     unrefTimer(this.#timer);
   }
 
-  delete(one: Monitored): void {
-    if (this.#all.delete(one) && this.#all.size === 0) {
+  delete(consumer: MonitoredConsumer): void {
+    if (this.#consumers.delete(consumer) && this.#consumers.size === 0) {
       clearInterval(this.#timer);
       this.#timer = undefined;
     }
   }
 
-  #tick(at: number): void {
-    let checks = Math.ceil((maxChecksPerSecond * tickMs) / 1_000);
+  #tick(currentTime: number): void {
+    let remainingChecks = Math.ceil((maxChecksPerSecond * tickMs) / 1_000);
     // Least recently checked first: each consumer moves to the end of the map when it is checked.
-    for (const [one, next] of [...this.#all]) {
-      one.tick();
-      if (checks > 0 && at >= next.dueAt && this.#all.delete(one)) {
-        checks--;
-        next.dueAt = Number.POSITIVE_INFINITY;
-        this.#all.set(one, next);
-        void one.check().finally(() => (next.dueAt = at + checkEveryMs));
+    for (const [consumer, schedule] of [...this.#consumers]) {
+      consumer.tick();
+      if (remainingChecks > 0 && currentTime >= schedule.dueAt && this.#consumers.delete(consumer)) {
+        remainingChecks--;
+        schedule.dueAt = Number.POSITIVE_INFINITY;
+        this.#consumers.set(consumer, schedule);
+        void consumer.check().finally(() => (schedule.dueAt = currentTime + checkIntervalMs));
       }
     }
   }

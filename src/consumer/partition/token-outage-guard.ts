@@ -1,7 +1,7 @@
 import type { Credentials } from "../../cluster/auth/credentials.ts";
 import { now } from "../../lib/time.ts";
 import type { SessionView } from "./ports.ts";
-import type { Rule } from "./workarounds/workaround.ts";
+import type { Workaround } from "./workarounds/workaround.ts";
 
 /** The time without a token after which the stream is closed, in ack timeouts. */
 const maxAckTimeouts = 2;
@@ -12,16 +12,16 @@ const maxAckTimeouts = 2;
  * guard closes the stream, and the session resubscribes when it has a token again. An idle stream is closed too,
  * because it would receive the messages of the other replicas.
  */
-export class TokenOutageGuard implements Rule {
+export class TokenOutageGuard implements Workaround {
   readonly #tokenOutage: Credentials["outage"];
-  #deliveries = 0;
+  #deliveryCount = 0;
 
   constructor(tokenOutage: Credentials["outage"]) {
     this.#tokenOutage = tokenOutage;
   }
 
   onMessage(): undefined {
-    this.#deliveries++;
+    this.#deliveryCount++;
   }
 
   onTick({ messages, stream, options: { ackTimeoutMs = 30_000 } }: SessionView): void {
@@ -31,11 +31,13 @@ export class TokenOutageGuard implements Rule {
     }
     const { ledger, leases } = messages;
     // A non-reliable topic needs no acknowledgements. A single delivery at offset 0 does not reveal the dispatch mode.
-    const isReliable = ledger.hasOffsets() || (ledger.isReliable() && this.#deliveries > 1);
+    const isReliable = ledger.hasOffsets() || (ledger.isReliable() && this.#deliveryCount > 1);
     // Closing the stream would hand a long job to another consumer, although its lease may outlast the outage.
-    const hasExtendedLease = ledger.current().some((one) => now() - one.sentAt > ackTimeoutMs && !leases.isOver(one));
+    const hasExtendedLease = ledger
+      .currentDeliveries()
+      .some((delivery) => now() - delivery.deliveredAt > ackTimeoutMs && !leases.isExpired(delivery));
     if (isReliable && !hasExtendedLease) {
-      stream?.end({ why: "resubscribe" });
+      stream?.end({ kind: "resubscribe" });
     }
   }
 }

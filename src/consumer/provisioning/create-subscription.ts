@@ -1,6 +1,6 @@
 import { sleep } from "../../lib/timers.ts";
 import type { SubscribeOptions } from "../options.ts";
-import { endedMs } from "../partition/consumer-stream.ts";
+import { streamEndDelayMs } from "../partition/consumer-stream.ts";
 import type { Subscribe } from "../subscription.ts";
 
 /**
@@ -8,19 +8,19 @@ import type { Subscribe } from "../subscription.ts";
  * earlier. Until the eviction, messages for that consumer's keys may be delayed until the next publish, even if another
  * consumer is connected.
  */
-const evictedMs = 4_000;
+const evictionWaitMs = 4_000;
 
 /**
  * Connects and closes a consumer, because brokers retain messages only for subscriptions that have had a consumer. The
  * consumer uses the same default name as `subscribe` and is disconnected before the promise resolves, so later
  * consumers can take over.
  */
-export async function beginSubscription(
+export async function createSubscription(
   { subscribe }: { subscribe: Subscribe },
   options: SubscribeOptions<never>,
 ): Promise<void> {
   const subscription = await subscribe(options);
   await subscription.close();
   // Until the broker notices the disconnect, it would dispatch new messages to the closed consumer.
-  await sleep(options.type === "key-shared" ? evictedMs : endedMs, options.signal);
+  await sleep(options.type === "key-shared" ? evictionWaitMs : streamEndDelayMs, options.signal);
 }

@@ -1,44 +1,44 @@
 import { unsubscribe } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { askOwner, type NewFeature } from "../../cluster/routing/admin-query.ts";
+import { type FeatureRequirement, queryOwner } from "../../cluster/routing/admin-query.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import { forgetSubscription } from "../../protocol/subscription-epochs.ts";
 
-export const deletion: NewFeature = {
+export const deletionFeature: FeatureRequirement = {
   name: "deleting a subscription",
-  instead: 'alternatively, pass "admin" to subscribe()',
+  alternative: 'alternatively, pass "admin" to subscribe()',
 };
-const limitMs = 2_000;
+const timeoutMs = 2_000;
 /**
  * Delay before deleting a subscription. Brokers reject the deletion until they notice that the consumer has
  * disconnected.
  */
-const goneMs = 50;
+const disconnectWaitMs = 50;
 
-type Named = { topic: string; subscription: string; admin?: Admin | undefined };
-type Parts = readonly { topic: string }[];
+type SubscriptionRef = { topic: string; subscription: string; admin?: Admin | undefined };
+type PartitionList = readonly { topic: string }[];
 
 /** Deletes a subscription whose consumer was closed. Returns the first failure, if any. */
 export async function deleteSubscription(
   cluster: Cluster,
-  { topic: wholeTopic, subscription, admin }: Named,
-  parts: Parts,
+  { topic: baseTopic, subscription, admin }: SubscriptionRef,
+  partitions: PartitionList,
 ): Promise<Error | undefined> {
-  const { signal, end } = timeLimit(limitMs);
-  await sleep(goneMs);
+  const { signal, end } = timeLimit(timeoutMs);
+  await sleep(disconnectWaitMs);
   const results = await Promise.allSettled(
-    parts.map(({ topic }) =>
-      askOwner<unknown>(cluster, deletion, topic, signal, (ask) =>
+    partitions.map(({ topic }) =>
+      queryOwner<unknown>(cluster, deletionFeature, topic, signal, (query) =>
         admin
           ? unlessAborted(admin.subscriptions.unsubscribe(topic, subscription), signal)
-          : ask(unsubscribe, { topic, subscription }),
+          : query(unsubscribe, { topic, subscription }),
       ),
     ),
   );
   end();
-  forgetSubscription(wholeTopic, subscription);
-  return results.find((one) => one.status === "rejected")?.reason;
+  forgetSubscription(baseTopic, subscription);
+  return results.find((result) => result.status === "rejected")?.reason;
 }

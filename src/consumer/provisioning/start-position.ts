@@ -1,19 +1,19 @@
-import { offsetOfPartitions, type Position, seek } from "../../admin/seek.ts";
+import { type Position, partitionedOffsetError, seek } from "../../admin/seek.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Target } from "../../cluster/connections/connection-pool.ts";
-import { askOwner, isUnavailableFeature, type NewFeature } from "../../cluster/routing/admin-query.ts";
+import { type FeatureRequirement, isUnavailableFeature, queryOwner } from "../../cluster/routing/admin-query.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
 import { forgetSubscription } from "../../protocol/subscription-epochs.ts";
-import { hasStoredCursor, recordOf } from "../../protocol/topic-admin.ts";
-import type { Ask } from "../../wire/rpc.ts";
+import { fetchSubscriptionRecord, hasStoredCursor } from "../../protocol/topic-admin.ts";
+import type { RpcInvoker } from "../../wire/rpc.ts";
 
 const apiHint = " or createProducer({ subscriptions })";
 const details = { options: ["from"], apiHint };
-const feature: NewFeature = {
+const feature: FeatureRequirement = {
   name: '"from"',
-  instead: `alternatively, create the subscription before publishing, with \`danube subscriptions create\`${apiHint}`,
+  alternative: `alternatively, create the subscription before publishing, with \`danube subscriptions create\`${apiHint}`,
   details,
 };
 
@@ -32,11 +32,11 @@ export async function setStartPosition(
     return;
   }
   if (typeof from === "number" && name !== topic) {
-    throw offsetOfPartitions(topic);
+    throw partitionedOffsetError(topic);
   }
   const { brokers, events, attemptTimeoutMs: timeoutMs } = cluster;
-  await askOwner(cluster, feature, name, signal, async (ask, target) => {
-    const isNew = await isCertainlyNew(ask, name, subscription);
+  await queryOwner(cluster, feature, name, signal, async (query, target) => {
+    const isNew = await isCertainlyNew(query, name, subscription);
     if (await isNonReliable(brokers, target, name, { timeoutMs, signal })) {
       throw withDetails(
         new DanubeError("DISPATCH_MISMATCH", `cannot use "from": ${topic} is non-reliable and does not store messages`),
@@ -44,11 +44,11 @@ export async function setStartPosition(
       );
     }
     if (!isNew) {
-      const words = `"from" was ignored: subscription ${subscription} on ${topic} already exists and keeps its cursor`;
-      return events.warn("FROM_IGNORED", `${words}; use admin.subscriptions.seek() to move the cursor`, details);
+      const problem = `"from" was ignored: subscription ${subscription} on ${topic} already exists and keeps its cursor`;
+      return events.warn("FROM_IGNORED", `${problem}; use admin.subscriptions.seek() to move the cursor`, details);
     }
     forgetSubscription(topic, subscription);
-    const offset = await seek(ask, name, subscription, from);
+    const offset = await seek(query, name, subscription, from);
     if (typeof from === "number" && offset > from) {
       const problem = `subscription ${subscription} on ${name} missed ${offset - from} message(s)`;
       events.warn("MESSAGES_MISSED", `${problem}: offsets ${from} to ${offset - 1} are no longer retained`);
@@ -68,13 +68,13 @@ export async function startAtBeginning(
   onRetry: (error: DanubeError) => void,
 ): Promise<void> {
   const { brokers, attemptTimeoutMs: timeoutMs } = cluster;
-  async function seekIfNew(ask: Ask, target: Target): Promise<void> {
-    const isNew = await isCertainlyNew(ask, name, subscription);
+  async function seekIfNew(query: RpcInvoker, target: Target): Promise<void> {
+    const isNew = await isCertainlyNew(query, name, subscription);
     if (isNew && !(await isNonReliable(brokers, target, name, { timeoutMs, signal }))) {
-      await seek(ask, name, subscription, "beginning");
+      await seek(query, name, subscription, "beginning");
     }
   }
-  await askOwner(cluster, feature, name, signal, seekIfNew, onRetry).catch((error) => {
+  await queryOwner(cluster, feature, name, signal, seekIfNew, onRetry).catch((error) => {
     if (!isUnavailableFeature(error)) {
       throw error;
     }
@@ -85,12 +85,12 @@ export async function startAtBeginning(
  * Checks whether the subscription is known not to exist. Just after loading a topic, a broker reports a subscription
  * that has a backlog in the same way as one that has only a failure policy.
  */
-async function isCertainlyNew(ask: Ask, topic: string, subscription: string): Promise<boolean> {
-  const { hasPolicy, isListed } = await recordOf(ask, topic, subscription);
+async function isCertainlyNew(query: RpcInvoker, topic: string, subscription: string): Promise<boolean> {
+  const { hasPolicy, isListed } = await fetchSubscriptionRecord(query, topic, subscription);
   if (hasPolicy || !isListed) {
     return !hasPolicy;
   }
   // The subscription has had no consumer. Either a seek gave it a cursor, or the listed entry belongs to a deleted
   // subscription or to a subscription whose longer name the broker truncated.
-  return !(await hasStoredCursor(ask, topic, subscription));
+  return !(await hasStoredCursor(query, topic, subscription));
 }

@@ -6,19 +6,19 @@ import {
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { directTarget, type Target } from "../../cluster/connections/connection-pool.ts";
-import { askOwner, type NewFeature } from "../../cluster/routing/admin-query.ts";
-import { atOwner } from "../../cluster/routing/owner-retry.ts";
+import { type FeatureRequirement, queryOwner } from "../../cluster/routing/admin-query.ts";
+import { retryOnOwner } from "../../cluster/routing/owner-retry.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { createKeyedLock } from "../../lib/keyed-lock.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
-import type { SeedFindings } from "../../producer/hooks.ts";
+import type { SeedSubscriptions } from "../../producer/hooks.ts";
 import type { ResolvedProducerOptions } from "../../producer/options.ts";
 import { hasSubscription, probeSubscription } from "../../protocol/subscription-probe.ts";
 import { hasStoredCursor, isListed } from "../../protocol/topic-admin.ts";
-import { isAnswer } from "../../transport/call-failure.ts";
+import { isStatusFailure } from "../../transport/call-failure.ts";
 import { Unimplemented } from "../../wire/code.ts";
-import type { Ask } from "../../wire/rpc.ts";
-import { judgeConsumer } from "../errors.ts";
+import type { RpcInvoker } from "../../wire/rpc.ts";
+import { classifyConsumerError } from "../errors.ts";
 
 // Finds out whether the `subscriptions` of a producer exist. Admin queries come first, because the only alternative is
 // a Nack, which can stay in the subscription's queue; see protocol/subscription-probe.ts.
@@ -32,29 +32,32 @@ type Presence = "exists" | "missing" | "listed";
 /** Queries about a subscription in the topic or partition `name`. */
 export interface PresenceQueries {
   /** Resolves with `undefined` if no admin API is available. */
-  record(name: string, subscription: string, signal: AbortSignal): Promise<Presence | undefined>;
+  lookUp(name: string, subscription: string, signal: AbortSignal): Promise<Presence | undefined>;
   /** Whether the owner has loaded a subscription that may be blocked; `undefined` before Danube 0.10. */
   isLoaded(name: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined>;
   /** Like `isLoaded`, for a subscription that can only be new. Waits for the response, however slow. */
-  isJustLoaded(name: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined>;
+  isNewlyLoaded(name: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined>;
 }
 
-const feature: NewFeature = { name: '"subscriptions"', instead: 'alternatively, pass "admin" to createProducer()' };
+const feature: FeatureRequirement = {
+  name: '"subscriptions"',
+  alternative: 'alternatively, pass "admin" to createProducer()',
+};
 
 export function createPresenceQueries(
   cluster: Cluster,
   { subscriptions = [], admin }: ResolvedProducerOptions,
-  { hasAdminApi }: SeedFindings,
+  { hasAdminApi }: SeedSubscriptions,
 ): PresenceQueries {
   const { brokers, events, attemptTimeoutMs: timeoutMs } = cluster;
   const lock = createKeyedLock();
 
-  function onOwner<T>(topic: string, signal: AbortSignal, call: (target: Target) => Promise<T>): Promise<T> {
-    return atOwner(cluster, {
+  function runOnOwner<T>(topic: string, signal: AbortSignal, call: (target: Target) => Promise<T>): Promise<T> {
+    return retryOnOwner(cluster, {
       topic,
       signal,
       call: ({ target }) => call(target),
-      judge: (reason, owner) => judgeConsumer(owner ? "Subscribe" : "TopicLookup", reason, topic),
+      classify: (reason, owner) => classifyConsumerError(owner ? "Subscribe" : "TopicLookup", reason, topic),
     });
   }
 
@@ -70,17 +73,17 @@ export function createPresenceQueries(
   }
 
   return {
-    async record(name, subscription, signal) {
-      const ofOwner = hasAdminApi
-        ? await askOwner(cluster, feature, name, signal, (ask) => recordOnOwner(ask, name, subscription)).catch(
+    async lookUp(name, subscription, signal) {
+      const ownerPresence = hasAdminApi
+        ? await queryOwner(cluster, feature, name, signal, (query) => queryPresence(query, name, subscription)).catch(
             (error) => (signal.aborted ? Promise.reject(error) : undefined),
           )
         : undefined;
-      return ofOwner ?? (admin && queryAdmin(admin, name, subscription, signal));
+      return ownerPresence ?? (admin && queryAdmin(admin, name, subscription, signal));
     },
     async isLoaded(name, subscription, signal) {
       const probe = () =>
-        onOwner(name, signal, (target) =>
+        runOnOwner(name, signal, (target) =>
           probeSubscription(brokers, target, name, subscription, { timeoutMs, signal }),
         );
       let result = await probe();
@@ -90,24 +93,24 @@ export function createPresenceQueries(
       }
       return result === "blocked" || result;
     },
-    isJustLoaded: (name, subscription, signal) =>
-      onOwner(name, signal, (target) => hasSubscription(brokers, target, name, subscription, { timeoutMs, signal })),
+    isNewlyLoaded: (name, subscription, signal) =>
+      runOnOwner(name, signal, (target) => hasSubscription(brokers, target, name, subscription, { timeoutMs, signal })),
   };
 }
 
-async function recordOnOwner(ask: Ask, topic: string, subscription: string): Promise<Presence> {
+async function queryPresence(query: RpcInvoker, topic: string, subscription: string): Promise<Presence> {
   const [{ subscriptions }, { consumerCount }] = await Promise.all([
-    ask(listSubscriptions, { name: topic }),
-    ask(explainConsumerStall, { topic, subscription }),
+    query(listSubscriptions, { name: topic }),
+    query(explainConsumerStall, { topic, subscription }),
   ]);
   const listed = isListed(subscriptions, subscription);
   if (listed === undefined) {
-    return (await ask(getSubscriptionFailurePolicy, { topic, subscription })).failurePolicy ? "exists" : "missing";
+    return (await query(getSubscriptionFailurePolicy, { topic, subscription })).failurePolicy ? "exists" : "missing";
   }
   if (!listed) {
     return "missing";
   }
-  return consumerCount > 0n || (await hasStoredCursor(ask, topic, subscription)) ? "exists" : "listed";
+  return consumerCount > 0n || (await hasStoredCursor(query, topic, subscription)) ? "exists" : "listed";
 }
 
 /**
@@ -118,7 +121,7 @@ export async function findOnSeed(
   { seeds, brokers, attemptTimeoutMs: timeoutMs }: Cluster,
   { topic, subscriptions = [], admin }: ResolvedProducerOptions,
   signal: AbortSignal,
-): Promise<SeedFindings> {
+): Promise<SeedSubscriptions> {
   const limits = { timeoutMs, signal };
   let hasAdminApi = true;
 
@@ -126,7 +129,7 @@ export async function findOnSeed(
     const diagnosis = await brokers
       .unary(target, explainConsumerStall, { topic, subscription }, limits)
       .catch((reason) => {
-        if (!isAnswer(reason)) {
+        if (!isStatusFailure(reason)) {
           throw reason;
         }
         hasAdminApi &&= reason.status !== Unimplemented;
@@ -140,7 +143,7 @@ export async function findOnSeed(
   }
 
   const found = await Promise.all(
-    subscriptions.map(({ name }) => seeds.ask((url) => exists(directTarget(url), name)).catch(() => false)),
+    subscriptions.map(({ name }) => seeds.query((url) => exists(directTarget(url), name)).catch(() => false)),
   );
   return { hasAdminApi, existing: new Set(subscriptions.filter((_, i) => found[i]).map(({ name }) => name)) };
 }

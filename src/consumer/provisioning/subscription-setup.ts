@@ -1,7 +1,7 @@
 import { directTarget } from "../../cluster/connections/connection-pool.ts";
-import { withinTime } from "../../cluster/errors/operation-timeout.ts";
+import { runWithTimeout } from "../../cluster/errors/operation-timeout.ts";
 import { recover } from "../../cluster/errors/recovery.ts";
-import { namesAtBrokers, partitionName } from "../../cluster/topics/partition-layout.ts";
+import { brokerTopicNames, partitionName } from "../../cluster/topics/partition-layout.ts";
 import type { ClientContext } from "../../context.ts";
 import { closedError, DanubeError, isDanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
@@ -10,10 +10,10 @@ import { sleep } from "../../lib/timers.ts";
 import type { FirstSendChecks, ProducedTopic } from "../../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
 import { supportsNack } from "../../protocol/subscription-probe.ts";
-import { getsAll } from "../../protocol/subscription-type.ts";
-import { judgeConsumer } from "../errors.ts";
+import { isSingleConsumer } from "../../protocol/subscription-type.ts";
+import { classifyConsumerError } from "../errors.ts";
 import type { Subscribe } from "../subscription.ts";
-import { beginSubscription } from "./create-subscription.ts";
+import { createSubscription } from "./create-subscription.ts";
 import { createPresenceQueries } from "./subscription-presence.ts";
 
 // Implements the `subscriptions` option of `createProducer`.
@@ -26,13 +26,13 @@ export interface SubscriptionSetupContext extends ClientContext {
  * Creates the error for a shared subscription on Danube versions before 0.10, which retain no messages while the
  * subscription has no consumer.
  */
-export function keepsNothing(subscription: string): DanubeError {
+export function noRetentionError(subscription: string): DanubeError {
   const message = `Danube versions before 0.10 do not retain messages for shared subscription ${subscription} while it has no consumer; use type "exclusive"`;
   return new DanubeError("UNSUPPORTED", message);
 }
 
 /** How long to wait for another producer that has just created the topic to create its subscriptions. */
-const otherProducerMs = 2_000;
+const otherProducerWaitMs = 2_000;
 const pollMs = 100;
 
 /** Rejects if the client lacks permission to consume, or if the brokers would retain no messages. */
@@ -46,12 +46,12 @@ export async function checkSubscriptionSupport(
   }
   const { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
   const hasNack = await recover(
-    () => seeds.ask((url) => supportsNack(brokers, directTarget(url), topic, { timeoutMs, signal })),
-    { backoff, events, topic, signal, judge: (reason) => judgeConsumer("Subscribe", reason, topic) },
+    () => seeds.query((url) => supportsNack(brokers, directTarget(url), topic, { timeoutMs, signal })),
+    { backoff, events, topic, signal, classify: (reason) => classifyConsumerError("Subscribe", reason, topic) },
   );
-  const shared = subscriptions.find(({ type = "shared" }) => !getsAll(type));
+  const shared = subscriptions.find(({ type = "shared" }) => !isSingleConsumer(type));
   if (shared && !hasNack) {
-    throw keepsNothing(shared.name);
+    throw noRetentionError(shared.name);
   }
 }
 
@@ -64,7 +64,7 @@ export async function createMissingSubscriptions(
   { cluster, protocol, closing, subscribe }: SubscriptionSetupContext,
   options: ResolvedProducerOptions,
   { partitions, created, seed }: ProducedTopic,
-  limitMs: number,
+  timeoutMs: number,
 ): Promise<FirstSendChecks> {
   const { topic, subscriptions = [], grow, signal: userSignal } = options;
   const startedAt = now();
@@ -72,38 +72,40 @@ export async function createMissingSubscriptions(
     const message = "Danube versions before 0.5 do not retain messages for a subscription without a consumer";
     throw new DanubeError("UNSUPPORTED", message);
   }
-  const { record, isLoaded, isJustLoaded } = createPresenceQueries(cluster, options, seed);
-  const warn = (wanted: ProducerSubscription) =>
-    cluster.events.warn("SUBSCRIPTION_MISSING", mayBeMissing(options, wanted));
+  const { lookUp, isLoaded, isNewlyLoaded } = createPresenceQueries(cluster, options, seed);
+  const warn = (spec: ProducerSubscription) =>
+    cluster.events.warn("SUBSCRIPTION_MISSING", formatMissingWarning(options, spec));
   /** The subscriptions to verify before the first message, by partition name. */
   const deferred = new Map<string, ProducerSubscription[]>();
 
   /** Whether the subscription must be created in a topic or partition. */
-  async function isMissing(name: string, wanted: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
-    const found = created.has(name) ? "missing" : await record(name, wanted.name, signal);
-    if (found) {
-      return found !== "exists" && !(await (found === "missing" ? isJustLoaded : isLoaded)(name, wanted.name, signal));
+  async function isMissing(name: string, spec: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
+    const presence = created.has(name) ? "missing" : await lookUp(name, spec.name, signal);
+    if (presence) {
+      return (
+        presence !== "exists" && !(await (presence === "missing" ? isNewlyLoaded : isLoaded)(name, spec.name, signal))
+      );
     }
     if (partitions > 0 && !grow) {
       // A partition can stay idle through any number of starts. A Nack that precedes a publish never stays queued.
-      deferred.set(name, [...(deferred.get(name) ?? []), wanted]);
+      deferred.set(name, [...(deferred.get(name) ?? []), spec]);
       return false;
     }
-    if (await becomesLoaded(name, wanted, signal)) {
+    if (await waitUntilLoaded(name, spec, signal)) {
       return false;
     }
-    if (await isLeftOutOfGrowth(name, wanted, signal)) {
+    if (await isMissingAfterGrow(name, spec, signal)) {
       return true;
     }
-    warn(wanted);
+    warn(spec);
     return false;
   }
 
-  async function becomesLoaded(name: string, wanted: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
-    let loaded = await isLoaded(name, wanted.name, signal);
-    while (loaded === false && now() < startedAt + otherProducerMs) {
+  async function waitUntilLoaded(name: string, spec: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
+    let loaded = await isLoaded(name, spec.name, signal);
+    while (loaded === false && now() < startedAt + otherProducerWaitMs) {
       await sleep(pollMs, signal);
-      loaded = await isLoaded(name, wanted.name, signal);
+      loaded = await isLoaded(name, spec.name, signal);
     }
     return loaded === true;
   }
@@ -112,44 +114,43 @@ export async function createMissingSubscriptions(
    * Whether the first partition has a subscription that `name` has not loaded. `name` may instead have moved, with a
    * backlog. Connecting a consumer is then harmless, except that a key-shared consumer loses what it receives.
    */
-  async function isLeftOutOfGrowth(name: string, wanted: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
+  async function isMissingAfterGrow(name: string, spec: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
     const first = partitionName(topic, 0);
-    const applies = partitions > 0 && name !== first && wanted.type !== "key-shared";
-    return applies && (await isLoaded(first, wanted.name, signal)) === true;
+    const applies = partitions > 0 && name !== first && spec.type !== "key-shared";
+    return applies && (await isLoaded(first, spec.name, signal)) === true;
   }
 
-  async function prepare(wanted: ProducerSubscription): Promise<void> {
-    const limits = { name: `createProducer for ${topic}`, timeoutMs: limitMs, closing, signal: userSignal };
-    const answers = await withinTime(cluster, limits, (signal) =>
-      Promise.all(namesAtBrokers(topic, partitions).map((name) => isMissing(name, wanted, signal))),
+  async function prepare(spec: ProducerSubscription): Promise<void> {
+    const limits = { name: `createProducer for ${topic}`, timeoutMs, closing, signal: userSignal };
+    const results = await runWithTimeout(cluster, limits, (signal) =>
+      Promise.all(brokerTopicNames(topic, partitions).map((name) => isMissing(name, spec, signal))),
     );
-    const missing = answers.flatMap((one, i) => (one ? [i] : []));
+    const missing = results.flatMap((isAbsent, i) => (isAbsent ? [i] : []));
     if (missing.length > 0) {
-      const { name: subscription, type = "shared" } = wanted;
-      const createTimeoutMs = Math.max(1, Math.ceil(startedAt + limitMs - now()));
+      const { name: subscription, type = "shared" } = spec;
+      const createTimeoutMs = Math.max(1, Math.ceil(startedAt + timeoutMs - now()));
       const consumer = { topic, subscription, type, createTimeoutMs, signal: userSignal };
-      await beginSubscription({ subscribe }, partitions > 0 ? { ...consumer, partitions: missing } : consumer).catch(
-        unlessHeld,
+      await createSubscription({ subscribe }, partitions > 0 ? { ...consumer, partitions: missing } : consumer).catch(
+        ignoreExclusiveConflict,
       );
     }
   }
 
-  async function verify(name: string, all: readonly ProducerSubscription[]): Promise<void> {
+  async function verify(name: string, specs: readonly ProducerSubscription[]): Promise<void> {
     // `closing` does not end the check, because a closing producer still sends its messages.
-    const limit = timeLimit(otherProducerMs + cluster.attemptTimeoutMs, cluster.closed);
-    const check = async (wanted: ProducerSubscription) =>
-      (await becomesLoaded(name, wanted, limit.signal)) || warn(wanted);
+    const limit = timeLimit(otherProducerWaitMs + cluster.attemptTimeoutMs, cluster.closed);
+    const check = async (spec: ProducerSubscription) => (await waitUntilLoaded(name, spec, limit.signal)) || warn(spec);
     // If the owner is unavailable, the send reports it.
-    await Promise.allSettled(all.map(check));
+    await Promise.allSettled(specs.map(check));
     limit.end();
   }
 
   const isConfirmed = (name: string) => partitions === 0 && !created.has(topic) && seed.existing.has(name);
   await Promise.all(subscriptions.filter(({ name }) => !isConfirmed(name)).map(prepare));
-  return new Map([...deferred].map(([name, all]) => [name, () => verify(name, all)]));
+  return new Map([...deferred].map(([name, specs]) => [name, () => verify(name, specs)]));
 }
 
-function mayBeMissing(
+function formatMissingWarning(
   { topic, admin }: ResolvedProducerOptions,
   { name: subscription, type = "shared" }: ProducerSubscription,
 ): string {
@@ -159,7 +160,7 @@ function mayBeMissing(
 }
 
 /** Ignores `EXCLUSIVE_CONSUMER`: another consumer is already connected, so the subscription exists. */
-export function unlessHeld(error: unknown): void {
+export function ignoreExclusiveConflict(error: unknown): void {
   if (!isDanubeError(error) || error.code !== "EXCLUSIVE_CONSUMER") {
     throw error;
   }

@@ -1,9 +1,9 @@
 import type { Cluster } from "../../cluster/cluster.ts";
-import { askOwner } from "../../cluster/routing/admin-query.ts";
+import { queryOwner } from "../../cluster/routing/admin-query.ts";
 import { unlessAborted } from "../../lib/abort.ts";
-import { recordOf } from "../../protocol/topic-admin.ts";
+import { fetchSubscriptionRecord } from "../../protocol/topic-admin.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
-import { deleteSubscription, deletion } from "./delete-subscription.ts";
+import { deleteSubscription, deletionFeature } from "./delete-subscription.ts";
 
 /** Implements `SubscribeOptions.temporary`: deletes the subscription from partitions where it did not exist before. */
 export class TemporarySubscription {
@@ -56,8 +56,8 @@ export class TemporarySubscription {
     if (admin) {
       return unlessAborted(admin.subscriptions.exists(partition, subscription), signal);
     }
-    const { hasPolicy, isListed } = await askOwner(this.#cluster, deletion, partition, signal, (ask) =>
-      recordOf(ask, partition, subscription),
+    const { hasPolicy, isListed } = await queryOwner(this.#cluster, deletionFeature, partition, signal, (query) =>
+      fetchSubscriptionRecord(query, partition, subscription),
     );
     return hasPolicy || isListed === true;
   }

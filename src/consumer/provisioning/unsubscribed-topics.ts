@@ -1,7 +1,7 @@
 import type { Cluster } from "../../cluster/cluster.ts";
-import { nameAtBroker } from "../../cluster/topics/partition-layout.ts";
-import { setNewest } from "../../lib/bounded-collections.ts";
-import { subscriptionsOf } from "../../protocol/subscription-queries.ts";
+import { brokerTopicName } from "../../cluster/topics/partition-layout.ts";
+import { setBounded } from "../../lib/bounded-collections.ts";
+import { fetchSubscriptions } from "../../protocol/subscription-queries.ts";
 
 /**
  * Tracks reliable topics that this client created and that have no subscription yet. Brokers accept messages for such a
@@ -28,13 +28,13 @@ export function watchUnsubscribedTopics(
   /** Maps each topic to its first partition, or to itself if it is not partitioned. */
   const topics = new Map<string, string>();
 
-  async function warnUnlessSubscribed(topic: string, first: string): Promise<void> {
+  async function warnUnlessSubscribed(topic: string, firstPartition: string): Promise<void> {
     // Another client may have subscribed. Danube 0.17 or later can list the topic's subscriptions.
-    const listed = await ownership
-      .owner(first)
-      .then(({ target }) => subscriptionsOf(brokers, target, first, { timeoutMs: listTimeoutMs }))
+    const subscriptions = await ownership
+      .owner(firstPartition)
+      .then(({ target }) => fetchSubscriptions(brokers, target, firstPartition, { timeoutMs: listTimeoutMs }))
       .catch(() => undefined);
-    if (!listed?.length) {
+    if (!subscriptions?.length) {
       const apiHint = " or createProducer({ subscriptions: [{ name }] })";
       const fix = `create a subscription before publishing, with \`danube subscriptions create ${topic} NAME\`${apiHint}`;
       const message = `new topic ${topic} has no known subscriptions, and subscriptions created later will not receive messages published now; ${fix}`;
@@ -44,16 +44,16 @@ export function watchUnsubscribedTopics(
 
   return {
     add(topic, partitions) {
-      setNewest(topics, topic, nameAtBroker(topic, partitions > 0 ? 0 : undefined), maxTopics);
+      setBounded(topics, topic, brokerTopicName(topic, partitions > 0 ? 0 : undefined), maxTopics);
     },
     delete(topic) {
       topics.delete(topic);
     },
     onSend(topic) {
-      const first = topics.get(topic);
+      const firstPartition = topics.get(topic);
       topics.delete(topic);
-      if (first !== undefined && !hasConsumer(topic)) {
-        void warnUnlessSubscribed(topic, first);
+      if (firstPartition !== undefined && !hasConsumer(topic)) {
+        void warnUnlessSubscribed(topic, firstPartition);
       }
     },
   };

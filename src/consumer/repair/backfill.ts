@@ -1,7 +1,7 @@
 import { RecentSet } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
-import { getsAll } from "../../protocol/subscription-type.ts";
+import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { type Delivery, offsetOf } from "../delivery.ts";
 import { Ledger } from "../partition/ledger.ts";
@@ -12,10 +12,10 @@ import { maxMessages, type UndeliveredMessages } from "./undelivered-messages.ts
 
 const pollMs = 100;
 /** The silence after which a witness that has not reached the first new delivery is assumed to have no more. */
-const maxSilenceMs = 2_000;
+const maxIdleMs = 2_000;
 
 /** The outcome of a backfill. */
-export interface Backfilled {
+export interface BackfillResult {
   readonly count: number;
   /** The backlog that may have been lost, or `undefined` if the backfill is known to be complete. */
   readonly loss: Loss | undefined;
@@ -47,7 +47,7 @@ export class Backfill {
     if (this.#repair?.held) {
       this.#repair.held.push(delivery);
     } else if (this.#ids.has(delivery.id)) {
-      delivery.source.handled(delivery);
+      delivery.source.markHandled(delivery);
     } else {
       this.#position.advance(delivery.message);
       this.#context.options.listener.onDelivery(delivery);
@@ -74,22 +74,22 @@ export class Backfill {
    * Delivers the witness's messages up to the first new delivery. New deliveries wait only while the witness is making
    * progress, because brokers skip messages for a lagging consumer. If the witness is slower, its messages arrive late.
    */
-  async merge(undelivered: UndeliveredMessages, closing: AbortSignal): Promise<Backfilled> {
+  async merge(undelivered: UndeliveredMessages, closing: AbortSignal): Promise<BackfillResult> {
     const start = this.#position.clone();
     const recovered: DeliveredMessage[] = [];
     let evicted = 0;
-    for (let progressAt = now(), isOver = false; !isOver; ) {
+    for (let progressAt = now(), isDone = false; !isDone; ) {
       await sleep(pollMs, closing);
       const { firstNew, held } = this.#repair ?? {};
       // Once released, a new delivery may be on its way. Without it, the end of the backfill is unknown.
-      const isSilent = now() - progressAt >= maxSilenceMs || closing.aborted;
-      if (held || firstNew || isSilent) {
+      const isIdle = now() - progressAt >= maxIdleMs || closing.aborted;
+      if (held || firstNew || isIdle) {
         evicted += undelivered.evicted;
-        const { earlier, hasReached } = splitAt(undelivered.all(), firstNew);
+        const { earlier, isCaughtUp } = splitAt(undelivered.all(), firstNew);
         undelivered.clear();
         this.deliver(earlier);
         recovered.push(...earlier.map(({ message }) => message));
-        isOver = hasReached || (isSilent && (earlier.length === 0 || !firstNew));
+        isDone = isCaughtUp || (isIdle && (earlier.length === 0 || !firstNew));
         if (earlier.length > 0) {
           progressAt = now();
         } else {
@@ -101,14 +101,14 @@ export class Backfill {
     this.end();
     const { missing, isComplete } = backlogGap(start, firstNew ? [...recovered, firstNew] : recovered);
     // In a shared subscription, other consumers may have received the missing messages.
-    const count = Math.max(getsAll(this.#context.options.type) ? missing : 0, evicted);
+    const count = Math.max(isSingleConsumer(this.#context.options.type) ? missing : 0, evicted);
     const isLossless = isComplete && count === 0 && !undelivered.isInterrupted;
     const loss = isLossless ? undefined : { count, ...rangeBetween(start.publishTime) };
     return { count: recovered.length, loss };
   }
 
   /** The outcome of a repair that ends before `merge`. */
-  unmerged(): Backfilled {
+  unmergedResult(): BackfillResult {
     return { count: 0, loss: { count: 0, ...rangeBetween(this.#position.publishTime) } };
   }
 
@@ -129,7 +129,7 @@ export class Backfill {
   /** Warns about recovered messages that the application has not handled. */
   close(): void {
     const { cluster, options } = this.#context;
-    const loss = unhandledLoss(this.#ledger.open.values());
+    const loss = unhandledLoss(this.#ledger.unacked.values());
     if (loss) {
       options.listener.onEvent?.({ type: "missed", count: loss.count });
       const problem = `subscription ${options.subscription} on ${options.topicName} was closed and lost ${loss.count} unhandled message(s)`;
@@ -150,11 +150,11 @@ export class Backfill {
 }
 
 /** Returns the messages that precede `firstNew`, and whether no more can follow. */
-function splitAt(messages: Delivery[], firstNew: Delivery | undefined): { earlier: Delivery[]; hasReached: boolean } {
+function splitAt(messages: Delivery[], firstNew: Delivery | undefined): { earlier: Delivery[]; isCaughtUp: boolean } {
   const index = messages.findIndex(({ id }) => id === firstNew?.id);
   const newest = messages.at(-1);
   const isAdjacent = newest && firstNew && offsetOf(newest.message) + 1 === offsetOf(firstNew.message);
-  return { earlier: index < 0 ? messages : messages.slice(0, index), hasReached: index >= 0 || isAdjacent === true };
+  return { earlier: index < 0 ? messages : messages.slice(0, index), isCaughtUp: index >= 0 || isAdjacent === true };
 }
 
 /** What the offsets of the recovered messages say about the backlog of a deleted subscription. */

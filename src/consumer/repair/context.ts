@@ -1,6 +1,6 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { knowsExtendVisibility } from "../../protocol/feature-probes.ts";
+import { supportsExtendVisibility } from "../../protocol/feature-probes.ts";
 import type { PartitionOptions } from "../partition/ports.ts";
 
 export interface RepairContext {
@@ -9,8 +9,8 @@ export interface RepairContext {
   readonly admin: Admin;
   /** Aborts when the consumer closes. */
   readonly closing: AbortSignal;
-  /** Emits an `ADMIN_FAILED` warning. `what` is the operation that failed, as a verb phrase. */
-  failed(what: string, error: unknown): void;
+  /** Emits an `ADMIN_FAILED` warning. `operation` is the operation that failed, as a verb phrase. */
+  reportFailure(operation: string, error: unknown): void;
 }
 
 /**
@@ -19,5 +19,5 @@ export interface RepairContext {
  */
 export async function needsRepairs({ cluster, options }: RepairContext, signal: AbortSignal): Promise<boolean> {
   const { target } = await cluster.ownership.owner(options.topicName, signal);
-  return !(await knowsExtendVisibility(cluster.brokers, target, { timeoutMs: cluster.attemptTimeoutMs, signal }));
+  return !(await supportsExtendVisibility(cluster.brokers, target, { timeoutMs: cluster.attemptTimeoutMs, signal }));
 }

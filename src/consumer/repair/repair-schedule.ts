@@ -13,13 +13,13 @@ export interface Repairable {
   /** Reads what `recreate` must restore. Rejects if the admin API is unavailable. */
   prepare(): Promise<unknown>;
   /** Never rejects. */
-  commandQueue(): Promise<CommandQueueState>;
+  checkCommandQueue(): Promise<CommandQueueState>;
   /** Makes a round trip to the broker, after the consumer's pending calls. */
   ping(signal: AbortSignal): Promise<unknown>;
 }
 
 /** The time that a broker needs to deliver on a new stream. */
-const deliveryMs = 1_000;
+const deliveryWaitMs = 1_000;
 /** A slower round trip means that a message may still be on its way. */
 const maxPingMs = 1_000;
 /** The length of a round. It covers the admin calls and the clock skew between replicas. */
@@ -28,7 +28,7 @@ const roundMs = 2_000;
 const shortIntervalMs = 5_000;
 const longIntervalMs = 60_000;
 /** How late a replica may join a round. */
-const joinMs = 500;
+const joinWindowMs = 500;
 /** How often a subscription must be found blocked after a publish, which would have woken a working one. */
 const minBlockedChecks = 2;
 /** The silence after which a subscription that could not be recreated is reported. */
@@ -78,22 +78,22 @@ export class RepairSchedule {
   async tick(signal: AbortSignal): Promise<void> {
     this.#blockedChecks = 0;
     const state = this.#evidence.state();
-    if (state === "stalled" && this.#reopenedAt < this.#evidence.silentSince) {
+    if (state === "stalled" && this.#reopenedAt < this.#evidence.idleSince) {
       // A new stream replaces a frozen one, and makes the broker redeliver what it has sent to this consumer.
       return this.#disconnect(0, signal);
     }
-    const isRound = Date.now() % this.#intervalMs() < joinMs;
+    const isRoundStart = Date.now() % this.#intervalMs() < joinWindowMs;
     // After a refusal, only a message that has gone missing since is new evidence.
     const hasEvidence = state === "stalled" && this.#evidence.hasMissedMessage(this.#attemptedAt);
-    if (hasEvidence && (isRound || !this.#hasAttempted()) && (await this.#isStillStalled(signal))) {
+    if (hasEvidence && (isRoundStart || !this.#hasAttempted()) && (await this.#isStillStalled(signal))) {
       await this.#attempt(roundMs, signal);
-    } else if (state !== "none" && isRound) {
+    } else if (state !== "none" && isRoundStart) {
       // Let another replica delete the subscription.
       await this.#disconnect(roundMs, signal);
     } else if (this.#evidence.hasMissedMessage(this.#checkedAt)) {
       // A blocked subscription soon blocks its topic, so the other evidence may never be complete.
       this.#checkedAt = now();
-      if ((await this.#subscription.commandQueue()) !== "responsive") {
+      if ((await this.#subscription.checkCommandQueue()) !== "responsive") {
         await this.#disconnect(0, signal);
       }
     }
@@ -103,7 +103,7 @@ export class RepairSchedule {
     this.#attemptedAt = now();
     this.#blockedChecks = 0;
     await this.#subscription.recreate(ms);
-    await sleep(deliveryMs, signal);
+    await sleep(deliveryWaitMs, signal);
   }
 
   async #disconnect(ms: number, signal: AbortSignal): Promise<void> {
@@ -111,7 +111,7 @@ export class RepairSchedule {
     if (!signal.aborted && this.#evidence.hasMissedMessage(0)) {
       await this.#subscription.disconnect(ms);
       this.#reopenedAt = now();
-      await sleep(deliveryMs, signal);
+      await sleep(deliveryWaitMs, signal);
     }
   }
 
@@ -126,7 +126,7 @@ export class RepairSchedule {
   }
 
   #hasAttempted(): boolean {
-    return this.#attemptedAt > this.#evidence.silentSince;
+    return this.#attemptedAt > this.#evidence.idleSince;
   }
 
   #intervalMs(): number {

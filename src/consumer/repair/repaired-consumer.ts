@@ -22,13 +22,13 @@ export function createRepairedConsumer(
   sharedStorage: boolean,
 ): PartitionConsumer {
   const { topicName: topic, subscription, listener } = options;
-  const failed = (what: string, error: unknown) =>
-    cluster.events.warn("ADMIN_FAILED", `${topic}: failed to ${what}: ${errorText(error)}`);
+  const reportFailure = (operation: string, error: unknown) =>
+    cluster.events.warn("ADMIN_FAILED", `${topic}: failed to ${operation}: ${errorText(error)}`);
   const closing = new AbortController();
-  const context: RepairContext = { cluster, options, admin, closing: closing.signal, failed };
-  const move = topicMover(context);
+  const context: RepairContext = { cluster, options, admin, closing: closing.signal, reportFailure };
+  const moveTopic = createTopicMover(context);
   const policy = new SubscriptionPolicy(context);
-  const own: PartitionOptions = {
+  const consumerOptions: PartitionOptions = {
     ...options,
     recoversGaps: sharedStorage,
     get ackTimeoutMs() {
@@ -37,7 +37,7 @@ export function createRepairedConsumer(
     beforeSubscribe: async (owner, signal) => (isWatched() ? watcher.beforeSubscribe(owner, signal) : undefined),
     listener: { onDelivery, onSettled: (delivery) => backfill.onSettled(delivery), onEvent },
   };
-  const repairer = new Repairer(context, policy, () => createPartitionConsumer(cluster, own));
+  const repairer = new Repairer(context, policy, () => createPartitionConsumer(cluster, consumerOptions));
   const { watcher, backfill } = repairer;
   let closed: Promise<void> | undefined;
 
@@ -66,29 +66,29 @@ export function createRepairedConsumer(
     } else if (event.type === "lost") {
       backfill.onTakeover();
     } else if (event.type === "missed" && event.isGap && sharedStorage) {
-      move().catch((error) => failed("move the topic to recover missed messages", error));
+      moveTopic().catch((error) => reportFailure("move the topic to recover missed messages", error));
     }
     listener.onEvent?.(event);
   }
 
   return {
     async open(signal) {
-      const what = `set the failure policy of subscription ${subscription}`;
+      const operation = `set the failure policy of subscription ${subscription}`;
       // An unresponsive admin API may take longer than the caller's timeout.
-      await Promise.race([policy.load(signal).catch((error) => failed(what, error)), untilAborted(signal)]);
+      await Promise.race([policy.load(signal).catch((error) => reportFailure(operation, error)), untilAborted(signal)]);
       await repairer.consumer.open(signal);
     },
     status: () => repairer.consumer.status(),
     receivingSince: () => repairer.consumer.receivingSince(),
     outage: () => repairer.consumer.outage(),
     isFull: () => repairer.consumer.isFull(),
-    blockingFor: (ms) => repairer.consumer.blockingFor(ms),
+    blockingDeliveries: (ms) => repairer.consumer.blockingDeliveries(ms),
     suspicions: () => watcher.suspicions(),
     flush: () => repairer.consumer.flush(),
     suspend: (resumed) => repairer.consumer.suspend(resumed),
-    leave(resumed, isBusy) {
+    pause(resumed, isBusy) {
       watcher.pauseUntil(resumed);
-      return repairer.consumer.leave(resumed, isBusy);
+      return repairer.consumer.pause(resumed, isBusy);
     },
     close() {
       closing.abort();
@@ -98,18 +98,18 @@ export function createRepairedConsumer(
   };
 }
 
-const moveEveryMs = 60_000;
+const minMoveIntervalMs = 60_000;
 
 /**
  * Returns a function that moves the topic to another broker. Danube 0.16 and earlier skip messages for a lagging
  * consumer, but with shared storage the next owner delivers them.
  */
-function topicMover(context: RepairContext): () => Promise<void> {
+function createTopicMover(context: RepairContext): () => Promise<void> {
   const { closing } = context;
   const { topicName: topic, subscription } = context.options;
   let movedAt = Number.NEGATIVE_INFINITY;
   return async () => {
-    if (!closing.aborted && now() - movedAt >= moveEveryMs) {
+    if (!closing.aborted && now() - movedAt >= minMoveIntervalMs) {
       movedAt = now();
       if (await needsRepairs(context, closing)) {
         await context.admin.topics.unload(topic);

@@ -3,21 +3,21 @@ import { untilAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import { type CommandQueueState, checkCommandQueue } from "../../protocol/blocked-subscription.ts";
-import { endedMs } from "../partition/consumer-stream.ts";
+import { streamEndDelayMs } from "../partition/consumer-stream.ts";
 import { republishAdvice } from "../partition/loss-reports.ts";
 import type { PartitionConsumer } from "../partition/ports.ts";
-import { Backfill, type Backfilled } from "./backfill.ts";
+import { Backfill, type BackfillResult } from "./backfill.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
 import type { SubscriptionPolicy } from "./sixth-delivery-stops-subscription.ts";
 import { SubscriptionWatcher, type WatchedSubscription } from "./subscription-watcher.ts";
 
 /** The time limit for recreating a deleted subscription while the application is shutting down. */
-const shutdownMs = 5_000;
+const shutdownTimeoutMs = 5_000;
 
-/** An attempt to delete the subscription. `backfilled` is set once a new consumer has taken over. */
+/** An attempt to delete the subscription. `backfillResult` is set once a new consumer has taken over. */
 interface Deletion {
   outcome?: Promise<"deleted" | "refused" | "unknown">;
-  backfilled?: Backfilled;
+  backfillResult?: BackfillResult;
 }
 
 /** Performs the steps of a repair when its watcher requests them, and owns the consumer that they replace. */
@@ -65,7 +65,7 @@ export class Repairer implements WatchedSubscription {
     return this.#policy.refresh();
   }
 
-  commandQueue(): Promise<CommandQueueState> {
+  checkCommandQueue(): Promise<CommandQueueState> {
     const { cluster, options, closing: signal } = this.#context;
     const topic = options.topicName;
     return cluster.ownership
@@ -83,21 +83,21 @@ export class Repairer implements WatchedSubscription {
   async disconnect(ms: number, deleted?: AbortSignal): Promise<void> {
     const resume = new AbortController();
     const suspended = this.consumer.suspend(resume.signal);
-    const limit = timeLimit(Math.max(ms, endedMs), this.#context.closing, deleted);
+    const limit = timeLimit(Math.max(ms, streamEndDelayMs), this.#context.closing, deleted);
     await untilAborted(limit.signal).then(limit.end);
     const isDeleted = deleted?.aborted === true;
     // A broker never notices that a consumer leaves a blocked subscription for the second time, and then refuses to
     // delete it. A new session waits instead of reconnecting.
-    const mayResume = !isDeleted && (await this.commandQueue()) === "responsive";
+    const mayResume = !isDeleted && (await this.checkCommandQueue()) === "responsive";
     if (!mayResume) {
       await this.consumer.close();
     }
     resume.abort();
-    const isForgotten = !(await suspended);
-    if (isForgotten) {
+    const isConsumerUnknown = !(await suspended);
+    if (isConsumerUnknown) {
       this.#wasDead = true;
     }
-    if (!isDeleted && (isForgotten || !mayResume)) {
+    if (!isDeleted && (isConsumerUnknown || !mayResume)) {
       await this.#replaceConsumer();
     }
   }
@@ -116,12 +116,12 @@ export class Repairer implements WatchedSubscription {
     await reconnected;
     await this.#finishing;
     if (outcome === "deleted") {
-      await (deletion.backfilled ?? this.#replaceConsumer());
-      reportRenewal(this.#context, deletion.backfilled ?? this.backfill.unmerged());
+      await (deletion.backfillResult ?? this.#replaceConsumer());
+      reportRenewal(this.#context, deletion.backfillResult ?? this.backfill.unmergedResult());
     } else if (outcome === "refused") {
       this.#deletion = undefined;
     } else if (this.#context.closing.aborted) {
-      await (deletion.backfilled ?? this.#replaceConsumer());
+      await (deletion.backfillResult ?? this.#replaceConsumer());
     } else if (!this.isRepairing()) {
       // The consumer has reconnected, so the subscription still exists. The application can get its messages anyway.
       this.#deletion = undefined;
@@ -137,8 +137,8 @@ export class Repairer implements WatchedSubscription {
   }
 
   async #unsubscribe(): Promise<"deleted" | "refused" | "unknown"> {
-    const { admin, options, closing, failed } = this.#context;
-    await sleep(endedMs, closing);
+    const { admin, options, closing, reportFailure } = this.#context;
+    await sleep(streamEndDelayMs, closing);
     try {
       const isDeleted =
         !closing.aborted && (await admin.subscriptions.unsubscribe(options.topicName, options.subscription));
@@ -147,14 +147,14 @@ export class Repairer implements WatchedSubscription {
       if (isDanubeError(error) && error.code === "EXCLUSIVE_CONSUMER") {
         return "refused";
       }
-      failed(`recreate subscription ${options.subscription}`, error);
+      reportFailure(`recreate subscription ${options.subscription}`, error);
       return "unknown";
     }
   }
 
   /** Recreates a deleted subscription even during shutdown, or it would miss all messages until the next start. */
   async #replaceConsumer(): Promise<void> {
-    const { options, closing, failed } = this.#context;
+    const { options, closing, reportFailure } = this.#context;
     await Promise.all([this.consumer.close(), this.#finishing]);
     if (closing.aborted && (await this.#deletion?.outcome) === "refused") {
       // The subscription still has its messages, so a backfill would only report them as lost.
@@ -166,10 +166,10 @@ export class Repairer implements WatchedSubscription {
     }
     this.backfill.hold();
     if (mayBeDeleted) {
-      const what = `set the failure policy of subscription ${options.subscription}`;
-      await this.#policy.restore().catch((error) => failed(what, error));
+      const operation = `set the failure policy of subscription ${options.subscription}`;
+      await this.#policy.restore().catch((error) => reportFailure(operation, error));
     }
-    const limit = closing.aborted ? timeLimit(shutdownMs) : undefined;
+    const limit = closing.aborted ? timeLimit(shutdownTimeoutMs) : undefined;
     this.consumer = this.#createConsumer();
     try {
       await this.consumer.open(limit?.signal ?? closing).finally(limit?.end);
@@ -188,9 +188,9 @@ export class Repairer implements WatchedSubscription {
     const [deletion, wasDead] = [this.#deletion, this.#wasDead];
     this.#wasDead = false;
     if (backfill.isActive() && (deletion || wasDead)) {
-      const backfilled = await backfill.merge(watcher.undelivered, this.#context.closing);
+      const backfillResult = await backfill.merge(watcher.undelivered, this.#context.closing);
       if (deletion) {
-        deletion.backfilled = backfilled;
+        deletion.backfillResult = backfillResult;
         this.#deletion = undefined;
       }
       watcher.onReplaced();
@@ -200,7 +200,7 @@ export class Repairer implements WatchedSubscription {
 }
 
 /** Reports that a subscription was recreated, which deletes its backlog. */
-function reportRenewal({ cluster, options }: RepairContext, { count, loss }: Backfilled): void {
+function reportRenewal({ cluster, options }: RepairContext, { count, loss }: BackfillResult): void {
   const { topicName: topic, subscription, listener } = options;
   const { events } = cluster;
   events.emit({ type: "subscription-repaired", topic, subscription, how: "renewed", late: count });

@@ -6,7 +6,7 @@ import { needsRepairs, type RepairContext } from "./context.ts";
  * The failure policy for new subscriptions. It replaces the broker's default policy, which stops a subscription after
  * six failed deliveries of one message. On Danube 0.16 and earlier, a long-running handler can reach that limit.
  */
-const patient = { ackTimeoutMs: 10 * 60_000, maxRedeliveryCount: 1_000_000 };
+const lenientPolicy = { ackTimeoutMs: 10 * 60_000, maxRedeliveryCount: 1_000_000 };
 
 /**
  * A subscription's failure policy, which brokers read when the first consumer connects. Every subscription of a
@@ -41,7 +41,7 @@ export class SubscriptionPolicy {
       this.isResumed = this.isKnown();
       this.isNew = !this.isKnown();
       if (this.isNew && (await needsRepairs(this.#context, signal))) {
-        await this.#set(patient);
+        await this.#set(lenientPolicy);
       }
       this.#isLoaded = true;
     }

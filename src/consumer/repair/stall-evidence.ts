@@ -8,7 +8,7 @@ const maxSkewMs = 2_000;
  * The silence that a shared consumer needs if the subscription may have delivered messages to other consumers, which
  * can fill its window with slow jobs. It outlasts the usual overlap of two replicas in a rolling deploy.
  */
-const busyNeighborMs = 12_000;
+const sharedIdleThresholdMs = 12_000;
 /** The number of missing messages that a shared consumer needs, if it appears to be alone, or if it does not. */
 const minMissingAlone = 3;
 const minMissingShared = 11;
@@ -27,12 +27,12 @@ export class StallEvidence {
   /** Whether the topic is known to have moved or failed over. */
   hasSeenReload = false;
   /** The time of the latest delivery or reload. */
-  silentSince: number = now();
+  idleSince: number = now();
   readonly #isExclusive: boolean;
   readonly #undelivered: UndeliveredMessages;
   readonly #readySince: () => number | undefined;
   /** Whether the consumer has received nothing since it saw the topic reload. */
-  #isSilentSinceReload = false;
+  #isIdleSinceReload = false;
   #isFirstConsumer = false;
   /** The largest step between offsets. Brokers serve consumers in turn, so it estimates the number of consumers. */
   #largestStep = 0;
@@ -57,8 +57,8 @@ export class StallEvidence {
 
   onReload(): void {
     this.hasSeenReload = true;
-    this.#isSilentSinceReload = true;
-    this.silentSince = now();
+    this.#isIdleSinceReload = true;
+    this.idleSince = now();
   }
 
   onDelivery({ message }: Delivery): void {
@@ -70,9 +70,9 @@ export class StallEvidence {
 
   /** Called when the subscription has delivered a message, or has been recreated. */
   onProgress(): void {
-    this.#isSilentSinceReload = false;
+    this.#isIdleSinceReload = false;
     this.#isFirstConsumer = false;
-    this.silentSince = now();
+    this.idleSince = now();
   }
 
   /** How long the consumer has been waiting for a message. Must be called regularly, to notice when it is busy. */
@@ -81,12 +81,12 @@ export class StallEvidence {
     if (readySince === undefined) {
       this.#busyAt = now();
     }
-    return now() - Math.max(readySince ?? 0, this.#busyAt, this.silentSince);
+    return now() - Math.max(readySince ?? 0, this.#busyAt, this.idleSince);
   }
 
   /** Whether the witness received a message after `time` that the subscription should have delivered by now. */
   hasOverdueMessage(time: number): boolean {
-    return this.#missing().some(({ sentAt }) => sentAt > time && now() - sentAt >= maxSkewMs);
+    return this.#missingMessages().some(({ deliveredAt }) => deliveredAt > time && now() - deliveredAt >= maxSkewMs);
   }
 
   /** Like `hasOverdueMessage`, but only if the consumer was connected then, and has been ready for it. */
@@ -97,23 +97,23 @@ export class StallEvidence {
 
   /** Whether other consumers cannot have filled the subscription's window without this consumer noticing. */
   hasFullView(): boolean {
-    return this.#isExclusive || this.#isSilentSinceReload || this.#largestStep === 1;
+    return this.#isExclusive || this.#isIdleSinceReload || this.#largestStep === 1;
   }
 
   state(): StallState {
     if (!this.hasMissedMessage(0)) {
       return "none";
     }
-    const missing = this.#missing();
-    const missingMs = Math.min(this.idleMs(), now() - (missing[0]?.sentAt ?? now()));
-    if (missing.length >= this.#minMissing() && (this.hasFullView() || missingMs >= busyNeighborMs)) {
+    const missing = this.#missingMessages();
+    const missingMs = Math.min(this.idleMs(), now() - (missing[0]?.deliveredAt ?? now()));
+    if (missing.length >= this.#minMissing() && (this.hasFullView() || missingMs >= sharedIdleThresholdMs)) {
       return "stalled";
     }
-    return this.#isSilentSinceReload ? "suspected" : "none";
+    return this.#isIdleSinceReload ? "suspected" : "none";
   }
 
-  #missing(): Delivery[] {
-    return this.#undelivered.all().filter(({ sentAt }) => sentAt >= this.silentSince);
+  #missingMessages(): Delivery[] {
+    return this.#undelivered.all().filter(({ deliveredAt }) => deliveredAt >= this.idleSince);
   }
 
   #minMissing(): number {

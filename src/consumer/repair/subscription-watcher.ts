@@ -19,12 +19,12 @@ const minDeliveries = 50;
  * Idle time before the next witness. A shorter time loses fewer messages after a stall, but each witness costs the
  * brokers two writes.
  */
-const reopenMs = 2_000;
+const reopenAfterMs = 2_000;
 /** The maximum time by which the witness and the admin API delay Subscribe. */
-const prepareMs = 1_500;
+const prepareTimeoutMs = 1_500;
 /** A broker unloads a deleted subscription before it deletes the cursor. An early Subscribe would load it again. */
 const cursorDeletionMs = 500;
-const firstRetryMs = 2_000;
+const initialRetryMs = 2_000;
 const maxRetryMs = 60_000;
 
 export interface WatchedSubscription extends Repairable {
@@ -44,8 +44,8 @@ export class SubscriptionWatcher {
   readonly #evidence: StallEvidence;
   readonly #schedule: RepairSchedule;
   /** Deliveries since the witness was opened. */
-  #deliveries = 0;
-  #pause: AbortSignal | undefined;
+  #deliveryCount = 0;
+  #resumeSignal: AbortSignal | undefined;
   #stopping = new AbortController();
   #watching: Promise<unknown> = Promise.resolve();
 
@@ -82,7 +82,7 @@ export class SubscriptionWatcher {
     if (this.#policy.isKnown()) {
       // During a repair, a change of witness would leave a gap. The watcher repeats a step that fails, and reports it.
       const steps = [!this.#watched.isRepairing() && this.#openWitness(), this.#policy.restore()];
-      const limit = timeLimit(prepareMs, signal);
+      const limit = timeLimit(prepareTimeoutMs, signal);
       await Promise.race([Promise.allSettled(steps), untilAborted(limit.signal)]);
       limit.end();
     }
@@ -120,7 +120,7 @@ export class SubscriptionWatcher {
     this.#evidence.onDelivery(delivery);
     if (this.#witness.isActive()) {
       this.undelivered.onDelivered(delivery);
-      if (++this.#deliveries >= minDeliveries && this.undelivered.isEmpty()) {
+      if (++this.#deliveryCount >= minDeliveries && this.undelivered.isEmpty()) {
         void this.#witness.close();
       }
     }
@@ -147,7 +147,7 @@ export class SubscriptionWatcher {
 
   /** Suspends stall detection until `resumed` aborts, because a paused consumer is expected to receive nothing. */
   pauseUntil(resumed: AbortSignal): void {
-    this.#pause = resumed;
+    this.#resumeSignal = resumed;
   }
 
   /** Stops watching. Resolves when a repair in progress has ended and the witness has been deleted. */
@@ -176,22 +176,22 @@ export class SubscriptionWatcher {
     this.#stopping.abort();
     this.#stopping = new AbortController();
     const { signal } = this.#stopping;
-    this.#watching = this.#watching.then(() => this.#keepWatching(signal));
+    this.#watching = this.#watching.then(() => this.#watchWithRetries(signal));
   }
 
   /**
    * Runs `#watch` with retries, because the broker failure that caused a stall may also take down the admin API. No error
    * is final: an unreachable admin port or a rejected token looks the same as a wrong configuration.
    */
-  async #keepWatching(signal: AbortSignal): Promise<void> {
+  async #watchWithRetries(signal: AbortSignal): Promise<void> {
     for (let failures = 1; !signal.aborted; failures++) {
       try {
         return await this.#watch(signal);
       } catch (error) {
         if (!signal.aborted) {
-          this.#context.failed(`check the health of subscription ${this.#context.options.subscription}`, error);
+          this.#context.reportFailure(`check the health of subscription ${this.#context.options.subscription}`, error);
         }
-        await sleep(Math.min(failures * firstRetryMs, maxRetryMs), signal);
+        await sleep(Math.min(failures * initialRetryMs, maxRetryMs), signal);
       }
     }
   }
@@ -206,7 +206,11 @@ export class SubscriptionWatcher {
       await (isBlocked(this.#watched.consumer) ? this.#schedule.tickWhileBlocked(signal) : this.#schedule.tick(signal));
       if (this.#watched.consumer.status().state === "standby") {
         await this.#closeWitness();
-      } else if (!this.#witness.isActive() && !signal.aborted && (isFirst || this.#evidence.idleMs() >= reopenMs)) {
+      } else if (
+        !this.#witness.isActive() &&
+        !signal.aborted &&
+        (isFirst || this.#evidence.idleMs() >= reopenAfterMs)
+      ) {
         await unlessAborted(this.#openWitness(), signal);
       }
       await sleep(tickMs, signal);
@@ -216,13 +220,13 @@ export class SubscriptionWatcher {
   #readySince(): number | undefined {
     const consumer = this.#watched.consumer;
     // Without a token, acknowledgements wait in the client while they fill the window.
-    const isPaused = this.#pause?.aborted === false || this.#context.cluster.tokenOutage() !== undefined;
+    const isPaused = this.#resumeSignal?.aborted === false || this.#context.cluster.tokenOutage() !== undefined;
     const isReady = consumer.status().unacknowledged === 0 && !isPaused;
     return isReady ? consumer.receivingSince() : undefined;
   }
 
   #openWitness(): Promise<void> {
-    this.#deliveries = 0;
+    this.#deliveryCount = 0;
     this.undelivered.isInterrupted = false;
     return this.#witness.open();
   }

@@ -3,16 +3,16 @@ import { isDanubeError } from "../../errors.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import type { Delivery } from "../delivery.ts";
-import { endedMs } from "../partition/consumer-stream.ts";
+import { streamEndDelayMs } from "../partition/consumer-stream.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
 import type { PartitionConsumer, PartitionEvent } from "../partition/ports.ts";
 import type { RepairContext } from "./context.ts";
 
 /** Maximum number of deletion attempts. Brokers take a moment to notice that a consumer has disconnected. */
-const deleteAttempts = 10;
+const maxDeleteAttempts = 10;
 const deleteWaitMs = 100;
 /** The time limit for loading an old witness subscription in order to delete it. */
-const loadMs = 5_000;
+const loadTimeoutMs = 5_000;
 
 interface WitnessSubscription {
   readonly name: string;
@@ -70,7 +70,7 @@ export class Witness {
       }
     }
     if (isFirst && this.#current === created) {
-      this.#inBackground(this.#deleteLeftovers(name));
+      this.#trackDeletion(this.#deleteLeftovers(name));
     }
   }
 
@@ -80,7 +80,7 @@ export class Witness {
     if (retired) {
       const { name } = retired;
       retired.closing.abort();
-      this.#inBackground(this.#delete(retired).catch((error) => this.#context.failed(`delete ${name}`, error)));
+      this.#trackDeletion(this.#delete(retired).catch((error) => this.#context.reportFailure(`delete ${name}`, error)));
     }
   }
 
@@ -90,7 +90,7 @@ export class Witness {
       return;
     }
     // After a reload, the broker refuses to delete a subscription until a consumer has connected to it again.
-    const limit = timeLimit(loadMs, this.#context.options.clientClosing);
+    const limit = timeLimit(loadTimeoutMs, this.#context.options.clientClosing);
     const loader = this.#createConsumer(name, () => {});
     await loader.open(limit.signal).catch(() => {});
     limit.end();
@@ -101,8 +101,8 @@ export class Witness {
   /** Resolves with `false` if the broker keeps refusing. */
   async #unsubscribe(name: string): Promise<boolean> {
     const { admin, options } = this.#context;
-    for (let i = 0; i < deleteAttempts; i++) {
-      await sleep(i === 0 ? endedMs : deleteWaitMs);
+    for (let i = 0; i < maxDeleteAttempts; i++) {
+      await sleep(i === 0 ? streamEndDelayMs : deleteWaitMs);
       try {
         await admin.subscriptions.unsubscribe(options.topicName, name);
         return true;
@@ -116,10 +116,10 @@ export class Witness {
   }
 
   /** Deletes the witnesses of processes that crashed. Brokers refuse to delete those that are still in use. */
-  async #deleteLeftovers(own: string): Promise<void> {
+  async #deleteLeftovers(currentName: string): Promise<void> {
     const { admin, options } = this.#context;
     const names = await admin.subscriptions.list(options.topicName).catch(() => []);
-    const others = names.filter((name) => name.startsWith(this.#prefix()) && name !== own);
+    const others = names.filter((name) => name.startsWith(this.#prefix()) && name !== currentName);
     await Promise.allSettled(others.map((name) => admin.subscriptions.unsubscribe(options.topicName, name)));
   }
 
@@ -127,18 +127,25 @@ export class Witness {
     const { cluster, options } = this.#context;
     const { topic, partition, topicName, lock, clientClosing } = options;
     // The witness is internal, so its events are not reported to the application.
-    const silent: Cluster = { ...cluster, events: { ...cluster.events, emit() {}, warn() {} } };
+    const mutedCluster: Cluster = { ...cluster, events: { ...cluster.events, emit() {}, warn() {} } };
     function onDelivery(delivery: Delivery): void {
-      delivery.source.handled(delivery);
+      delivery.source.markHandled(delivery);
       onMessage(delivery);
     }
     const onEvent = ({ type }: PartitionEvent) => type === "retry" && this.#onInterrupted();
     const listener = { onDelivery, onEvent };
-    const own = { subscription: name, name, type: "exclusive", isNameUnique: true, listener } as const;
-    return createPartitionConsumer(silent, { topic, partition, topicName, lock, clientClosing, ...own });
+    const witnessOptions = { subscription: name, name, type: "exclusive", isNameUnique: true, listener } as const;
+    return createPartitionConsumer(mutedCluster, {
+      topic,
+      partition,
+      topicName,
+      lock,
+      clientClosing,
+      ...witnessOptions,
+    });
   }
 
-  #inBackground(deletion: Promise<void>): void {
+  #trackDeletion(deletion: Promise<void>): void {
     this.#deletions.add(deletion);
     void deletion.finally(() => this.#deletions.delete(deletion));
   }

@@ -1,11 +1,11 @@
 import type { ClientState } from "../../cluster/client-state.ts";
 import { directTarget } from "../../cluster/connections/connection-pool.ts";
 import type { ClusterOptions } from "../../cluster/options.ts";
-import { type AdvertisedAddress, nameIn } from "../../cluster/routing/address-resolver.ts";
+import { type AdvertisedAddress, advertisedNameOf } from "../../cluster/routing/address-resolver.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { maxPartitions, partitionName } from "../../cluster/topics/partition-layout.ts";
 import { unlessAborted } from "../../lib/abort.ts";
-import { printable } from "../../lib/safe-text.ts";
+import { toPrintable } from "../../lib/safe-text.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import type { Codec } from "../../schema/encode.ts";
@@ -15,13 +15,13 @@ import type { BrokerProducer, TopicProducerState } from "../setup/registration.t
 import {
   type ProducerCache,
   type ProducerStateStore,
-  partitionsTrustMs,
+  partitionCountTtlMs,
   type TopicProducersState,
 } from "./snapshot.ts";
 
 /** Timeout for reading from the store. The timeout is short, because a cache miss only costs one broker lookup. */
-const patienceMs = 500;
-const longestValue = 2 ** 20;
+const readTimeoutMs = 500;
+const maxValueLength = 2 ** 20;
 
 /**
  * A key-value store for {@link cacheIn}, such as a Cloudflare `KVNamespace`. Its data should outlive the process or
@@ -36,10 +36,17 @@ export interface CacheStore {
 
 /** The parts of a client that the cache uses. */
 type Options = Pick<ClusterOptions, "seeds" | "gateway">;
-type KnownToClient = Pick<ClientState, "addressing" | "events">;
+type CacheContext = Pick<ClientState, "addressing" | "events">;
 
 /** The serialized form of one producer in a cache entry. */
-type Part = [seed: string, connectUrl: string, proxy: boolean, brokerUrl: string, producerId: string, sure: boolean];
+type SerializedProducer = [
+  seed: string,
+  connectUrl: string,
+  proxy: boolean,
+  brokerUrl: string,
+  producerId: string,
+  sure: boolean,
+];
 
 /**
  * Creates a producer cache that is backed by a key-value store. The cache holds each producer's ID and broker address.
@@ -62,17 +69,17 @@ export function cacheIn(store: CacheStore): ProducerCache {
   if (typeof store?.get !== "function" || typeof store.put !== "function") {
     throw new TypeError(`the store passed to cacheIn() must have "get" and "put" methods`);
   }
-  return { open: (options: Options, clientState: KnownToClient) => createStateStore(store, options, clientState) };
+  return { open: (options: Options, clientState: CacheContext) => createStateStore(store, options, clientState) };
 }
 
 // Producers with a schema are not cached, because their schema version is resolved at creation and could become stale.
 function createStateStore(
   store: CacheStore,
   { seeds, gateway }: Options,
-  { addressing, events }: KnownToClient,
+  { addressing, events }: CacheContext,
 ): ProducerStateStore {
-  const complain = (what: string, error: unknown) =>
-    events.warn("CACHE_FAILED", `cache ${what}() failed: ${printable(errorText(error), 200)}`);
+  const warnFailure = (method: string, error: unknown) =>
+    events.warn("CACHE_FAILED", `cache ${method}() failed: ${toPrintable(errorText(error), 200)}`);
 
   /** Returns a producer's identity and its cache key. The identity is hashed in the key, as stores limit key length. */
   function identityOf({ topic, name, partitions, dispatch, access }: ResolvedProducerOptions) {
@@ -80,29 +87,29 @@ function createStateStore(
     return { identity, key: `danube:1:${hashModulo(identity, 2 ** 48).toString(16)}:${topic.slice(0, 200)}` };
   }
 
-  function partOf({ last }: TopicProducerState): Part {
-    const { owner, producerId, dispatchIsSure } = last as BrokerProducer;
+  function serializeProducer({ last }: TopicProducerState): SerializedProducer {
+    const { owner, producerId, isDispatchConfirmed } = last as BrokerProducer;
     const { target, brokerUrl } = owner;
     const { url, behindProxy, advertised } = target;
     const proxy = behindProxy !== undefined && !gateway;
     const seed = advertised === undefined ? url : "";
-    return [seed, advertised ?? "", proxy, brokerUrl, String(producerId), dispatchIsSure];
+    return [seed, advertised ?? "", proxy, brokerUrl, String(producerId), isDispatchConfirmed];
   }
 
   function write(key: string, identity: string, { partitions, producers }: TopicProducersState): void {
     const dispatch = producers[0]?.dispatch;
-    const value = JSON.stringify([identity, Date.now(), partitions, dispatch, producers.map(partOf)]);
+    const value = JSON.stringify([identity, Date.now(), partitions, dispatch, producers.map(serializeProducer)]);
     Promise.resolve()
       .then(() => store.put(key, value))
-      .catch((error) => complain("put", error));
+      .catch((error) => warnFailure("put", error));
   }
 
   /** Rewrites the entry once all lost producers have been recreated. */
-  function follow(key: string, identity: string, saved: TopicProducersState): void {
-    for (const state of saved.producers) {
-      state.changed = () => {
-        if (saved.producers.every(({ current }) => current)) {
-          write(key, identity, saved);
+  function writeOnChange(key: string, identity: string, snapshot: TopicProducersState): void {
+    for (const state of snapshot.producers) {
+      state.onChange = () => {
+        if (snapshot.producers.every(({ current }) => current)) {
+          write(key, identity, snapshot);
         }
       };
     }
@@ -112,60 +119,81 @@ function createStateStore(
    * Parses a cache entry. Returns `undefined` if the entry is stale or does not match the producer options. Throws if
    * the entry is malformed.
    */
-  function read(text: string, mine: string, options: ResolvedProducerOptions): TopicProducersState | undefined {
-    const [identity, at, partitions, dispatch, parts] = JSON.parse(text) as [string, number, number, string, Part[]];
-    const young = at <= Date.now() && Date.now() - at < partitionsTrustMs;
-    const isRight =
-      identity === mine &&
+  function parseEntry(
+    text: string,
+    expectedIdentity: string,
+    options: ResolvedProducerOptions,
+  ): TopicProducersState | undefined {
+    const [identity, savedAt, partitions, dispatch, records] = JSON.parse(text) as [
+      string,
+      number,
+      number,
+      string,
+      SerializedProducer[],
+    ];
+    const isFresh = savedAt <= Date.now() && Date.now() - savedAt < partitionCountTtlMs;
+    const isValid =
+      identity === expectedIdentity &&
       Number.isInteger(partitions) &&
       partitions >= 0 &&
       partitions <= maxPartitions &&
-      parts.length === Math.max(1, partitions) &&
-      (partitions === options.partitions || (options.partitions === undefined && (partitions === 0 || young))) &&
+      records.length === Math.max(1, partitions) &&
+      (partitions === options.partitions || (options.partitions === undefined && (partitions === 0 || isFresh))) &&
       (dispatch === "reliable" || dispatch === "non-reliable") &&
       (options.dispatch ?? dispatch) === dispatch;
-    if (!isRight) {
+    if (!isValid) {
       return undefined;
     }
     // Danube 0.17 accepts non-reliable producers on reliable topics, so a stored "non-reliable" may be wrong. The next
     // CreateProducer verifies it.
-    const canBeSure = dispatch === "reliable";
-    const producers = parts.map((part, i): TopicProducerState => {
+    const isDispatchTrusted = dispatch === "reliable";
+    const producers = records.map((record, i): TopicProducerState => {
       const { topic, name, schema } = options;
-      const attached =
+      const restored =
         partitions > 0
-          ? attachedOf(part, partitionName(topic, i), `${name}-${i}`, schema)
-          : attachedOf(part, topic, name, schema);
-      const producer = { ...attached, dispatchIsSure: canBeSure && attached.dispatchIsSure };
+          ? deserializeProducer(record, partitionName(topic, i), `${name}-${i}`, schema)
+          : deserializeProducer(record, topic, name, schema);
+      const producer = { ...restored, isDispatchConfirmed: isDispatchTrusted && restored.isDispatchConfirmed };
       return { current: producer, last: producer, dispatch };
     });
     return { partitions, producers };
   }
 
-  function attachedOf(part: Part, topic: string, producerName: string, codec: Codec): BrokerProducer {
-    const [seed, connectUrl, proxy, brokerUrl, id, dispatchIsSure] = part;
+  function deserializeProducer(
+    record: SerializedProducer,
+    topic: string,
+    producerName: string,
+    codec: Codec,
+  ): BrokerProducer {
+    const [seed, connectUrl, proxy, brokerUrl, id, isDispatchConfirmed] = record;
     const producerId = BigInt(id);
     if (
-      ![seed, connectUrl, brokerUrl, id].every((word) => typeof word === "string") ||
+      ![seed, connectUrl, brokerUrl, id].every((field) => typeof field === "string") ||
       producerId !== BigInt.asUintN(64, producerId)
     ) {
       throw new TypeError("invalid producer in cache entry");
     }
-    const owner = ownerOf(topic, { connectUrl, proxy: proxy === true, brokerUrl }, seed);
+    const owner = resolveOwner(topic, { connectUrl, proxy: proxy === true, brokerUrl }, seed);
     const address = { topic, producerName, producerId, brokerUrl: owner.brokerUrl, schema: undefined };
-    return { owner, producerId, address, codec, dispatchIsSure: dispatchIsSure === true };
+    return { owner, producerId, address, codec, isDispatchConfirmed: isDispatchConfirmed === true };
   }
 
   /** Validates a cached address with the rules for lookup responses. Throws if the address is not allowed. */
-  function ownerOf(topic: string, told: AdvertisedAddress, seed: string): Owner {
+  function resolveOwner(topic: string, advertised: AdvertisedAddress, seed: string): Owner {
     // If the bootstrap broker that returned the address is unknown, assume an https broker, for which the redirect
     // rules are strictest.
-    const asked = directTarget(seed || (seeds.find((url) => url.startsWith("https:")) ?? (seeds[0] as string)));
-    if (!seeds.includes(asked.url)) {
+    const seedTarget = directTarget(seed || (seeds.find((url) => url.startsWith("https:")) ?? (seeds[0] as string)));
+    if (!seeds.includes(seedTarget.url)) {
       throw new TypeError("unknown bootstrap broker in cache entry");
     }
-    const target = addressing.shared(addressing.targetOf(told, seed === "" ? "redirect" : "connect", asked));
-    return { topic, target, brokerUrl: nameIn(told, target.url), assigned: true, certain: false };
+    const target = addressing.intern(addressing.targetOf(advertised, seed === "" ? "redirect" : "connect", seedTarget));
+    return {
+      topic,
+      target,
+      brokerUrl: advertisedNameOf(advertised, target.url),
+      assigned: true,
+      isAuthoritative: false,
+    };
   }
 
   return {
@@ -174,33 +202,33 @@ function createStateStore(
         return undefined;
       }
       const { identity, key } = identityOf(options);
-      const limit = timeLimit(patienceMs, signal);
-      const asked = Promise.resolve().then(() => store.get(key));
-      const text = await unlessAborted(asked, limit.signal).catch((error) => {
+      const limit = timeLimit(readTimeoutMs, signal);
+      const pendingRead = Promise.resolve().then(() => store.get(key));
+      const text = await unlessAborted(pendingRead, limit.signal).catch((error) => {
         if (!signal.aborted) {
-          complain("get", limit.isOver() ? `timed out after ${patienceMs} ms` : error);
+          warnFailure("get", limit.isExpired() ? `timed out after ${readTimeoutMs} ms` : error);
         }
       });
       limit.end();
-      if (typeof text !== "string" || text.length > longestValue) {
+      if (typeof text !== "string" || text.length > maxValueLength) {
         return undefined;
       }
       try {
-        const saved = read(text, identity, options);
-        if (saved) {
-          follow(key, identity, saved);
+        const snapshot = parseEntry(text, identity, options);
+        if (snapshot) {
+          writeOnChange(key, identity, snapshot);
         }
-        return saved;
+        return snapshot;
       } catch {
         // Treat a malformed entry or a disallowed address as a miss.
         return undefined;
       }
     },
-    save(options, saved) {
+    save(options, snapshot) {
       if (options.schema.subject === undefined) {
         const { identity, key } = identityOf(options);
-        follow(key, identity, saved);
-        write(key, identity, saved);
+        writeOnChange(key, identity, snapshot);
+        write(key, identity, snapshot);
       }
     },
   };

@@ -1,12 +1,12 @@
-import { setNewest } from "../../lib/bounded-collections.ts";
+import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import type { Schema } from "../../schema/schema.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import type { BrokerProducer } from "../setup/registration.ts";
-import { partitionsTrustMs, type TopicProducersState } from "./snapshot.ts";
+import { partitionCountTtlMs, type TopicProducersState } from "./snapshot.ts";
 
 /** Caches the producers created by earlier requests of a Worker, so that `createProducer` can skip its broker calls. */
-export interface KnownProducers {
+export interface ProducerMemoryCache {
   find(options: ResolvedProducerOptions): TopicProducersState | undefined;
   add(options: ResolvedProducerOptions, state: TopicProducersState): void;
 }
@@ -15,13 +15,13 @@ interface Entry {
   readonly state: TopicProducersState;
   readonly addedAt: number;
   /** The broker-side producers at the time this entry was added. Used to detect that a producer has been recreated. */
-  readonly original: readonly (BrokerProducer | undefined)[];
+  readonly originalProducers: readonly (BrokerProducer | undefined)[];
 }
 
 /** Maximum number of cached producers per schema. Evicted entries are recreated on use. */
 const maxEntries = 1_000;
 
-export function createKnownProducers(): KnownProducers {
+export function createProducerMemoryCache(): ProducerMemoryCache {
   // Keyed by schema identity, because schemas that look equal may encode differently.
   const bySchema = new WeakMap<Schema<never, unknown>, Map<string, Entry>>();
   return {
@@ -32,8 +32,8 @@ export function createKnownProducers(): KnownProducers {
     add(options, state) {
       const entries = bySchema.get(options.schema) ?? new Map<string, Entry>();
       bySchema.set(options.schema, entries);
-      const original = state.producers.map(({ current }) => current);
-      setNewest(entries, keyOf(options), { state, addedAt: now(), original }, maxEntries);
+      const originalProducers = state.producers.map(({ current }) => current);
+      setBounded(entries, keyOf(options), { state, addedAt: now(), originalProducers }, maxEntries);
     },
   };
 }
@@ -42,11 +42,13 @@ function keyOf({ topic, name, partitions, dispatch, access, subscriptions }: Res
   return JSON.stringify([topic, name, partitions, dispatch, access, subscriptions]);
 }
 
-function isValid({ state, addedAt, original }: Entry, options: ResolvedProducerOptions): boolean {
-  const mayHaveGrown = options.partitions === undefined && state.partitions > 0 && now() - addedAt >= partitionsTrustMs;
+function isValid({ state, addedAt, originalProducers }: Entry, options: ResolvedProducerOptions): boolean {
+  const mayHaveGrown =
+    options.partitions === undefined && state.partitions > 0 && now() - addedAt >= partitionCountTtlMs;
   // Recreating a producer may also have recreated its topic, in which case the topic's subscriptions are gone.
   const mustBeOriginal = Boolean(options.subscriptions?.length);
   return (
-    !mayHaveGrown && state.producers.every(({ current }, i) => current && (!mustBeOriginal || current === original[i]))
+    !mayHaveGrown &&
+    state.producers.every(({ current }, i) => current && (!mustBeOriginal || current === originalProducers[i]))
   );
 }

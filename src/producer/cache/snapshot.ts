@@ -11,7 +11,7 @@ export interface TopicProducersState {
 }
 
 /** How long a cached partition count is used if the `partitions` option is not set. Other clients may change it. */
-export const partitionsTrustMs = 60_000;
+export const partitionCountTtlMs = 60_000;
 
 /** Stores producer state for reuse by later clients. Stale state is detected on the first send. */
 export interface ProducerStateStore {
@@ -21,13 +21,13 @@ export interface ProducerStateStore {
     signal: AbortSignal,
   ): Promise<TopicProducersState | undefined> | TopicProducersState | undefined;
   /** Stores the state of the producers created with these options. */
-  save(options: ResolvedProducerOptions, saved: TopicProducersState): void;
+  save(options: ResolvedProducerOptions, snapshot: TopicProducersState): void;
 }
 
 /** A producer cache created by `cacheIn`. Pass it as `ConnectOptions.cache`. */
 export interface ProducerCache {
   /** For internal use by the client. Do not call it. */
-  open(options: never, knowledge: never): unknown;
+  open(options: never, clientState: never): unknown;
 }
 
 /** Opens a cache for one client. The casts keep internal types out of the public {@link ProducerCache}. */

@@ -1,7 +1,7 @@
 import { topicPartitions } from "../../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { partitionCount, shapeOf } from "../../cluster/topics/partition-layout.ts";
-import { setNewest } from "../../lib/bounded-collections.ts";
+import { layoutOf, partitionCount } from "../../cluster/topics/partition-layout.ts";
+import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import type { ProducerOptions } from "../options.ts";
 import type { TopicProducers } from "../setup/partition-set.ts";
@@ -12,7 +12,7 @@ import type { TopicProducer } from "../setup/registration.ts";
  * When a producer next checks whether its topic has grown. Sends trigger the checks, so there is no timer, and the
  * requests of a Worker can share this object.
  */
-export interface GrowthWatch {
+export interface GrowthWatcher {
   readonly topic: string;
   readonly partitions: number;
   /** What the application can do about a growth. */
@@ -27,58 +27,58 @@ interface WatchedOptions extends Pick<ProducerOptions, "topic" | "partitions" | 
 }
 
 /** Returns the watch for a new producer, or `undefined` if the producer needs none. */
-export type WatchGrowth = (options: WatchedOptions, topicProducers: TopicProducers) => GrowthWatch | undefined;
+export type WatchGrowth = (options: WatchedOptions, topicProducers: TopicProducers) => GrowthWatcher | undefined;
 
 /** A check waits for the next send, so two intervals and a retry must fit into the documented two minutes. */
-const checkEveryMs = 45_000;
+const checkIntervalMs = 45_000;
 const retryAfterMs = 15_000;
 /** Maximum number of watches that cached producers share. */
-const maxShared = 1_000;
+const maxSharedWatchers = 1_000;
 
 /** Creates the source of one client's watches. */
-export function createGrowthWatches(): WatchGrowth {
-  const shared = new Map<string, GrowthWatch>();
+export function createGrowthWatchers(): WatchGrowth {
+  const sharedWatchers = new Map<string, GrowthWatcher>();
   return (options, { partitions, isCached }) => {
     const { topic } = options;
     // A non-partitioned topic cannot grow. Replies have no key, so they need no more than the partitions they know.
     if (partitions === 0 || options.purpose === "replies") {
       return undefined;
     }
-    const watch = { topic, partitions, advice: adviceFor(options), dueAt: now() + checkEveryMs, hasSent: false };
+    const watcher = { topic, partitions, advice: adviceFor(options), dueAt: now() + checkIntervalMs, hasSent: false };
     if (!isCached || options.partitions === undefined) {
-      return watch;
+      return watcher;
     }
     // The caches keep a producer with a fixed partition count indefinitely. Its short-lived instances count as one
     // producer, because none of them would live long enough for a check.
     const key = `${topic} ${partitions}`;
-    const sharedWatch = shared.get(key) ?? watch;
-    setNewest(shared, key, sharedWatch, maxShared);
-    return sharedWatch;
+    const sharedWatcher = sharedWatchers.get(key) ?? watcher;
+    setBounded(sharedWatchers, key, sharedWatcher, maxSharedWatchers);
+    return sharedWatcher;
   };
 }
 
 /** Called for a send at or after `dueAt`, and for the first send. The send does not wait for the check. */
-export function checkGrowth(watch: GrowthWatch, cluster: Cluster, topicProducer: TopicProducer): void {
-  if (!watch.hasSent) {
-    watch.hasSent = true;
+export function checkGrowth(watcher: GrowthWatcher, cluster: Cluster, topicProducer: TopicProducer): void {
+  if (!watcher.hasSent) {
+    watcher.hasSent = true;
     return;
   }
-  const { topic, partitions, advice } = watch;
+  const { topic, partitions, advice } = watcher;
   const startedAt = now();
   // Schedule the retry in advance: in a Worker, a call never settles if its request ends first.
-  watch.dueAt = startedAt + retryAfterMs;
+  watcher.dueAt = startedAt + retryAfterMs;
   // The partition's owner needs no additional connection, and is reachable whenever sends succeed.
   const { target } = topicProducer.latest().owner;
   const limits = { timeoutMs: cluster.attemptTimeoutMs, signal: cluster.closed };
   cluster.brokers
     .unary(target, topicPartitions, { topic }, limits)
     .then((response) => {
-      watch.dueAt = startedAt + checkEveryMs;
-      const found = partitionCount(shapeOf(topic, response.partitions));
-      if (found > partitions) {
+      watcher.dueAt = startedAt + checkIntervalMs;
+      const newCount = partitionCount(layoutOf(topic, response.partitions));
+      if (newCount > partitions) {
         cluster.events.warn(
           "TOPIC_GROWN",
-          `${topic} has grown from ${partitions} to ${found} partitions, ${advice(found)}`,
+          `${topic} has grown from ${partitions} to ${newCount} partitions, ${advice(newCount)}`,
         );
       }
     })
@@ -86,18 +86,19 @@ export function checkGrowth(watch: GrowthWatch, cluster: Cluster, topicProducer:
     .catch(() => {});
 }
 
-function adviceFor({ partitions, route, purpose }: WatchedOptions): GrowthWatch["advice"] {
-  const when = "once every subscription exists on the new partitions";
+function adviceFor({ partitions, route, purpose }: WatchedOptions): GrowthWatcher["advice"] {
+  const precondition = "once every subscription exists on the new partitions";
   if (purpose) {
     const owner = purpose === "requests" ? "requester" : "subscription";
     return () =>
-      `but ${purpose} still go only to the old ones; ${when}, close and recreate the ${owner} that sends them`;
+      `but ${purpose} still go only to the old ones; ${precondition}, close and recreate the ${owner} that sends them`;
   }
   const problem = route
     ? 'but the "route" of a running producer cannot select the new ones'
     : "but a running producer uses only the old ones, and routes keys differently from newer producers";
   // With the old count, `createProducer` would fail with TOPIC_CONFLICT, or return the cached producer.
   return partitions === undefined
-    ? () => `${problem}; ${when}, recreate the producer or restart the application`
-    : (found) => `${problem}; ${when}, recreate the producer with "partitions: ${found}" or without that option`;
+    ? () => `${problem}; ${precondition}, recreate the producer or restart the application`
+    : (newCount) =>
+        `${problem}; ${precondition}, recreate the producer with "partitions: ${newCount}" or without that option`;
 }

@@ -8,10 +8,12 @@ export function watchRetries(
   subject: string | undefined,
 ): () => DanubeError | undefined {
   const previous: DanubeEvent | undefined = events.recent().at(-1);
-  const isOwn = (name: string) => name === topic || name === subject || name.startsWith(`${topic}-part-`);
+  const isRelevant = (name: string) => name === topic || name === subject || name.startsWith(`${topic}-part-`);
   return () => {
     const recent = events.recent();
-    const later = recent.slice(previous ? recent.indexOf(previous) + 1 : 0);
-    return later.flatMap((event) => (event.type === "retrying" && isOwn(event.topic) ? event.error : [])).at(-1);
+    const newEvents = recent.slice(previous ? recent.indexOf(previous) + 1 : 0);
+    return newEvents
+      .flatMap((event) => (event.type === "retrying" && isRelevant(event.topic) ? event.error : []))
+      .at(-1);
   };
 }

@@ -2,7 +2,7 @@ import {
   type Condition,
   type ConditionSource,
   type StallMonitor,
-  sampleMs,
+  sampleIntervalMs,
 } from "../../cluster/health/stall-monitor.ts";
 import type { DanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
@@ -13,12 +13,12 @@ import type { SendQueue } from "../pipeline/send-queue.ts";
 import type { SendStalls } from "./send-stalls.ts";
 
 /** Window over which queue growth is measured. Growth is reported only if a message has waited for `longWaitMs`. */
-const growthMs = 15_000;
+const growthWindowMs = 15_000;
 const longWaitMs = 2_000;
 /** Minimum queue growth factor to report. Smaller changes also occur when an application limits its concurrency. */
 const minGrowth = 1.2;
 /** After this time without a response, a slow link no longer explains why nothing has been acknowledged. */
-const unresponsiveMs = 10_000;
+const maxUnresponsiveMs = 10_000;
 
 /**
  * The sampled state of one partition. Durations are derived from the number of samples rather than from the clock, so
@@ -26,9 +26,9 @@ const unresponsiveMs = 10_000;
  */
 interface PartitionProgress {
   readonly sender: PartitionSender;
-  answered: number;
+  responses: number;
   /** How long the partition has had pending messages without a response, excluding time spent on a slow link. */
-  unansweredMs: number;
+  unresponsiveMs: number;
   /** The time spent on a slow link since the last response. */
   delayedMs: number;
 }
@@ -57,7 +57,7 @@ export class SendProgress implements ConditionSource {
     this.#sendStalls = sendStalls;
     this.#options = options;
     this.#queue = queue;
-    this.#partitions = senders.map((sender) => ({ sender, answered: 0, unansweredMs: 0, delayedMs: 0 }));
+    this.#partitions = senders.map((sender) => ({ sender, responses: 0, unresponsiveMs: 0, delayedMs: 0 }));
   }
 
   onSend(): void {
@@ -81,10 +81,10 @@ export class SendProgress implements ConditionSource {
   }
 
   #onFailure({ sender, deadline, limitMs, failure }: QueueEntry, error: DanubeError): void {
-    const partition = this.#partitions.find((one) => one.sender === sender) as PartitionProgress;
+    const partition = this.#partitions.find((candidate) => candidate.sender === sender) as PartitionProgress;
     // The message may have spent most of its time behind others that were acknowledged.
-    const waitedMs = Math.min(now() - (deadline - limitMs), partition.unansweredMs + sampleMs);
-    this.#sendStalls.onFailure(sender.destination, waitedMs, error, sender.trouble() ?? failure);
+    const waitedMs = Math.min(now() - (deadline - limitMs), partition.unresponsiveMs + sampleIntervalMs);
+    this.#sendStalls.onFailure(sender.destination, waitedMs, error, sender.currentError() ?? failure);
   }
 
   close(): void {
@@ -96,9 +96,9 @@ export class SendProgress implements ConditionSource {
       this.#samplePartition(partition);
     }
     // Growth caused by an unresponsive partition is not a throughput problem.
-    const isAnswered = this.#partitions.every(({ unansweredMs }) => unansweredMs < longWaitMs);
+    const isResponsive = this.#partitions.every(({ unresponsiveMs }) => unresponsiveMs < longWaitMs);
     const length = this.#length();
-    this.#sampleGrowth(length, isAnswered);
+    this.#sampleGrowth(length, isResponsive);
     this.#isWatched = length > 0;
     return this.#isWatched;
   }
@@ -107,7 +107,7 @@ export class SendProgress implements ConditionSource {
     const { topic } = this.#options;
     // A producer reconnects only while it has messages.
     const waiting = this.#partitions.flatMap(({ sender }): Condition[] => {
-      const error = pendingOf(sender) > 0 && sender.trouble();
+      const error = pendingCount(sender) > 0 && sender.currentError();
       const problem = `messages are waiting for the broker of ${sender.destination.name}`;
       return error ? [{ level: "unready", topic, message: `${problem}: ${error.message}` }] : [];
     });
@@ -118,36 +118,36 @@ export class SendProgress implements ConditionSource {
 
   #samplePartition(partition: PartitionProgress): void {
     const { sender } = partition;
-    const { answered } = sender.counts;
-    if (answered > partition.answered || pendingOf(sender) === 0) {
-      partition.unansweredMs = 0;
+    const { responses } = sender.counts;
+    if (responses > partition.responses || pendingCount(sender) === 0) {
+      partition.unresponsiveMs = 0;
       partition.delayedMs = 0;
     } else if (this.#queue.isDelayed(sender)) {
-      partition.delayedMs += sampleMs;
+      partition.delayedMs += sampleIntervalMs;
     } else {
-      partition.unansweredMs += sampleMs;
-      const { unansweredMs, delayedMs } = partition;
-      const waitedMs = unansweredMs >= unresponsiveMs ? unansweredMs + delayedMs : unansweredMs;
-      this.#sendStalls.onWaiting(sender.destination, waitedMs, sender.trouble());
+      partition.unresponsiveMs += sampleIntervalMs;
+      const { unresponsiveMs, delayedMs } = partition;
+      const waitedMs = unresponsiveMs >= maxUnresponsiveMs ? unresponsiveMs + delayedMs : unresponsiveMs;
+      this.#sendStalls.onWaiting(sender.destination, waitedMs, sender.currentError());
     }
-    partition.answered = answered;
+    partition.responses = responses;
   }
 
   #length(): number {
-    return this.#partitions.reduce((sum, { sender }) => sum + pendingOf(sender), 0);
+    return this.#partitions.reduce((sum, { sender }) => sum + pendingCount(sender), 0);
   }
 
-  #sampleGrowth(length: number, isAnswered: boolean): void {
+  #sampleGrowth(length: number, isResponsive: boolean): void {
     const isLate = this.#queue.oldestAgeMs() >= longWaitMs;
-    if (length === 0 || !isAnswered || this.#isPaced) {
+    if (length === 0 || !isResponsive || this.#isPaced) {
       this.#lengths = [];
     } else {
-      this.#lengths = [...this.#lengths.slice(-growthMs / sampleMs), length];
+      this.#lengths = [...this.#lengths.slice(-growthWindowMs / sampleIntervalMs), length];
     }
     // Compare the peak lengths in the two halves of the sampling window, so that short bursts are not reported.
     const half = Math.ceil(this.#lengths.length / 2);
     const hasGrown =
-      this.#lengths.length > growthMs / sampleMs &&
+      this.#lengths.length > growthWindowMs / sampleIntervalMs &&
       Math.max(...this.#lengths.slice(half)) > minGrowth * Math.max(...this.#lengths.slice(0, half));
     // Keep reporting the growth while messages are late, even if timeouts have capped the queue length.
     this.#isGrowing = isLate && (this.#isGrowing || hasGrown);
@@ -161,6 +161,6 @@ export class SendProgress implements ConditionSource {
   }
 }
 
-function pendingOf({ counts }: PartitionSender): number {
+function pendingCount({ counts }: PartitionSender): number {
   return counts.added - counts.settled;
 }

@@ -2,12 +2,12 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import {
   type ConditionSource,
   type StallReport,
-  sampleMs,
+  sampleIntervalMs,
   stalledAfterMs,
 } from "../../cluster/health/stall-monitor.ts";
 import { isBrokerDown } from "../../cluster/routing/failovers.ts";
 import { type DanubeError, isDanubeError } from "../../errors.ts";
-import { setNewest } from "../../lib/bounded-collections.ts";
+import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import { watchRetries } from "./retried-failure.ts";
@@ -21,7 +21,7 @@ export interface Destination {
 }
 
 /** A period in which calls to a destination have failed or waited, and none got a response. */
-interface Silence {
+interface SendOutage {
   readonly topic: string;
   since: number;
   /** The time until which the silence is reported as a stall. */
@@ -35,15 +35,15 @@ interface Silence {
  * The silences of a client, by destination name. The name of a partitioned topic stands for all of its partitions,
  * because rare sends may each go to another one. Plain data, so that the requests of a Worker can share it.
  */
-export type Silences = Map<string, Silence>;
+export type SendOutages = Map<string, SendOutage>;
 
 /** An evicted silence starts again with the next failure, which delays its report. */
-const maxSilences = 10_000;
+const maxOutages = 10_000;
 /**
  * How long a stall outlasts its last pending call. An unready process gets no requests, so it cannot show recovery by
  * sending.
  */
-const lingerMs = 10_000 - sampleMs;
+const lingerMs = 10_000 - sampleIntervalMs;
 /** After an earlier failure, a call that has waited this long shows that the silence continues. */
 const continuedAfterMs = 5_000;
 /** A call that the application abandons sooner than this says nothing about the broker. */
@@ -52,19 +52,19 @@ const minAbandonedMs = 1_000;
 /** Reports `SEND_STALLED` per topic, because producers may be too short-lived, and sends too rare, to notice a stall. */
 export class SendStalls implements ConditionSource {
   readonly #cluster: Cluster;
-  readonly #silences: Silences;
+  readonly #outages: SendOutages;
   #isWatched = false;
 
-  constructor(cluster: Cluster, silences: Silences) {
+  constructor(cluster: Cluster, outages: SendOutages) {
     this.#cluster = cluster;
-    this.#silences = silences;
+    this.#outages = outages;
   }
 
   /** Called for every message that a broker acknowledges. */
   onResponse({ name, topic }: Destination): void {
-    if (this.#silences.size > 0) {
-      this.#silences.delete(name);
-      this.#silences.delete(topic);
+    if (this.#outages.size > 0) {
+      this.#outages.delete(name);
+      this.#outages.delete(topic);
     }
   }
 
@@ -85,22 +85,22 @@ export class SendStalls implements ConditionSource {
 
   /** Called at each sample while calls are pending, with the time for which they have had no response. */
   onWaiting(destination: Destination, waitedMs: number, cause: DanubeError | undefined): void {
-    const silence = this.#current(destination.name) ?? this.#current(destination.topic);
-    if (waitedMs >= stalledAfterMs || (silence && (isStalled(silence) || waitedMs >= continuedAfterMs))) {
+    const outage = this.#activeOutage(destination.name) ?? this.#activeOutage(destination.topic);
+    if (waitedMs >= stalledAfterMs || (outage && (isStalled(outage) || waitedMs >= continuedAfterMs))) {
       this.#record(destination, waitedMs, cause);
     }
   }
 
   /** Tracks the creation of a producer, which a short-lived producer needs before every send. */
-  async whileCreating<T>({ topic, schema }: ResolvedProducerOptions, create: () => Promise<T>): Promise<T> {
+  async trackCreation<T>({ topic, schema }: ResolvedProducerOptions, create: () => Promise<T>): Promise<T> {
     const { stalls, events, brokers } = this.#cluster;
-    const destination = { name: creationOf(topic), topic };
+    const destination = { name: creationKey(topic), topic };
     const latestFailure = watchRetries(events, topic, schema.subject);
     const startedAt = now();
     let waitedMs = 0;
     const source: ConditionSource = {
       sample: () => {
-        waitedMs += sampleMs;
+        waitedMs += sampleIntervalMs;
         const cause = latestFailure();
         // A creation takes several round trips, and each may queue behind the client's messages on a slow link.
         if (!brokers.isTransferring() || (cause && isBrokerDown(cause))) {
@@ -124,56 +124,56 @@ export class SendStalls implements ConditionSource {
   }
 
   sample(): boolean {
-    this.#isWatched = [...this.#silences.values()].some(isStalled);
+    this.#isWatched = [...this.#outages.values()].some(isStalled);
     return this.#isWatched;
   }
 
   conditions(): StallReport[] {
-    const byTopic = new Map<string, Map<string, Silence>>();
-    for (const [name, silence] of this.#silences) {
-      if (isStalled(silence)) {
-        byTopic.set(silence.topic, (byTopic.get(silence.topic) ?? new Map<string, Silence>()).set(name, silence));
+    const byTopic = new Map<string, Map<string, SendOutage>>();
+    for (const [name, outage] of this.#outages) {
+      if (isStalled(outage)) {
+        byTopic.set(outage.topic, (byTopic.get(outage.topic) ?? new Map<string, SendOutage>()).set(name, outage));
       }
     }
-    return [...byTopic].map(([topic, silences]) => {
-      return { code: "SEND_STALLED", level: "unready", topic, message: this.#describe(topic, silences) };
+    return [...byTopic].map(([topic, outages]) => {
+      return { code: "SEND_STALLED", level: "unready", topic, message: this.#describe(topic, outages) };
     });
   }
 
-  #current(name: string): Silence | undefined {
-    const silence = this.#silences.get(name);
-    return silence?.expiresAt === undefined || now() < silence.expiresAt ? silence : undefined;
+  #activeOutage(name: string): SendOutage | undefined {
+    const outage = this.#outages.get(name);
+    return outage?.expiresAt === undefined || now() < outage.expiresAt ? outage : undefined;
   }
 
   /** A send that follows a creation has already waited for as long as the creation lacked a broker. */
   #onCreated({ name, topic }: Destination, startedAt: number, cause: DanubeError | undefined): void {
-    const since = this.#silences.get(name)?.since ?? (cause && isBrokerDown(cause) ? startedAt : undefined);
-    this.#silences.delete(name);
-    const current = this.#current(topic);
+    const since = this.#outages.get(name)?.since ?? (cause && isBrokerDown(cause) ? startedAt : undefined);
+    this.#outages.delete(name);
+    const current = this.#activeOutage(topic);
     if (since !== undefined && (!current || since < current.since)) {
-      const silence = current ?? { topic, stalledUntil: 0, cause: undefined, expiresAt: now() + stalledAfterMs };
-      setNewest(this.#silences, topic, { ...silence, since }, maxSilences);
+      const outage = current ?? { topic, stalledUntil: 0, cause: undefined, expiresAt: now() + stalledAfterMs };
+      setBounded(this.#outages, topic, { ...outage, since }, maxOutages);
     }
   }
 
   #record({ name, topic }: Destination, waitedMs: number, cause: DanubeError | undefined): void {
     this.#extend(name, topic, waitedMs, cause);
-    if (name !== creationOf(topic) || this.#current(topic)) {
+    if (name !== creationKey(topic) || this.#activeOutage(topic)) {
       this.#extend(topic, topic, waitedMs, cause);
     }
   }
 
   #extend(name: string, topic: string, waitedMs: number, cause: DanubeError | undefined): void {
-    const silence: Silence = this.#current(name) ?? { topic, since: now(), stalledUntil: 0, cause };
-    silence.since = Math.min(silence.since, now() - waitedMs);
-    silence.expiresAt = undefined;
-    silence.cause = cause ?? silence.cause;
-    setNewest(this.#silences, name, silence, maxSilences);
-    if (now() - silence.since < stalledAfterMs) {
+    const outage: SendOutage = this.#activeOutage(name) ?? { topic, since: now(), stalledUntil: 0, cause };
+    outage.since = Math.min(outage.since, now() - waitedMs);
+    outage.expiresAt = undefined;
+    outage.cause = cause ?? outage.cause;
+    setBounded(this.#outages, name, outage, maxOutages);
+    if (now() - outage.since < stalledAfterMs) {
       return;
     }
-    const isNew = !isStalled(silence);
-    silence.stalledUntil = now() + lingerMs;
+    const isNew = !isStalled(outage);
+    outage.stalledUntil = now() + lingerMs;
     // In a Worker, only the request that detects the stall warns about it, and may end before the next sample. Further
     // stalls wait for that sample, because an outage can stall thousands of topics at once.
     if (isNew && !this.#isWatched) {
@@ -183,11 +183,11 @@ export class SendStalls implements ConditionSource {
     }
   }
 
-  #describe(topic: string, byName: ReadonlyMap<string, Silence>): string {
-    const silences = [...byName.values()];
-    const partitions = [...byName.keys()].filter((name) => name !== creationOf(topic) && name !== topic).sort();
+  #describe(topic: string, byName: ReadonlyMap<string, SendOutage>): string {
+    const outages = [...byName.values()];
+    const partitions = [...byName.keys()].filter((name) => name !== creationKey(topic) && name !== topic).sort();
     const names = partitions.length === 0 && byName.has(topic) ? [topic] : partitions;
-    const seconds = Math.round((now() - Math.min(...silences.map(({ since }) => since))) / 1_000);
+    const seconds = Math.round((now() - Math.min(...outages.map(({ since }) => since))) / 1_000);
     const problem =
       names.length > 0
         ? `no message to ${names.join(", ")} was acknowledged for ${seconds} s`
@@ -196,19 +196,19 @@ export class SendStalls implements ConditionSource {
     if (tokenFailure) {
       return `${problem} (${tokenFailure.message}); check the token service`;
     }
-    const cause = silences.find(({ cause }) => cause)?.cause;
-    const blocked =
+    const cause = outages.find(({ cause }) => cause)?.cause;
+    const blockedHint =
       "; if it is running, a subscription may be blocking the topic (a known issue after a failover on Danube 0.15 and earlier) until it is repaired or deleted";
     const mayBeBlocked = names.length > 0 && (!cause || cause.code === "TIMEOUT");
-    const fix = `check the broker${mayBeBlocked ? blocked : ""}`;
+    const fix = `check the broker${mayBeBlocked ? blockedHint : ""}`;
     return `${problem} (${cause?.message ?? "no response from the broker"}); ${fix}`;
   }
 }
 
-function creationOf(topic: string): string {
+function creationKey(topic: string): string {
   return `create ${topic}`;
 }
 
-function isStalled({ stalledUntil }: Silence): boolean {
+function isStalled({ stalledUntil }: SendOutage): boolean {
   return now() < stalledUntil;
 }

@@ -1,4 +1,4 @@
-import { bytesIn, classOf, isBytes, isPlain } from "../../lib/cross-realm.ts";
+import { asBytes, classOf, isBytes, isPlainObject } from "../../lib/cross-realm.ts";
 import { encode, snapshots } from "../../schema/encode.ts";
 import type { Schema } from "../../schema/schema.ts";
 
@@ -28,7 +28,7 @@ function copyData<T>(payload: T): CapturedPayload<T> {
   let size = 0;
 
   function copy(value: unknown): unknown {
-    size += typeof value === "string" ? value.length : (bytesIn(value)?.length ?? 1);
+    size += typeof value === "string" ? value.length : (asBytes(value)?.length ?? 1);
     if (typeof value !== "object" || value === null) {
       return value;
     }
@@ -39,10 +39,10 @@ function copyData<T>(payload: T): CapturedPayload<T> {
       // Keeps a Buffer a Buffer. Its own `slice` would return a view.
       return Uint8Array.prototype.slice.call(value);
     }
-    if (bytesIn(value) || classOf(value) === "Date") {
+    if (asBytes(value) || classOf(value) === "Date") {
       return structuredClone(value);
     }
-    if (!Array.isArray(value) && !isPlain(value)) {
+    if (!Array.isArray(value) && !isPlainObject(value)) {
       return value;
     }
     const clone = Array.isArray(value) ? [...value] : { ...value };

@@ -1,6 +1,6 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { CloseOptions } from "../options.ts";
-import type { RouteFor } from "../routing.ts";
+import type { RouteProvider } from "../routing.ts";
 import type { ProducerStatus } from "../types.ts";
 
 /**
@@ -18,7 +18,7 @@ export interface PendingProducer {
 /** The part of a client within which promises and timers can be shared: the whole client, or one request of a Worker. */
 export interface ClientScope {
   readonly cluster: Pick<Cluster, "events" | "tokenOutage"> & { brokers: Pick<Cluster["brokers"], "status"> };
-  readonly routeFor: RouteFor;
+  readonly routeFor: RouteProvider;
   /** The client lists these producers in `status()`, and waits for them in `close()`. */
   readonly pending: Set<PendingProducer>;
 }

@@ -1,4 +1,4 @@
-import { tokenTimeout } from "../../cluster/auth/token-failure.ts";
+import { tokenTimeoutError } from "../../cluster/auth/token-failure.ts";
 import { DanubeError, isDanubeError, withOutcome } from "../../errors.ts";
 import { onAbort } from "../../lib/abort.ts";
 import { watchRetries } from "../diagnostics/retried-failure.ts";
@@ -11,7 +11,7 @@ import { createWaitingCalls, type WaitLimits } from "./waiting-calls.ts";
  * One attempt to create a producer, shared by the calls that need it. The attempt is normally canceled when no call is
  * waiting for it, so that it does not keep the process alive.
  */
-export interface Creation<T> {
+export interface CreationAttempt<T> {
   /** Resolves with the producer. Rejects with the error for a message that was not sent. */
   wait(limits: WaitLimits): Promise<Producer<T>>;
   /** Rejects the waiting calls and cancels the attempt. */
@@ -29,7 +29,7 @@ export interface CreationOptions<T> {
   onEnd(producer: Producer<T> | undefined): void;
 }
 
-export function startCreation<T>({ options, cluster, create, onEnd }: CreationOptions<T>): Creation<T> {
+export function startCreation<T>({ options, cluster, create, onEnd }: CreationOptions<T>): CreationAttempt<T> {
   const { topic, schema, subscriptions, signal } = options;
   const startedAt = Date.now();
   const latestFailure = watchRetries(cluster.events, topic, schema.subject);
@@ -74,7 +74,7 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
     const problem = `message to ${topic} was not sent within ${timeoutMs} ms, because its producer was not created yet`;
     const tokenFailure = cluster.tokenOutage()?.error;
     if (tokenFailure) {
-      return tokenTimeout(problem, tokenFailure, "not-sent");
+      return tokenTimeoutError(problem, tokenFailure, "not-sent");
     }
     const cause = latestFailure();
     const message = `${problem}: ${cause?.message ?? "no response from the broker"}`;

@@ -1,17 +1,17 @@
 import { DanubeError } from "../../errors.ts";
-import { jsonable } from "../../lib/bigint-json.ts";
+import { makeSerializable } from "../../lib/bigint-json.ts";
 import { now } from "../../lib/time.ts";
 import { countdown, expireAfter } from "../../lib/timeout.ts";
 import type { MessageId } from "../message.ts";
 import { type CloseOptions, checkSendOptions, type ResolvedProducerOptions, type SendOptions } from "../options.ts";
-import { tooLarge } from "../pipeline/partition-sender.ts";
-import { sendAborted } from "../pipeline/queue-entry.ts";
-import { createQueueLimit, queueFull } from "../pipeline/queue-limit.ts";
+import { tooLargeError } from "../pipeline/partition-sender.ts";
+import { sendAbortedError } from "../pipeline/queue-entry.ts";
+import { createQueueLimit, queueFullError } from "../pipeline/queue-limit.ts";
 import { withTaskAttributes } from "../task-attributes.ts";
 import type { Producer, ProducerStatus } from "../types.ts";
 import type { CapturedPayload } from "./capture-payload.ts";
 import type { ClientScope, PendingProducer } from "./client-scope.ts";
-import { type Creation, startCreation } from "./creation.ts";
+import { type CreationAttempt, startCreation } from "./creation.ts";
 import { withEncodedPayload } from "./encoded-payload.ts";
 
 /** A lazy producer within one scope. It buffers messages until its producer exists, and then only delegates. */
@@ -32,16 +32,16 @@ export function createScopedProducer<T>(
   { options, maxMessageBytes, create, capture }: ScopedProducerOptions<T>,
 ): ScopedProducer<T> {
   const { topic, name, sendTimeoutMs, maxQueuedMessages: maxMessages, maxQueuedBytes: maxBytes } = options;
-  const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, late: () => false, rate: noRate });
+  const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, wouldBeLate: () => false, rate: noRate });
   /** One promise per buffered message. It resolves when the producer has the message, or when the message has failed. */
   const buffered = new Set<Promise<void>>();
-  const member: PendingProducer = { status, close };
+  const pendingProducer: PendingProducer = { status, close };
   let producer: Producer<T> | undefined;
-  let creation: Creation<T> | undefined;
+  let creation: CreationAttempt<T> | undefined;
   let latestAttempt = Promise.resolve();
   let failed = 0;
 
-  function ensureCreation(): Creation<T> {
+  function ensureCreation(): CreationAttempt<T> {
     if (!creation) {
       // A canceled attempt may still hold exclusive access to the topic.
       const previous = latestAttempt;
@@ -64,28 +64,28 @@ export function createScopedProducer<T>(
     return producer && buffered.size === 0 ? producer.send(payload, sendOptions) : buffer(payload, sendOptions);
   }
 
-  function buffer(payload: T, given: SendOptions = {}): Promise<MessageId> {
-    const sendOptions = captureOptions(given);
+  function buffer(payload: T, userOptions: SendOptions = {}): Promise<MessageId> {
+    const sendOptions = captureOptions(userOptions);
     const captured = capture(payload);
     const { signal, timeoutMs = sendTimeoutMs, ttlMs } = sendOptions;
     if (signal?.aborted) {
-      throw sendAborted(signal);
+      throw sendAbortedError(signal);
     }
     if (captured.size > maxMessageBytes) {
-      throw tooLarge(captured.size, maxMessageBytes);
+      throw tooLargeError(captured.size, maxMessageBytes);
     }
-    if (!limit.enter(captured.size)) {
-      throw queueFull(topic, limit);
+    if (!limit.tryAcquire(captured.size)) {
+      throw queueFullError(topic, limit);
     }
     const queuedAt = now();
-    const remaining = (ms: number) => Math.max(1, Math.round(ms - (now() - queuedAt)));
+    const remainingMs = (ms: number) => Math.max(1, Math.round(ms - (now() - queuedAt)));
     const created = producer ? Promise.resolve(producer) : ensureCreation().wait({ timeoutMs, signal });
 
     // The callbacks run in the caller's async context, so that its trace continues.
     return new Promise((resolve, reject) => {
       function forward(target: Producer<T>): void {
-        const times = { timeoutMs: remaining(timeoutMs), ...(ttlMs && { ttlMs: remaining(ttlMs) }) };
-        const forwarded = { ...sendOptions, ...times, ...withEncodedPayload(captured.bytes) };
+        const timeouts = { timeoutMs: remainingMs(timeoutMs), ...(ttlMs && { ttlMs: remainingMs(ttlMs) }) };
+        const forwarded = { ...sendOptions, ...timeouts, ...withEncodedPayload(captured.bytes) };
         target.send(captured.payload, forwarded).then(resolve, reject);
         remove();
       }
@@ -98,16 +98,16 @@ export function createScopedProducer<T>(
       }
 
       function remove(): void {
-        limit.leave(captured.size, false);
+        limit.release(captured.size, false);
         buffered.delete(removed);
         if (buffered.size === 0) {
-          pending.delete(member);
+          pending.delete(pendingProducer);
         }
       }
 
       const removed = created.then(forward, fail).catch(fail);
       buffered.add(removed);
-      pending.add(member);
+      pending.add(pendingProducer);
     });
   }
 
@@ -128,23 +128,23 @@ export function createScopedProducer<T>(
 
   async function close({ timeoutMs }: CloseOptions = {}): Promise<void> {
     const remainingMs = countdown(timeoutMs);
-    const abort = () => creation?.abort(closedBeforeSending);
+    const abort = () => creation?.abort(closedBeforeSendError);
     const cancelTimer = timeoutMs === undefined ? undefined : expireAfter(abort, timeoutMs);
     await Promise.all(buffered);
     cancelTimer?.();
     // Releases the callers of `ready()`.
     abort();
-    limit.releaseAll();
+    limit.releaseWaiters();
     await producer?.close({ timeoutMs: remainingMs() });
   }
 
-  function closedBeforeSending(): DanubeError {
+  function closedBeforeSendError(): DanubeError {
     const message = `the producer of ${topic} was closed before the message was sent`;
     return new DanubeError("CLOSED", message, { outcome: "not-sent" });
   }
 
   function status(): ProducerStatus {
-    return jsonable({
+    return makeSerializable({
       topic,
       name,
       queuedMessages: limit.messages(),

@@ -1,7 +1,7 @@
 import type { DanubeError } from "../../errors.ts";
 import { onAbort } from "../../lib/abort.ts";
 import { expireAfter } from "../../lib/timeout.ts";
-import { sendAborted } from "../pipeline/queue-entry.ts";
+import { sendAbortedError } from "../pipeline/queue-entry.ts";
 
 export interface WaitLimits {
   readonly timeoutMs: number;
@@ -44,7 +44,7 @@ export function createWaitingCalls<T>({ timeoutError, onEmpty }: WaitingCallsOpt
       };
       calls.add(call);
       const cancelTimer = expireAfter(() => call.reject(timeoutError(timeoutMs)), timeoutMs);
-      const stopListening = signal && onAbort(signal, () => call.reject(sendAborted(signal)));
+      const stopListening = signal && onAbort(signal, () => call.reject(sendAbortedError(signal)));
 
       function remove(): void {
         cancelTimer();

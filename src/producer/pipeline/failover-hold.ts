@@ -37,7 +37,7 @@ export class FailoverHold {
     this.#endsAt = failover.recoveredAt + Math.min(failover.outageMs, sender.failoverHoldMs);
   }
 
-  isOver(): boolean {
+  isExpired(): boolean {
     return now() >= this.#endsAt;
   }
 
@@ -45,38 +45,38 @@ export class FailoverHold {
   async wait(entry: QueueEntry): Promise<void> {
     const ms = this.#releaseAt(entry, 0) - now();
     if (ms > 0 && entry.message.fields.sequence > this.#releasedUpTo) {
-      const released = new AbortController();
-      const stopListening = onAbort(entry.signal, () => released.abort());
-      this.#held.set(entry, released);
-      await sleep(ms, released.signal);
+      const controller = new AbortController();
+      const stopListening = onAbort(entry.signal, () => controller.abort());
+      this.#held.set(entry, controller);
+      await sleep(ms, controller.signal);
       this.#held.delete(entry);
       stopListening?.();
     }
   }
 
-  /** Schedules an early release if a message, which has `ahead` messages before it, cannot wait for the whole hold. */
-  protect(entry: QueueEntry, ahead: number): void {
-    const releaseAt = this.#releaseAt(entry, ahead);
+  /** Schedules an early release if a message, which has `messagesAhead` messages before it, cannot wait for the whole hold. */
+  scheduleRelease(entry: QueueEntry, messagesAhead: number): void {
+    const releaseAt = this.#releaseAt(entry, messagesAhead);
     if (releaseAt < this.#endsAt) {
-      delay(() => entry.open && this.#release(entry.message.fields.sequence), Math.max(0, releaseAt - now()));
+      delay(() => entry.isPending && this.#release(entry.message.fields.sequence), Math.max(0, releaseAt - now()));
     }
   }
 
-  /** Like `protect`, for all pending messages. `queued` are those that wait for their turn, in any order. */
-  protectAll(queued: readonly QueueEntry[]): void {
+  /** Like `scheduleRelease`, for all pending messages. `queued` are those that wait for their turn, in any order. */
+  scheduleReleases(queued: readonly QueueEntry[]): void {
     const bySequence = (a: QueueEntry, b: QueueEntry) => a.message.fields.sequence - b.message.fields.sequence;
     for (const entry of this.#held.keys()) {
-      this.protect(entry, 0);
+      this.scheduleRelease(entry, 0);
     }
     for (const [i, entry] of queued.toSorted(bySequence).entries()) {
-      this.protect(entry, this.#sender.concurrency + i);
+      this.scheduleRelease(entry, this.#sender.concurrency + i);
     }
   }
 
-  #releaseAt({ deadline, limitMs }: QueueEntry, ahead: number): number {
+  #releaseAt({ deadline, limitMs }: QueueEntry, messagesAhead: number): number {
     const { concurrency, roundTripMs, closeAt } = this.#sender;
     const heldSince = Math.max(this.#failover.recoveredAt, deadline - limitMs);
-    const sendMs = (Math.floor(ahead / concurrency) + 1) * (roundTripMs() ?? this.#failover.roundTripMs);
+    const sendMs = (Math.floor(messagesAhead / concurrency) + 1) * (roundTripMs() ?? this.#failover.roundTripMs);
     const spareMs = Math.min(deadline, closeAt()) - heldSince - sendMs;
     return Math.min(this.#endsAt, heldSince + spareMs / 2);
   }
@@ -84,9 +84,9 @@ export class FailoverHold {
   #release(sequence: number): void {
     if (sequence > this.#releasedUpTo) {
       this.#releasedUpTo = sequence;
-      for (const [entry, released] of this.#held) {
+      for (const [entry, controller] of this.#held) {
         if (entry.message.fields.sequence <= sequence) {
-          released.abort();
+          controller.abort();
         }
       }
     }

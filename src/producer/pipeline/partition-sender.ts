@@ -1,8 +1,8 @@
 import type { Cluster } from "../../cluster/cluster.ts";
-import { abortable } from "../../cluster/connections/abortable-call.ts";
+import { runAbortable } from "../../cluster/connections/abortable-call.ts";
 import type { BrokerCall } from "../../cluster/connections/broker-call.ts";
 import { brokerUrlOf } from "../../cluster/connections/connection-pool.ts";
-import { judge, type Verdict } from "../../cluster/errors/error-table.ts";
+import { type Classification, classify } from "../../cluster/errors/error-table.ts";
 import { recover } from "../../cluster/errors/recovery.ts";
 import type { Failover } from "../../cluster/routing/failovers.ts";
 import { DanubeError, withOutcome } from "../../errors.ts";
@@ -12,7 +12,7 @@ import { now } from "../../lib/time.ts";
 import { maxTimeoutMs } from "../../transport/broker-transport.ts";
 import type { Destination } from "../diagnostics/send-stalls.ts";
 import type { SendAttemptHook, SentMessage } from "../hooks.ts";
-import { isFor, type MessageId, readdressed, release, sizeOf } from "../message.ts";
+import { isEncodedFor, type MessageId, readdress, release, sizeOf } from "../message.ts";
 import type { Order, Resend } from "../options.ts";
 import type { BrokerProducer, TopicProducer } from "../setup/registration.ts";
 import { FailoverHold } from "./failover-hold.ts";
@@ -47,7 +47,7 @@ interface SenderCounts {
   /** Number of messages settled. */
   settled: number;
   /** Number of messages that the broker has acknowledged, or rejected for good. */
-  answered: number;
+  responses: number;
 }
 
 export function createPartitionSender(
@@ -60,8 +60,8 @@ export function createPartitionSender(
   const { brokers, events, backoff } = cluster;
   const timeoutMs = Math.min(maxTimeoutMs, cluster.attemptTimeoutMs);
   // The producer whose in-flight messages are timing out, and the time of the first timeout. Reset on acknowledgment.
-  let doubt: { producer: BrokerProducer; since: number } | undefined;
-  const counts: SenderCounts = { added: 0, settled: 0, answered: 0 };
+  let timeoutStreak: { producer: BrokerProducer; since: number } | undefined;
+  const counts: SenderCounts = { added: 0, settled: 0, responses: 0 };
   const window = createInFlightWindow<QueueEntry>({ order, maxInFlight, keyOf: (entry) => entry.key, start });
   const latency = new SendLatency();
   let closeAt = Number.POSITIVE_INFINITY;
@@ -77,9 +77,9 @@ export function createPartitionSender(
       const concurrency = order === "none" ? maxInFlight : 1;
       const roundTripMs = () => latency.averageMs;
       hold = new FailoverHold(latest, { failoverHoldMs, concurrency, roundTripMs, closeAt: () => closeAt });
-      hold.protectAll(hold.isOver() ? [] : window.waiting());
+      hold.scheduleReleases(hold.isExpired() ? [] : window.waiting());
     }
-    if (hold?.isOver()) {
+    if (hold?.isExpired()) {
       hold = undefined;
     }
     return hold;
@@ -90,20 +90,20 @@ export function createPartitionSender(
     return brokers.call(entry);
   }
 
-  function acknowledged(entry: QueueEntry): void {
-    doubt = undefined;
+  function onAcknowledged(entry: QueueEntry): void {
+    timeoutStreak = undefined;
     latency.onAcknowledged(entry);
     entry.call = undefined;
-    entry.open = false;
+    entry.isPending = false;
     counts.settled++;
-    counts.answered++;
+    counts.responses++;
     // Start the next message first, so that its write is scheduled before this message's callers resume.
     window.done(entry);
     entry.settle(undefined);
     release(entry.message);
   }
 
-  function failed(entry: QueueEntry, reason: unknown): void {
+  function onFailed(entry: QueueEntry, reason: unknown): void {
     latency.onFailed(entry);
     entry.call = undefined;
     void deliver(entry, [reason]);
@@ -112,7 +112,7 @@ export function createPartitionSender(
   /** Starts sending a message. If the producer is known, the call starts synchronously and bypasses the retry loop. */
   function start(entry: QueueEntry): void {
     const producer = topicProducer.current();
-    if (producer && isFor(entry.message, producer.address, producer.codec) && !currentHold()) {
+    if (producer && isEncodedFor(entry.message, producer.address, producer.codec) && !currentHold()) {
       entry.producer = producer;
       latency.onStart(entry);
       const call = createCall(entry);
@@ -125,17 +125,17 @@ export function createPartitionSender(
   }
 
   function settle(entry: QueueEntry, error: DanubeError | undefined): void {
-    if (!entry.open) {
+    if (!entry.isPending) {
       return;
     }
     counts.settled++;
     if (!error || (error.outcome === "rejected" && !error.retryable)) {
-      counts.answered++;
+      counts.responses++;
     }
     // Remove the entry now, so that it is not retained until the messages ahead of it complete.
     window.remove(entry);
     if (error?.code === "TIMEOUT" && entry.outcome === "unknown") {
-      doubted(error);
+      recordTimeout(error);
     }
     entry.settle(error);
     const { call } = entry;
@@ -152,50 +152,50 @@ export function createPartitionSender(
    * Invalidates the producer if its messages keep timing out. This detects an unresponsive broker when the message
    * timeout is shorter than the attempt timeout.
    */
-  function doubted(error: DanubeError): void {
+  function recordTimeout(error: DanubeError): void {
     const producer = topicProducer.current();
     if (!producer) {
       return;
     }
-    if (doubt?.producer !== producer) {
-      doubt = { producer, since: now() };
-    } else if (now() - doubt.since >= timeoutMs) {
-      doubt = undefined;
-      topicProducer.lost(producer, error);
+    if (timeoutStreak?.producer !== producer) {
+      timeoutStreak = { producer, since: now() };
+    } else if (now() - timeoutStreak.since >= timeoutMs) {
+      timeoutStreak = undefined;
+      topicProducer.invalidate(producer, error);
     }
   }
 
-  /** Sends a message, retrying until it is settled. `tried` contains the error of a failed first attempt, if any. */
-  async function deliver(entry: QueueEntry, tried: unknown[]): Promise<void> {
-    const over = cluster.outages.trying(entry.limitMs);
-    await send(entry, tried).then(
+  /** Sends a message, retrying until it is settled. `priorErrors` contains the error of a failed first attempt, if any. */
+  async function deliver(entry: QueueEntry, priorErrors: unknown[]): Promise<void> {
+    const stopTracking = cluster.outages.trackOperation(entry.limitMs);
+    await send(entry, priorErrors).then(
       () => settle(entry, undefined),
       (error: DanubeError) => settle(entry, withOutcome(error, entry.outcome)),
     );
-    over();
+    stopTracking();
     window.done(entry);
   }
 
-  function send(entry: QueueEntry, tried: unknown[]): Promise<void> {
+  function send(entry: QueueEntry, priorErrors: unknown[]): Promise<void> {
     async function sendOnce(): Promise<void> {
-      if (tried.length > 0) {
-        throw tried.pop();
+      if (priorErrors.length > 0) {
+        throw priorErrors.pop();
       }
       entry.producer = undefined;
-      const producer = await producerAfterHold(entry);
-      entry.message = readdressed(entry.message, producer.address, producer.codec);
+      const producer = await getProducerAfterHold(entry);
+      entry.message = readdress(entry.message, producer.address, producer.codec);
       // The encoded message contains the owner's URL, so it can grow when the topic moves.
       const size = sizeOf(entry.message);
       if (size > maxMessageBytes) {
-        throw tooLarge(size, maxMessageBytes);
+        throw tooLargeError(size, maxMessageBytes);
       }
       entry.producer = producer;
-      entry.before = entry.outcome;
-      await abortable(entry.signal, (resolve, reject) => {
-        entry.told = { acknowledged: resolve, failed: (_, reason) => reject(reason) };
+      entry.previousOutcome = entry.outcome;
+      await runAbortable(entry.signal, (resolve, reject) => {
+        entry.attemptListener = { onAcknowledged: resolve, onFailed: (_, reason) => reject(reason) };
         return createCall(entry);
       });
-      doubt = undefined;
+      timeoutStreak = undefined;
     }
 
     return recover(sendOnce, {
@@ -203,71 +203,82 @@ export function createPartitionSender(
       events,
       topic,
       signal: entry.signal,
-      judge: async (reason) => {
+      classify: async (reason) => {
         const { producer } = entry;
         if (!producer) {
           // Creating the producer failed. That step performs its own retries.
-          return judge("CreateProducer", reason, topic);
+          return classify("CreateProducer", reason, topic);
         }
-        const verdict = judge("SendMessage", reason, topic);
-        note(entry, verdict.error);
-        const decided = await decide(verdict, producer, entry.signal);
+        const classification = classify("SendMessage", reason, topic);
+        recordFailure(entry, classification.error);
+        const resolved = await classifyByHealthCheck(classification, producer, entry.signal);
         // An unrecognized broker error does not show whether the message was accepted.
-        const doubtful = verdict.action === "ask" && decided.action === "locate";
-        return resend === "never" && (doubtful || entry.outcome === "unknown")
-          ? giveUp(decided, entry, producer)
-          : decided;
+        const mayBeAccepted = classification.action === "ask" && resolved.action === "locate";
+        return resend === "never" && (mayBeAccepted || entry.outcome === "unknown")
+          ? failWithoutRetry(resolved, entry, producer)
+          : resolved;
       },
-      forget: (error) => entry.producer && topicProducer.lost(entry.producer, error),
+      invalidateRoute: (error) => entry.producer && topicProducer.invalidate(entry.producer, error),
     });
   }
 
   /** Returns the producer, once the message is no longer held. Another failover may happen during the hold. */
-  async function producerAfterHold(entry: QueueEntry): Promise<BrokerProducer> {
+  async function getProducerAfterHold(entry: QueueEntry): Promise<BrokerProducer> {
     for (;;) {
       const producer = await topicProducer.get(entry.signal);
-      const held = currentHold();
-      if (held) {
-        await held.wait(entry);
+      const activeHold = currentHold();
+      if (activeHold) {
+        await activeHold.wait(entry);
       }
-      if (!held || !entry.open || topicProducer.current() === producer) {
+      if (!activeHold || !entry.isPending || topicProducer.current() === producer) {
         return producer;
       }
     }
   }
 
   /** Fails the message without a retry. If the topic may have moved, also invalidates the cached owner. */
-  function giveUp({ error, action }: Verdict, entry: QueueEntry, producer: BrokerProducer): Verdict {
+  function failWithoutRetry(
+    { error, action }: Classification,
+    entry: QueueEntry,
+    producer: BrokerProducer,
+  ): Classification {
     entry.outcome = "unknown";
     if (action === "locate") {
-      topicProducer.lost(producer, error);
+      topicProducer.invalidate(producer, error);
     }
-    return { error: action === "fail" ? error : asUnknown(error), action: "fail" };
+    return { error: action === "fail" ? error : unknownOutcomeError(error), action: "fail" };
   }
 
   /** Classifies an unrecognized error (the "ask" action) by checking whether the broker still knows the producer. */
-  async function decide(verdict: Verdict, producer: BrokerProducer, signal: AbortSignal): Promise<Verdict> {
-    if (verdict.action !== "ask") {
-      return verdict;
+  async function classifyByHealthCheck(
+    classification: Classification,
+    producer: BrokerProducer,
+    signal: AbortSignal,
+  ): Promise<Classification> {
+    if (classification.action !== "ask") {
+      return classification;
     }
     try {
-      return { error: verdict.error, action: (await topicProducer.alive(producer, signal)) ? "fail" : "locate" };
+      return {
+        error: classification.error,
+        action: (await topicProducer.isRegistered(producer, signal)) ? "fail" : "locate",
+      };
     } catch {
-      return { error: verdict.error, action: "locate" };
+      return { error: classification.error, action: "locate" };
     }
   }
 
   function add(entry: QueueEntry): void {
     counts.added++;
     window.add(entry);
-    if (entry.waitsIn) {
-      currentHold()?.protect(entry, counts.added - counts.settled - 1);
+    if (entry.waitQueue) {
+      currentHold()?.scheduleRelease(entry, counts.added - counts.settled - 1);
     }
   }
 
   function closeWithin(ms: number): void {
     closeAt = Math.min(closeAt, now() + ms);
-    currentHold()?.protectAll(window.waiting());
+    currentHold()?.scheduleReleases(window.waiting());
   }
 
   return {
@@ -276,11 +287,11 @@ export function createPartitionSender(
     closeWithin,
     counts,
     drop: settle,
-    trouble: () => topicProducer.trouble(),
+    currentError: () => topicProducer.currentError(),
     tokenFailure: () => cluster.tokenOutage()?.error,
     timeoutMs,
-    acknowledged,
-    failed,
+    onAcknowledged,
+    onFailed,
   };
 }
 
@@ -291,30 +302,30 @@ function describeAttempt({ result, target, message }: QueueEntry): SentMessage {
 }
 
 /** Records a failure. Once an attempt has an unknown outcome, the message's outcome stays unknown. */
-function note(entry: QueueEntry, error: DanubeError): void {
-  const { before } = entry;
+function recordFailure(entry: QueueEntry, error: DanubeError): void {
+  const { previousOutcome } = entry;
   entry.failure = error;
-  entry.outcome = before === "unknown" ? "unknown" : (error.outcome ?? before);
+  entry.outcome = previousOutcome === "unknown" ? "unknown" : (error.outcome ?? previousOutcome);
 }
 
-export function tooLarge(size: number, limit: number): DanubeError {
+export function tooLargeError(size: number, limit: number): DanubeError {
   const message = `encoded message size ${size} exceeds the limit of ${limit} bytes (the size includes the attributes, key and other metadata)`;
   return new DanubeError("MESSAGE_TOO_LARGE", message, { outcome: "not-sent" });
 }
 
 /** Creates the error for a message that may have been accepted and is not retried. */
-function asUnknown(error: DanubeError): DanubeError {
+function unknownOutcomeError(error: DanubeError): DanubeError {
   const message = `${error.message}; the message may have been accepted and was not retried`;
   return new DanubeError("UNAVAILABLE", message, { cause: error, outcome: "unknown" });
 }
 
 /** The weight of a new sample in the moving average, as in TCP's estimate of the round-trip time. */
-const weight = 1 / 8;
+const sampleWeight = 1 / 8;
 
 /** Estimates how long a successful send attempt takes. Times one attempt at a time, so most messages cost nothing. */
 class SendLatency {
   #averageMs: number | undefined;
-  #timed: object | undefined;
+  #sampledMessage: object | undefined;
   #startedAt = 0;
 
   get averageMs(): number | undefined {
@@ -322,23 +333,23 @@ class SendLatency {
   }
 
   onStart(message: object): void {
-    if (!this.#timed) {
-      this.#timed = message;
+    if (!this.#sampledMessage) {
+      this.#sampledMessage = message;
       this.#startedAt = now();
     }
   }
 
   onAcknowledged(message: object): void {
-    if (this.#timed === message) {
+    if (this.#sampledMessage === message) {
       const ms = now() - this.#startedAt;
-      this.#averageMs = weight * ms + (1 - weight) * (this.#averageMs ?? ms);
-      this.#timed = undefined;
+      this.#averageMs = sampleWeight * ms + (1 - sampleWeight) * (this.#averageMs ?? ms);
+      this.#sampledMessage = undefined;
     }
   }
 
   onFailed(message: object): void {
-    if (this.#timed === message) {
-      this.#timed = undefined;
+    if (this.#sampledMessage === message) {
+      this.#sampledMessage = undefined;
     }
   }
 }

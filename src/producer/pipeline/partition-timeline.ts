@@ -25,26 +25,26 @@ export class PartitionTimeline {
   #shortestMs = Number.POSITIVE_INFINITY;
   #latestMs = 0;
   /** Number of acknowledgments that may pass before the clock is read again. */
-  #untimed = 0;
+  #acksUntilSample = 0;
 
   /** Called when a message is acknowledged while others are pending, before the next one is sent. */
   onAcknowledged({ deadline, limitMs, failure }: TimedMessage): void {
     const queuedAt = deadline - limitMs;
-    if (this.#untimed-- > 0 && queuedAt < this.#advancedAt && !failure) {
+    if (this.#acksUntilSample-- > 0 && queuedAt < this.#advancedAt && !failure) {
       return;
     }
-    const at = now();
-    const from = Math.max(this.#advancedAt, queuedAt);
+    const time = now();
+    const waitingSince = Math.max(this.#advancedAt, queuedAt);
     if (failure) {
-      this.onFailure(failure, at);
+      this.onFailure(failure, time);
     }
     // A broker that hangs causes no failure if the timeout of the message is shorter than that of an attempt.
-    if (this.#failedAt > from || at - from >= limitMs / 2) {
-      this.outageMs += Math.round(at - from);
+    if (this.#failedAt > waitingSince || time - waitingSince >= limitMs / 2) {
+      this.outageMs += Math.round(time - waitingSince);
     }
-    this.#untimed = at - from < shortIntervalMs * timedBatchSize ? timedBatchSize - 1 : 0;
-    this.#advancedAt = at;
-    this.#latestMs = at - queuedAt;
+    this.#acksUntilSample = time - waitingSince < shortIntervalMs * timedBatchSize ? timedBatchSize - 1 : 0;
+    this.#advancedAt = time;
+    this.#latestMs = time - queuedAt;
     this.#shortestMs = Math.min(this.#shortestMs, this.#latestMs);
   }
 
@@ -56,9 +56,9 @@ export class PartitionTimeline {
     this.#advancedAt = now();
   }
 
-  onFailure(failure: DanubeError, at: number = now()): void {
+  onFailure(failure: DanubeError, time: number = now()): void {
     this.#failure = failure;
-    this.#failedAt = at;
+    this.#failedAt = time;
   }
 
   /**

@@ -4,7 +4,7 @@ import type { Lease } from "../../cluster/connections/connection.ts";
 import type { Target } from "../../cluster/connections/connection-pool.ts";
 import { DanubeError, type SendOutcome } from "../../errors.ts";
 import { onAbort } from "../../lib/abort.ts";
-import type { Due } from "../../lib/deadlines.ts";
+import type { DeadlineItem } from "../../lib/deadlines.ts";
 import type { InFlightItem } from "../../lib/in-flight.ts";
 import type { BrokerTransport, Cancelable, Metadata, UnaryCallHandle } from "../../transport/broker-transport.ts";
 import type { Destination } from "../diagnostics/send-stalls.ts";
@@ -14,8 +14,8 @@ import type { PartitionTimeline, TimedMessage } from "./partition-timeline.ts";
 
 /** Receives the result of a send attempt, exactly once. */
 export interface AttemptListener {
-  acknowledged(entry: QueueEntry): void;
-  failed(entry: QueueEntry, reason: unknown): void;
+  onAcknowledged(entry: QueueEntry): void;
+  onFailed(entry: QueueEntry, reason: unknown): void;
 }
 
 /** The part of a partition sender that queue entries use. */
@@ -26,7 +26,7 @@ export interface MessageSender extends AttemptListener {
   /** Fails a pending message. */
   drop(entry: QueueEntry, error: DanubeError): void;
   /** Returns the latest error that occurred while contacting the topic's owner, or `undefined` while connected. */
-  trouble(): DanubeError | undefined;
+  currentError(): DanubeError | undefined;
   /** Returns the token function's failure, while it prevents all calls. */
   tokenFailure(): DanubeError | undefined;
 }
@@ -34,7 +34,7 @@ export interface MessageSender extends AttemptListener {
 /** Receives a notification when a queue entry is settled or expires. */
 export interface SettlementListener {
   /** Called when the broker has acknowledged the entry, before the sender starts the next one. */
-  answered(entry: QueueEntry): void;
+  responded(entry: QueueEntry): void;
   /** Called exactly once per entry, when it is acknowledged or fails. */
   settled(entry: QueueEntry, error: DanubeError | undefined): void;
   /** Called when the entry's deadline has passed. */
@@ -45,7 +45,7 @@ export interface SettlementListener {
  * A queued message, from the `send` call until it is acknowledged or fails. It also serves as the request object of
  * each attempt. Implemented as a class to avoid allocating closures per message.
  */
-export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequest<unknown>, TimedMessage {
+export class QueueEntry implements InFlightItem, DeadlineItem<QueueEntry>, BrokerCallRequest<unknown>, TimedMessage {
   readonly sender: MessageSender;
   readonly timeline: PartitionTimeline;
   readonly listener: SettlementListener;
@@ -60,13 +60,13 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
   /** The most recent encoding of the message. */
   message: EncodedMessage;
   /** `true` until the entry is settled. */
-  open = true;
+  isPending = true;
   /** The producer used by the latest attempt. */
   producer: BrokerProducer | undefined;
   /** The outcome before the latest attempt. */
-  before: SendOutcome = "not-sent";
+  previousOutcome: SendOutcome = "not-sent";
   /** The listener of the latest attempt. Defaults to the sender. */
-  told: AttemptListener | undefined;
+  attemptListener: AttemptListener | undefined;
   /** The error from the most recent failed attempt. */
   failure: DanubeError | undefined;
   /** The in-flight call. Set only for a first attempt that bypasses the retry loop. */
@@ -75,12 +75,12 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
   resolve: ((result: never) => void) | undefined;
   reject: ((error: DanubeError) => void) | undefined;
   result: unknown;
-  waitsIn: InFlightItem["waitsIn"];
+  waitQueue: InFlightItem["waitQueue"];
   older: QueueEntry | undefined;
   newer: QueueEntry | undefined;
   /** Removes the listener from the caller's signal. */
   readonly #stopListening: (() => void) | undefined;
-  #ended: AbortController | undefined;
+  #abortController: AbortController | undefined;
   #outcome: SendOutcome = "not-sent";
   /** The transport's call for the current attempt. */
   #attempt: UnaryCallHandle | undefined;
@@ -101,12 +101,12 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
     this.sender = sender;
     this.timeline = timeline;
     this.listener = listener;
-    this.#stopListening = signal && onAbort(signal, () => this.drop(sendAborted(signal, this.outcome)));
+    this.#stopListening = signal && onAbort(signal, () => this.drop(sendAbortedError(signal, this.outcome)));
   }
 
   /** The outcome to report if the message failed now. An attempt counts once its request has been sent completely. */
   get outcome(): SendOutcome {
-    return this.#attempt?.isUnsent?.() ? this.before : this.#outcome;
+    return this.#attempt?.isUnsent?.() ? this.previousOutcome : this.#outcome;
   }
 
   set outcome(outcome: SendOutcome) {
@@ -125,13 +125,13 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
 
   /** A signal that aborts when the message fails. Created lazily, because only the retry path needs it. */
   get signal(): AbortSignal {
-    if (!this.#ended) {
-      this.#ended = new AbortController();
-      if (!this.open) {
-        this.#ended.abort();
+    if (!this.#abortController) {
+      this.#abortController = new AbortController();
+      if (!this.isPending) {
+        this.#abortController.abort();
       }
     }
-    return this.#ended.signal;
+    return this.#abortController.signal;
   }
 
   get target(): Target {
@@ -157,15 +157,15 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
     this.backlogMs ??= this.timeline.backlogMsOf(this);
   }
 
-  onAnswer(_answer: unknown, lease: Lease): void {
-    this.listener.answered(this);
-    (this.told ?? this.sender).acknowledged(this);
+  onResponse(_response: unknown, lease: Lease): void {
+    this.listener.responded(this);
+    (this.attemptListener ?? this.sender).onAcknowledged(this);
     // Release the connection last, because releasing it may call into a custom transport.
-    lease.done();
+    lease.release();
   }
 
   onFailure(reason: unknown): void {
-    (this.told ?? this.sender).failed(this, reason);
+    (this.attemptListener ?? this.sender).onFailed(this, reason);
   }
 
   drop(error: DanubeError): void {
@@ -174,7 +174,7 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
 
   /** Resolves or rejects the promise returned by `send`. Called by the sender with the final result. */
   settle(error: DanubeError | undefined): void {
-    this.open = false;
+    this.isPending = false;
     // Settle the promise first, so that a caller awaiting the last send resumes before a caller awaiting `flush()`.
     if (error) {
       this.reject?.(error);
@@ -184,11 +184,11 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
     this.#stopListening?.();
     this.listener.settled(this, error);
     if (error) {
-      this.#ended?.abort();
+      this.#abortController?.abort();
     }
   }
 }
 
-export function sendAborted(signal: AbortSignal, outcome: SendOutcome = "not-sent"): DanubeError {
+export function sendAbortedError(signal: AbortSignal, outcome: SendOutcome = "not-sent"): DanubeError {
   return new DanubeError("CANCELED", "send() was aborted", { cause: signal.reason, outcome });
 }

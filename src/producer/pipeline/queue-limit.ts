@@ -11,7 +11,7 @@ export interface QueueLimitOptions {
   /** The maximum message size. A resolved `ready()` reserves this many bytes until its message arrives. */
   maxMessageBytes: number;
   /** Whether a new message would wait too long if `messages` others, of `bytes` in total, are ahead of it. */
-  late(messages: number, bytes: number): boolean;
+  wouldBeLate(messages: number, bytes: number): boolean;
   rate: Pick<SendRate, "begin" | "step">;
 }
 
@@ -21,15 +21,15 @@ export interface QueueLimitOptions {
  */
 export interface QueueLimit {
   /** Counts a new message, or returns `false` if the queue is full. */
-  enter(size: number): boolean;
-  /** Removes a message. Pass `false` for `through` if the message failed, to exclude it from the send rate. */
-  leave(size: number, through?: boolean): void;
+  tryAcquire(size: number): boolean;
+  /** Removes a message. Pass `false` for `succeeded` if the message failed, to exclude it from the send rate. */
+  release(size: number, succeeded?: boolean): void;
   /** Resolves when the queue has capacity for a new message and can send it well before its timeout. */
   ready(): Promise<void>;
   /** Whether the application awaited `ready()` before its latest message. */
   isPaced(): boolean;
   /** Resolves all pending `ready()` calls. */
-  releaseAll(): void;
+  releaseWaiters(): void;
   messages(): number;
   bytes(): number;
 }
@@ -38,13 +38,13 @@ export interface QueueLimit {
  * Time after which capacity reserved by `ready()` is released if no `send` follows. Releasing reservations on every
  * event loop turn instead would be costly when the broker is slow.
  */
-const forgetMs = 10;
+const reservationTtlMs = 10;
 
 export function createQueueLimit({
   maxMessages,
   maxBytes,
   maxMessageBytes,
-  late,
+  wouldBeLate,
   rate,
 }: QueueLimitOptions): QueueLimit {
   // The free space that `ready()` waits for. If `maxBytes` is small, space for the largest message would require an
@@ -53,57 +53,57 @@ export function createQueueLimit({
   let messages = 0;
   let bytes = 0;
   // Number of resolved `ready()` calls not yet followed by `send`. Counted so that callers do not claim the same slot.
-  let promised = 0;
-  // Like `promised`, but includes the calls whose reservation has expired, because their `send` may just be late.
-  let expected = 0;
+  let reservations = 0;
+  // Like `reservations`, but includes the calls whose reservation has expired, because their `send` may just be late.
+  let expectedSends = 0;
   let isPaced = false;
   // Predicts the size of the promised messages, for the estimate of the queueing delay.
   let latestSize = maxMessageBytes;
-  let forgetting: ReturnType<typeof setTimeout> | undefined;
-  const waiting = createQueue<() => void>();
+  let expiryTimer: ReturnType<typeof setTimeout> | undefined;
+  const waiters = createQueue<() => void>();
 
-  function hasRoom(): boolean {
-    const count = messages + promised;
+  function hasCapacity(): boolean {
+    const count = messages + reservations;
     // An empty queue always accepts a message, so that a limit below the message size does not block forever.
     return (
       count === 0 ||
       (count < maxMessages &&
-        bytes + promised * maxMessageBytes + headroom <= maxBytes &&
-        !late(count, bytes + promised * latestSize))
+        bytes + reservations * maxMessageBytes + headroom <= maxBytes &&
+        !wouldBeLate(count, bytes + reservations * latestSize))
     );
   }
 
-  function forgetLater(): void {
-    if (promised > 0) {
-      forgetting ??= setTimeout(() => {
-        forgetting = undefined;
-        promised = 0;
-        admit();
-      }, forgetMs);
+  function scheduleExpiry(): void {
+    if (reservations > 0) {
+      expiryTimer ??= setTimeout(() => {
+        expiryTimer = undefined;
+        reservations = 0;
+        admitWaiters();
+      }, reservationTtlMs);
     }
   }
 
-  function admit(): void {
-    while (waiting.size() > 0 && hasRoom()) {
-      waiting.shift()?.();
-      expected++;
+  function admitWaiters(): void {
+    while (waiters.size() > 0 && hasCapacity()) {
+      waiters.shift()?.();
+      expectedSends++;
       // Defer the expiry timer: most callers send within a microtask, and a short timer slows down the event loop.
-      if (promised++ === 0) {
-        nextMicrotask(forgetLater);
+      if (reservations++ === 0) {
+        nextMicrotask(scheduleExpiry);
       }
     }
   }
 
   return {
-    enter(size) {
-      const required = expected > 0 ? Math.min(size, headroom) : size;
-      if (messages > 0 && (messages >= maxMessages || bytes + required > maxBytes)) {
+    tryAcquire(size) {
+      const requiredBytes = expectedSends > 0 ? Math.min(size, headroom) : size;
+      if (messages > 0 && (messages >= maxMessages || bytes + requiredBytes > maxBytes)) {
         return false;
       }
-      isPaced = expected > 0;
+      isPaced = expectedSends > 0;
       if (isPaced) {
-        expected--;
-        promised = Math.max(0, promised - 1);
+        expectedSends--;
+        reservations = Math.max(0, reservations - 1);
       }
       if (messages === 1) {
         rate.begin();
@@ -112,32 +112,32 @@ export function createQueueLimit({
       bytes += size;
       latestSize = size;
       // The message is usually much smaller than its reservation, so the next caller need not wait for a response.
-      admit();
+      admitWaiters();
       return true;
     },
-    leave(size, through = true) {
+    release(size, succeeded = true) {
       messages--;
-      if (through && messages > 0) {
+      if (succeeded && messages > 0) {
         rate.step(size);
       }
       bytes -= size;
-      admit();
+      admitWaiters();
     },
     ready() {
-      if (waiting.size() === 0 && hasRoom()) {
-        promised++;
-        expected++;
-        forgetLater();
+      if (waiters.size() === 0 && hasCapacity()) {
+        reservations++;
+        expectedSends++;
+        scheduleExpiry();
         return Promise.resolve();
       }
-      return new Promise((resolve) => waiting.push(resolve));
+      return new Promise((resolve) => waiters.push(resolve));
     },
-    releaseAll() {
-      promised = 0;
-      clearTimeout(forgetting);
-      forgetting = undefined;
-      while (waiting.size() > 0) {
-        waiting.shift()?.();
+    releaseWaiters() {
+      reservations = 0;
+      clearTimeout(expiryTimer);
+      expiryTimer = undefined;
+      while (waiters.size() > 0) {
+        waiters.shift()?.();
       }
     },
     isPaced: () => isPaced,
@@ -146,8 +146,8 @@ export function createQueueLimit({
   };
 }
 
-export function queueFull(topic: string, limit: QueueLimit): DanubeError {
-  const held = `${limit.messages()} messages, ${limit.bytes()} bytes`;
-  const message = `send queue for ${topic} is full (${held}); await ready() before send()`;
+export function queueFullError(topic: string, limit: QueueLimit): DanubeError {
+  const usage = `${limit.messages()} messages, ${limit.bytes()} bytes`;
+  const message = `send queue for ${topic} is full (${usage}); await ready() before send()`;
   return new DanubeError("QUEUE_FULL", message, { outcome: "not-sent" });
 }

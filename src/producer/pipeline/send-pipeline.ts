@@ -30,7 +30,7 @@ export interface SendPipeline {
 }
 
 /** The fraction of `sendTimeoutMs` that a message may wait before `ready()` applies backpressure. */
-const lateShare = 0.25;
+const maxWaitFraction = 0.25;
 
 export function createSendPipeline(
   { cluster, options: { maxMessageBytes }, deadlines, sendStalls, onSendAttempt }: SendContext,
@@ -39,10 +39,11 @@ export function createSendPipeline(
 ): SendPipeline {
   const { order, resend, maxInFlight, maxQueuedMessages: maxMessages, maxQueuedBytes: maxBytes } = options;
   // Limit the expected wait as well as the queue size. With a slow broker, messages in a full queue would time out.
-  const horizonMs = options.sendTimeoutMs * lateShare;
+  const horizonMs = options.sendTimeoutMs * maxWaitFraction;
   const rate = createSendRate({ horizonMs, concurrency: order === "none" ? maxInFlight : 1 });
-  const late = (messages: number, bytes: number) => !rate.allows(messages, bytes) || queue.oldestAgeMs() > horizonMs;
-  const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, late, rate });
+  const wouldBeLate = (messages: number, bytes: number) =>
+    !rate.allows(messages, bytes) || queue.oldestAgeMs() > horizonMs;
+  const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, wouldBeLate, rate });
   const onSettled: SettlementListener["settled"] = (entry, error) => progress.onSettled(entry, error);
   const queue = createSendQueue(options, limit, deadlines, cluster.events.tally, onSettled);
   const { topic, failoverHoldMs } = options;

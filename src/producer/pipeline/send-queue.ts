@@ -9,7 +9,7 @@ import type { PartitionSender } from "./partition-sender.ts";
 import type { PartitionTimeline } from "./partition-timeline.ts";
 import { QueueEntry, type SettlementListener } from "./queue-entry.ts";
 import type { QueueLimit } from "./queue-limit.ts";
-import { backlogAdvice, timeOut } from "./send-timeout.ts";
+import { backlogAdvice, handleTimeout } from "./send-timeout.ts";
 
 /** The destination of a message: a partition, or a non-partitioned topic. */
 export interface SendPartition {
@@ -30,8 +30,8 @@ export interface SendQueue {
   ): Promise<T>;
   /** Resolves when all previously added messages are settled. */
   flush(): Promise<void>;
-  /** Fails all pending messages. The `error` callback creates the error for each message. */
-  giveUp(error: (entry: QueueEntry) => DanubeError): void;
+  /** Fails all pending messages. The `createError` callback creates the error for each message. */
+  failAll(createError: (entry: QueueEntry) => DanubeError): void;
   /** Age of the oldest message in milliseconds, or 0 if the queue is empty. */
   oldestAgeMs(): number;
   /** Whether the oldest message of `sender` is waiting for a slow link rather than for the broker. */
@@ -50,31 +50,31 @@ export function createSendQueue(
   tally: Pick<Tally, "acknowledged" | "failed">,
   onSettled: SettlementListener["settled"],
 ): SendQueue {
-  const outstanding = deadlines.group();
-  let flushes: { upTo: number; remaining: number; resolve(): void }[] = [];
-  let newest = 0;
+  const outstanding = deadlines.createGroup();
+  let flushes: { maxSequence: number; remaining: number; resolve(): void }[] = [];
+  let latestSequence = 0;
   let acknowledged = 0;
   let failed = 0;
   const advice = () => backlogAdvice(order, limit.isPaced());
 
-  function noteFlushed(sequence: number): void {
-    for (const waiting of flushes) {
-      if (sequence <= waiting.upTo && --waiting.remaining === 0) {
-        flushes = flushes.filter((other) => other !== waiting);
-        waiting.resolve();
+  function advanceFlushes(sequence: number): void {
+    for (const flush of flushes) {
+      if (sequence <= flush.maxSequence && --flush.remaining === 0) {
+        flushes = flushes.filter((other) => other !== flush);
+        flush.resolve();
       }
     }
   }
 
   const listener: SettlementListener = {
-    answered(entry) {
+    responded(entry) {
       if (outstanding.size() > 1) {
         entry.timeline.onAcknowledged(entry);
       }
     },
     settled(entry, error) {
       outstanding.delete(entry);
-      limit.leave(entry.size, error === undefined);
+      limit.release(entry.size, error === undefined);
       if (error) {
         failed++;
         tally.failed++;
@@ -82,17 +82,17 @@ export function createSendQueue(
         acknowledged++;
         tally.acknowledged++;
       }
-      noteFlushed(entry.message.fields.sequence);
+      advanceFlushes(entry.message.fields.sequence);
       onSettled(entry, error);
     },
-    expired: (entry) => entry.drop(timeOut(entry, topic, advice())),
+    expired: (entry) => entry.drop(handleTimeout(entry, topic, advice())),
   };
 
   return {
     add(message, queuedAt, timeoutMs, signal, partition, result) {
       const entry = new QueueEntry(message, queuedAt, timeoutMs, signal, partition, listener);
       entry.result = result;
-      newest = message.fields.sequence;
+      latestSequence = message.fields.sequence;
       outstanding.add(entry);
       return new Promise((resolve, reject) => {
         entry.resolve = resolve;
@@ -103,10 +103,12 @@ export function createSendQueue(
     flush: () =>
       outstanding.size() === 0
         ? Promise.resolve()
-        : new Promise((resolve) => flushes.push({ upTo: newest, remaining: outstanding.size(), resolve })),
-    giveUp(error) {
+        : new Promise((resolve) =>
+            flushes.push({ maxSequence: latestSequence, remaining: outstanding.size(), resolve }),
+          ),
+    failAll(createError) {
       for (const entry of [...outstanding]) {
-        entry.drop(error(entry));
+        entry.drop(createError(entry));
       }
     },
     oldestAgeMs() {
@@ -128,23 +130,23 @@ export function createSendQueue(
 }
 
 /** An in-progress `close()` call, which completes when the queue is empty. */
-export interface Closing {
+export interface PendingClose {
   done: Promise<void>;
   /** Fails the remaining messages after `timeoutMs`. If called several times, the earliest deadline applies. */
-  giveUpAfter(timeoutMs: number): void;
+  abandonAfter(timeoutMs: number): void;
 }
 
-export function closeSendQueue(topic: string, queue: SendQueue): Closing {
+export function closeSendQueue(topic: string, queue: SendQueue): PendingClose {
   const done = queue.flush();
-  const giveUp = () =>
-    queue.giveUp((entry) => {
+  const failPending = () =>
+    queue.failAll((entry) => {
       const message = `the producer of ${topic} was closed before the message was acknowledged`;
       return new DanubeError("CLOSED", message, { cause: entry.failure, outcome: entry.outcome });
     });
   return {
     done,
-    giveUpAfter(timeoutMs) {
-      void done.then(expireAfter(giveUp, timeoutMs));
+    abandonAfter(timeoutMs) {
+      void done.then(expireAfter(failPending, timeoutMs));
     },
   };
 }

@@ -27,49 +27,50 @@ const initialMessages = 64;
 const slowRoundTripMs = 200;
 const slowBytesPerMs = 125;
 /** Weight of one sample in the exponential moving averages. */
-const weight = 0.05;
+const sampleWeight = 0.05;
 /** Maximum duration of a sample of small messages, so that an outage is not mistaken for a slow broker. */
-const longestMs = 1_000;
+const maxSampleMs = 1_000;
 /** If acknowledgments arrive at shorter intervals than this, they are timed in batches to read the clock less often. */
 export const shortIntervalMs = 0.1;
 export const timedBatchSize = 8;
 
 export function createSendRate({ horizonMs, concurrency }: SendRateOptions, now: () => number = clock): SendRate {
-  const alwaysMessages = Math.max(minMessages, Math.min(initialMessages, concurrency));
-  const alwaysBytes = horizonMs * slowBytesPerMs;
+  const guaranteedMessages = Math.max(minMessages, Math.min(initialMessages, concurrency));
+  const guaranteedBytes = horizonMs * slowBytesPerMs;
   // Number of messages and of bytes that are acknowledged within the horizon.
-  let maxMessages = Math.max(alwaysMessages, Math.min(initialMessages, horizonMs / slowRoundTripMs));
-  let maxBytes = alwaysBytes;
+  let maxMessages = Math.max(guaranteedMessages, Math.min(initialMessages, horizonMs / slowRoundTripMs));
+  let maxBytes = guaranteedBytes;
   // Average time between acknowledgments, which is infinite until the first sample, and average message size.
   let averageMs = Number.POSITIVE_INFINITY;
   let averageBytes = 0;
   // The current sample.
-  let since = 0;
-  let steps = 0;
-  let stepBytes = 0;
+  let sampleStartedAt = 0;
+  let sampleMessages = 0;
+  let sampleBytes = 0;
 
-  function beginSample(at: number): void {
-    since = at;
-    steps = 0;
-    stepBytes = 0;
+  function beginSample(time: number): void {
+    sampleStartedAt = time;
+    sampleMessages = 0;
+    sampleBytes = 0;
   }
 
   return {
     begin: () => beginSample(now()),
     step(size) {
-      steps++;
-      stepBytes += size;
-      if (averageMs < shortIntervalMs && steps < timedBatchSize) {
+      sampleMessages++;
+      sampleBytes += size;
+      if (averageMs < shortIntervalMs && sampleMessages < timedBatchSize) {
         return;
       }
-      const at = now();
-      const tookMs = Math.min(at - since, Math.max(longestMs, stepBytes / slowBytesPerMs)) / steps;
+      const time = now();
+      const intervalMs =
+        Math.min(time - sampleStartedAt, Math.max(maxSampleMs, sampleBytes / slowBytesPerMs)) / sampleMessages;
       const isFirst = averageMs === Number.POSITIVE_INFINITY;
-      averageMs = isFirst ? tookMs : averageMs + weight * steps * (tookMs - averageMs);
-      averageBytes = isFirst ? size : averageBytes + weight * (stepBytes - steps * averageBytes);
-      maxMessages = Math.max(alwaysMessages, horizonMs / averageMs);
-      maxBytes = Math.max(alwaysBytes, (horizonMs / averageMs) * averageBytes);
-      beginSample(at);
+      averageMs = isFirst ? intervalMs : averageMs + sampleWeight * sampleMessages * (intervalMs - averageMs);
+      averageBytes = isFirst ? size : averageBytes + sampleWeight * (sampleBytes - sampleMessages * averageBytes);
+      maxMessages = Math.max(guaranteedMessages, horizonMs / averageMs);
+      maxBytes = Math.max(guaranteedBytes, (horizonMs / averageMs) * averageBytes);
+      beginSample(time);
     },
     allows: (messages, bytes) => messages < minMessages || (messages < maxMessages && bytes < maxBytes),
   };

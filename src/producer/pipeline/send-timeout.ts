@@ -1,4 +1,4 @@
-import { tokenTimeout } from "../../cluster/auth/token-failure.ts";
+import { tokenTimeoutError } from "../../cluster/auth/token-failure.ts";
 import { DanubeError } from "../../errors.ts";
 import type { Order } from "../options.ts";
 import type { QueueEntry } from "./queue-entry.ts";
@@ -23,33 +23,33 @@ const backlogTimeouts = /* @__PURE__ */ new WeakSet<DanubeError>();
  *
  * @param advice The fix to suggest if a backlog caused the timeout.
  */
-export function timeOut(entry: QueueEntry, topic: string, advice: string): DanubeError {
+export function handleTimeout(entry: QueueEntry, topic: string, advice: string): DanubeError {
   const { sender, timeline, failure, outcome, limitMs } = entry;
   const problem = `message to ${topic} was not acknowledged within ${limitMs} ms`;
-  const trouble = sender.trouble();
-  const ownCause = trouble && !backlogTimeouts.has(trouble) ? trouble : failure;
-  if (ownCause) {
-    timeline.onFailure(ownCause);
+  const senderError = sender.currentError();
+  const directCause = senderError && !backlogTimeouts.has(senderError) ? senderError : failure;
+  if (directCause) {
+    timeline.onFailure(directCause);
   }
   const tokenFailure = sender.tokenFailure();
   if (tokenFailure) {
-    return tokenTimeout(problem, tokenFailure, outcome);
+    return tokenTimeoutError(problem, tokenFailure, outcome);
   }
 
   const isWaiting = !failure && (outcome === "not-sent" || timeline.isCongested(entry));
   const backlogMs = Math.min(limitMs, (isWaiting ? undefined : entry.backlogMs) ?? timeline.backlogMsOf(entry));
   if (backlogMs <= limitMs / 2) {
     const cause = timeline.failureDuring(entry);
-    const silence =
+    const noResponseMessage =
       outcome === "unknown" ? "no response from the broker" : "no response from the broker to earlier messages";
-    return new DanubeError("TIMEOUT", `${problem}: ${cause?.message ?? silence}`, { cause, outcome });
+    return new DanubeError("TIMEOUT", `${problem}: ${cause?.message ?? noResponseMessage}`, { cause, outcome });
   }
 
-  const cause = ownCause ?? timeline.currentFailure();
-  const wait = `it was queued behind earlier messages for ${backlogMs} ms`;
-  const message = `${problem}: ${wait}${cause ? `, and then: ${cause.message}` : ""}; ${advice}`;
+  const cause = directCause ?? timeline.currentFailure();
+  const waitMessage = `it was queued behind earlier messages for ${backlogMs} ms`;
+  const message = `${problem}: ${waitMessage}${cause ? `, and then: ${cause.message}` : ""}; ${advice}`;
   const error = new DanubeError("TIMEOUT", message, { cause, outcome });
-  if (!ownCause) {
+  if (!directCause) {
     backlogTimeouts.add(error);
     timeline.onBacklogTimeout();
   }

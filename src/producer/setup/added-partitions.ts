@@ -6,25 +6,25 @@ import {
 } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { askOwner, type NewFeature } from "../../cluster/routing/admin-query.ts";
-import { namesAtBrokers } from "../../cluster/topics/partition-layout.ts";
+import { type FeatureRequirement, queryOwner } from "../../cluster/routing/admin-query.ts";
+import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
 import { unlessAborted } from "../../lib/abort.ts";
-import { storedRangeOf } from "../../protocol/stored-log.ts";
-import type { Ask } from "../../wire/rpc.ts";
+import { fetchStoredRange } from "../../protocol/stored-log.ts";
+import type { RpcInvoker } from "../../wire/rpc.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import type { TopicProducers } from "./partition-set.ts";
 
 // Each partition is a separate topic. A new partition has no subscriptions, so it retains no messages until consumers
 // discover it.
 
-function featureFor({ admin }: ResolvedProducerOptions): NewFeature {
-  const verify = admin ? "" : ' and pass "admin" to verify the list';
-  const instead = `list every subscription in the "subscriptions" option${verify}, or restart their consumers before sending`;
-  return { name: "copying subscriptions", instead };
+function featureFor({ admin }: ResolvedProducerOptions): FeatureRequirement {
+  const verifyHint = admin ? "" : ' and pass "admin" to verify the list';
+  const alternative = `list every subscription in the "subscriptions" option${verifyHint}, or restart their consumers before sending`;
+  return { name: "copying subscriptions", alternative };
 }
 
 /** What one `createProducer` call with the `grow` option has found and done. */
-export interface Growth {
+export interface PartitionGrowth {
   /** Number of partitions before the call. */
   readonly existing: number;
   /** Names of the partitions that the call has created. An interrupted call can leave gaps below `existing`. */
@@ -39,18 +39,18 @@ export async function extendSubscriptions(
   cluster: Cluster,
   options: ResolvedProducerOptions,
   { partitions, all }: TopicProducers,
-  { existing, created }: Growth,
+  { existing, created }: PartitionGrowth,
   signal: AbortSignal,
 ): Promise<void> {
   const { topic } = options;
   const feature = featureFor(options);
-  const names = namesAtBrokers(topic, partitions);
+  const names = brokerTopicNames(topic, partitions);
   const added = new Set(names.filter((name, i) => i >= existing || created.has(name)));
-  const from = added.size > 0 ? ` from ${partitions - added.size}` : "";
-  const warn = (who: string, why: string) =>
+  const fromClause = added.size > 0 ? ` from ${partitions - added.size}` : "";
+  const warn = (affected: string, reason: string) =>
     cluster.events.warn(
       "SUBSCRIPTION_MISSING",
-      `${topic} grew${from} to ${partitions} partitions, and ${who} may miss messages sent to the new partitions: ${why}`,
+      `${topic} grew${fromClause} to ${partitions} partitions, and ${affected} may miss messages sent to the new partitions: ${reason}`,
       { options: ["subscriptions"] },
     );
   if (all[0]?.dispatch() !== "reliable") {
@@ -66,7 +66,7 @@ export async function extendSubscriptions(
   try {
     listed = await Promise.all(names.map((name) => listPartition(cluster, feature, name, added.has(name), signal)));
     for (const name of await copySubscriptions(cluster, feature, listed, signal)) {
-      warn(`subscriptions named ${name}/…`, `brokers truncate listed names at the first slash; ${feature.instead}`);
+      warn(`subscriptions named ${name}/…`, `brokers truncate listed names at the first slash; ${feature.alternative}`);
     }
   } catch (error) {
     if (signal.aborted) {
@@ -74,13 +74,13 @@ export async function extendSubscriptions(
     }
     // An application may keep the `grow` option for good, so warn only if there is a sign of growth.
     const last = names.at(-1) as string;
-    if (!listed && added.size === 0 && (await listWith(options.admin, last, signal))?.length !== 0) {
+    if (!listed && added.size === 0 && (await tryListSubscriptions(options.admin, last, signal))?.length !== 0) {
       return;
     }
-    const others = await otherSubscriptions(options, signal);
+    const others = await listOtherSubscriptions(options, signal);
     if (others?.length !== 0) {
-      const unknown = options.subscriptions?.length ? "any other subscription" : "its subscriptions";
-      warn(others ? `the subscriptions ${others.join(", ")}` : unknown, (error as Error).message);
+      const fallbackLabel = options.subscriptions?.length ? "any other subscription" : "its subscriptions";
+      warn(others ? `the subscriptions ${others.join(", ")}` : fallbackLabel, (error as Error).message);
     }
   }
 }
@@ -94,14 +94,14 @@ interface ListedPartition {
 
 function listPartition(
   cluster: Cluster,
-  feature: NewFeature,
+  feature: FeatureRequirement,
   name: string,
   isAdded: boolean,
   signal: AbortSignal,
 ): Promise<ListedPartition> {
-  return askOwner(cluster, feature, name, signal, async (ask) => {
-    const { subscriptions } = await ask(listSubscriptions, { name });
-    const isNew = isAdded || subscriptions.length === 0 || (await storedRangeOf(ask, name)).end === 0;
+  return queryOwner(cluster, feature, name, signal, async (query) => {
+    const { subscriptions } = await query(listSubscriptions, { name });
+    const isNew = isAdded || subscriptions.length === 0 || (await fetchStoredRange(query, name)).end === 0;
     return { name, subscriptions, isNew };
   });
 }
@@ -117,38 +117,41 @@ function listPartition(
  */
 async function copySubscriptions(
   cluster: Cluster,
-  feature: NewFeature,
+  feature: FeatureRequirement,
   partitions: readonly ListedPartition[],
   signal: AbortSignal,
 ): Promise<Set<string>> {
-  const onOwner = <T>(name: string, work: (ask: Ask) => Promise<T>) => askOwner(cluster, feature, name, signal, work);
+  const withOwner = <T>(name: string, operation: (query: RpcInvoker) => Promise<T>) =>
+    queryOwner(cluster, feature, name, signal, operation);
   const unverified = new Set<string>();
 
   async function copy(subscription: string): Promise<void> {
-    const policyOf = async (ask: Ask, topic: string) =>
-      (await ask(getSubscriptionFailurePolicy, { topic, subscription })).failurePolicy;
+    const fetchPolicy = async (query: RpcInvoker, topic: string) =>
+      (await query(getSubscriptionFailurePolicy, { topic, subscription })).failurePolicy;
     const first = partitions.findIndex(({ subscriptions }) => subscriptions.includes(subscription));
     const targets = partitions.slice(first + 1).filter(({ isNew }) => isNew);
     if (targets.length === 0) {
       return;
     }
     const { name: source } = partitions[first] as ListedPartition;
-    const failurePolicy = await onOwner(source, (ask) => policyOf(ask, source));
+    const failurePolicy = await withOwner(source, (query) => fetchPolicy(query, source));
     // Do not copy a per-partition dead-letter topic: the intent has already set one up for the new partition.
     const copiesPolicy = failurePolicy && !failurePolicy.deadLetterTopic?.startsWith(source);
     await Promise.all(
       targets.map(async ({ name: topic, subscriptions }) => {
         // Seek first. A policy alone would list the subscription, and a retry would take it for complete.
         if (!subscriptions.includes(subscription)) {
-          await onOwner(topic, (ask) => ask(seekSubscription, { topic, subscription, toOffset: 0n }));
+          await withOwner(topic, (query) => query(seekSubscription, { topic, subscription, toOffset: 0n }));
           if (!failurePolicy) {
             unverified.add(subscription);
           }
-        } else if (!copiesPolicy || (await onOwner(topic, (ask) => policyOf(ask, topic)))) {
+        } else if (!copiesPolicy || (await withOwner(topic, (query) => fetchPolicy(query, topic)))) {
           return;
         }
         if (copiesPolicy) {
-          await onOwner(topic, (ask) => ask(setSubscriptionFailurePolicy, { topic, subscription, failurePolicy }));
+          await withOwner(topic, (query) =>
+            query(setSubscriptionFailurePolicy, { topic, subscription, failurePolicy }),
+          );
         }
       }),
     );
@@ -162,14 +165,20 @@ async function copySubscriptions(
  * Lists the topic's subscriptions that are missing from the `subscriptions` option. Returns `undefined` if the topic's
  * subscriptions cannot be listed.
  */
-async function otherSubscriptions(
+async function listOtherSubscriptions(
   { topic, admin, subscriptions = [] }: ResolvedProducerOptions,
   signal: AbortSignal,
 ): Promise<string[] | undefined> {
-  return (await listWith(admin, topic, signal))?.filter((one) => !subscriptions.some(({ name }) => name === one));
+  return (await tryListSubscriptions(admin, topic, signal))?.filter(
+    (candidate) => !subscriptions.some(({ name }) => name === candidate),
+  );
 }
 
-async function listWith(admin: Admin | undefined, topic: string, signal: AbortSignal): Promise<string[] | undefined> {
+async function tryListSubscriptions(
+  admin: Admin | undefined,
+  topic: string,
+  signal: AbortSignal,
+): Promise<string[] | undefined> {
   const listed = admin && (await unlessAborted(admin.subscriptions.list(topic), signal).catch(() => undefined));
   signal.throwIfAborted();
   return listed;

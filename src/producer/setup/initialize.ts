@@ -1,12 +1,12 @@
-import { type CallLimits, withinTime } from "../../cluster/errors/operation-timeout.ts";
-import { findShape } from "../../cluster/topics/find-layout.ts";
-import { namesAtBrokers, partitionCount } from "../../cluster/topics/partition-layout.ts";
+import { type CallLimits, runWithTimeout } from "../../cluster/errors/operation-timeout.ts";
+import { findLayout } from "../../cluster/topics/find-layout.ts";
+import { brokerTopicNames, partitionCount } from "../../cluster/topics/partition-layout.ts";
 import type { ClientContext } from "../../context.ts";
-import { DanubeError, inFullEntries, isDanubeError } from "../../errors.ts";
+import { DanubeError, fullEntryRequiredError, isDanubeError } from "../../errors.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { prepare } from "../../schema/encode.ts";
-import { newest } from "../../wire/generation.ts";
+import { latestGeneration } from "../../wire/generation.ts";
 import type { ProducerStateStore } from "../cache/snapshot.ts";
 import type { SubscriptionHooks } from "../hooks.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
@@ -39,20 +39,20 @@ export function setUpProducer(
   const deadline = now() + createTimeoutMs;
 
   return cluster.creations.track(async (created) => {
-    const { topicProducers, seed } = await withinTime(cluster, limitsOf(context, options), async (signal) => {
+    const { topicProducers, seed } = await runWithTimeout(cluster, limitsOf(context, options), async (signal) => {
       await unlessAborted(prepare(schema), signal);
-      if (schema.subject !== undefined && protocol.generation() === newest) {
+      if (schema.subject !== undefined && protocol.generation() === latestGeneration) {
         registry.resolver.prefetch(schema.subject, signal);
       }
-      const finding = subscriber?.findOnSeed(options, signal);
+      const seedLookup = subscriber?.findOnSeed(options, signal);
       if (subscriber) {
-        void prefetchOwners(cluster, namesAtBrokers(topic, options.partitions), signal);
+        void prefetchOwners(cluster, brokerTopicNames(topic, options.partitions), signal);
         await subscriber.checkSupport(options, signal);
       }
       const topicProducers = await setUpTopic(context, options, created, signal).catch((error) => {
         throw subscriber ? explainMismatch(error, topic) : error;
       });
-      return { topicProducers, seed: await finding };
+      return { topicProducers, seed: await seedLookup };
     });
 
     const { partitions, all } = topicProducers;
@@ -60,8 +60,11 @@ export function setUpProducer(
       const remainingMs = Math.max(1, Math.ceil(deadline - now()));
       const checks = await subscriber
         .createMissing(options, { partitions, created, seed }, remainingMs)
-        .catch(releasing(topicProducers));
-      return { ...topicProducers, all: all.map((one) => withFirstSendCheck(one, checks.get(one.topic))) };
+        .catch(releaseAndRethrow(topicProducers));
+      return {
+        ...topicProducers,
+        all: all.map((producer) => withFirstSendCheck(producer, checks.get(producer.topic))),
+      };
     }
     if (!subscriptions && all[0]?.dispatch() === "reliable" && created.has(all[0].topic)) {
       hooks?.onTopicCreated(topic, partitions);
@@ -79,19 +82,21 @@ async function setUpTopic(
 ): Promise<TopicProducers> {
   const { cluster } = context;
   const { topic, grow, create } = options;
-  const existing = grow ? partitionCount(await findShape(cluster, topic, signal)) : 0;
+  const existing = grow ? partitionCount(await findLayout(cluster, topic, signal)) : 0;
   if (create) {
     await applyIntent(context, options, create.intent, signal);
   }
   const producers = await loadOrCreate(context, options, signal);
   if (existing > 0) {
-    await extendSubscriptions(cluster, options, producers, { existing, created }, signal).catch(releasing(producers));
+    await extendSubscriptions(cluster, options, producers, { existing, created }, signal).catch(
+      releaseAndRethrow(producers),
+    );
   }
   return producers;
 }
 
 /** Returns a rejection handler that releases the producers and rethrows. */
-function releasing(topicProducers: TopicProducers): (error: unknown) => never {
+function releaseAndRethrow(topicProducers: TopicProducers): (error: unknown) => never {
   return (error) => {
     releaseTopicProducers(topicProducers);
     throw error;
@@ -101,7 +106,7 @@ function releasing(topicProducers: TopicProducers): (error: unknown) => never {
 /** Creates a missing topic by creating a temporary producer, which is how brokers create topics without an intent. */
 export async function createTopic(context: ClientContext, options: ResolvedProducerOptions): Promise<void> {
   // Bypasses the caches, which may remember a topic that was deleted.
-  const topicProducers = await withinTime(context.cluster, limitsOf(context, options), (signal) =>
+  const topicProducers = await runWithTimeout(context.cluster, limitsOf(context, options), (signal) =>
     createTopicProducers(context, options, signal),
   );
   releaseTopicProducers(topicProducers);
@@ -133,7 +138,7 @@ function limitsOf({ closing }: ClientContext, { topic, createTimeoutMs, signal }
 
 function requireConsumers(hooks: SubscriptionHooks | undefined): SubscriptionHooks {
   if (!hooks) {
-    throw inFullEntries('"subscriptions"');
+    throw fullEntryRequiredError('"subscriptions"');
   }
   return hooks;
 }
@@ -155,24 +160,24 @@ function withFirstSendCheck(topicProducer: TopicProducer, check: (() => Promise<
   if (!check) {
     return topicProducer;
   }
-  let checking: Promise<unknown> | undefined;
+  let pendingCheck: Promise<unknown> | undefined;
   let isChecked = false;
   return {
     topic: topicProducer.topic,
     state: topicProducer.state,
-    lost: (producer, because) => topicProducer.lost(producer, because),
-    alive: (producer, signal) => topicProducer.alive(producer, signal),
+    invalidate: (producer, cause) => topicProducer.invalidate(producer, cause),
+    isRegistered: (producer, signal) => topicProducer.isRegistered(producer, signal),
     latest: () => topicProducer.latest(),
-    trouble: () => topicProducer.trouble(),
-    troubledSince: () => topicProducer.troubledSince(),
+    currentError: () => topicProducer.currentError(),
+    unavailableSince: () => topicProducer.unavailableSince(),
     failover: () => topicProducer.failover(),
     dispatch: () => topicProducer.dispatch(),
-    leave: topicProducer.leave,
+    release: topicProducer.release,
     current: () => (isChecked ? topicProducer.current() : undefined),
     async get(signal) {
       // The check outlives a message that times out, so that short timeouts cannot restart it forever.
-      checking ??= check().then(() => (isChecked = true));
-      await unlessAborted(checking, signal);
+      pendingCheck ??= check().then(() => (isChecked = true));
+      await unlessAborted(pendingCheck, signal);
       return topicProducer.get(signal);
     },
   };

@@ -2,15 +2,15 @@ import { createTopic } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { directTarget } from "../../cluster/connections/connection-pool.ts";
 import { recover } from "../../cluster/errors/recovery.ts";
-import { judgeFor } from "../../cluster/routing/admin-query.ts";
-import { findShape } from "../../cluster/topics/find-layout.ts";
-import { namesAtBrokers } from "../../cluster/topics/partition-layout.ts";
+import { createFeatureClassifier } from "../../cluster/routing/admin-query.ts";
+import { findLayout } from "../../cluster/topics/find-layout.ts";
+import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
 import type { ClientContext } from "../../context.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { dispatchOfIntent, type Intent } from "../../protocol/dispatch.ts";
-import { isAnswer } from "../../transport/call-failure.ts";
+import { isStatusFailure } from "../../transport/call-failure.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
-import { checkPartition, checkShape } from "./partition-set.ts";
+import { checkLayout, checkPartition } from "./partition-set.ts";
 
 /**
  * Creates a missing topic, or its missing partitions, with an intent. This requires the admin API. The admin API is
@@ -24,28 +24,28 @@ export async function createWithIntent(
   validate?: () => Promise<void>,
 ): Promise<void> {
   const { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
-  const instead = `the closest alternative is dispatch: "${dispatchOfIntent(intent)}"`;
-  const judge = judgeFor({ name: `the intent "${intent}"`, instead });
+  const alternative = `the closest alternative is dispatch: "${dispatchOfIntent(intent)}"`;
+  const classify = createFeatureClassifier({ name: `the intent "${intent}"`, alternative });
   const limits = { timeoutMs, signal, mayCreateTopic: true };
   let validated: Promise<void> | undefined;
   // Create the highest-numbered partition first, because other clients derive the partition count from its index.
-  for (const name of namesAtBrokers(topic, partitions).reverse()) {
+  for (const name of brokerTopicNames(topic, partitions).reverse()) {
     const create = (url: string) =>
       brokers.unary(directTarget(url), createTopic, { name, intent }, limits).catch((reason) => {
         // Ignore the error if another client created the topic first.
-        if (!(isAnswer(reason) && reason.message.includes(`'${name}' already exists`))) {
+        if (!(isStatusFailure(reason) && reason.message.includes(`'${name}' already exists`))) {
           throw reason;
         }
       });
-    if ((await findShape(cluster, name, signal)).kind === "none") {
+    if ((await findLayout(cluster, name, signal)).kind === "none") {
       validated ??= validate?.();
       await validated;
-      await recover(() => unlessAborted(seeds.ask(create), signal), {
+      await recover(() => unlessAborted(seeds.query(create), signal), {
         backoff,
         events,
         topic,
         signal,
-        judge: (reason) => judge("CreateTopic", reason, name),
+        classify: (reason) => classify("CreateTopic", reason, name),
       });
     }
   }
@@ -60,17 +60,17 @@ export async function applyIntent(
 ): Promise<void> {
   const { cluster } = context;
   const { topic, partitions } = options;
-  const shape = await findShape(cluster, topic, signal);
+  const layout = await findLayout(cluster, topic, signal);
   if (partitions !== undefined) {
-    checkShape(shape, options, partitions);
+    checkLayout(layout, options, partitions);
   }
-  if (shape.kind === "none") {
+  if (layout.kind === "none") {
     await createWithIntent(cluster, { topic, intent, partitions }, signal);
-  } else if (shape.kind === "partitioned") {
+  } else if (layout.kind === "partitioned") {
     // Fill in missing partitions here, because a producer would create them without the intent. Brokers do not report
     // the intent of a topic, so only the dispatch strategy that it implies can be validated.
-    await createWithIntent(cluster, { topic, intent, partitions: partitions ?? shape.partitions }, signal, () =>
-      checkPartition(context, options, shape.partitions - 1, signal),
+    await createWithIntent(cluster, { topic, intent, partitions: partitions ?? layout.partitions }, signal, () =>
+      checkPartition(context, options, layout.partitions - 1, signal),
     );
   }
 }

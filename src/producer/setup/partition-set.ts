@@ -1,17 +1,17 @@
 import type { Owner } from "../../cluster/routing/ownership.ts";
-import { findShape } from "../../cluster/topics/find-layout.ts";
+import { findLayout } from "../../cluster/topics/find-layout.ts";
 import {
-  namesAtBrokers,
+  brokerTopicNames,
   partitionCount,
   partitionName,
-  type TopicShape,
+  type TopicLayout,
 } from "../../cluster/topics/partition-layout.ts";
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import type { TopicProducersState } from "../cache/snapshot.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
-import { currentShape, prefetchOwners, prefetchShape } from "./prefetch.ts";
+import { prefetchLayout, prefetchOwners, resolveLayout } from "./prefetch.ts";
 import { createTopicProducer, type TopicProducer, type TopicProducerOptions } from "./registration.ts";
 import { createProducerCall } from "./registration-call.ts";
 
@@ -49,13 +49,13 @@ export async function checkPartition(
   signal: AbortSignal,
 ): Promise<void> {
   const topicProducer = topicProducerFactory(context, options, [])({}, partition);
-  await topicProducer.get(signal).finally(topicProducer.leave);
+  await topicProducer.get(signal).finally(topicProducer.release);
 }
 
 /** Releases producers that will not be used. */
 export function releaseTopicProducers({ all }: Pick<TopicProducers, "all">): void {
   for (const topicProducer of all) {
-    topicProducer.leave();
+    topicProducer.release();
   }
 }
 
@@ -70,8 +70,8 @@ export function resumeTopicProducers(
   options: ResolvedProducerOptions,
   { partitions, producers }: TopicProducersState,
 ): TopicProducers {
-  const one = topicProducerFactory(context, options, []);
-  const all = producers.map((state, i) => one({ state }, partitions > 0 ? i : undefined));
+  const createProducer = topicProducerFactory(context, options, []);
+  const all = producers.map((state, i) => createProducer({ state }, partitions > 0 ? i : undefined));
   return { partitions, all, isCached: true };
 }
 
@@ -88,17 +88,19 @@ function topicProducerFactory(
     withWarnings,
     schema.subject === undefined ? undefined : registry,
   );
-  return (known: Pick<TopicProducerOptions, "state" | "likely" | "shape">, partition: number | undefined) => {
-    const plain = partition === undefined;
-    const names = plain ? { topic, name } : { topic: partitionName(topic, partition), name: `${name}-${partition}` };
+  return (overrides: Pick<TopicProducerOptions, "state" | "likely" | "shape">, partition: number | undefined) => {
+    const isNonPartitioned = partition === undefined;
+    const names = isNonPartitioned
+      ? { topic, name }
+      : { topic: partitionName(topic, partition), name: `${name}-${partition}` };
     const topicProducer = createTopicProducer(cluster, createOnBroker, {
       ...names,
       dispatch,
       access,
       retention,
-      plain,
+      isNonPartitioned,
       ...(options.create === false && { mustExist: true }),
-      ...known,
+      ...overrides,
     });
     candidates.push(topicProducer);
     return topicProducer;
@@ -113,41 +115,43 @@ async function attach(
 ): Promise<TopicProducers> {
   const { cluster } = context;
   const { topic, partitions, dispatch } = options;
-  const one = topicProducerFactory(context, options, candidates);
+  const createProducer = topicProducerFactory(context, options, candidates);
   if (partitions === undefined) {
-    const shape = prefetchShape(cluster, topic, signal);
-    const plain = one({ shape }, undefined);
-    const get = () => plain.get(signal).then(() => 0);
-    const adopted = await get().catch((reason) =>
-      adoptPartitions(reason, () => currentShape(cluster, topic, shape, signal)),
+    const layout = prefetchLayout(cluster, topic, signal);
+    const singleProducer = createProducer({ shape: layout }, undefined);
+    const register = () => singleProducer.get(signal).then(() => 0);
+    const adoptedCount = await register().catch((reason) =>
+      adoptPartitions(reason, () => resolveLayout(cluster, topic, layout, signal)),
     );
-    if (adopted > 0) {
-      return attachPartitions(adopted, adopted, lookUp(adopted));
+    if (adoptedCount > 0) {
+      return attachPartitions(adoptedCount, adoptedCount, lookUpOwners(adoptedCount));
     }
-    await get();
-    return { partitions: 0, all: [plain] };
+    await register();
+    return { partitions: 0, all: [singleProducer] };
   }
-  const owners = lookUp(partitions);
-  const shape = await findShape(cluster, topic, signal);
-  checkShape(shape, options, partitions);
-  return attachPartitions(partitions, partitionCount(shape), owners);
+  const owners = lookUpOwners(partitions);
+  const layout = await findLayout(cluster, topic, signal);
+  checkLayout(layout, options, partitions);
+  return attachPartitions(partitions, partitionCount(layout), owners);
 
-  function lookUp(count: number): Promise<(Owner | undefined)[]> {
-    return prefetchOwners(cluster, namesAtBrokers(topic, count), signal);
+  function lookUpOwners(count: number): Promise<(Owner | undefined)[]> {
+    return prefetchOwners(cluster, brokerTopicNames(topic, count), signal);
   }
 
   async function attachPartitions(count: number, existing: number, owners: Promise<(Owner | undefined)[]>) {
     // A partition cannot be removed, so a missing one is created only after an existing one has accepted the dispatch
     // strategy and the schema. That producer also reveals the strategy if none was requested.
-    const mayAdd = existing > 0 && !(await owners).every((owner) => owner?.certain);
-    const known = mayAdd ? one({}, existing - 1) : undefined;
-    const like = await known?.get(signal);
-    if (like && !like.dispatchIsSure && dispatch === undefined && count > existing) {
+    const mayAdd = existing > 0 && !(await owners).every((owner) => owner?.isAuthoritative);
+    const existingProducer = mayAdd ? createProducer({}, existing - 1) : undefined;
+    const registered = await existingProducer?.get(signal);
+    if (registered && !registered.isDispatchConfirmed && dispatch === undefined && count > existing) {
       const message = `cannot add partitions to ${topic}: Danube 0.4 does not report the dispatch strategy; set "dispatch"`;
       throw withDetails(new DanubeError("UNSUPPORTED", message), { options: ["dispatch"] });
     }
     const all = Array.from({ length: count }, (_, i) =>
-      known && i === existing - 1 ? known : one({ likely: known?.dispatch() ?? (i > 0 ? dispatch : undefined) }, i),
+      existingProducer && i === existing - 1
+        ? existingProducer
+        : createProducer({ likely: existingProducer?.dispatch() ?? (i > 0 ? dispatch : undefined) }, i),
     );
     await Promise.all(all.map((topicProducer) => topicProducer.get(signal)));
     return { partitions: count, all };
@@ -161,30 +165,30 @@ async function attach(
  * Returns 0 if the topic is not partitioned. This happens when two clients create the same topic concurrently, because
  * brokers then mistake the other client's topic for a partition.
  */
-async function adoptPartitions(reason: unknown, queryShape: () => Promise<TopicShape>): Promise<number> {
+async function adoptPartitions(reason: unknown, queryLayout: () => Promise<TopicLayout>): Promise<number> {
   if (!isDanubeError(reason) || reason.code !== "TOPIC_CONFLICT") {
     throw reason;
   }
-  const shape = await queryShape();
-  if (shape.kind === "none") {
+  const layout = await queryLayout();
+  if (layout.kind === "none") {
     throw reason;
   }
-  return partitionCount(shape);
+  return partitionCount(layout);
 }
 
 /** Throws if the requested partition count conflicts with the existing topic. */
-export function checkShape(shape: TopicShape, { topic, grow }: ResolvedProducerOptions, partitions: number): void {
-  if (shape.kind === "plain") {
+export function checkLayout(layout: TopicLayout, { topic, grow }: ResolvedProducerOptions, partitions: number): void {
+  if (layout.kind === "plain") {
     throw new DanubeError(
       "TOPIC_CONFLICT",
       `partition count mismatch for ${topic}: requested ${partitions}, found a non-partitioned topic`,
     );
   }
-  if (shape.kind === "none" || shape.partitions === partitions || (grow && shape.partitions < partitions)) {
+  if (layout.kind === "none" || layout.partitions === partitions || (grow && layout.partitions < partitions)) {
     return;
   }
-  const remedy =
-    shape.partitions < partitions ? '; set "grow: true" to add partitions (this changes how keys are routed)' : "";
-  const message = `partition count mismatch for ${topic}: requested ${partitions}, found ${shape.partitions}${remedy}`;
+  const hint =
+    layout.partitions < partitions ? '; set "grow: true" to add partitions (this changes how keys are routed)' : "";
+  const message = `partition count mismatch for ${topic}: requested ${partitions}, found ${layout.partitions}${hint}`;
   throw new DanubeError("TOPIC_CONFLICT", message);
 }

@@ -1,7 +1,7 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
-import { findShape } from "../../cluster/topics/find-layout.ts";
-import type { TopicShape } from "../../cluster/topics/partition-layout.ts";
+import { findLayout } from "../../cluster/topics/find-layout.ts";
+import type { TopicLayout } from "../../cluster/topics/partition-layout.ts";
 
 // Read-only lookups that are started early, so that a later step does not have to wait for a round trip. These lookups
 // never reject. If a lookup fails, the step that needs the result repeats the lookup and handles the failure.
@@ -15,25 +15,25 @@ export function prefetchOwners(
   return Promise.all(names.map((name) => ownership.owner(name, signal).catch(() => undefined)));
 }
 
-export type PrefetchedShape = Promise<TopicShape | undefined>;
+export type PrefetchedLayout = Promise<TopicLayout | undefined>;
 
 /**
  * Resolves with the topic's layout if the topic is partitioned, and with `undefined` otherwise. A missing or
  * non-partitioned result may be stale, because another client may be creating the topic.
  */
-export function prefetchShape({ shape }: Cluster, topic: string, signal: AbortSignal): PrefetchedShape {
-  return shape(topic, signal).then(
-    (found) => (found.kind === "partitioned" ? found : undefined),
+export function prefetchLayout({ queryLayout }: Cluster, topic: string, signal: AbortSignal): PrefetchedLayout {
+  return queryLayout(topic, signal).then(
+    (layout) => (layout.kind === "partitioned" ? layout : undefined),
     () => undefined,
   );
 }
 
 /** Returns the prefetched partition layout if there is one, and otherwise queries the broker. */
-export async function currentShape(
+export async function resolveLayout(
   cluster: Cluster,
   topic: string,
-  prefetched: PrefetchedShape | undefined,
+  prefetched: PrefetchedLayout | undefined,
   signal: AbortSignal,
-): Promise<TopicShape> {
-  return (await prefetched) ?? findShape(cluster, topic, signal);
+): Promise<TopicLayout> {
+  return (await prefetched) ?? findLayout(cluster, topic, signal);
 }

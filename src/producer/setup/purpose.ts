@@ -5,7 +5,7 @@ export type Purpose = "requests" | "replies" | "dead letters";
 const purposeKey: unique symbol = Symbol("purpose");
 
 /** Returns the property that marks the options of an internal producer. Spread it into the options. */
-export function forPurpose(purpose: Purpose): object {
+export function withPurpose(purpose: Purpose): object {
   return { [purposeKey]: purpose };
 }
 

@@ -4,7 +4,7 @@ import {
   healthCheck,
 } from "../../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { judge, type Verdict } from "../../cluster/errors/error-table.ts";
+import { type Classification, classify } from "../../cluster/errors/error-table.ts";
 import {
   type Failover,
   type FailoverRecord,
@@ -12,7 +12,7 @@ import {
   recordCreation,
   recordFailure,
 } from "../../cluster/routing/failovers.ts";
-import { atOwner } from "../../cluster/routing/owner-retry.ts";
+import { retryOnOwner } from "../../cluster/routing/owner-retry.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { DanubeError, topicNotFound } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
@@ -23,7 +23,7 @@ import type { Codec } from "../../schema/encode.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import type { MessageAddress } from "../message-encoder.ts";
 import type { Access } from "./access.ts";
-import { currentShape, type PrefetchedShape } from "./prefetch.ts";
+import { type PrefetchedLayout, resolveLayout } from "./prefetch.ts";
 import type { CreateProducerCall } from "./registration-call.ts";
 
 /** A producer that is registered on the broker that owns the topic. */
@@ -35,7 +35,7 @@ export interface BrokerProducer {
   /** Encodes payloads in the format that the topic's consumers expect. */
   readonly codec: Codec;
   /** Whether the broker confirmed the topic's dispatch strategy. */
-  readonly dispatchIsSure: boolean;
+  readonly isDispatchConfirmed: boolean;
 }
 
 /** The state of a broker-side producer. Contains only plain data, because all requests of a Worker share it. */
@@ -46,7 +46,7 @@ export interface TopicProducerState {
   last: BrokerProducer | undefined;
   dispatch: Dispatch;
   /** Called when the producer has been recreated. */
-  changed?: (() => void) | undefined;
+  onChange?: (() => void) | undefined;
 }
 
 export interface TopicProducerOptions {
@@ -60,9 +60,9 @@ export interface TopicProducerOptions {
   /** Retention settings, used by Danube 0.4 and earlier. */
   retention: ReliableDispatch | undefined;
   /** Whether this is a non-partitioned topic rather than a partition. A partitioned topic may have the same name. */
-  plain: boolean;
-  /** The prefetched partition layout. Set only if `plain` is `true`. */
-  shape?: PrefetchedShape | undefined;
+  isNonPartitioned: boolean;
+  /** The prefetched partition layout. Set only if `isNonPartitioned` is `true`. */
+  shape?: PrefetchedLayout | undefined;
   mustExist?: boolean;
   /** Existing state to resume from. */
   state?: TopicProducerState | undefined;
@@ -78,23 +78,23 @@ export interface TopicProducer {
   /** Returns the producer, creating it if needed. Retries until it succeeds, fails permanently, or `signal` aborts. */
   get(signal: AbortSignal): Promise<BrokerProducer>;
   /** Invalidates `producer`, because it no longer exists or the topic has moved. */
-  lost(producer: BrokerProducer, because: DanubeError): void;
+  invalidate(producer: BrokerProducer, cause: DanubeError): void;
   /** Whether the broker still knows the producer. Used to classify unrecognized errors. */
-  alive(producer: BrokerProducer, signal: AbortSignal): Promise<boolean>;
+  isRegistered(producer: BrokerProducer, signal: AbortSignal): Promise<boolean>;
   /** Topic or partition name. */
   readonly topic: string;
   /** Returns the current or most recent producer. Must not be called before the first producer has been created. */
   latest(): BrokerProducer;
   /** Returns the latest error while the producer is unavailable, and `undefined` otherwise. */
-  trouble(): DanubeError | undefined;
-  /** When the producer was lost, as Unix time in milliseconds. Valid only while `trouble` returns an error. */
-  troubledSince(): number;
+  currentError(): DanubeError | undefined;
+  /** When the producer was lost, as Unix time in milliseconds. Valid only while `currentError` returns an error. */
+  unavailableSince(): number;
   /** Returns the latest failover of the producer, however long ago it was. */
   failover(): Failover | undefined;
   dispatch(): Dispatch;
   readonly state: TopicProducerState;
   /** Releases the reference to the topic's owner when the producer closes. */
-  leave(): void;
+  release(): void;
 }
 
 export function createTopicProducer(
@@ -109,15 +109,15 @@ export function createTopicProducer(
 class OwnerProducer implements TopicProducer {
   readonly topic: string;
   readonly state: TopicProducerState;
-  readonly leave: () => void;
+  readonly release: () => void;
   readonly #cluster: Cluster;
   readonly #createOnBroker: CreateProducerCall;
   readonly #options: TopicProducerOptions;
   readonly #record: FailoverRecord;
   /** Allocated only while attaching. */
-  #flight: SingleFlight<"attach", BrokerProducer> | undefined;
-  #trouble: DanubeError | undefined;
-  #troubledAt = 0;
+  #singleFlight: SingleFlight<"attach", BrokerProducer> | undefined;
+  #currentError: DanubeError | undefined;
+  #failedAt = 0;
 
   constructor(cluster: Cluster, createOnBroker: CreateProducerCall, options: TopicProducerOptions) {
     const { topic, name, likely } = options;
@@ -130,9 +130,9 @@ class OwnerProducer implements TopicProducer {
     this.#record = failoverRecordOf(cluster.failovers, topic, name);
     this.#record.producerId ??= this.state.last?.producerId;
     if (this.state.last) {
-      cluster.ownership.suppose(this.state.last.owner);
+      cluster.ownership.assume(this.state.last.owner);
     }
-    this.leave = cluster.ownership.need(topic);
+    this.release = cluster.ownership.retain(topic);
   }
 
   current(): BrokerProducer | undefined {
@@ -144,22 +144,22 @@ class OwnerProducer implements TopicProducer {
       if (this.state.current) {
         return this.state.current;
       }
-      this.#flight ??= singleFlight();
-      return await this.#flight("attach", (abandoned) => this.#attach(abandoned), signal);
+      this.#singleFlight ??= singleFlight();
+      return await this.#singleFlight("attach", (sharedSignal) => this.#attach(sharedSignal), signal);
     } catch (reason) {
-      throw signal.aborted && this.#trouble ? this.#trouble : reason;
+      throw signal.aborted && this.#currentError ? this.#currentError : reason;
     }
   }
 
-  lost(producer: BrokerProducer, because: DanubeError): void {
+  invalidate(producer: BrokerProducer, cause: DanubeError): void {
     if (this.state.current === producer) {
       this.state.current = undefined;
-      this.#noteTrouble(because);
-      this.#cluster.ownership.forget(producer.owner, because);
+      this.#recordError(cause);
+      this.#cluster.ownership.invalidate(producer.owner, cause);
     }
   }
 
-  async alive({ owner, producerId }: BrokerProducer, signal: AbortSignal): Promise<boolean> {
+  async isRegistered({ owner, producerId }: BrokerProducer, signal: AbortSignal): Promise<boolean> {
     const { brokers, attemptTimeoutMs: timeoutMs } = this.#cluster;
     const request = { client: ClientType.Producer, id: producerId };
     const response = await brokers.unary(owner.target, healthCheck, request, { timeoutMs, signal });
@@ -170,12 +170,12 @@ class OwnerProducer implements TopicProducer {
     return this.state.last as BrokerProducer;
   }
 
-  trouble(): DanubeError | undefined {
-    return this.#trouble;
+  currentError(): DanubeError | undefined {
+    return this.#currentError;
   }
 
-  troubledSince(): number {
-    return Date.now() - this.#troubledForMs();
+  unavailableSince(): number {
+    return Date.now() - this.#outageMs();
   }
 
   failover(): Failover | undefined {
@@ -188,23 +188,23 @@ class OwnerProducer implements TopicProducer {
 
   async #attach(signal: AbortSignal): Promise<BrokerProducer> {
     const { topic, state } = this;
-    const result = await atOwner(this.#cluster, {
+    const result = await retryOnOwner(this.#cluster, {
       topic,
       signal,
       call: (owner) => this.#createOnOwner(owner, signal),
-      judge: (reason, owner) =>
-        explain(judge(owner ? "CreateProducer" : "TopicLookup", reason, topic), owner, state.dispatch),
-      onRetry: (error) => this.#noteTrouble(error),
+      classify: (reason, owner) =>
+        clarifyError(classify(owner ? "CreateProducer" : "TopicLookup", reason, topic), owner, state.dispatch),
+      onRetry: (error) => this.#recordError(error),
     });
-    if (this.#trouble && state.last) {
+    if (this.#currentError && state.last) {
       const { url } = result.owner.target;
-      this.#cluster.events.emit({ type: "recovered", topic, url, tookMs: this.#troubledForMs() });
+      this.#cluster.events.emit({ type: "recovered", topic, url, tookMs: this.#outageMs() });
     }
-    this.#trouble = undefined;
-    this.#flight = undefined;
+    this.#currentError = undefined;
+    this.#singleFlight = undefined;
     state.current = result;
     state.last = result;
-    state.changed?.();
+    state.onChange?.();
     return result;
   }
 
@@ -217,7 +217,7 @@ class OwnerProducer implements TopicProducer {
         : await this.#cluster.creations.attempt(topic, () => this.#create(owner, signal), signal);
     } catch (reason) {
       const isAdopting = this.#options.dispatch === undefined;
-      if (isAdopting && judge("CreateProducer", reason, topic).error.code === "DISPATCH_MISMATCH") {
+      if (isAdopting && classify("CreateProducer", reason, topic).error.code === "DISPATCH_MISMATCH") {
         // The caller did not request a dispatch strategy, so switch to the strategy of the existing topic.
         state.dispatch = state.dispatch === "reliable" ? "non-reliable" : "reliable";
         return this.#create(owner, signal);
@@ -227,21 +227,21 @@ class OwnerProducer implements TopicProducer {
   }
 
   /** Rejects if CreateProducer could create or load a topic that it must not. */
-  async #checkTopic({ assigned, certain }: Owner, signal: AbortSignal): Promise<void> {
-    const { topic, plain, mustExist, shape: prefetched } = this.#options;
-    const mayBePartitioned = plain && !this.state.last && !certain;
+  async #checkTopic({ assigned, isAuthoritative }: Owner, signal: AbortSignal): Promise<void> {
+    const { topic, isNonPartitioned, mustExist, shape: prefetched } = this.#options;
+    const mayBePartitioned = isNonPartitioned && !this.state.last && !isAuthoritative;
     if (assigned && !mayBePartitioned && !mustExist) {
       return;
     }
-    const shape = await currentShape(this.#cluster, topic, mayBePartitioned ? prefetched : undefined, signal);
-    if (shape.kind === "none" && mustExist) {
+    const layout = await resolveLayout(this.#cluster, topic, mayBePartitioned ? prefetched : undefined, signal);
+    if (layout.kind === "none" && mustExist) {
       throw topicNotFound(topic);
     }
-    if (shape.kind === "partitioned" && mayBePartitioned) {
+    if (layout.kind === "partitioned" && mayBePartitioned) {
       // Danube 0.6.1 and earlier would create a second topic with the same name.
-      throw new DanubeError("TOPIC_CONFLICT", `${topic} already exists with ${shape.partitions} partitions`);
+      throw new DanubeError("TOPIC_CONFLICT", `${topic} already exists with ${layout.partitions} partitions`);
     }
-    if (shape.kind === "plain" && !assigned) {
+    if (layout.kind === "plain" && !assigned) {
       // The topic may be on its way to this very seed, which would then load it twice; see cluster/routing/redirects.ts.
       throw new CallFailure("refused", `${topic} exists, but no broker serves it`);
     }
@@ -251,15 +251,15 @@ class OwnerProducer implements TopicProducer {
     const { topic, state } = this;
     const { ownership, creations, attemptTimeoutMs } = this.#cluster;
     const options = this.#options;
-    const wanted = {
+    const settings = {
       ...options,
       dispatch: state.dispatch,
-      dispatchIsKnown: state.last?.dispatchIsSure ?? options.likely !== undefined,
+      isDispatchKnown: state.last?.isDispatchConfirmed ?? options.likely !== undefined,
       isNew: !owner.assigned,
     };
-    const limits = { timeoutMs: attemptTimeoutMs, signal, mayCreateTopic: wanted.isNew };
+    const limits = { timeoutMs: attemptTimeoutMs, signal, mayCreateTopic: settings.isNew };
     const startedAt = now();
-    const { producerId, mark, codec, dispatch } = await this.#createOnBroker(owner.target, wanted, limits);
+    const { producerId, schemaTag, codec, dispatch } = await this.#createOnBroker(owner.target, settings, limits);
     if (dispatch && dispatch !== state.dispatch) {
       if (options.dispatch !== undefined) {
         throw new DanubeError("DISPATCH_MISMATCH", dispatch);
@@ -268,30 +268,40 @@ class OwnerProducer implements TopicProducer {
     }
     recordCreation(this.#record, producerId, now() - startedAt);
     const confirmed = ownership.confirm(owner);
-    creations.served(topic);
-    const address = { topic, producerName: options.name, producerId, brokerUrl: confirmed.brokerUrl, schema: mark };
-    return { owner: confirmed, producerId, address, codec, dispatchIsSure: dispatch !== undefined };
+    creations.markServed(topic);
+    const address = {
+      topic,
+      producerName: options.name,
+      producerId,
+      brokerUrl: confirmed.brokerUrl,
+      schema: schemaTag,
+    };
+    return { owner: confirmed, producerId, address, codec, isDispatchConfirmed: dispatch !== undefined };
   }
 
-  #noteTrouble(error: DanubeError): void {
-    if (!this.#trouble) {
-      this.#troubledAt = now();
+  #recordError(error: DanubeError): void {
+    if (!this.#currentError) {
+      this.#failedAt = now();
     }
-    this.#trouble = error;
+    this.#currentError = error;
     recordFailure(this.#record, error, this.#cluster.attemptTimeoutMs);
   }
 
-  #troubledForMs(): number {
-    return Math.round(now() - this.#troubledAt);
+  #outageMs(): number {
+    return Math.round(now() - this.#failedAt);
   }
 }
 
 /** Replaces unclear broker errors with actionable messages. */
-function explain({ error, action }: Verdict, owner: Owner | undefined, asked: Dispatch): Verdict {
+function clarifyError(
+  { error, action }: Classification,
+  owner: Owner | undefined,
+  requested: Dispatch,
+): Classification {
   let message: string | undefined;
   if (owner && error.code === "DISPATCH_MISMATCH") {
-    const is = asked === "reliable" ? "non-reliable" : "reliable";
-    message = `dispatch mismatch for ${owner.topic}: requested ${asked}, found ${is}; omit "dispatch" to use the topic's strategy`;
+    const actual = requested === "reliable" ? "non-reliable" : "reliable";
+    message = `dispatch mismatch for ${owner.topic}: requested ${requested}, found ${actual}; omit "dispatch" to use the topic's strategy`;
   } else if (owner?.assigned === false && /served by another broker/i.test(error.message)) {
     // The broker's error is the same as for a topic that is being moved; only the duration differs.
     message = `${owner.topic} exists, but no broker serves it`;

@@ -1,19 +1,19 @@
 import avsc from "avsc";
 import { checkBoolean, checkOneOf } from "../../lib/check.ts";
 import { withDetails } from "../../lib/error-details.ts";
-import { rejected } from "../encode.ts";
-import { isStackOverflow, LimitError, stackLimit } from "../limits.ts";
+import { schemaRejectedError } from "../encode.ts";
+import { isStackOverflow, LimitError, stackLimitMessage } from "../limits.ts";
 import { parseExact } from "../long-numbers.ts";
-import { checkSchemaArguments, type Schema, type SchemaOptions, type Warn } from "../schema.ts";
+import { checkSchemaArguments, type Schema, type SchemaOptions, type WarningListener } from "../schema.ts";
 import { Buffer } from "./buffer.ts";
-import { avroContainers } from "./container.ts";
+import { createAvroContainers } from "./container.ts";
 import { withDecimalStrings } from "./decimal-strings.ts";
-import { decoderOf as decoderOfWritten } from "./decoder.ts";
-import { avroFaults } from "./evolution.ts";
-import { fromText, toText } from "./json.ts";
+import { createResolvingDecoder as decoderOfWritten } from "./decoder.ts";
+import { findAvroIncompatibilities } from "./evolution.ts";
+import { parseAvroJson, stringifyAvroJson } from "./json.ts";
 import { bundleAvro } from "./references.ts";
-import { type AvroType, readerOf, type Writer, writerOf } from "./types.ts";
-import { JsonValue, type UnknownField, writable } from "./values.ts";
+import { type AvroType, compileReader, compileWriter, type Writer } from "./types.ts";
+import { JsonValue, toAvroValue, type UnknownField } from "./values.ts";
 
 /**
  * The wire format of Avro messages.
@@ -96,62 +96,70 @@ export interface AvroOptions extends SchemaOptions {
  * ```
  */
 export function avro<T = unknown>(subject: string, avroOptions: AvroOptions): Schema<T> {
-  const { schema: own, references, encoding, strict = false, decimals = "bytes", ...options } = avroOptions ?? {};
+  const {
+    schema: rootSchema,
+    references,
+    encoding,
+    strict = false,
+    decimals = "bytes",
+    ...options
+  } = avroOptions ?? {};
   checkSchemaArguments(subject, options, ["schema", "references", "encoding", "strict", "decimals"]);
   checkOneOf("encoding", encoding, ["datum", "container", "json", "plain-json"]);
   checkBoolean("strict", strict);
   checkOneOf("decimals", decimals, ["bytes", "string"]);
-  const whole = references && bundleAvro(typeof own === "string" ? JSON.parse(own) : own, () => references);
-  const schema = whole ? JSON.stringify(whole) : own;
-  const { writer, reader } = typesOf(schema, decimals === "string");
+  const bundled =
+    references && bundleAvro(typeof rootSchema === "string" ? JSON.parse(rootSchema) : rootSchema, () => references);
+  const schema = bundled ? JSON.stringify(bundled) : rootSchema;
+  const { writer, reader } = compileSchema(schema, decimals === "string");
   const definition = typeof schema === "string" ? schema : JSON.stringify(schema);
-  const decode = encodings[encoding].decoderOf(reader, definition, writer);
+  const decode = encodings[encoding].createDecoder(reader, definition, writer);
   const { type, scales } = reader;
-  const output = (value: unknown): T => (scales?.size ? withDecimalStrings(type, value, scales) : value) as T;
+  const toOutput = (value: unknown): T => (scales?.size ? withDecimalStrings(type, value, scales) : value) as T;
 
   return {
     subject,
     type: "avro",
     definition,
-    compare: avroFaults,
+    compare: findAvroIncompatibilities,
     exact: encoding === "datum",
     ...options,
-    warning,
-    encode(given) {
+    warning: withWarningListener,
+    encode(input) {
       try {
-        const { value, unknown, ambiguities } = writable(writer, given, strict);
-        for (const field of unknown) {
-          leftOut(subject, field);
+        const { value, unknownFields, ambiguities } = toAvroValue(writer, input, strict);
+        for (const field of unknownFields) {
+          warnOfOmittedField(subject, field);
         }
         const data = encodings[encoding].encode(writer.type, definition, value);
         for (const { kind, field } of ambiguities) {
           if (kind === "local-day") {
             warnOfLocalDay(subject, field);
           } else {
-            (given as JsonValue).onDecimalBytes?.(field);
+            (input as JsonValue).onDecimalBytes?.(field);
           }
         }
         return data;
       } catch (cause) {
         throw isStackOverflow(cause)
-          ? rejected(subject, stackLimit)
-          : rejected(subject, (cause as Error).message, cause);
+          ? schemaRejectedError(subject, stackLimitMessage)
+          : schemaRejectedError(subject, (cause as Error).message, cause);
       }
     },
-    decode: (data) => output(decode(data)),
+    decode: (data) => toOutput(decode(data)),
     ...(encoding === "datum" && {
-      decodeWith(written: string) {
-        const read = decoderOfWritten(reader, written);
-        return (data: Uint8Array) => output(read(asBuffer(data)));
+      decodeWith(writerDefinition: string) {
+        const read = decoderOfWritten(reader, writerDefinition);
+        return (data: Uint8Array) => toOutput(read(asBuffer(data)));
       },
     }),
   };
 }
 
 /** Receives the warnings for the value that is currently being encoded. */
-let warn: Warn | undefined;
+let warn: WarningListener | undefined;
 
-function leftOut(subject: string, { record, field }: UnknownField): void {
+function warnOfOmittedField(subject: string, { record, field }: UnknownField): void {
   const name = JSON.stringify(field.slice(0, 100));
   warn?.(
     "FIELD_LEFT_OUT",
@@ -167,11 +175,11 @@ function warnOfLocalDay(subject: string, field: string): void {
 }
 
 /** Binds the schema to one client's warning listener. */
-function warning(schema: Schema<never, unknown>, hears: Warn): Schema<never, unknown> {
+function withWarningListener(schema: Schema<never, unknown>, onWarning: WarningListener): Schema<never, unknown> {
   return {
     ...schema,
     encode(value) {
-      warn = hears;
+      warn = onWarning;
       try {
         return schema.encode(value);
       } finally {
@@ -183,33 +191,33 @@ function warning(schema: Schema<never, unknown>, hears: Warn): Schema<never, unk
 
 interface Encoding {
   encode(type: avsc.Type, definition: string, value: unknown): Uint8Array;
-  decoderOf(reader: AvroType, definition: string, writer: Writer): (data: Uint8Array) => unknown;
+  createDecoder(reader: AvroType, definition: string, writer: Writer): (data: Uint8Array) => unknown;
 }
 
-const { containerOf, recordOf } = avroContainers(avsc);
+const { writeContainer, readRecord } = createAvroContainers(avsc);
 const utf8 = new TextEncoder();
-const fromUtf8 = new TextDecoder("utf-8", { fatal: true });
+const utf8Decoder = new TextDecoder("utf-8", { fatal: true });
 
 const encodings: Record<AvroEncoding, Encoding> = {
   datum: {
     encode: (type, _, value) => new Uint8Array(type.toBuffer(value)),
-    decoderOf: datumDecoder,
+    createDecoder: createDatumDecoder,
   },
   container: {
-    encode: (type, definition, value) => containerOf(definition, type.toBuffer(value)),
-    decoderOf: containerDecoder,
+    encode: (type, definition, value) => writeContainer(definition, type.toBuffer(value)),
+    createDecoder: createContainerDecoder,
   },
   json: {
-    encode: (type, _, value) => utf8.encode(toText(type, value, "avro")),
-    decoderOf: (reader) => (data) => fromText(reader, fromUtf8.decode(data)),
+    encode: (type, _, value) => utf8.encode(stringifyAvroJson(type, value, "avro")),
+    createDecoder: (reader) => (data) => parseAvroJson(reader, utf8Decoder.decode(data)),
   },
   "plain-json": {
-    encode: (type, _, value) => utf8.encode(toText(type, value, "plain")),
-    decoderOf: plainJsonDecoder,
+    encode: (type, _, value) => utf8.encode(stringifyAvroJson(type, value, "plain")),
+    createDecoder: createPlainJsonDecoder,
   },
 };
 
-function datumDecoder(reader: AvroType, definition: string): (data: Uint8Array) => unknown {
+function createDatumDecoder(reader: AvroType, definition: string): (data: Uint8Array) => unknown {
   let read: ((data: Buffer) => unknown) | undefined;
   return (data) => {
     read ??= decoderOfWritten(reader, definition);
@@ -221,10 +229,10 @@ function datumDecoder(reader: AvroType, definition: string): (data: Uint8Array) 
  * Creates a plain JSON decoder. It round-trips through the binary encoding, so that union branches are selected as in
  * `send` and values have the same form as with the other encodings.
  */
-function plainJsonDecoder(reader: AvroType, definition: string, writer: Writer): (data: Uint8Array) => unknown {
-  const decodeDatum = datumDecoder(reader, definition);
+function createPlainJsonDecoder(reader: AvroType, definition: string, writer: Writer): (data: Uint8Array) => unknown {
+  const decodeDatum = createDatumDecoder(reader, definition);
   return (data) => {
-    const { value } = writable(writer, new JsonValue(fromUtf8.decode(data), "plain"), false);
+    const { value } = toAvroValue(writer, new JsonValue(utf8Decoder.decode(data), "plain"), false);
     return decodeDatum(writer.type.toBuffer(value));
   };
 }
@@ -233,21 +241,21 @@ function plainJsonDecoder(reader: AvroType, definition: string, writer: Writer):
 const maxWriterSchemas = 64;
 
 /** Creates a decoder for container files, which embed a writer's definition that may differ from the reader's. */
-function containerDecoder(reader: AvroType, ownDefinition: string): (data: Uint8Array) => unknown {
+function createContainerDecoder(reader: AvroType, readerDefinition: string): (data: Uint8Array) => unknown {
   // Every new schema has to be compiled, so its size is limited. Versions of the reader's own schema must still fit.
-  const maxSchemaLength = Math.max(2 ** 20, 2 * ownDefinition.length);
+  const maxSchemaLength = Math.max(2 ** 20, 2 * readerDefinition.length);
   // Not a Map: comparing a few long strings is faster than hashing one.
-  const known: { definition: string; read: (data: Buffer) => unknown }[] = [];
+  const cache: { definition: string; read: (data: Buffer) => unknown }[] = [];
   return (file) => {
-    const { definition, data } = recordOf(file);
-    let writer = known.find((one) => one.definition === definition);
+    const { definition, data } = readRecord(file);
+    let writer = cache.find((entry) => entry.definition === definition);
     if (!writer) {
       if (definition.length > maxSchemaLength) {
         throw new LimitError(`the container's schema exceeds the limit of ${maxSchemaLength} characters`);
       }
       writer = { definition, read: compileEmbedded(reader, definition) };
-      known.unshift(writer);
-      known.splice(maxWriterSchemas);
+      cache.unshift(writer);
+      cache.splice(maxWriterSchemas);
     }
     return writer.read(asBuffer(data));
   };
@@ -267,10 +275,10 @@ function asBuffer(data: Uint8Array): Buffer {
   return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
 }
 
-function typesOf(schema: object | string, hasDecimalStrings: boolean): { writer: Writer; reader: AvroType } {
+function compileSchema(schema: object | string, hasDecimalStrings: boolean): { writer: Writer; reader: AvroType } {
   try {
     const json: unknown = typeof schema === "string" ? parseExact(schema) : schema;
-    return { writer: writerOf(json), reader: readerOf(json, hasDecimalStrings) };
+    return { writer: compileWriter(json), reader: compileReader(json, hasDecimalStrings) };
   } catch (cause) {
     throw withDetails(new TypeError(`"schema" is not a valid Avro schema: ${(cause as Error).message}`, { cause }), {
       options: ["schema"],

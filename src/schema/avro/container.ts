@@ -13,14 +13,14 @@ export type AvroLibrary = typeof avsc;
 /** Reads and writes Avro object container files. */
 export interface AvroContainers {
   /** Builds a container file from one encoded record. */
-  containerOf(definition: string, datum: Uint8Array): Uint8Array;
+  writeContainer(definition: string, datum: Uint8Array): Uint8Array;
   /** Reads a file's first block. Throws `TypeError` if the file is invalid or truncated. */
-  blockOf(file: Uint8Array): ContainerBlock;
+  readBlock(file: Uint8Array): ContainerBlock;
   /**
    * Reads the record and its schema definition. Throws a `TypeError` if the file does not have exactly one record or
    * uses an unsupported codec.
    */
-  recordOf(file: Uint8Array): { definition: string; data: Uint8Array };
+  readRecord(file: Uint8Array): { definition: string; data: Uint8Array };
 }
 
 interface Header {
@@ -73,12 +73,12 @@ function inflate(codec: string, data: Uint8Array): Uint8Array {
 }
 
 /** Reads the header's metadata map. avsc is not used here, because it does not validate the item counts in the data. */
-function readMetadata(from: AvroCursor): { definition: string; codec: string } {
+function readMetadata(cursor: AvroCursor): { definition: string; codec: string } {
   const metadata = { definition: "", codec: "null" };
-  for (let left = from.block(); left > 0; left = from.block()) {
-    for (; left > 0; left--) {
-      const name = from.string();
-      const value = from.bytes(from.int());
+  for (let remaining = cursor.blockCount(); remaining > 0; remaining = cursor.blockCount()) {
+    for (; remaining > 0; remaining--) {
+      const name = cursor.string();
+      const value = cursor.bytes(cursor.int());
       if (name === "avro.codec") {
         metadata.codec = value.toString();
       } else if (name === "avro.schema") {
@@ -89,7 +89,7 @@ function readMetadata(from: AvroCursor): { definition: string; codec: string } {
   return metadata;
 }
 
-export function avroContainers(avsc: AvroLibrary): AvroContainers {
+export function createAvroContainers(avsc: AvroLibrary): AvroContainers {
   const header = avsc.Type.forSchema({
     type: "record",
     name: "org.apache.avro.file.Header",
@@ -103,34 +103,34 @@ export function avroContainers(avsc: AvroLibrary): AvroContainers {
   // Deno before 2.4 has no global Buffer.
   const Buffer = long.toBuffer(0).constructor as unknown as BufferConstructor;
 
-  function containerOf(definition: string, datum: Uint8Array): Uint8Array {
+  function writeContainer(definition: string, datum: Uint8Array): Uint8Array {
     const sync = Buffer.from(crypto.getRandomValues(new Uint8Array(syncBytes)));
     const meta = { "avro.schema": Buffer.from(definition), "avro.codec": Buffer.from("null") };
-    const start = header.toBuffer({ magic: Buffer.from(magic), meta, sync } satisfies Header);
-    return new Uint8Array(Buffer.concat([start, long.toBuffer(1), long.toBuffer(datum.length), datum, sync]));
+    const headerBytes = header.toBuffer({ magic: Buffer.from(magic), meta, sync } satisfies Header);
+    return new Uint8Array(Buffer.concat([headerBytes, long.toBuffer(1), long.toBuffer(datum.length), datum, sync]));
   }
 
-  function blockOf(file: Uint8Array): ContainerBlock {
+  function readBlock(file: Uint8Array): ContainerBlock {
     if (!isContainer(file)) {
       throw new TypeError("the message is not an Avro object container file");
     }
-    const from = new AvroCursor(Buffer.from(file.buffer, file.byteOffset, file.byteLength));
-    from.at = magic.length;
-    const { definition, codec } = readMetadata(from);
-    const sync = from.bytes(syncBytes);
-    if (from.at === file.length) {
+    const cursor = new AvroCursor(Buffer.from(file.buffer, file.byteOffset, file.byteLength));
+    cursor.position = magic.length;
+    const { definition, codec } = readMetadata(cursor);
+    const sync = cursor.bytes(syncBytes);
+    if (cursor.position === file.length) {
       throw new TypeError("the container has no records");
     }
-    const count = from.int();
-    const data = from.bytes(from.int());
-    if (!from.bytes(syncBytes).equals(sync)) {
+    const count = cursor.int();
+    const data = cursor.bytes(cursor.int());
+    if (!cursor.bytes(syncBytes).equals(sync)) {
       throw new TypeError("the container is truncated or corrupt");
     }
-    return { definition, codec, count, data, isLast: from.at === file.length };
+    return { definition, codec, count, data, isLast: cursor.position === file.length };
   }
 
-  function recordOf(file: Uint8Array): { definition: string; data: Uint8Array } {
-    const { definition, codec, count, data, isLast } = blockOf(file);
+  function readRecord(file: Uint8Array): { definition: string; data: Uint8Array } {
+    const { definition, codec, count, data, isLast } = readBlock(file);
     if (count !== 1) {
       throw new TypeError(`expected 1 record in the container's first block, received ${count}`);
     }
@@ -140,5 +140,5 @@ export function avroContainers(avsc: AvroLibrary): AvroContainers {
     return { definition, data: codec === "null" ? data : inflate(codec, data) };
   }
 
-  return { containerOf, blockOf, recordOf };
+  return { writeContainer, readBlock, readRecord };
 }

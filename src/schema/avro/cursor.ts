@@ -1,5 +1,5 @@
-import { type Budget, valueBudget } from "../limits.ts";
-import { shortest } from "../long-numbers.ts";
+import { type Budget, createValueBudget } from "../limits.ts";
+import { toNumberIfSafe } from "../long-numbers.ts";
 import type { Buffer } from "./buffer.ts";
 import { allocationCost } from "./value-cost.ts";
 
@@ -7,23 +7,23 @@ const maxVarintBytes = 10;
 
 /** Reads Avro's binary encoding. Each read advances the position, and throws a `TypeError` if the data is truncated. */
 export class AvroCursor {
-  at = 0;
+  position = 0;
   /** Current nesting depth, in records. */
   depth = 0;
-  readonly values: Budget;
+  readonly budget: Budget;
   readonly #data: Buffer;
   /** A view for reading floats, which is several times faster than using Buffer. */
   #view: DataView | undefined;
 
   constructor(data: Buffer) {
     this.#data = data;
-    this.values = valueBudget(data.length);
+    this.budget = createValueBudget(data.length);
   }
 
   byte(): number {
-    const byte = this.#data[this.at++];
+    const byte = this.#data[this.position++];
     if (byte === undefined) {
-      throw cutOff();
+      throw truncatedError();
     }
     return byte;
   }
@@ -31,7 +31,7 @@ export class AvroCursor {
   /** Reads a varint that holds a length, a count or an index. */
   int(): number {
     const first = this.byte();
-    return first < 0x80 ? (first >>> 1) ^ -(first & 1) : Number(this.#longer(first));
+    return first < 0x80 ? (first >>> 1) ^ -(first & 1) : Number(this.#readVarint(first));
   }
 
   int32(): number {
@@ -45,12 +45,12 @@ export class AvroCursor {
   /** Reads a long. Returns a number for a safe integer, and otherwise a bigint. */
   long(): number | bigint {
     const first = this.byte();
-    return first < 0x80 ? (first >>> 1) ^ -(first & 1) : this.#longer(first);
+    return first < 0x80 ? (first >>> 1) ^ -(first & 1) : this.#readVarint(first);
   }
 
   /** Reads a zigzag varint: seven bits per byte, least significant first, with the sign in the lowest bit. */
-  #longer(first: number): number | bigint {
-    const start = this.at - 1;
+  #readVarint(first: number): number | bigint {
+    const start = this.position - 1;
     let value = first & 0x7f;
     let scale = 0x80;
     let byte: number;
@@ -58,41 +58,45 @@ export class AvroCursor {
       byte = this.byte();
       value += (byte & 0x7f) * scale;
       scale *= 0x80;
-    } while (byte >= 0x80 && this.at - start < maxVarintBytes);
-    if (byte > 1 && this.at - start === maxVarintBytes) {
+    } while (byte >= 0x80 && this.position - start < maxVarintBytes);
+    if (byte > 1 && this.position - start === maxVarintBytes) {
       throw new TypeError("varint exceeds 64 bits");
     }
-    return value <= Number.MAX_SAFE_INTEGER ? (value % 2 === 0 ? value / 2 : -(value + 1) / 2) : this.#big(start);
+    return value <= Number.MAX_SAFE_INTEGER
+      ? value % 2 === 0
+        ? value / 2
+        : -(value + 1) / 2
+      : this.#readBigVarint(start);
   }
 
-  #big(start: number): number | bigint {
-    const bytes = [...this.#data.subarray(start, this.at)];
+  #readBigVarint(start: number): number | bigint {
+    const bytes = [...this.#data.subarray(start, this.position)];
     const value = bytes.reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n);
-    return shortest(BigInt.asIntN(64, (value >> 1n) ^ -(value & 1n)));
+    return toNumberIfSafe(BigInt.asIntN(64, (value >> 1n) ^ -(value & 1n)));
   }
 
   /** Reads the item count of the next block of an array or map. Returns 0 after the last block. */
-  block(itemCost: number = allocationCost): number {
+  blockCount(itemCost: number = allocationCost): number {
     const count = this.int();
     if (count < 0) {
       // A negative count is followed by the block's size in bytes, which is not needed here.
       this.long();
     }
-    this.values.spend(Math.abs(count) * itemCost);
+    this.budget.spend(Math.abs(count) * itemCost);
     return Math.abs(count);
   }
 
   float(): number {
-    const start = this.#next(4);
-    return this.#numbers().getFloat32(start, true);
+    const start = this.#advance(4);
+    return this.#getView().getFloat32(start, true);
   }
 
   double(): number {
-    const start = this.#next(8);
-    return this.#numbers().getFloat64(start, true);
+    const start = this.#advance(8);
+    return this.#getView().getFloat64(start, true);
   }
 
-  #numbers(): DataView {
+  #getView(): DataView {
     if (this.#view === undefined) {
       const { buffer, byteOffset, byteLength } = this.#data;
       this.#view = new DataView(buffer, byteOffset, byteLength);
@@ -102,19 +106,19 @@ export class AvroCursor {
 
   /** Reads the next `length` bytes without copying them. */
   bytes(length: number): Buffer {
-    const start = this.#next(length);
-    return this.#data.subarray(start, this.at);
+    const start = this.#advance(length);
+    return this.#data.subarray(start, this.position);
   }
 
   string(): string {
     const length = this.int();
-    const start = this.#next(length);
-    const short = length <= 8 ? this.#ascii(start, length) : undefined;
-    return short ?? this.#data.toString("utf8", start, this.at);
+    const start = this.#advance(length);
+    const ascii = length <= 8 ? this.#decodeAscii(start, length) : undefined;
+    return ascii ?? this.#data.toString("utf8", start, this.position);
   }
 
   /** Decodes strings of up to eight ASCII characters, about twice as fast as `Buffer.prototype.toString`. */
-  #ascii(start: number, length: number): string | undefined {
+  #decodeAscii(start: number, length: number): string | undefined {
     const data: ArrayLike<number | undefined> = this.#data;
     for (let i = start; i < start + length; i++) {
       if ((data[i] as number) >= 0x80) {
@@ -128,16 +132,16 @@ export class AvroCursor {
     return String.fromCharCode(a, b, c, d, e, f, g, h).slice(0, length);
   }
 
-  #next(length: number): number {
-    const start = this.at;
-    this.at += length;
-    if (length < 0 || this.at > this.#data.length) {
-      throw cutOff();
+  #advance(length: number): number {
+    const start = this.position;
+    this.position += length;
+    if (length < 0 || this.position > this.#data.length) {
+      throw truncatedError();
     }
     return start;
   }
 }
 
-function cutOff(): TypeError {
+function truncatedError(): TypeError {
   return new TypeError("the message is truncated");
 }

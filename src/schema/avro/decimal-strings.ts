@@ -2,7 +2,7 @@ import avsc from "avsc";
 import { LimitError } from "../limits.ts";
 import { Buffer } from "./buffer.ts";
 import type { DecimalScales } from "./definition.ts";
-import { decimalText } from "./logical.ts";
+import { formatDecimal } from "./logical.ts";
 
 // Implements `decimals: "string"` as a pass over the decoded value, so that it covers all encodings and field defaults.
 
@@ -64,7 +64,7 @@ function convertUnwrapped(branches: readonly avsc.Type[], value: object, scales:
   const converted = withDecimalStrings(branch, value, scales);
   // Without a wrapper, the decimal could not be distinguished from a value of the string branch.
   const isAmbiguous =
-    scales.has(branch) && branches.some((one) => one instanceof StringType || one instanceof EnumType);
+    scales.has(branch) && branches.some((type) => type instanceof StringType || type instanceof EnumType);
   return isAmbiguous ? branch.wrap(converted) : converted;
 }
 
@@ -72,5 +72,5 @@ function format({ bytes, scale }: ScaledDecimal): string {
   if (bytes.length > maxDecimalBytes) {
     throw new LimitError(`a decimal exceeds the limit of ${maxDecimalBytes} bytes`);
   }
-  return decimalText(bytes, scale);
+  return formatDecimal(bytes, scale);
 }

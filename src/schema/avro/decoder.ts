@@ -1,11 +1,11 @@
 import avsc from "avsc";
-import { maxDepth, tooDeep } from "../limits.ts";
+import { depthLimitError, maxDepth } from "../limits.ts";
 import { parseExact } from "../long-numbers.ts";
 import { Buffer } from "./buffer.ts";
 import { AvroCursor } from "./cursor.ts";
 import { ScaledDecimal } from "./decimal-strings.ts";
 import type { DecimalScales } from "./definition.ts";
-import { type AvroType, defaultOf, Misfit, placed, writtenType } from "./types.ts";
+import { type AvroType, compileWithoutDefaults, defaultOf, MismatchError, prependPath } from "./types.ts";
 import { allocationCost, costOfDefault, costOfType } from "./value-cost.ts";
 
 // Decodes Avro's binary encoding with schema resolution (specification 1.12). avsc also implements schema resolution,
@@ -16,16 +16,16 @@ import { allocationCost, costOfDefault, costOfType } from "./value-cost.ts";
 const { ArrayType, EnumType, FixedType, MapType, RecordType, UnwrappedUnionType, WrappedUnionType } = avsc.types;
 
 /** Reads a value and advances the cursor. */
-type Read = (from: AvroCursor) => unknown;
+type ReadFn = (cursor: AvroCursor) => unknown;
 
-/** Creates a decoder that reads data written with the definition `written` and resolves it to the reader's schema. */
-export function decoderOf(reader: AvroType, written: string): (data: Buffer) => unknown {
-  const writer = writtenType(parseExact(written));
-  const read = createReadings(reader, writer.scales)(reader.type, writer.type);
+/** Creates a decoder that reads data written with the definition `writerDefinition` and resolves it to the reader's schema. */
+export function createResolvingDecoder(reader: AvroType, writerDefinition: string): (data: Buffer) => unknown {
+  const writer = compileWithoutDefaults(parseExact(writerDefinition));
+  const read = createCompiler(reader, writer.scales)(reader.type, writer.type);
   return (data) => {
-    const from = new AvroCursor(data);
-    const value = read(from);
-    if (from.at !== data.length) {
+    const cursor = new AvroCursor(data);
+    const value = read(cursor);
+    if (cursor.position !== data.length) {
       throw new TypeError("unexpected trailing bytes after the value");
     }
     return value;
@@ -33,94 +33,97 @@ export function decoderOf(reader: AvroType, written: string): (data: Buffer) => 
 }
 
 /** Compiles and caches a read function for each pair of reader and writer type. */
-function createReadings(reader: AvroType, writtenScales: DecimalScales): (type: avsc.Type, writer: avsc.Type) => Read {
-  const known = new Map<avsc.Type, Map<avsc.Type, Read>>();
+function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: avsc.Type, writer: avsc.Type) => ReadFn {
+  const cache = new Map<avsc.Type, Map<avsc.Type, ReadFn>>();
 
-  function readingOf(type: avsc.Type, writer: avsc.Type): Read {
-    const ofWriter = known.get(writer) ?? new Map<avsc.Type, Read>();
-    known.set(writer, ofWriter);
-    const found = ofWriter.get(type);
-    if (found) {
-      return found;
+  function compile(type: avsc.Type, writer: avsc.Type): ReadFn {
+    const byReaderType = cache.get(writer) ?? new Map<avsc.Type, ReadFn>();
+    cache.set(writer, byReaderType);
+    const cached = byReaderType.get(type);
+    if (cached) {
+      return cached;
     }
     // Types may be recursive.
-    let read: Read | undefined;
-    ofWriter.set(type, (from) => (read as Read)(from));
-    read = made(type, writer);
-    ofWriter.set(type, read);
+    let read: ReadFn | undefined;
+    byReaderType.set(type, (cursor) => (read as ReadFn)(cursor));
+    read = compileUncached(type, writer);
+    byReaderType.set(type, read);
     return read;
   }
 
-  function made(type: avsc.Type, writer: avsc.Type): Read {
+  function compileUncached(type: avsc.Type, writer: avsc.Type): ReadFn {
     if (writer instanceof WrappedUnionType) {
       // A field that the reader lacks is decoded with the writer's type, and then dropped.
-      const branches = writer.types.map((branch) => readingOf(type === writer ? branch : type, branch));
-      return (from) => indexed(branches, from.int(), "branch")(from);
+      const branches = writer.types.map((branch) => compile(type === writer ? branch : type, branch));
+      return (cursor) => itemAt(branches, cursor.int(), "branch")(cursor);
     }
     if (isUnion(type)) {
-      return branchReading(type, writer);
+      return compileUnion(type, writer);
     }
-    if (!isAlike(type, writer)) {
+    if (!canResolve(type, writer)) {
       return () => {
-        throw new Misfit([], `must be ${type.toString()}, but was written as ${writer.name ?? writer.typeName}`);
+        throw new MismatchError([], `must be ${type.toString()}, but was written as ${writer.name ?? writer.typeName}`);
       };
     }
     if (type instanceof ArrayType && writer instanceof ArrayType) {
-      return arrayReading(readingOf(type.itemsType, writer.itemsType), costOfType(type.itemsType));
+      return compileArray(compile(type.itemsType, writer.itemsType), costOfType(type.itemsType));
     }
     if (type instanceof MapType && writer instanceof MapType) {
-      return mapReading(readingOf(type.valuesType, writer.valuesType));
+      return compileMap(compile(type.valuesType, writer.valuesType));
     }
     if (reader.scales?.has(type)) {
-      return decimalReading(type, writer);
+      return compileDecimal(type, writer);
     }
     return type instanceof RecordType && writer instanceof RecordType
-      ? recordReading(type, writer)
-      : scalarReading(type, writer);
+      ? compileRecord(type, writer)
+      : compileScalar(type, writer);
   }
 
   /** Reads a decimal that will be formatted. Only the writer's scale gives its bytes the value that was sent. */
-  function decimalReading(type: avsc.Type, writer: avsc.Type): Read {
+  function compileDecimal(type: avsc.Type, writer: avsc.Type): ReadFn {
     if (writer.typeName === "string") {
       return () => {
-        throw new Misfit([], "must be a decimal, but was written as string");
+        throw new MismatchError([], "must be a decimal, but was written as string");
       };
     }
-    const read = scalarReading(type, writer);
-    const scale = writtenScales.get(writer);
+    const read = compileScalar(type, writer);
+    const scale = writerScales.get(writer);
     if (scale === undefined || scale === reader.scales?.get(type)) {
       return read;
     }
-    return (from) => {
+    return (cursor) => {
       // The scale comes from the message, and determines the length of the string.
-      from.values.spend(scale);
-      return new ScaledDecimal(read(from) as Buffer, scale);
+      cursor.budget.spend(scale);
+      return new ScaledDecimal(read(cursor) as Buffer, scale);
     };
   }
 
   /** Reads a value into the union branch that equals the writer's type, or else the first branch that can hold it. */
-  function branchReading(union: Union, writer: avsc.Type): Read {
+  function compileUnion(union: Union, writer: avsc.Type): ReadFn {
     const isSame = (branch: avsc.Type) => branch.typeName === writer.typeName && branch.name === writer.name;
-    const branches = union.types.filter((branch) => isAlike(branch, writer));
-    const readings = branches
+    const branches = union.types.filter((branch) => canResolve(branch, writer));
+    const readFns = branches
       .sort((a, b) => Number(isSame(b)) - Number(isSame(a)))
-      .map((branch): Read => {
-        const read = readingOf(branch, writer);
-        return union instanceof WrappedUnionType ? (from) => branch.wrap(read(from)) : read;
+      .map((branch): ReadFn => {
+        const read = compile(branch, writer);
+        return union instanceof WrappedUnionType ? (cursor) => branch.wrap(read(cursor)) : read;
       });
-    if (readings.length === 0) {
+    if (readFns.length === 0) {
       return () => {
-        throw new Misfit([], `must be ${union.toString()}, but was written as ${writer.name ?? writer.typeName}`);
+        throw new MismatchError(
+          [],
+          `must be ${union.toString()}, but was written as ${writer.name ?? writer.typeName}`,
+        );
       };
     }
-    const [only] = readings;
-    return only !== undefined && readings.length === 1 ? only : (from) => firstThatFits(readings, from);
+    const [first] = readFns;
+    return first !== undefined && readFns.length === 1 ? first : (cursor) => readFirstMatch(readFns, cursor);
   }
 
-  function recordReading(type: avsc.types.RecordType, writer: avsc.types.RecordType): Read {
+  function compileRecord(type: avsc.types.RecordType, writer: avsc.types.RecordType): ReadFn {
     const { length } = type.fields;
-    const written = new Map(writer.fields.map((field) => [field.name, field]));
-    const sources = type.fields.map((field) => sourceOf(field, written));
+    const writerFields = new Map(writer.fields.map((field) => [field.name, field]));
+    const sources = type.fields.map((field) => findWriterField(field, writerFields));
     const targetsBySource = new Map<avsc.types.Field, { field: avsc.types.Field; i: number }[]>();
     for (const [i, field] of type.fields.entries()) {
       const source = sources[i];
@@ -131,40 +134,45 @@ function createReadings(reader: AvroType, writtenScales: DecimalScales): (type: 
     // Fields are read in the writer's order, and one writer field may fill several reader fields. Fields that the
     // reader lacks are stored in an extra slot at the end, which is ignored.
     const steps = writer.fields.flatMap((source) => {
-      const places = targetsBySource.get(source) ?? [{ field: source, i: length }];
-      return places.map(({ field, i }, n) => {
-        const read = readingOf(field.type, source.type);
-        return { name: field.name, i, cost: costOfType(field.type), read: n < places.length - 1 ? ahead(read) : read };
+      const targets = targetsBySource.get(source) ?? [{ field: source, i: length }];
+      return targets.map(({ field, i }, n) => {
+        const read = compile(field.type, source.type);
+        return {
+          name: field.name,
+          i,
+          cost: costOfType(field.type),
+          read: n < targets.length - 1 ? withoutAdvancing(read) : read,
+        };
       });
     });
-    const missing = type.fields.flatMap((field, i) => (sources[i] ? [] : [{ field, i }]));
+    const missingFields = type.fields.flatMap((field, i) => (sources[i] ? [] : [{ field, i }]));
     const cost = steps.reduce((sum, step) => sum + step.cost, 0);
     const Record = type.recordConstructor;
-    return (from) => {
-      from.values.spend(cost);
-      if (++from.depth > maxDepth) {
-        throw tooDeep();
+    return (cursor) => {
+      cursor.budget.spend(cost);
+      if (++cursor.depth > maxDepth) {
+        throw depthLimitError();
       }
       const values: unknown[] = new Array(length);
       let step = 0;
       try {
         for (; step < steps.length; step++) {
           const { i, read } = steps[step] as (typeof steps)[number];
-          values[i] = read(from);
+          values[i] = read(cursor);
         }
       } catch (error) {
-        throw placed(error, steps[step]?.name as string);
+        throw prependPath(error, steps[step]?.name as string);
       }
-      for (const { field, i } of missing) {
+      for (const { field, i } of missingFields) {
         values[i] = defaultOf(reader, field);
-        from.values.spend(costOfDefault(values[i]));
+        cursor.budget.spend(costOfDefault(values[i]));
       }
-      from.depth--;
+      cursor.depth--;
       return new Record(...values);
     };
   }
 
-  return readingOf;
+  return compile;
 }
 
 type Union = avsc.types.UnwrappedUnionType | avsc.types.WrappedUnionType;
@@ -174,20 +182,20 @@ function isUnion(type: avsc.Type): type is Union {
 }
 
 /** The writer's field that matches a reader's field, by name or alias. */
-function sourceOf(
+function findWriterField(
   { name, aliases }: avsc.types.Field,
-  written: ReadonlyMap<string, avsc.types.Field>,
+  writerFields: ReadonlyMap<string, avsc.types.Field>,
 ): avsc.types.Field | undefined {
-  const found = [name, ...aliases].find((one) => written.has(one));
-  return found === undefined ? undefined : written.get(found);
+  const matchedName = [name, ...aliases].find((candidate) => writerFields.has(candidate));
+  return matchedName === undefined ? undefined : writerFields.get(matchedName);
 }
 
 /** Reads without advancing the cursor. */
-function ahead(read: Read): Read {
-  return (from) => {
-    const start = from.at;
-    const value = read(from);
-    from.at = start;
+function withoutAdvancing(read: ReadFn): ReadFn {
+  return (cursor) => {
+    const start = cursor.position;
+    const value = read(cursor);
+    cursor.position = start;
     return value;
   };
 }
@@ -199,60 +207,60 @@ function ahead(read: Read): Read {
 const retryCost = 100 * allocationCost;
 
 /** Tries each read function from the same position, and returns the first result that matches the data. */
-function firstThatFits(readings: readonly Read[], from: AvroCursor): unknown {
-  const { at: start, depth } = from;
-  let deepest: Misfit | undefined;
-  for (const read of readings) {
+function readFirstMatch(readFns: readonly ReadFn[], cursor: AvroCursor): unknown {
+  const { position: start, depth } = cursor;
+  let deepest: MismatchError | undefined;
+  for (const read of readFns) {
     try {
-      return read(from);
+      return read(cursor);
     } catch (error) {
-      if (!(error instanceof Misfit)) {
+      if (!(error instanceof MismatchError)) {
         throw error;
       }
       if (!deepest || error.path.length > deepest.path.length) {
         deepest = error;
       }
-      from.at = start;
-      from.depth = depth;
-      from.values.spend(retryCost);
+      cursor.position = start;
+      cursor.depth = depth;
+      cursor.budget.spend(retryCost);
     }
   }
   throw deepest;
 }
 
-function arrayReading(item: Read, itemCost: number): Read {
-  return (from) => {
+function compileArray(readItem: ReadFn, itemCost: number): ReadFn {
+  return (cursor) => {
     const items: unknown[] = [];
     try {
-      for (let left = from.block(itemCost); left > 0; left = from.block(itemCost)) {
-        for (; left > 0; left--) {
-          items.push(item(from));
+      for (let remaining = cursor.blockCount(itemCost); remaining > 0; remaining = cursor.blockCount(itemCost)) {
+        for (; remaining > 0; remaining--) {
+          items.push(readItem(cursor));
         }
       }
     } catch (error) {
-      throw placed(error, items.length);
+      throw prependPath(error, items.length);
     }
     return items;
   };
 }
 
-function mapReading(value: Read): Read {
-  return (from) => {
+function compileMap(readValue: ReadFn): ReadFn {
+  return (cursor) => {
     const map: Record<string, unknown> = {};
     let name = "";
     try {
-      for (let left = from.block(); left > 0; left = from.block()) {
-        for (; left > 0; left--) {
-          name = from.string();
+      for (let remaining = cursor.blockCount(); remaining > 0; remaining = cursor.blockCount()) {
+        for (; remaining > 0; remaining--) {
+          name = cursor.string();
           if (name === "__proto__") {
             // A plain assignment would set the prototype.
             Object.defineProperty(map, name, { configurable: true, enumerable: true, writable: true });
           }
-          map[name] = value(from);
+          map[name] = readValue(cursor);
         }
       }
     } catch (error) {
-      throw placed(error, name);
+      throw prependPath(error, name);
     }
     return map;
   };
@@ -268,72 +276,75 @@ const promotions: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Whether values of the writer's type can resolve to `type`. */
-function isAlike(type: avsc.Type, writer: avsc.Type): boolean {
-  const reads = type.typeName;
-  const writes = writer.typeName;
-  const isSized = !(type instanceof FixedType && writer instanceof FixedType) || type.size === writer.size;
-  return reads === writes ? isSized && isNamedAlike(type, writer) : promotions[writes]?.includes(reads) === true;
+function canResolve(type: avsc.Type, writer: avsc.Type): boolean {
+  const readerKind = type.typeName;
+  const writerKind = writer.typeName;
+  const sizesMatch = !(type instanceof FixedType && writer instanceof FixedType) || type.size === writer.size;
+  return readerKind === writerKind
+    ? sizesMatch && namesMatch(type, writer)
+    : promotions[writerKind]?.includes(readerKind) === true;
 }
 
 /** Compares names and aliases, ignoring namespaces. */
-function isNamedAlike(reader: avsc.Type, { name: written }: avsc.Type): boolean {
-  const simple = (name: string | undefined) => name?.replace(/^.*\./, "");
+function namesMatch(reader: avsc.Type, { name: writerName }: avsc.Type): boolean {
+  const stripNamespace = (name: string | undefined) => name?.replace(/^.*\./, "");
   return (
-    written === undefined || [reader.name, ...(reader.aliases ?? [])].some((name) => simple(name) === simple(written))
+    writerName === undefined ||
+    [reader.name, ...(reader.aliases ?? [])].some((name) => stripNamespace(name) === stripNamespace(writerName))
   );
 }
 
-function scalarReading(type: avsc.Type, writer: avsc.Type): Read {
+function compileScalar(type: avsc.Type, writer: avsc.Type): ReadFn {
   if (type instanceof EnumType && writer instanceof EnumType) {
-    return enumReading(type, writer);
+    return compileEnum(type, writer);
   }
   if (writer instanceof FixedType) {
     const { size } = writer;
-    return (from) => copyOf(from.bytes(size));
+    return (cursor) => copyBytes(cursor.bytes(size));
   }
   const { typeName } = type;
   switch (writer.typeName as string) {
     case "null":
       return () => null;
     case "boolean":
-      return (from) => from.byte() !== 0;
+      return (cursor) => cursor.byte() !== 0;
     case "int":
-      return (from) => from.int32();
+      return (cursor) => cursor.int32();
     case "abstract:long":
-      return typeName === "abstract:long" ? (from) => from.long() : (from) => Number(from.long());
+      return typeName === "abstract:long" ? (cursor) => cursor.long() : (cursor) => Number(cursor.long());
     case "float":
-      return (from) => from.float();
+      return (cursor) => cursor.float();
     case "double":
-      return (from) => from.double();
+      return (cursor) => cursor.double();
     default:
-      return typeName === "bytes" ? (from) => copyOf(from.bytes(from.int())) : (from) => from.string();
+      return typeName === "bytes" ? (cursor) => copyBytes(cursor.bytes(cursor.int())) : (cursor) => cursor.string();
   }
 }
 
 /** Copies the bytes, because a view would keep the whole message in memory. */
-function copyOf(bytes: Buffer): Buffer {
+function copyBytes(bytes: Buffer): Buffer {
   return Buffer.from(bytes);
 }
 
-function enumReading(type: avsc.types.EnumType, writer: avsc.types.EnumType): Read {
-  const { default: other } = type as { default?: string };
-  const known = new Set(type.symbols);
-  const symbols = writer.symbols.map((symbol) => (known.has(symbol) ? symbol : other));
-  return (from) => {
-    const i = from.int();
+function compileEnum(type: avsc.types.EnumType, writer: avsc.types.EnumType): ReadFn {
+  const { default: defaultSymbol } = type as { default?: string };
+  const readerSymbols = new Set(type.symbols);
+  const symbols = writer.symbols.map((symbol) => (readerSymbols.has(symbol) ? symbol : defaultSymbol));
+  return (cursor) => {
+    const i = cursor.int();
     const symbol = symbols[i];
     if (symbol === undefined) {
-      const written = JSON.stringify(indexed(writer.symbols, i, "symbol"));
-      throw new Misfit([], `must be ${type.toString()}, but was written as ${written}`);
+      const writerSymbol = JSON.stringify(itemAt(writer.symbols, i, "symbol"));
+      throw new MismatchError([], `must be ${type.toString()}, but was written as ${writerSymbol}`);
     }
     return symbol;
   };
 }
 
-function indexed<T>(list: readonly T[], i: number, what: string): T {
-  const found = list[i];
-  if (found === undefined) {
-    throw new TypeError(`invalid Avro data for this schema: ${what} index ${i} is out of range`);
+function itemAt<T>(list: readonly T[], i: number, label: string): T {
+  const item = list[i];
+  if (item === undefined) {
+    throw new TypeError(`invalid Avro data for this schema: ${label} index ${i} is out of range`);
   }
-  return found;
+  return item;
 }

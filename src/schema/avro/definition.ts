@@ -15,10 +15,10 @@ interface AvroDefinition {
   readonly symbols?: unknown;
 }
 
-interface ForAvsc {
-  readonly plain: avsc.Schema;
+interface AvscDefinition {
+  readonly schema: avsc.Schema;
   /** The defaults that avsc rejects, by field definition. */
-  readonly others: ReadonlyMap<unknown, unknown>;
+  readonly unsupportedDefaults: ReadonlyMap<unknown, unknown>;
   /** The scales of decimals, by type definition. */
   readonly scales: ReadonlyMap<unknown, number>;
 }
@@ -31,11 +31,11 @@ const logicalTypes: Readonly<Record<string, readonly string[]>> = {
   "local-timestamp-millis": ["long"], "local-timestamp-micros": ["long"], "local-timestamp-nanos": ["long"],
 };
 
-export const logicalNames: readonly string[] = Object.keys(logicalTypes);
+export const logicalTypeNames: readonly string[] = Object.keys(logicalTypes);
 
-/** Returns a copy of the schema in a form that avsc accepts. If `logical` is set, valid logical types are kept. */
-export function forAvsc(schema: unknown, logical: boolean): ForAvsc {
-  const others = new Map<unknown, unknown>();
+/** Returns a copy of the schema in a form that avsc accepts. If `keepLogicalTypes` is set, valid logical types are kept. */
+export function toAvscDefinition(schema: unknown, keepLogicalTypes: boolean): AvscDefinition {
+  const unsupportedDefaults = new Map<unknown, unknown>();
   const scales = new Map<unknown, number>();
   const copy = (definition: unknown): unknown => {
     if (Array.isArray(definition)) {
@@ -44,18 +44,20 @@ export function forAvsc(schema: unknown, logical: boolean): ForAvsc {
     if (typeof definition !== "object" || definition === null) {
       return definition;
     }
-    const { type, fields, items, values, logicalType: named, ...rest } = definition as AvroDefinition;
+    const { type, fields, items, values, logicalType: logicalTypeName, ...rest } = definition as AvroDefinition;
     if (typeof type === "object" && type !== null) {
-      return copy(withLogical(type, definition as AvroDefinition));
+      return copy(withLogicalType(type, definition as AvroDefinition));
     }
     checkSymbols(definition as AvroDefinition);
-    if (typeof type === "string" && !Object.hasOwn(kinds, type) && !complex.includes(type)) {
+    if (typeof type === "string" && !Object.hasOwn(jsonKinds, type) && !complexTypes.includes(type)) {
       // A reference to a named type.
       return type;
     }
     // Avro readers ignore unknown and invalid logical types.
-    const isValid = Object.hasOwn(logicalTypes, String(named)) && logicalTypes[String(named)]?.includes(String(type));
-    const logicalType = logical && isValid ? named : undefined;
+    const isValid =
+      Object.hasOwn(logicalTypes, String(logicalTypeName)) &&
+      logicalTypes[String(logicalTypeName)]?.includes(String(type));
+    const logicalType = keepLogicalTypes && isValid ? logicalTypeName : undefined;
     if (type === "long" && logicalType === undefined) {
       // avsc only uses the custom long type if it is referenced by its bare name.
       return type;
@@ -69,31 +71,32 @@ export function forAvsc(schema: unknown, logical: boolean): ForAvsc {
       ...(fields !== undefined && { fields: Array.isArray(fields) ? fields.map(copyField) : fields }),
     };
     const scale = Number(rest.scale ?? 0);
-    if (isValid && named === "decimal" && Number.isInteger(scale) && scale >= 0) {
+    if (isValid && logicalTypeName === "decimal" && Number.isInteger(scale) && scale >= 0) {
       scales.set(copied, scale);
     }
     return copied;
   };
   const copyField = (field: AvroDefinition & { default?: unknown }): unknown => {
-    const { type, default: initial, ...rest } = Object(field) as typeof field;
+    const { type, default: defaultValue, ...rest } = Object(field) as typeof field;
     // avsc cannot choose between two integer types.
-    const isNumber = typeof initial === "number" || typeof initial === "bigint";
-    const isOther = Array.isArray(type) && initial !== undefined && (isNumber || !mayBe(type[0], initial));
+    const isNumber = typeof defaultValue === "number" || typeof defaultValue === "bigint";
+    const isUnsupported =
+      Array.isArray(type) && defaultValue !== undefined && (isNumber || !mayMatchType(type[0], defaultValue));
     const copied = {
       ...rest,
-      type: copy(withLogical(type, field)),
-      ...(!isOther && initial !== undefined && { default: initial }),
+      type: copy(withLogicalType(type, field)),
+      ...(!isUnsupported && defaultValue !== undefined && { default: defaultValue }),
     };
-    if (isOther) {
-      others.set(copied, initial);
+    if (isUnsupported) {
+      unsupportedDefaults.set(copied, defaultValue);
     }
     return copied;
   };
-  return { plain: copy(schema) as avsc.Schema, others, scales };
+  return { schema: copy(schema) as avsc.Schema, unsupportedDefaults, scales };
 }
 
 /** Moves a logical type from the enclosing field or type into the nested type. */
-function withLogical(type: unknown, { logicalType, precision, scale }: AvroDefinition): unknown {
+function withLogicalType(type: unknown, { logicalType, precision, scale }: AvroDefinition): unknown {
   if (logicalType === undefined || Array.isArray(type)) {
     return type;
   }
@@ -108,7 +111,7 @@ function checkSymbols({ type, symbols }: AvroDefinition): void {
   }
 }
 
-const kinds: Record<string, string> = {
+const jsonKinds: Record<string, string> = {
   null: "null",
   boolean: "boolean",
   int: "number",
@@ -119,14 +122,14 @@ const kinds: Record<string, string> = {
   bytes: "string",
 };
 
-const complex: readonly string[] = ["record", "error", "enum", "fixed", "array", "map"];
+const complexTypes: readonly string[] = ["record", "error", "enum", "fixed", "array", "map"];
 
 /** Whether a JSON default value can be valid for a type, based only on the type's name. */
-function mayBe(type: unknown, initial: unknown): boolean {
+function mayMatchType(type: unknown, defaultValue: unknown): boolean {
   const name = typeof type === "object" && type !== null ? (type as AvroDefinition).type : type;
-  const kind = initial === null ? "null" : typeof initial;
-  return Object.hasOwn(kinds, String(name))
-    ? kinds[String(name)] === kind
+  const kind = defaultValue === null ? "null" : typeof defaultValue;
+  return Object.hasOwn(jsonKinds, String(name))
+    ? jsonKinds[String(name)] === kind
     : !["null", "boolean", "number"].includes(kind);
 }
 
@@ -135,45 +138,50 @@ export type Defaults = ReadonlyMap<avsc.types.Field, () => unknown>;
 
 /**
  * Builds the field defaults that avsc does not support. Throws for a default that matches no union branch. `type` must
- * be built from the copy that {@link forAvsc} returns.
+ * be built from the copy that {@link toAvscDefinition} returns.
  */
-export function otherDefaults(type: avsc.Type, { plain, others }: ForAvsc): Defaults {
+export function compileUnsupportedDefaults(type: avsc.Type, { schema, unsupportedDefaults }: AvscDefinition): Defaults {
   const defaults = new Map<avsc.types.Field, () => unknown>();
-  eachType(type, plain, (record, { fields = [] }) => {
+  forEachType(type, schema, (record, { fields = [] }) => {
     for (const [i, field] of fieldsOf(record).entries()) {
-      if (others.has(fields[i])) {
-        const make = () => branchValue(field.type as avsc.types.WrappedUnionType, others.get(fields[i]));
-        make();
-        defaults.set(field, make);
+      if (unsupportedDefaults.has(fields[i])) {
+        const createDefault = () =>
+          toBranchValue(field.type as avsc.types.WrappedUnionType, unsupportedDefaults.get(fields[i]));
+        createDefault();
+        defaults.set(field, createDefault);
       }
     }
   });
   return defaults;
 }
 
-function branchValue(union: avsc.types.WrappedUnionType, initial: unknown): unknown {
+function toBranchValue(union: avsc.types.WrappedUnionType, defaultValue: unknown): unknown {
   for (const branch of union.types) {
     try {
       const value: unknown =
-        typeof initial === "bigint" && branch.isValid(initial) ? initial : branch.fromString(JSON.stringify(initial));
+        typeof defaultValue === "bigint" && branch.isValid(defaultValue)
+          ? defaultValue
+          : branch.fromString(JSON.stringify(defaultValue));
       return union.typeName === "union:wrapped" ? branch.wrap(value) : value;
     } catch {
       // Try the next branch.
     }
   }
-  throw new Error(`incompatible field default ${typeof initial === "bigint" ? initial : JSON.stringify(initial)}`);
+  throw new Error(
+    `incompatible field default ${typeof defaultValue === "bigint" ? defaultValue : JSON.stringify(defaultValue)}`,
+  );
 }
 
 /** The scale of each `bytes` or `fixed` type that is a decimal. */
 export type DecimalScales = ReadonlyMap<avsc.Type, number>;
 
-/** Finds the decimals of a schema. `type` must be built from the copy that {@link forAvsc} returns. */
-export function decimalScales(type: avsc.Type, { plain, scales }: ForAvsc): DecimalScales {
+/** Finds the decimals of a schema. `type` must be built from the copy that {@link toAvscDefinition} returns. */
+export function findDecimalScales(type: avsc.Type, { schema, scales }: AvscDefinition): DecimalScales {
   const byType = new Map<avsc.Type, number>();
-  eachType(type, plain, (inner, definition) => {
+  forEachType(type, schema, (nestedType, definition) => {
     const scale = scales.get(definition);
     if (scale !== undefined) {
-      byType.set(inner, scale);
+      byType.set(nestedType, scale);
     }
   });
   return byType;
@@ -184,7 +192,7 @@ function fieldsOf(type: avsc.Type): readonly avsc.types.Field[] {
 }
 
 /** Visits every type that is defined by more than a name once, with its definition. */
-function eachType(
+function forEachType(
   type: avsc.Type,
   schema: unknown,
   visit: (type: avsc.Type, definition: AvroDefinition) => void,
@@ -197,15 +205,15 @@ function eachType(
   const { typeName } = type;
   if (typeName.startsWith("union:")) {
     for (const [i, branch] of (type as avsc.types.WrappedUnionType).types.entries()) {
-      eachType(branch, (schema as unknown[])[i], visit);
+      forEachType(branch, (schema as unknown[])[i], visit);
     }
   } else if (typeName === "array") {
-    eachType((type as avsc.types.ArrayType).itemsType, items, visit);
+    forEachType((type as avsc.types.ArrayType).itemsType, items, visit);
   } else if (typeName === "map") {
-    eachType((type as avsc.types.MapType).valuesType, values, visit);
+    forEachType((type as avsc.types.MapType).valuesType, values, visit);
   } else {
     for (const [i, field] of fieldsOf(type).entries()) {
-      eachType(field.type, fields[i]?.type, visit);
+      forEachType(field.type, fields[i]?.type, visit);
     }
   }
 }

@@ -1,76 +1,92 @@
 import type avsc from "avsc";
 import { parseExact } from "../long-numbers.ts";
-import { at, inside } from "../value-path.ts";
-import { NamedLogicalType, type Writer, writerOf } from "./types.ts";
+import { joinPath, prefixWithPath } from "../value-path.ts";
+import { compileWriter, NamedLogicalType, type Writer } from "./types.ts";
 
 // Finds violations of Avro's schema resolution rules. avsc reports only the first violation, and omits its path.
 
 /** Lists the incompatibilities between a reader's and a writer's Avro schema, each prefixed with its path. */
-export function avroFaults(reader: string, writer: string): string[] {
-  const [{ type: reading, defaults }, { type: written }] = [reader, writer].map((text) =>
-    writerOf(parseExact(text)),
+export function findAvroIncompatibilities(reader: string, writer: string): string[] {
+  const [{ type: readerRoot, defaults }, { type: writerRoot }] = [reader, writer].map((text) =>
+    compileWriter(parseExact(text)),
   ) as [Writer, Writer];
   // The record pairs already compared, since records may be recursive.
   const compared = new Set<string>();
 
-  function compare(path: string, r: avsc.Type, w: avsc.Type): string[] {
-    const reads = branchesOf(r);
-    const writes = branchesOf(w);
-    if (reads.length === 1 && writes.length === 1) {
-      return compareOne(path, r, w);
+  function compare(path: string, readerType: avsc.Type, writerType: avsc.Type): string[] {
+    const readerBranches = branchesOf(readerType);
+    const writerBranches = branchesOf(writerType);
+    if (readerBranches.length === 1 && writerBranches.length === 1) {
+      return compareBranch(path, readerType, writerType);
     }
-    return writes.flatMap((branch) => {
-      const faults = reads.map((one) => compareOne(path, one, branch));
-      const same = reads.findIndex((one) => one.typeName === branch.typeName && one.name === branch.name);
-      return faults.some(({ length }) => length === 0) ? [] : (faults[same] ?? [different(path, r, branch)]);
+    return writerBranches.flatMap((branch) => {
+      const incompatibilities = readerBranches.map((candidate) => compareBranch(path, candidate, branch));
+      const matchIndex = readerBranches.findIndex(
+        (candidate) => candidate.typeName === branch.typeName && candidate.name === branch.name,
+      );
+      return incompatibilities.some(({ length }) => length === 0)
+        ? []
+        : (incompatibilities[matchIndex] ?? [describeMismatch(path, readerType, branch)]);
     });
   }
 
-  function compareOne(path: string, r: avsc.Type, w: avsc.Type): string[] {
-    if (isLogical(r) && isLogical(w) && named(r) !== named(w)) {
-      return [different(path, r, w)];
+  function compareBranch(path: string, readerType: avsc.Type, writerType: avsc.Type): string[] {
+    if (isLogical(readerType) && isLogical(writerType) && describeType(readerType) !== describeType(writerType)) {
+      return [describeMismatch(path, readerType, writerType)];
     }
-    const reads = plain(r);
-    const writes = plain(w);
-    if (isRecord(reads) && isRecord(writes)) {
-      return isNamedAlike(reads, writes) ? compareRecords(path, reads, writes) : [different(path, r, w)];
+    const readerBase = unwrapLogical(readerType);
+    const writerBase = unwrapLogical(writerType);
+    if (isRecord(readerBase) && isRecord(writerBase)) {
+      return namesMatch(readerBase, writerBase)
+        ? compareRecords(path, readerBase, writerBase)
+        : [describeMismatch(path, readerType, writerType)];
     }
-    if (reads.typeName === "array" && writes.typeName === "array") {
-      const [items, written] = [reads, writes].map((type) => (type as avsc.types.ArrayType).itemsType);
-      return compare(`${path}[]`, items as avsc.Type, written as avsc.Type);
+    if (readerBase.typeName === "array" && writerBase.typeName === "array") {
+      const [readerItems, writerItems] = [readerBase, writerBase].map(
+        (type) => (type as avsc.types.ArrayType).itemsType,
+      );
+      return compare(`${path}[]`, readerItems as avsc.Type, writerItems as avsc.Type);
     }
-    if (reads.typeName === "map" && writes.typeName === "map") {
-      const [values, written] = [reads, writes].map((type) => (type as avsc.types.MapType).valuesType);
-      return compare(inside(path, "*"), values as avsc.Type, written as avsc.Type);
+    if (readerBase.typeName === "map" && writerBase.typeName === "map") {
+      const [readerValues, writerValues] = [readerBase, writerBase].map(
+        (type) => (type as avsc.types.MapType).valuesType,
+      );
+      return compare(joinPath(path, "*"), readerValues as avsc.Type, writerValues as avsc.Type);
     }
-    if (canRead(reads, writes)) {
+    if (canRead(readerBase, writerBase)) {
       return [];
     }
-    const { symbols = [] } = reads as Partial<avsc.types.EnumType>;
-    const unknown = (writes as Partial<avsc.types.EnumType>).symbols?.filter((symbol) => !symbols.includes(symbol));
-    return reads.typeName === "enum" && unknown && unknown.length > 0
-      ? [at(path, `written with enum symbols unknown to the reader: ${unknown.join(", ")}`)]
-      : [different(path, r, w)];
+    const { symbols = [] } = readerBase as Partial<avsc.types.EnumType>;
+    const unknownSymbols = (writerBase as Partial<avsc.types.EnumType>).symbols?.filter(
+      (symbol) => !symbols.includes(symbol),
+    );
+    return readerBase.typeName === "enum" && unknownSymbols && unknownSymbols.length > 0
+      ? [prefixWithPath(path, `written with enum symbols unknown to the reader: ${unknownSymbols.join(", ")}`)]
+      : [describeMismatch(path, readerType, writerType)];
   }
 
-  function compareRecords(path: string, r: avsc.types.RecordType, w: avsc.types.RecordType): string[] {
-    const pair = `${r.name} ${w.name}`;
+  function compareRecords(
+    path: string,
+    readerType: avsc.types.RecordType,
+    writerType: avsc.types.RecordType,
+  ): string[] {
+    const pair = `${readerType.name} ${writerType.name}`;
     if (compared.has(pair)) {
       return [];
     }
     compared.add(pair);
-    return r.fields.flatMap((field) => {
-      const source = w.fields.find(({ name }) => name === field.name || field.aliases.includes(name));
+    return readerType.fields.flatMap((field) => {
+      const source = writerType.fields.find(({ name }) => name === field.name || field.aliases.includes(name));
       if (source) {
-        return compare(inside(path, field.name), field.type, source.type);
+        return compare(joinPath(path, field.name), field.type, source.type);
       }
       return field.defaultValue() !== undefined || defaults.has(field)
         ? []
-        : [at(inside(path, field.name), "missing from the writer schema and has no default")];
+        : [prefixWithPath(joinPath(path, field.name), "missing from the writer schema and has no default")];
     });
   }
 
-  return compare("", reading, written);
+  return compare("", readerRoot, writerRoot);
 }
 
 function canRead(reader: avsc.Type, writer: avsc.Type): boolean {
@@ -87,29 +103,29 @@ function branchesOf(type: avsc.Type): readonly avsc.Type[] {
 }
 
 const isLogical = (type: avsc.Type): type is NamedLogicalType => type instanceof NamedLogicalType;
-const plain = (type: avsc.Type): avsc.Type => (isLogical(type) ? type.underlyingType : type);
+const unwrapLogical = (type: avsc.Type): avsc.Type => (isLogical(type) ? type.underlyingType : type);
 const isRecord = (type: avsc.Type): type is avsc.types.RecordType => type.typeName === "record";
 
-function isNamedAlike(reader: avsc.Type, writer: avsc.Type): boolean {
-  const [name, ...aliases] = [reader.name, ...(reader.aliases ?? [])].map(lastPart);
-  return lastPart(writer.name) === name || aliases.includes(lastPart(writer.name));
+function namesMatch(reader: avsc.Type, writer: avsc.Type): boolean {
+  const [name, ...aliases] = [reader.name, ...(reader.aliases ?? [])].map(stripNamespace);
+  return stripNamespace(writer.name) === name || aliases.includes(stripNamespace(writer.name));
 }
 
-function lastPart(name: string | undefined): string {
+function stripNamespace(name: string | undefined): string {
   return name?.slice(name.lastIndexOf(".") + 1) ?? "";
 }
 
 /** Describes a type for error messages. */
-function named(type: avsc.Type): string {
+function describeType(type: avsc.Type): string {
   if (isLogical(type)) {
     const { logicalType, scale } = type.attributes;
     return logicalType === "decimal" ? `decimal with scale ${scale ?? 0}` : logicalType;
   }
   return branchesOf(type).length > 1
-    ? branchesOf(type).map(named).join(" or ")
+    ? branchesOf(type).map(describeType).join(" or ")
     : [type.typeName.replace(/^abstract:/, ""), type.name].filter(Boolean).join(" ");
 }
 
-function different(path: string, reader: avsc.Type, writer: avsc.Type): string {
-  return at(path, `written as ${named(writer)}, read as ${named(reader)}`);
+function describeMismatch(path: string, reader: avsc.Type, writer: avsc.Type): string {
+  return prefixWithPath(path, `written as ${describeType(writer)}, read as ${describeType(reader)}`);
 }

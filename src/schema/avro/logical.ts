@@ -11,27 +11,27 @@ const { BytesType, FixedType } = avsc.types;
  * Converts an application value, such as a `Date`, to the underlying Avro type of a logical type. Values that cannot be
  * converted, including values of the underlying type, are returned unchanged.
  */
-export function logicalValue(type: NamedLogicalType, given: unknown): unknown {
+export function toUnderlyingValue(type: NamedLogicalType, input: unknown): unknown {
   const { logicalType, scale = 0 } = type.attributes;
   if (logicalType === "decimal") {
-    return decimal(type, given, scale);
+    return encodeDecimal(type, input, scale);
   }
   if (logicalType === "uuid") {
-    const digits = typeof given === "string" ? given.replaceAll("-", "") : "";
+    const digits = typeof input === "string" ? input.replaceAll("-", "") : "";
     return type.underlyingType instanceof FixedType && /^[\da-f]{32}$/i.test(digits)
       ? Buffer.from(digits, "hex")
-      : given;
+      : input;
   }
-  const nanos = typeof given === "string" ? nanosOfText(logicalType, given) : nanosOfDate(given);
+  const nanos = typeof input === "string" ? parseIsoNanos(logicalType, input) : dateToNanos(input);
   if (nanos === undefined) {
-    return given;
+    return input;
   }
   const unit = unitOf(logicalType);
-  const rest = ((nanos % unit) + unit) % unit;
-  if (typeof given === "string" && rest !== 0n) {
-    return given;
+  const remainder = ((nanos % unit) + unit) % unit;
+  if (typeof input === "string" && remainder !== 0n) {
+    return input;
   }
-  const value = (nanos - rest) / unit;
+  const value = (nanos - remainder) / unit;
   return logicalType === "date" || logicalType.endsWith("millis") ? Number(value) : value;
 }
 
@@ -39,11 +39,11 @@ export function logicalValue(type: NamedLogicalType, given: unknown): unknown {
  * Whether a conversion is ambiguous or lossy: a string parsed as a time, or a Date truncated to its day. Another union
  * branch may then be a better match.
  */
-export function isInexact({ attributes: { logicalType } }: NamedLogicalType, given: unknown): boolean {
-  if (typeof given === "string") {
+export function isInexact({ attributes: { logicalType } }: NamedLogicalType, input: unknown): boolean {
+  if (typeof input === "string") {
     return logicalType !== "decimal" && logicalType !== "uuid";
   }
-  return logicalType === "date" && isDateWithTime(given);
+  return logicalType === "date" && isDateWithTime(input);
 }
 
 const msPerDay = 86_400_000;
@@ -52,24 +52,24 @@ const msPerDay = 86_400_000;
  * Whether a `Date` for a type without a time zone falls on another day locally than in UTC. Midnight UTC is exempt,
  * because that is how JavaScript parses a date without a time.
  */
-export function isOtherLocalDay({ attributes: { logicalType } }: NamedLogicalType, given: unknown): boolean {
+export function hasDifferentLocalDay({ attributes: { logicalType } }: NamedLogicalType, input: unknown): boolean {
   const hasNoZone = logicalType === "date" || logicalType.startsWith("local");
-  return hasNoZone && isDateWithTime(given) && given.getDate() !== given.getUTCDate();
+  return hasNoZone && isDateWithTime(input) && input.getDate() !== input.getUTCDate();
 }
 
-function isDateWithTime(given: unknown): given is Date {
-  return typeof given === "object" && classOf(given) === "Date" && (given as Date).getTime() % msPerDay !== 0;
+function isDateWithTime(input: unknown): input is Date {
+  return typeof input === "object" && classOf(input) === "Date" && (input as Date).getTime() % msPerDay !== 0;
 }
 
 /** Describes what is wrong with a value that a logical type has rejected, without revealing the value. */
-export function describeRejected({ attributes: { logicalType } }: NamedLogicalType, given: unknown): string {
-  if (classOf(given) === "Date") {
-    return nanosOfDate(given) === undefined ? "an invalid Date" : "a Date that this type cannot represent";
+export function describeRejected({ attributes: { logicalType } }: NamedLogicalType, input: unknown): string {
+  if (classOf(input) === "Date") {
+    return dateToNanos(input) === undefined ? "an invalid Date" : "a Date that this type cannot represent";
   }
   const isTime = logicalType !== "decimal" && logicalType !== "uuid";
-  const [, day, time, , zone] = (isTime && typeof given === "string" && iso.exec(given)) || [];
+  const [, day, time, , zone] = (isTime && typeof input === "string" && isoPattern.exec(input)) || [];
   if (day === undefined) {
-    return given instanceof LongNumber ? "number" : kindOf(given);
+    return input instanceof LongNumber ? "number" : kindOf(input);
   }
   if ((logicalType === "date") !== (time === undefined)) {
     return `a date ${time ? "with" : "without"} a time of day`;
@@ -77,7 +77,7 @@ export function describeRejected({ attributes: { logicalType } }: NamedLogicalTy
   if (time && logicalType.startsWith("local") !== !zone) {
     return `a time ${zone ? "with" : "without"} a time zone`;
   }
-  const nanos = nanosOfText(logicalType, given as string);
+  const nanos = parseIsoNanos(logicalType, input as string);
   if (nanos === undefined) {
     return "a date or time that does not exist";
   }
@@ -87,7 +87,7 @@ export function describeRejected({ attributes: { logicalType } }: NamedLogicalTy
 }
 
 /** Describes the accepted values of a logical type, for error messages. */
-export function logicalHint({ attributes, underlyingType }: NamedLogicalType): string | undefined {
+export function describeAccepted({ attributes, underlyingType }: NamedLogicalType): string | undefined {
   const { logicalType, scale = 0, precision } = attributes;
   if (logicalType === "decimal") {
     return `a number with at most ${scale} decimal places${precision ? ` and ${precision} digits in total` : ""}`;
@@ -104,7 +104,7 @@ export function logicalHint({ attributes, underlyingType }: NamedLogicalType): s
 }
 
 /** Nanoseconds per unit, by the suffix of the logical type's name. */
-const units: Readonly<Record<string, bigint>> = {
+const nanosPerUnit: Readonly<Record<string, bigint>> = {
   date: 86_400_000_000_000n,
   millis: 1_000_000n,
   micros: 1_000n,
@@ -112,24 +112,24 @@ const units: Readonly<Record<string, bigint>> = {
 };
 
 function unitOf(logicalType: string): bigint {
-  return units[logicalType.slice(logicalType.lastIndexOf("-") + 1)] as bigint;
+  return nanosPerUnit[logicalType.slice(logicalType.lastIndexOf("-") + 1)] as bigint;
 }
 
-function nanosOfDate(given: unknown): bigint | undefined {
-  const ms = classOf(given) === "Date" ? (given as Date).getTime() : Number.NaN;
+function dateToNanos(input: unknown): bigint | undefined {
+  const ms = classOf(input) === "Date" ? (input as Date).getTime() : Number.NaN;
   return Number.isNaN(ms) ? undefined : BigInt(ms) * 1_000_000n;
 }
 
-const iso = /^(\d{4}-\d\d-\d\d)(?:T(\d\d:\d\d(?::\d\d)?)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)?)?$/;
+const isoPattern = /^(\d{4}-\d\d-\d\d)(?:T(\d\d:\d\d(?::\d\d)?)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)?)?$/;
 
 /** Parses an ISO 8601 date or time. Timestamps require a time zone, and local timestamps must not have one. */
-function nanosOfText(logicalType: string, given: string): bigint | undefined {
-  const [, day = "", time, fraction = "", zone] = iso.exec(given) ?? [];
-  const isFitting =
+function parseIsoNanos(logicalType: string, input: string): bigint | undefined {
+  const [, day = "", time, fraction = "", zone] = isoPattern.exec(input) ?? [];
+  const matchesType =
     logicalType === "date" ? time === undefined : time !== undefined && logicalType.startsWith("local") === !zone;
   const date = new Date(`${day}T00:00:00Z`);
   // JavaScript rolls 31 February over to 3 March.
-  if (!isFitting || Number.isNaN(date.getTime()) || !date.toISOString().startsWith(day)) {
+  if (!matchesType || Number.isNaN(date.getTime()) || !date.toISOString().startsWith(day)) {
     return undefined;
   }
   const ms = Date.parse(`${day}T${time ?? "00:00"}${zone ?? "Z"}`);
@@ -139,58 +139,62 @@ function nanosOfText(logicalType: string, given: string): bigint | undefined {
 /** Maximum number of digits in a decimal. Keeps `"1e999999999"` from expanding into that many zeros. */
 const maxDigits = 1_000;
 
-const numeral = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
+const numberPattern = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
 
 /** Whether a string is a number. Such a string is never read as the bytes of a decimal. */
-export function isNumeral(text: string): boolean {
-  return numeral.test(text);
+export function isNumericString(text: string): boolean {
+  return numberPattern.test(text);
 }
 
 /** Encodes the unscaled value as a big-endian two's complement integer. */
-function decimal(type: NamedLogicalType, given: unknown, scale: number): unknown {
+function encodeDecimal(type: NamedLogicalType, input: unknown, scale: number): unknown {
   const text =
-    given instanceof LongNumber
-      ? given.text
-      : ["number", "bigint", "string"].includes(typeof given)
-        ? String(given)
+    input instanceof LongNumber
+      ? input.text
+      : ["number", "bigint", "string"].includes(typeof input)
+        ? String(input)
         : "";
-  const [, sign = "", whole = "", fraction = "", exponent = "0"] = numeral.exec(text) ?? [];
-  // The value consists of the digits in `digits`, the last `places` of which follow the decimal point.
-  const digits = `${whole}${fraction}`.replace(/(?<!0)0+$/, "");
-  const places = fraction.length - (`${whole}${fraction}`.length - digits.length) - Number(exponent);
-  if (whole === "" || text.length > maxDigits || (digits !== "" && (places > scale || scale - places > maxDigits))) {
-    return given;
+  const [, sign = "", integerPart = "", fraction = "", exponent = "0"] = numberPattern.exec(text) ?? [];
+  // The value consists of the digits in `digits`, the last `decimalPlaces` of which follow the decimal point.
+  const digits = `${integerPart}${fraction}`.replace(/(?<!0)0+$/, "");
+  const decimalPlaces = fraction.length - (`${integerPart}${fraction}`.length - digits.length) - Number(exponent);
+  if (
+    integerPart === "" ||
+    text.length > maxDigits ||
+    (digits !== "" && (decimalPlaces > scale || scale - decimalPlaces > maxDigits))
+  ) {
+    return input;
   }
-  const unscaled = digits === "" ? 0n : BigInt(`${sign}${digits}${"0".repeat(scale - places)}`);
+  const unscaled = digits === "" ? 0n : BigInt(`${sign}${digits}${"0".repeat(scale - decimalPlaces)}`);
   const { underlyingType, attributes } = type;
   if (String(unscaled).replace("-", "").length > (attributes.precision ?? maxDigits)) {
-    return given;
+    return input;
   }
   let size = underlyingType instanceof FixedType ? underlyingType.size : 1;
   while (underlyingType instanceof BytesType && BigInt.asIntN(size * 8, unscaled) !== unscaled) {
     size++;
   }
   if (BigInt.asIntN(size * 8, unscaled) !== unscaled) {
-    return given;
+    return input;
   }
   const hex = BigInt.asUintN(size * 8, unscaled).toString(16);
   return Buffer.from(hex.padStart(size * 2, "0"), "hex");
 }
 
-function unscaledOf(bytes: Uint8Array): bigint {
+function decodeUnscaled(bytes: Uint8Array): bigint {
   return BigInt.asIntN(bytes.length * 8, BigInt(`0x0${Buffer.from(bytes).toString("hex")}`));
 }
 
 /** Formats a decimal, such as `-12.30`. */
-export function decimalText(bytes: Uint8Array, scale: number = 0): string {
-  const value = unscaledOf(bytes);
+export function formatDecimal(bytes: Uint8Array, scale: number = 0): string {
+  const value = decodeUnscaled(bytes);
   const digits = String(value < 0n ? -value : value).padStart(scale + 1, "0");
-  const whole = digits.slice(0, digits.length - scale);
-  return `${value < 0n ? "-" : ""}${whole}${scale > 0 ? `.${digits.slice(-scale)}` : ""}`;
+  const integerPart = digits.slice(0, digits.length - scale);
+  return `${value < 0n ? "-" : ""}${integerPart}${scale > 0 ? `.${digits.slice(-scale)}` : ""}`;
 }
 
 /** Matches common amounts and placeholders. No list can be complete, so all other strings cause a warning. */
-const writtenByPeople =
+const humanReadablePattern =
   /^(?:[-+(]?[$£¥]?[-+ ]?[\d.,' ]*\d(?:e[-+]?\d+)?[ ]?(?:[-%)$£¥]|[a-z]{3})?|#?n\/a|null|none|nan|)$/i;
 
 /**
@@ -198,9 +202,9 @@ const writtenByPeople =
  * valid byte sequence, so without this check `"N/A"` and `"$5"` would be decoded as arbitrary numbers.
  */
 export function mayBeDecimalBytes({ attributes }: NamedLogicalType, text: string): boolean {
-  if (text.length > maxDigits || writtenByPeople.test(text)) {
+  if (text.length > maxDigits || humanReadablePattern.test(text)) {
     return false;
   }
-  const digits = String(unscaledOf(Buffer.from(text, "latin1"))).replace("-", "");
+  const digits = String(decodeUnscaled(Buffer.from(text, "latin1"))).replace("-", "");
   return digits.length <= (attributes.precision ?? maxDigits);
 }

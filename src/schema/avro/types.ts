@@ -1,12 +1,12 @@
 import avsc from "avsc";
 import { Buffer } from "./buffer.ts";
 import {
+  compileUnsupportedDefaults,
   type DecimalScales,
   type Defaults,
-  decimalScales,
-  forAvsc,
-  logicalNames,
-  otherDefaults,
+  findDecimalScales,
+  logicalTypeNames,
+  toAvscDefinition,
 } from "./definition.ts";
 
 // Compiles Avro schemas to avsc types, with support for the full 64-bit range of longs.
@@ -43,21 +43,21 @@ const long = avsc.types.LongType.__with({
 /** The path from the root value to a nested one. */
 type Path = readonly (string | number)[];
 
-/** A mismatch between a value and its schema. The message consists of `path` followed by `what`. */
-export class Misfit extends TypeError {
+/** A mismatch between a value and its schema. The message consists of `path` followed by `problem`. */
+export class MismatchError extends TypeError {
   readonly path: Path;
-  readonly what: string;
+  readonly problem: string;
 
-  constructor(path: Path, what: string) {
-    super(`${path.join(".") || "the value"} ${what}`);
+  constructor(path: Path, problem: string) {
+    super(`${path.join(".") || "the value"} ${problem}`);
     this.path = path;
-    this.what = what;
+    this.problem = problem;
   }
 }
 
-/** Prepends `step` to the path of a {@link Misfit} error. Returns other errors unchanged. */
-export function placed(error: unknown, step: string | number): unknown {
-  return error instanceof Misfit ? new Misfit([step, ...error.path], error.what) : error;
+/** Prepends `key` to the path of a {@link MismatchError} error. Returns other errors unchanged. */
+export function prependPath(error: unknown, key: string | number): unknown {
+  return error instanceof MismatchError ? new MismatchError([key, ...error.path], error.problem) : error;
 }
 
 /** A logical type that stores its attributes but does not convert values from or to the underlying type. */
@@ -82,9 +82,9 @@ export class NamedLogicalType extends avsc.types.LogicalType {
 }
 
 /** Creates avsc's type registry. It has no prototype, because a schema may define a type named `constructor`. */
-const registry = () => Object.assign(Object.create(null), { long }) as { [name: string]: avsc.Type };
+const createRegistry = () => Object.assign(Object.create(null), { long }) as { [name: string]: avsc.Type };
 
-const logicalTypes = Object.fromEntries(logicalNames.map((name) => [name, NamedLogicalType]));
+const logicalTypes = Object.fromEntries(logicalTypeNames.map((name) => [name, NamedLogicalType]));
 
 /** A compiled schema, with the field defaults that avsc does not support. */
 export interface AvroType {
@@ -97,28 +97,28 @@ export interface AvroType {
 /** A schema compiled for writing: union values are wrapped with their branch name. */
 export interface Writer extends AvroType {}
 
-export function writerOf(schema: unknown): Writer {
-  const definition = forAvsc(schema, true);
-  const type = avsc.Type.forSchema(definition.plain, { registry: registry(), logicalTypes, wrapUnions: true });
-  return { type, defaults: otherDefaults(type, definition) };
+export function compileWriter(schema: unknown): Writer {
+  const definition = toAvscDefinition(schema, true);
+  const type = avsc.Type.forSchema(definition.schema, { registry: createRegistry(), logicalTypes, wrapUnions: true });
+  return { type, defaults: compileUnsupportedDefaults(type, definition) };
 }
 
 /** Compiles a schema for reading: union values are unwrapped, unless the branch would be ambiguous. */
-export function readerOf(schema: unknown, hasDecimalStrings: boolean = false): AvroType {
-  const definition = forAvsc(schema, false);
-  const type = avsc.Type.forSchema(definition.plain, { registry: registry(), wrapUnions: "auto" });
-  const scales = hasDecimalStrings ? decimalScales(type, definition) : undefined;
-  return { type, defaults: otherDefaults(type, definition), scales };
+export function compileReader(schema: unknown, hasDecimalStrings: boolean = false): AvroType {
+  const definition = toAvscDefinition(schema, false);
+  const type = avsc.Type.forSchema(definition.schema, { registry: createRegistry(), wrapUnions: "auto" });
+  const scales = hasDecimalStrings ? findDecimalScales(type, definition) : undefined;
+  return { type, defaults: compileUnsupportedDefaults(type, definition), scales };
 }
 
 /**
  * Compiles a writer's schema without its defaults. Decoding never uses the writer's defaults, and avsc would expand
  * nested defaults without limit.
  */
-export function writtenType(schema: unknown): { type: avsc.Type; scales: DecimalScales } {
-  const definition = forAvsc(withoutDefaults(schema), false);
-  const type = avsc.Type.forSchema(definition.plain, { registry: registry(), wrapUnions: true });
-  return { type, scales: decimalScales(type, definition) };
+export function compileWithoutDefaults(schema: unknown): { type: avsc.Type; scales: DecimalScales } {
+  const definition = toAvscDefinition(withoutDefaults(schema), false);
+  const type = avsc.Type.forSchema(definition.schema, { registry: createRegistry(), wrapUnions: true });
+  return { type, scales: findDecimalScales(type, definition) };
 }
 
 function withoutDefaults(schema: unknown): unknown {
@@ -129,14 +129,14 @@ function withoutDefaults(schema: unknown): unknown {
     return schema.map(withoutDefaults);
   }
   const members = Object.entries(schema).filter(([name]) => name !== "default");
-  return Object.fromEntries(members.map(([name, inner]) => [name, withoutDefaults(inner)]));
+  return Object.fromEntries(members.map(([name, value]) => [name, withoutDefaults(value)]));
 }
 
 /** Returns the default for a field that is missing from the data. Throws if the field has none. */
 export function defaultOf({ defaults }: AvroType, field: avsc.types.Field): unknown {
   const value = defaults.has(field) ? defaults.get(field)?.() : field.defaultValue();
   if (value === undefined) {
-    throw new Misfit([field.name], "is missing and has no default");
+    throw new MismatchError([field.name], "is missing and has no default");
   }
   return value;
 }

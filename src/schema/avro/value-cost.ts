@@ -6,11 +6,11 @@ import type avsc from "avsc";
 /** The cost of a value that is allocated, such as a string or a record, relative to the cost of a number. */
 export const allocationCost = 6;
 
-const unallocated: readonly string[] = ["null", "boolean", "int", "abstract:long", "float", "double", "enum"];
+const unallocatedTypes: readonly string[] = ["null", "boolean", "int", "abstract:long", "float", "double", "enum"];
 
 /** The cost of decoding one value of a type, excluding the values that it contains. */
 export function costOfType({ typeName }: avsc.Type): number {
-  return unallocated.includes(typeName) ? 1 : allocationCost;
+  return unallocatedTypes.includes(typeName) ? 1 : allocationCost;
 }
 
 /** The cost of filling in a default. Objects are copied for each record, while strings are shared. */

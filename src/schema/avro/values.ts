@@ -1,20 +1,20 @@
 import avsc from "avsc";
 import { kindOf } from "../../lib/check.ts";
-import { bytesIn, classOf } from "../../lib/cross-realm.ts";
-import { type Budget, maxDepth, tooDeep, valueBudget } from "../limits.ts";
+import { asBytes, classOf } from "../../lib/cross-realm.ts";
+import { type Budget, createValueBudget, depthLimitError, maxDepth } from "../limits.ts";
 import { LongNumber, parseExact } from "../long-numbers.ts";
 import { Buffer } from "./buffer.ts";
 import type { Defaults } from "./definition.ts";
 import {
+  describeAccepted,
   describeRejected,
+  hasDifferentLocalDay,
   isInexact,
-  isNumeral,
-  isOtherLocalDay,
-  logicalHint,
-  logicalValue,
+  isNumericString,
   mayBeDecimalBytes,
+  toUnderlyingValue,
 } from "./logical.ts";
-import { Misfit, type NamedLogicalType, placed, type Writer } from "./types.ts";
+import { MismatchError, type NamedLogicalType, prependPath, type Writer } from "./types.ts";
 import { allocationCost, costOfDefault } from "./value-cost.ts";
 
 const { ArrayType, BytesType, DoubleType, EnumType, FixedType, FloatType, LogicalType, MapType } = avsc.types;
@@ -34,12 +34,12 @@ export interface Ambiguity {
   readonly field: string;
 }
 
-/** The state of one conversion. Unknown fields are collected in `unknown`, or rejected if `strict` is set. */
-interface Taking {
+/** The state of one conversion. Unknown fields are collected in `unknownFields`, or rejected if `strict` is set. */
+interface ConversionContext {
   readonly defaults: Defaults;
   readonly strict: boolean;
   /** Set if the value is parsed JSON, in which bytes are represented as strings of code points 0 to 255. */
-  readonly json: { readonly origin: JsonOrigin; readonly values: Budget } | undefined;
+  readonly json: { readonly origin: JsonOrigin; readonly budget: Budget } | undefined;
   /** Current nesting depth, in records. */
   depth: number;
   /**
@@ -47,7 +47,7 @@ interface Taking {
    * attempts at every nesting level.
    */
   attempts: Map<unknown, Map<avsc.Type, ConversionAttempt>> | undefined;
-  readonly unknown: UnknownField[];
+  readonly unknownFields: UnknownField[];
   readonly ambiguities: Ambiguity[];
   /** The names of the innermost record and field that are being converted. */
   record: string | undefined;
@@ -85,128 +85,129 @@ export class JsonValue {
  * Converts an application value to the form that the writer accepts, and lists the omitted fields and ambiguous values.
  * Throws a `TypeError` with the path of a mismatch.
  */
-export function writable(
+export function toAvroValue(
   { type, defaults }: Writer,
   value: unknown,
   strict: boolean,
-): { value: unknown; unknown: UnknownField[]; ambiguities: Ambiguity[] } {
+): { value: unknown; unknownFields: UnknownField[]; ambiguities: Ambiguity[] } {
   const isJson = value instanceof JsonValue;
-  const json = isJson ? { origin: value.origin, values: valueBudget(value.length) } : undefined;
-  const taking: Taking = {
+  const json = isJson ? { origin: value.origin, budget: createValueBudget(value.length) } : undefined;
+  const context: ConversionContext = {
     defaults,
     strict,
     json,
     depth: 0,
     attempts: undefined,
-    unknown: [],
+    unknownFields: [],
     ambiguities: [],
     record: undefined,
     field: undefined,
     isInexact: false,
   };
   return {
-    value: fitted(type, isJson ? value.parsed : value, taking),
-    unknown: taking.unknown,
-    ambiguities: taking.ambiguities,
+    value: convertValue(type, isJson ? value.parsed : value, context),
+    unknownFields: context.unknownFields,
+    ambiguities: context.ambiguities,
   };
 }
 
-function fitted(type: avsc.Type, given: unknown, taking: Taking): unknown {
+function convertValue(type: avsc.Type, input: unknown, context: ConversionContext): unknown {
   if (type instanceof WrappedUnionType) {
-    return fittedBranch(type, given, taking);
+    return convertUnion(type, input, context);
   }
   if (type instanceof LogicalType) {
-    return fittedLogical(type as NamedLogicalType, given, taking);
+    return convertLogical(type as NamedLogicalType, input, context);
   }
-  if (type instanceof ArrayType && Array.isArray(given)) {
-    return given.map((item, i) => fittedPart(type.itemsType, item, i, taking));
+  if (type instanceof ArrayType && Array.isArray(input)) {
+    return input.map((item, i) => convertMember(type.itemsType, item, i, context));
   }
-  const entries = entriesOf(given);
+  const entries = entriesOf(input);
   if (type instanceof MapType && entries) {
     return Object.fromEntries(
-      entries.map(([name, inner]) => [name, fittedPart(type.valuesType, inner, String(name), taking)]),
+      entries.map(([name, member]) => [name, convertMember(type.valuesType, member, String(name), context)]),
     );
   }
   if (type instanceof RecordType && entries) {
-    return fittedRecord(type, given, entries, taking);
+    return convertRecord(type, input, entries, context);
   }
-  const value = scalar(type, given, taking);
+  const value = convertScalar(type, input, context);
   // avsc's built-in types throw when they inspect a bigint.
-  const isOther = type instanceof MapType || type instanceof RecordType || (typeof value === "bigint" && !isLong(type));
-  if (isOther || !type.isValid(value) || isChanged(type, value, taking)) {
-    throw new Misfit([], `must be ${type.toString()}, received ${kindBeside(given, type)}`);
+  const isWrongKind =
+    type instanceof MapType || type instanceof RecordType || (typeof value === "bigint" && !isLong(type));
+  if (isWrongKind || !type.isValid(value) || failsRoundTrip(type, value, context)) {
+    throw new MismatchError([], `must be ${type.toString()}, received ${describeReceived(input, type)}`);
   }
   return value;
 }
 
-/** Converts an array item, map value or record field, and prepends `step` to the path of any mismatch error. */
-function fittedPart(type: avsc.Type, given: unknown, step: string | number, taking: Taking): unknown {
+/** Converts an array item, map value or record field, and prepends `key` to the path of any mismatch error. */
+function convertMember(type: avsc.Type, input: unknown, key: string | number, context: ConversionContext): unknown {
   try {
-    return fitted(type, given, taking);
+    return convertValue(type, input, context);
   } catch (error) {
-    throw placed(error, step);
+    throw prependPath(error, key);
   }
 }
 
-function fittedLogical(type: NamedLogicalType, given: unknown, taking: Taking): unknown {
-  const value = logicalValue(type, given);
-  taking.isInexact ||= isInexact(type, given);
+function convertLogical(type: NamedLogicalType, input: unknown, context: ConversionContext): unknown {
+  const value = toUnderlyingValue(type, input);
+  context.isInexact ||= isInexact(type, input);
   try {
     if (typeof value === "string" && type.attributes.logicalType === "decimal") {
-      checkDecimalBytes(type, value, taking);
-    } else if (isOtherLocalDay(type, given)) {
-      addAmbiguity("local-day", taking);
+      checkDecimalBytes(type, value, context);
+    } else if (hasDifferentLocalDay(type, input)) {
+      addAmbiguity("local-day", context);
     }
-    return fitted(type.underlyingType, value, taking);
+    return convertValue(type.underlyingType, value, context);
   } catch (error) {
-    const hint = logicalHint(type);
-    throw error instanceof Misfit && hint !== undefined
-      ? new Misfit(
+    const hint = describeAccepted(type);
+    throw error instanceof MismatchError && hint !== undefined
+      ? new MismatchError(
           [],
-          `must be ${hint} (Avro type ${type.underlyingType.toString()}), received ${describeRejected(type, given)}`,
+          `must be ${hint} (Avro type ${type.underlyingType.toString()}), received ${describeRejected(type, input)}`,
         )
       : error;
   }
 }
 
 /** Throws unless a string that is not a valid amount can be read as the bytes of a decimal. */
-function checkDecimalBytes(type: NamedLogicalType, text: string, taking: Taking): void {
-  const origin = taking.json?.origin;
+function checkDecimalBytes(type: NamedLogicalType, text: string, context: ConversionContext): void {
+  const origin = context.json?.origin;
   if (origin === "any" && mayBeDecimalBytes(type, text)) {
-    addAmbiguity("decimal-bytes", taking);
-  } else if (origin !== "dump" || isNumeral(text)) {
-    throw new Misfit([], "is not a decimal");
+    addAmbiguity("decimal-bytes", context);
+  } else if (origin !== "dump" || isNumericString(text)) {
+    throw new MismatchError([], "is not a decimal");
   }
 }
 
-function addAmbiguity(kind: Ambiguity["kind"], { ambiguities, record = "the record", field }: Taking): void {
+function addAmbiguity(kind: Ambiguity["kind"], { ambiguities, record = "the record", field }: ConversionContext): void {
   ambiguities.push({ kind, field: field === undefined ? "the value" : `field "${field}" of ${record}` });
 }
 
-function scalar(type: avsc.Type, given: unknown, taking: Taking): unknown {
+function convertScalar(type: avsc.Type, input: unknown, context: ConversionContext): unknown {
   if (type instanceof BytesType || type instanceof FixedType) {
-    const isText = taking.json !== undefined && typeof given === "string" && /^[\0-\xff]*$/.test(given);
-    taking.isInexact ||= isText;
-    return isText ? Buffer.from(given, "latin1") : bufferOf(given);
+    const isByteString = context.json !== undefined && typeof input === "string" && /^[\0-\xff]*$/.test(input);
+    context.isInexact ||= isByteString;
+    return isByteString ? Buffer.from(input, "latin1") : toBuffer(input);
   }
-  if (given instanceof LongNumber) {
-    return Number(given.text);
+  if (input instanceof LongNumber) {
+    return Number(input.text);
   }
   // JSON does not distinguish integers from floats, so a large integer is valid as a float or a double.
-  return taking.json && typeof given === "bigint" && (type instanceof DoubleType || type instanceof FloatType)
-    ? Number(given)
-    : given;
+  return context.json && typeof input === "bigint" && (type instanceof DoubleType || type instanceof FloatType)
+    ? Number(input)
+    : input;
 }
 
 /** Whether the value would not survive a round trip, which avsc does not check. */
-function isChanged(type: avsc.Type, value: unknown, taking: Taking): boolean {
+function failsRoundTrip(type: avsc.Type, value: unknown, context: ConversionContext): boolean {
   if (type instanceof FloatType) {
     const float = Math.fround(value as number);
-    taking.isInexact ||= !Object.is(float, value);
+    context.isInexact ||= !Object.is(float, value);
     return Number.isFinite(value) && !Number.isFinite(float);
   }
   // Only floats and doubles have -0.
-  taking.isInexact ||= Object.is(value, -0) && !(type instanceof DoubleType);
+  context.isInexact ||= Object.is(value, -0) && !(type instanceof DoubleType);
   return type instanceof StringType
     ? !(value as string).isWellFormed()
     : type instanceof EnumType && !type.symbols.includes(value as string);
@@ -217,54 +218,54 @@ function isLong({ typeName }: avsc.Type): boolean {
 }
 
 /** Returns the entries of an object or a Map, or `undefined` for any other value. */
-function entriesOf(given: unknown): [unknown, unknown][] | undefined {
-  const kind = typeof given === "object" ? classOf(given) : "";
+function entriesOf(input: unknown): [unknown, unknown][] | undefined {
+  const kind = typeof input === "object" ? classOf(input) : "";
   return kind === "Map"
-    ? [...(given as Map<unknown, unknown>)]
+    ? [...(input as Map<unknown, unknown>)]
     : kind === "Object"
-      ? Object.entries(given as object)
+      ? Object.entries(input as object)
       : undefined;
 }
 
-function fittedRecord(
+function convertRecord(
   type: avsc.types.RecordType,
-  given: unknown,
+  input: unknown,
   entries: [unknown, unknown][],
-  taking: Taking,
+  context: ConversionContext,
 ): unknown {
-  const { defaults, strict, unknown, record: outerRecord, field: outerField } = taking;
-  if (++taking.depth > maxDepth) {
-    throw tooDeep();
+  const { defaults, strict, unknownFields, record: outerRecord, field: outerField } = context;
+  if (++context.depth > maxDepth) {
+    throw depthLimitError();
   }
   // Read from the object itself, because its entries do not include class getters.
-  const members = classOf(given) === "Map" ? Object.fromEntries(entries) : (given as Record<string, unknown>);
+  const members = classOf(input) === "Map" ? Object.fromEntries(entries) : (input as Record<string, unknown>);
   for (const [field, value] of entries) {
     // For a name such as `constructor`, avsc returns the member of `Object.prototype`.
     if (value !== undefined && type.field(String(field))?.type === undefined) {
       if (strict) {
-        throw new Misfit([String(field)], `is not a field of ${type.name ?? "the record"}`);
+        throw new MismatchError([String(field)], `is not a field of ${type.name ?? "the record"}`);
       }
-      unknown.push({ record: type.name ?? "the record", field: String(field) });
+      unknownFields.push({ record: type.name ?? "the record", field: String(field) });
     }
   }
   const record: Record<string, unknown> = {};
-  taking.record = type.name;
+  context.record = type.name;
   for (const field of type.fields) {
     const member = members[field.name];
     // Ignore members inherited from `Object.prototype`, such as `constructor`.
     const value = member === Object.prototype[field.name as keyof object] ? undefined : member;
     const fallback: unknown = value === undefined ? field.defaultValue() : undefined;
-    taking.json?.values.spend(fallback === undefined ? allocationCost : costOfDefault(fallback));
+    context.json?.budget.spend(fallback === undefined ? allocationCost : costOfDefault(fallback));
     if (value !== undefined || (fallback === undefined && !defaults.has(field))) {
-      taking.field = field.name;
-      record[field.name] = fittedPart(field.type, value, field.name, taking);
+      context.field = field.name;
+      record[field.name] = convertMember(field.type, value, field.name, context);
     } else if (defaults.has(field)) {
       record[field.name] = defaults.get(field)?.();
     }
   }
-  taking.record = outerRecord;
-  taking.field = outerField;
-  taking.depth--;
+  context.record = outerRecord;
+  context.field = outerField;
+  context.depth--;
   return record;
 }
 
@@ -273,38 +274,39 @@ function fittedRecord(
  * all. A value can also specify its branch, as in Avro's JSON encoding: `{ int: 5 }`. A specified branch takes priority
  * over a lossy match. If the union is ambiguous, it also takes priority over a lossless match.
  */
-function fittedBranch(union: avsc.types.WrappedUnionType, given: unknown, taking: Taking): unknown {
-  const named = typeof given === "object" ? namedBranch(union, given) : undefined;
-  const isContested = named !== undefined || union.types.length > (union.types.some(isNull) ? 2 : 1);
-  if (isContested && typeof given === "object") {
-    taking.attempts ??= new Map();
+function convertUnion(union: avsc.types.WrappedUnionType, input: unknown, context: ConversionContext): unknown {
+  const explicit = typeof input === "object" ? findExplicitBranch(union, input) : undefined;
+  const hasAlternatives = explicit !== undefined || union.types.length > (union.types.some(isNull) ? 2 : 1);
+  if (hasAlternatives && typeof input === "object") {
+    context.attempts ??= new Map();
   }
-  const asNamed = named && attempt(named.branch, named.value, taking);
-  const prefersNames = () => (taking.json ? taking.json.origin !== "plain" : isAmbiguous(union));
-  if (asNamed?.value !== undefined && named?.isFull && prefersNames()) {
-    return take(asNamed, taking);
+  const explicitAttempt = explicit && tryBranchCached(explicit.branch, explicit.value, context);
+  const prefersExplicit = () => (context.json ? context.json.origin !== "plain" : isAmbiguous(union));
+  if (explicitAttempt?.value !== undefined && explicit?.isFullName && prefersExplicit()) {
+    return commitAttempt(explicitAttempt, context);
   }
   // A missing value becomes null if the union allows it.
-  const value = given === undefined && union.types.some(isNull) ? null : given;
+  const value = input === undefined && union.types.some(isNull) ? null : input;
   // Skip branches that cannot match: failed attempts are expensive, and most unions consist of null and one other type.
   const branches = union.types.filter((branch) => isNull(branch) === (value === null));
-  const attempts = branches.map((branch) => attempt(branch, value, taking));
-  const fits = attempts.filter((one) => one.value !== undefined);
-  const exact = fits.find(({ unknown, isInexact }) => unknown.length === 0 && !isInexact);
+  const attempts = branches.map((branch) => tryBranchCached(branch, value, context));
+  const matches = attempts.filter((attempt) => attempt.value !== undefined);
+  const exact = matches.find(({ unknownFields, isInexact }) => unknownFields.length === 0 && !isInexact);
   // If the value specifies a branch, ignore other branches that would match only by omitting fields.
-  const inexact = fits.find(({ unknown }) => unknown.length === 0) ?? (asNamed ? undefined : fits[0]);
-  const best = exact ?? (asNamed?.value !== undefined ? asNamed : inexact);
+  const inexact =
+    matches.find(({ unknownFields }) => unknownFields.length === 0) ?? (explicitAttempt ? undefined : matches[0]);
+  const best = exact ?? (explicitAttempt?.value !== undefined ? explicitAttempt : inexact);
   if (best) {
-    return take(best, taking);
+    return commitAttempt(best, context);
   }
   // Report the branch that matched deepest, which is probably the intended one.
-  const misfits = [asNamed, ...attempts].flatMap((one) => one?.misfit ?? []);
-  const deepest = misfits.sort((a, b) => b.path.length - a.path.length)[0];
+  const mismatches = [explicitAttempt, ...attempts].flatMap((attempt) => attempt?.mismatch ?? []);
+  const deepest = mismatches.sort((a, b) => b.path.length - a.path.length)[0];
   // The error of a logical type explains more than the list of branches does.
   const isLogical = branches.length === 1 && branches[0] instanceof LogicalType;
-  throw deepest && (deepest.path.length > 0 || asNamed?.misfit || isLogical)
+  throw deepest && (deepest.path.length > 0 || explicitAttempt?.mismatch || isLogical)
     ? deepest
-    : new Misfit([], `must be ${union.toString()}, received ${kindOf(given)}`);
+    : new MismatchError([], `must be ${union.toString()}, received ${kindOf(input)}`);
 }
 
 function isNull({ typeName }: avsc.Type): boolean {
@@ -314,98 +316,101 @@ function isNull({ typeName }: avsc.Type): boolean {
 interface ConversionAttempt {
   /** The converted value; `undefined` on a mismatch. */
   readonly value: unknown;
-  readonly misfit: Misfit | undefined;
+  readonly mismatch: MismatchError | undefined;
   /** The fields that the conversion omits. */
-  readonly unknown: readonly UnknownField[];
+  readonly unknownFields: readonly UnknownField[];
   readonly ambiguities: readonly Ambiguity[];
   readonly isInexact: boolean;
 }
 
-function attempt(branch: avsc.Type, given: unknown, taking: Taking): ConversionAttempt {
-  const { attempts } = taking;
-  if (!attempts || typeof given !== "object") {
-    return convert(branch, given, taking);
+function tryBranchCached(branch: avsc.Type, input: unknown, context: ConversionContext): ConversionAttempt {
+  const { attempts } = context;
+  if (!attempts || typeof input !== "object") {
+    return tryBranch(branch, input, context);
   }
-  const byBranch = attempts.get(given) ?? new Map<avsc.Type, ConversionAttempt>();
-  attempts.set(given, byBranch);
-  const result = byBranch.get(branch) ?? convert(branch, given, taking);
+  const byBranch = attempts.get(input) ?? new Map<avsc.Type, ConversionAttempt>();
+  attempts.set(input, byBranch);
+  const result = byBranch.get(branch) ?? tryBranch(branch, input, context);
   byBranch.set(branch, result);
   return result;
 }
 
-function convert(branch: avsc.Type, given: unknown, taking: Taking): ConversionAttempt {
-  const within: Taking = { ...taking, unknown: [], ambiguities: [], isInexact: false };
+function tryBranch(branch: avsc.Type, input: unknown, context: ConversionContext): ConversionAttempt {
+  const branchContext: ConversionContext = { ...context, unknownFields: [], ambiguities: [], isInexact: false };
   try {
-    const inner = fitted(branch, given, within);
-    const value = inner === null ? null : { [branch.branchName as string]: inner };
+    const converted = convertValue(branch, input, branchContext);
+    const value = converted === null ? null : { [branch.branchName as string]: converted };
     return {
       value,
-      misfit: undefined,
-      unknown: within.unknown,
-      ambiguities: within.ambiguities,
-      isInexact: within.isInexact,
+      mismatch: undefined,
+      unknownFields: branchContext.unknownFields,
+      ambiguities: branchContext.ambiguities,
+      isInexact: branchContext.isInexact,
     };
   } catch (error) {
-    if (!(error instanceof Misfit)) {
+    if (!(error instanceof MismatchError)) {
       throw error;
     }
-    return { value: undefined, misfit: error, unknown: [], ambiguities: [], isInexact: false };
+    return { value: undefined, mismatch: error, unknownFields: [], ambiguities: [], isInexact: false };
   }
 }
 
 /** Returns the value of a conversion attempt, and records its omitted fields, ambiguities and any loss of precision. */
-function take({ value, unknown, ambiguities, isInexact }: ConversionAttempt, taking: Taking): unknown {
-  for (const field of unknown) {
-    taking.unknown.push(field);
+function commitAttempt(
+  { value, unknownFields, ambiguities, isInexact }: ConversionAttempt,
+  context: ConversionContext,
+): unknown {
+  for (const field of unknownFields) {
+    context.unknownFields.push(field);
   }
   for (const ambiguity of ambiguities) {
-    taking.ambiguities.push(ambiguity);
+    context.ambiguities.push(ambiguity);
   }
-  taking.isInexact ||= isInexact;
+  context.isInexact ||= isInexact;
   return value;
 }
 
 /**
- * Returns the union branch that a single-key object specifies. `isFull` is set if the key is the branch's full name.
+ * Returns the union branch that a single-key object specifies. `isFullName` is set if the key is the branch's full name.
  */
-function namedBranch(
+function findExplicitBranch(
   union: avsc.types.WrappedUnionType,
-  given: unknown,
-): { branch: avsc.Type; value: unknown; isFull: boolean } | undefined {
-  const [[name, value] = [], ...more] = entriesOf(given) ?? [];
-  if (typeof name !== "string" || more.length > 0) {
+  input: unknown,
+): { branch: avsc.Type; value: unknown; isFullName: boolean } | undefined {
+  const [[name, value] = [], ...rest] = entriesOf(input) ?? [];
+  if (typeof name !== "string" || rest.length > 0) {
     return undefined;
   }
-  const full = union.types.find(({ branchName }) => branchName === name);
-  const branch = full ?? union.types.find(({ branchName }) => branchName?.endsWith(`.${name}`));
-  return branch && { branch, value, isFull: branch === full };
+  const exactMatch = union.types.find(({ branchName }) => branchName === name);
+  const branch = exactMatch ?? union.types.find(({ branchName }) => branchName?.endsWith(`.${name}`));
+  return branch && { branch, value, isFullName: branch === exactMatch };
 }
 
 // biome-ignore format: a table
-const kinds: Record<string, string> = {
+const jsKinds: Record<string, string> = {
   int: "number", long: "number", "abstract:long": "number", float: "number", double: "number",
   string: "string", enum: "string", bytes: "bytes", fixed: "bytes", map: "object", record: "object", error: "object",
 };
 
 /** Whether two branches of a union have the same JavaScript type. If so, avsc wraps values with the branch name. */
 function isAmbiguous({ types }: avsc.types.WrappedUnionType): boolean {
-  const found = types.map((type) => {
+  const branchKinds = types.map((type) => {
     const { typeName } = type instanceof LogicalType ? type.underlyingType : type;
-    return kinds[typeName] ?? typeName;
+    return jsKinds[typeName] ?? typeName;
   });
-  return new Set(found).size < found.length;
+  return new Set(branchKinds).size < branchKinds.length;
 }
 
-const numeric: readonly string[] = ["int", "abstract:long", "float", "double"];
+const numericTypes: readonly string[] = ["int", "abstract:long", "float", "double"];
 
-function kindBeside(found: unknown, { typeName }: avsc.Type): string {
-  return (typeof found === "number" || found instanceof LongNumber) && numeric.includes(typeName)
+function describeReceived(value: unknown, { typeName }: avsc.Type): string {
+  return (typeof value === "number" || value instanceof LongNumber) && numericTypes.includes(typeName)
     ? "a number that this type cannot represent"
-    : kindOf(found);
+    : kindOf(value);
 }
 
 /** Wraps binary data in a Buffer, because avsc only accepts Buffers. Returns any other value unchanged. */
-function bufferOf(given: unknown): unknown {
-  const bytes = bytesIn(given);
-  return bytes ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength) : given;
+function toBuffer(input: unknown): unknown {
+  const bytes = asBytes(input);
+  return bytes ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength) : input;
 }

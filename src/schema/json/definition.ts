@@ -1,5 +1,5 @@
 import type { Schema as Definition, SchemaDraft } from "@cfworker/json-schema";
-import { readable } from "./patterns.ts";
+import { toJsPattern } from "./patterns.ts";
 import { uniqueItemsRule } from "./unique-items.ts";
 
 // Brokers validate with Rust's jsonschema crate. The client's validator behaves differently: it applies keywords that
@@ -15,12 +15,12 @@ export interface ValidatorInput {
   /**
    * The array that all rewritten `uniqueItems` rules share, or `undefined` if the schema does not use `uniqueItems`.
    */
-  readonly withDuplicates: unknown[] | undefined;
+  readonly arraysWithDuplicates: unknown[] | undefined;
 }
 
 /** Maps each keyword to the JSON Schema draft that introduced it. */
 // biome-ignore format: a table
-const since: Record<string, number> = {
+const draftByKeyword: Record<string, number> = {
   const: 6, contains: 6, propertyNames: 6, if: 7,
   dependentRequired: 2019, dependentSchemas: 2019, unevaluatedItems: 2019, unevaluatedProperties: 2019,
   minContains: 2019, maxContains: 2019, $recursiveRef: 2019, prefixItems: 2020,
@@ -31,12 +31,12 @@ const since: Record<string, number> = {
  * annotation.
  */
 // biome-ignore format: a table
-const formats: Record<string, number> = {
+const draftByFormat: Record<string, number> = {
   date: 4, "date-time": 4, time: 4, email: 4, hostname: 4, ipv4: 4, ipv6: 4, regex: 4, uri: 4,
   "uri-reference": 6, "uri-template": 6, "json-pointer": 6, "relative-json-pointer": 7,
 };
 
-const maps: readonly string[] = [
+const schemaMapKeywords: readonly string[] = [
   "properties",
   "patternProperties",
   "$defs",
@@ -45,88 +45,98 @@ const maps: readonly string[] = [
   "dependencies",
 ];
 /** Keywords whose values are data, even if they look like schemas. */
-const data: readonly string[] = ["const", "enum", "default", "examples"];
+const dataKeywords: readonly string[] = ["const", "enum", "default", "examples"];
 
 /**
  * Rewrites a schema so that the validator accepts the same values as brokers. Throws a `TypeError` for unsupported
  * patterns and references.
  */
-export function forValidator(schema: unknown): ValidatorInput {
-  const named = isObject(schema) ? String(schema["$schema"]) : "";
-  const [, old, later] = /draft-0?(4|6|7)|draft\/(2019|2020)-/.exec(named) ?? [];
-  const year = Number(old ?? later ?? 2020);
-  const withDuplicates = JSON.stringify(schema).includes('"uniqueItems":true') ? [] : undefined;
-  const copied = bounded(copy(year === 2020 ? withoutDynamicReferences(schema) : schema, year), withDuplicates ?? []);
+export function toValidatorInput(schema: unknown): ValidatorInput {
+  const metaSchema = isObject(schema) ? String(schema["$schema"]) : "";
+  const [, numberedDraft, datedDraft] = /draft-0?(4|6|7)|draft\/(2019|2020)-/.exec(metaSchema) ?? [];
+  const draftVersion = Number(numberedDraft ?? datedDraft ?? 2020);
+  const arraysWithDuplicates = JSON.stringify(schema).includes('"uniqueItems":true') ? [] : undefined;
+  const rewritten = optimize(
+    restrictToDraft(draftVersion === 2020 ? withoutDynamicReferences(schema) : schema, draftVersion),
+    arraysWithDuplicates ?? [],
+  );
   // Draft 6 is a subset of draft 7.
-  const draft = ({ 4: "4", 6: "7", 7: "7", 2019: "2019-09" } as const)[year] ?? "2020-12";
-  return { schema: copied as Definition | boolean, draft, withDuplicates };
+  const draft = ({ 4: "4", 6: "7", 7: "7", 2019: "2019-09" } as const)[draftVersion] ?? "2020-12";
+  return { schema: rewritten as Definition | boolean, draft, arraysWithDuplicates };
 }
 
-function copy(schema: unknown, year: number): unknown {
-  return mapped(schema, (keyword, value) => {
-    const isNewer = (since[keyword] ?? 0) > year || (keyword === "$recursiveRef" && year === 2020);
-    const isRemark = keyword === "format" && (year > 7 || (formats[String(value)] ?? 9) > year);
-    if (isNewer || isRemark) {
+function restrictToDraft(schema: unknown, draftVersion: number): unknown {
+  return mapKeywords(schema, (keyword, value) => {
+    const isNewer =
+      (draftByKeyword[keyword] ?? 0) > draftVersion || (keyword === "$recursiveRef" && draftVersion === 2020);
+    const isAnnotation =
+      keyword === "format" && (draftVersion > 7 || (draftByFormat[String(value)] ?? 9) > draftVersion);
+    if (isNewer || isAnnotation) {
       return undefined;
     }
     if (keyword === "pattern" && typeof value === "string") {
-      return readable(value);
+      return toJsPattern(value);
     }
     return keyword === "patternProperties" && isObject(value)
-      ? Object.fromEntries(Object.entries(value).map(([pattern, inner]) => [readable(pattern), copy(inner, year)]))
-      : inside(keyword, value, (inner) => copy(inner, year));
+      ? Object.fromEntries(
+          Object.entries(value).map(([pattern, subschema]) => [
+            toJsPattern(pattern),
+            restrictToDraft(subschema, draftVersion),
+          ]),
+        )
+      : mapSubschemas(keyword, value, (subschema) => restrictToDraft(subschema, draftVersion));
   });
 }
 
 /** Returns an equivalent schema whose validation time is, as far as possible, linear in the size of the value. */
-function bounded(schema: unknown, withDuplicates: unknown[]): unknown {
-  const node = mapped(schema, (keyword, value) => {
-    const changed = inside(keyword, value, (inner) => bounded(inner, withDuplicates));
-    return keyword === "properties" && isObject(changed) ? discriminatorsFirst(changed) : changed;
+function optimize(schema: unknown, arraysWithDuplicates: unknown[]): unknown {
+  const node = mapKeywords(schema, (keyword, value) => {
+    const mapped = mapSubschemas(keyword, value, (subschema) => optimize(subschema, arraysWithDuplicates));
+    return keyword === "properties" && isObject(mapped) ? sortDiscriminatorsFirst(mapped) : mapped;
   });
   if (!isObject(node) || node["uniqueItems"] !== true) {
     return node;
   }
   const { uniqueItems: _, allOf, ...rest } = node;
-  return { ...rest, allOf: [...(Array.isArray(allOf) ? allOf : []), uniqueItemsRule(withDuplicates)] };
+  return { ...rest, allOf: [...(Array.isArray(allOf) ? allOf : []), uniqueItemsRule(arraysWithDuplicates)] };
 }
 
 /**
  * Moves `const` and `enum` properties to the front. The validator abandons a union branch at its first mismatch, so
  * this order avoids descending into the recursive properties of the wrong branch.
  */
-function discriminatorsFirst(properties: JsonSchemaNode): JsonSchemaNode {
+function sortDiscriminatorsFirst(properties: JsonSchemaNode): JsonSchemaNode {
   const rank = (schema: unknown) => (isObject(schema) && ("const" in schema || "enum" in schema) ? 0 : 1);
   return Object.fromEntries(Object.entries(properties).sort(([, a], [, b]) => rank(a) - rank(b)));
 }
 
-/** Maps the members of a schema. A member is removed if `change` returns `undefined`. */
-function mapped(schema: unknown, change: (keyword: string, value: unknown) => unknown): unknown {
+/** Maps the members of a schema. A member is removed if `transform` returns `undefined`. */
+function mapKeywords(schema: unknown, transform: (keyword: string, value: unknown) => unknown): unknown {
   return isObject(schema)
     ? Object.fromEntries(
         Object.entries(schema).flatMap(([keyword, value]) => {
-          const changed = change(keyword, value);
-          return changed === undefined ? [] : [[keyword, changed]];
+          const mapped = transform(keyword, value);
+          return mapped === undefined ? [] : [[keyword, mapped]];
         }),
       )
     : schema;
 }
 
-/** Applies `change` to the subschemas in a keyword's value. */
-export function inside(
+/** Applies `transform` to the subschemas in a keyword's value. */
+export function mapSubschemas(
   keyword: string,
   value: unknown,
-  change: (schema: unknown, ...path: string[]) => unknown,
+  transform: (schema: unknown, ...path: string[]) => unknown,
 ): unknown {
-  if (data.includes(keyword)) {
+  if (dataKeywords.includes(keyword)) {
     return value;
   }
   if (Array.isArray(value)) {
-    return value.map((one, i) => change(one, keyword, String(i)));
+    return value.map((subschema, i) => transform(subschema, keyword, String(i)));
   }
-  return maps.includes(keyword) && isObject(value)
-    ? Object.fromEntries(Object.entries(value).map(([name, one]) => [name, change(one, keyword, name)]))
-    : change(value, keyword);
+  return schemaMapKeywords.includes(keyword) && isObject(value)
+    ? Object.fromEntries(Object.entries(value).map(([name, subschema]) => [name, transform(subschema, keyword, name)]))
+    : transform(value, keyword);
 }
 
 export function isObject(value: unknown): value is JsonSchemaNode {
@@ -147,25 +157,27 @@ interface Anchor {
  */
 function withoutDynamicReferences(schema: unknown): unknown {
   const anchors: Anchor[] = [];
-  let references = 0;
-  const find = (one: unknown, resource: unknown, path: string[]): void => {
-    if (!isObject(one)) {
+  let referenceCount = 0;
+  const collectAnchors = (node: unknown, resource: unknown, path: string[]): void => {
+    if (!isObject(node)) {
       return;
     }
-    const within = typeof one["$id"] === "string" ? one : resource;
-    if (one["$dynamicAnchor"] !== undefined) {
+    const currentResource = typeof node["$id"] === "string" ? node : resource;
+    if (node["$dynamicAnchor"] !== undefined) {
       const pointer = path.map(
         (part) => `/${encodeURI(part.replace(/~/g, "~0").replace(/\//g, "~1")).replace(/#/g, "%23")}`,
       );
-      anchors.push({ name: one["$dynamicAnchor"], resource: within, pointer: pointer.join("") });
+      anchors.push({ name: node["$dynamicAnchor"], resource: currentResource, pointer: pointer.join("") });
     }
-    references += one["$dynamicRef"] === undefined ? 0 : 1;
-    for (const [keyword, value] of Object.entries(one)) {
-      inside(keyword, value, (inner, ...more) => find(inner, within, [...path, ...more]));
+    referenceCount += node["$dynamicRef"] === undefined ? 0 : 1;
+    for (const [keyword, value] of Object.entries(node)) {
+      mapSubschemas(keyword, value, (subschema, ...segments) =>
+        collectAnchors(subschema, currentResource, [...path, ...segments]),
+      );
     }
   };
-  find(schema, schema, []);
-  if (references === 0) {
+  collectAnchors(schema, schema, []);
+  if (referenceCount === 0) {
     return schema;
   }
 
@@ -173,22 +185,22 @@ function withoutDynamicReferences(schema: unknown): unknown {
   const root = new URL(String((schema as JsonSchemaNode)["$id"] ?? ""), "schema:/").href;
   const targetOf = (reference: string): string => {
     const name = reference.slice(reference.indexOf("#") + 1);
-    const named = anchors.filter((anchor) => anchor.name === name);
-    const target = named.find(({ resource }) => resource === schema) ?? named[0];
-    if (named.length > 1 && target?.resource !== schema) {
+    const candidates = anchors.filter((anchor) => anchor.name === name);
+    const target = candidates.find(({ resource }) => resource === schema) ?? candidates[0];
+    if (candidates.length > 1 && target?.resource !== schema) {
       throw new TypeError(
-        `"schema" has an ambiguous "$dynamicRef" ${JSON.stringify(reference)} with ${named.length} possible targets; only statically resolvable references are supported`,
+        `"schema" has an ambiguous "$dynamicRef" ${JSON.stringify(reference)} with ${candidates.length} possible targets; only statically resolvable references are supported`,
       );
     }
     return target ? `${root}#${target.pointer}` : reference;
   };
-  const resolved = (one: unknown): unknown => {
-    if (!isObject(one) || typeof one["$dynamicRef"] !== "string") {
-      return mapped(one, (keyword, value) => inside(keyword, value, resolved));
+  const resolveReferences = (node: unknown): unknown => {
+    if (!isObject(node) || typeof node["$dynamicRef"] !== "string") {
+      return mapKeywords(node, (keyword, value) => mapSubschemas(keyword, value, resolveReferences));
     }
-    const { $dynamicRef, allOf, ...rest } = one;
-    const all = [...(Array.isArray(allOf) ? allOf : []), { $ref: targetOf($dynamicRef) }];
-    return resolved({ ...rest, allOf: all });
+    const { $dynamicRef, allOf, ...rest } = node;
+    const subschemas = [...(Array.isArray(allOf) ? allOf : []), { $ref: targetOf($dynamicRef) }];
+    return resolveReferences({ ...rest, allOf: subschemas });
   };
-  return { ...(resolved(schema) as JsonSchemaNode), $id: root };
+  return { ...(resolveReferences(schema) as JsonSchemaNode), $id: root };
 }

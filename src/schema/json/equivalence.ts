@@ -3,13 +3,13 @@
 
 type Keywords = Record<string, unknown>;
 
-const remark = /^(title|description|default|examples|\$comment)$/;
-const ofSchemas =
+const annotationKeywords = /^(title|description|default|examples|\$comment)$/;
+const subschemaKeywords =
   /^(items|prefixItems|contains|additionalProperties|propertyNames|not|if|then|else|allOf|anyOf|oneOf)$/;
-const ofNamedSchemas = /^(properties|patternProperties|dependentSchemas|\$defs|definitions)$/;
-const unordered = /^(type|enum|required|allOf|anyOf|oneOf)$/;
+const schemaMapKeywords = /^(properties|patternProperties|dependentSchemas|\$defs|definitions)$/;
+const unorderedKeywords = /^(type|enum|required|allOf|anyOf|oneOf)$/;
 /** Maps each keyword to the value that imposes no constraint, as normalized JSON. */
-const neutral: Keywords = {
+const neutralValues: Keywords = {
   $schema: '"https://json-schema.org/draft/2020-12/schema"',
   additionalProperties: "{}",
   items: "{}",
@@ -21,50 +21,54 @@ const neutral: Keywords = {
 };
 
 /** Whether two schemas allow the same values. Returns `false` if equivalence cannot be established. */
-export function sameMeaning(a: string, b: string): boolean {
+export function areEquivalent(a: string, b: string): boolean {
   try {
     // With `unevaluated*` keywords, even a subschema that allows every value affects the result, so do not normalize.
-    return !(a + b).includes('"unevaluated') && textOf(normal(JSON.parse(a))) === textOf(normal(JSON.parse(b)));
+    return (
+      !(a + b).includes('"unevaluated') && stringify(normalize(JSON.parse(a))) === stringify(normalize(JSON.parse(b)))
+    );
   } catch {
     return false;
   }
 }
 
-const textOf = (value: unknown) => JSON.stringify(value);
-const byText = (a: unknown, b: unknown) => (textOf(a) < textOf(b) ? -1 : 1);
+const stringify = (value: unknown) => JSON.stringify(value);
+const compareJson = (a: unknown, b: unknown) => (stringify(a) < stringify(b) ? -1 : 1);
 
-function normal(schema: unknown): unknown {
+function normalize(schema: unknown): unknown {
   if (Array.isArray(schema)) {
-    return schema.map(normal);
+    return schema.map(normalize);
   }
   if (typeof schema !== "object" || schema === null) {
     return schema === true ? {} : schema;
   }
-  const all: Keywords = {};
-  for (const [name, value] of Object.entries(schema).filter(([name]) => !remark.test(name))) {
-    if (ofNamedSchemas.test(name)) {
-      all[name] = Object.fromEntries(
+  const keywords: Keywords = {};
+  for (const [name, value] of Object.entries(schema).filter(([name]) => !annotationKeywords.test(name))) {
+    if (schemaMapKeywords.test(name)) {
+      keywords[name] = Object.fromEntries(
         Object.keys(value)
           .sort()
-          .map((key) => [key, normal(value[key])]),
+          .map((key) => [key, normalize(value[key])]),
       );
     } else if (name === "const" && !("enum" in schema)) {
-      all["enum"] = [value];
+      keywords["enum"] = [value];
     } else {
-      all[name] = ofSchemas.test(name) ? normal(value) : value;
+      keywords[name] = subschemaKeywords.test(name) ? normalize(value) : value;
     }
   }
-  if (all["format"] === "email") {
+  if (keywords["format"] === "email") {
     // Zod changes its email pattern between releases.
-    delete all["pattern"];
+    delete keywords["pattern"];
   }
-  const branches = all["anyOf"] as Keywords[] | undefined;
-  if (!("type" in all) && branches?.every((one) => Object.keys(one).join() === "type")) {
-    all["type"] = branches.flatMap((one) => one["type"]);
-    delete all["anyOf"];
+  const branches = keywords["anyOf"] as Keywords[] | undefined;
+  if (!("type" in keywords) && branches?.every((branch) => Object.keys(branch).join() === "type")) {
+    keywords["type"] = branches.flatMap((branch) => branch["type"]);
+    delete keywords["anyOf"];
   }
-  const names = Object.keys(all).filter((name) => textOf(all[name]) !== neutral[name]);
+  const names = Object.keys(keywords).filter((name) => stringify(keywords[name]) !== neutralValues[name]);
   return Object.fromEntries(
-    names.sort().map((name) => [name, unordered.test(name) ? [all[name]].flat().sort(byText) : all[name]]),
+    names
+      .sort()
+      .map((name) => [name, unorderedKeywords.test(name) ? [keywords[name]].flat().sort(compareJson) : keywords[name]]),
   );
 }

@@ -1,146 +1,161 @@
-import { forValidator, isObject } from "./definition.ts";
+import { isObject, toValidatorInput } from "./definition.ts";
 import { JsonReferences } from "./references.ts";
 
-type Named<T = unknown> = Readonly<Record<string, T>>;
+type Dictionary<T = unknown> = Readonly<Record<string, T>>;
 
 /** The keywords of one schema, without combinators, normalized to draft 2020-12. */
 export interface Constraints {
   readonly type?: string | readonly string[];
   readonly enum?: readonly unknown[];
-  readonly properties?: Named;
-  readonly patternProperties?: Named;
-  readonly dependentSchemas?: Named;
+  readonly properties?: Dictionary;
+  readonly patternProperties?: Dictionary;
+  readonly dependentSchemas?: Dictionary;
   readonly required?: readonly string[];
   readonly prefixItems?: readonly unknown[];
   readonly [keyword: string]: unknown;
 }
 
 /** One alternative of a schema, as a list of constraints. A value matches the alternative if it meets all of them. */
-export type Form = readonly Constraints[];
+export type Alternative = readonly Constraints[];
 
 /**
  * Maximum number of alternatives to expand a schema into. Each `anyOf` or `oneOf` multiplies the number of
  * alternatives.
  */
-const maxForms = 100;
+const maxAlternatives = 100;
 /**
- * Maps each schema with a `$ref` to its target. `isAlone` is set for draft 7 and earlier, which ignore the keywords
+ * Maps each schema with a `$ref` to its target. `ignoresSiblings` is set for draft 7 and earlier, which ignore the keywords
  * next to `$ref`.
  */
-const targets = new WeakMap<object, { schema: unknown; isAlone: boolean }>();
+const targets = new WeakMap<object, { schema: unknown; ignoresSiblings: boolean }>();
 
 /** Parses a definition, and drops the keywords that its JSON Schema draft does not support. */
-export function schemaIn(text: string): unknown {
+export function parseDefinition(text: string): unknown {
   let root: unknown = JSON.parse(text);
   try {
-    root = forValidator(root).schema;
+    root = toValidatorInput(root).schema;
   } catch {
     // Brokers accept some patterns that JavaScript cannot parse. Such patterns are compared as text.
   }
-  const isAlone = isObject(root) && /draft-0?[467]/.test(String(root["$schema"]));
+  const ignoresSiblings = isObject(root) && /draft-0?[467]/.test(String(root["$schema"]));
   const references = new JsonReferences().add(root, "schema:/");
-  for (const schema of references.bases.keys()) {
+  for (const schema of references.baseUrls.keys()) {
     if (typeof schema["$ref"] === "string") {
-      targets.set(schema, { schema: references.follow(schema).schema, isAlone });
+      targets.set(schema, { schema: references.follow(schema).schema, ignoresSiblings });
     }
   }
   return root;
 }
 
 /** Resolves a schema that is only a reference. Returns any other schema unchanged. */
-export function referred(schema: unknown): unknown {
-  const isMere = isObject(schema) && Object.keys(schema).every((keyword) => keyword.startsWith("$"));
-  return (isMere ? targets.get(schema)?.schema : undefined) ?? schema;
+export function dereference(schema: unknown): unknown {
+  const isBareReference = isObject(schema) && Object.keys(schema).every((keyword) => keyword.startsWith("$"));
+  return (isBareReference ? targets.get(schema)?.schema : undefined) ?? schema;
 }
 
 /** Expands a schema into its alternatives. */
-export function formsOf(schema: unknown, within: readonly unknown[] = []): Form[] {
-  if (!isObject(schema) || within.includes(schema)) {
+export function expandAlternatives(schema: unknown, ancestors: readonly unknown[] = []): Alternative[] {
+  if (!isObject(schema) || ancestors.includes(schema)) {
     return schema === false ? [] : [[]];
   }
-  const inner = (one: unknown) => formsOf(one, [...within, schema]);
+  const expand = (subschema: unknown) => expandAlternatives(subschema, [...ancestors, schema]);
   const target = targets.get(schema);
-  if (target?.isAlone) {
-    return inner(target.schema);
+  if (target?.ignoresSiblings) {
+    return expand(target.schema);
   }
-  const { allOf = [], anyOf = [true], oneOf = [true], $ref: _, ...own } = schema as Named<unknown[]>;
-  return [inner(target?.schema), ...allOf.map(inner), anyOf.flatMap(inner), oneOf.flatMap(inner)]
-    .reduce<Form[]>(
-      (forms, part) =>
-        forms.length > 1 && part.length > 1 && forms.length * part.length > maxForms
-          ? forms
-          : forms.flatMap((form) => part.map((one) => [...form, ...one])),
-      [modern(own)],
+  const { allOf = [], anyOf = [true], oneOf = [true], $ref: _, ...own } = schema as Dictionary<unknown[]>;
+  return [expand(target?.schema), ...allOf.map(expand), anyOf.flatMap(expand), oneOf.flatMap(expand)]
+    .reduce<Alternative[]>(
+      (alternatives, branches) =>
+        alternatives.length > 1 && branches.length > 1 && alternatives.length * branches.length > maxAlternatives
+          ? alternatives
+          : alternatives.flatMap((alternative) => branches.map((branch) => [...alternative, ...branch])),
+      [normalizeKeywords(own)],
     )
-    .map((form) => [...form, ...unevaluated(schema, form, inner)]);
+    .map((alternative) => [...alternative, ...rewriteUnevaluated(schema, alternative, expand)]);
 }
 
-function modern({
+function normalizeKeywords({
   dependencies,
   dependentRequired,
-  const: only,
+  const: constant,
   unevaluatedItems: _,
   unevaluatedProperties: __,
   ...others
-}: Constraints): Form {
-  const own: Record<string, unknown> = { ...others };
-  if (Array.isArray(own["items"])) {
-    own["prefixItems"] = own["items"];
-    own["items"] = own["additionalItems"];
+}: Constraints): Alternative {
+  const keywords: Record<string, unknown> = { ...others };
+  if (Array.isArray(keywords["items"])) {
+    keywords["prefixItems"] = keywords["items"];
+    keywords["items"] = keywords["additionalItems"];
   }
   for (const [limit, exclusive] of [
     ["minimum", "exclusiveMinimum"],
     ["maximum", "exclusiveMaximum"],
   ] as const) {
-    if (own[exclusive] === true) {
-      own[exclusive] = own[limit];
-      own[limit] = undefined;
+    if (keywords[exclusive] === true) {
+      keywords[exclusive] = keywords[limit];
+      keywords[limit] = undefined;
     }
   }
-  const dependent = [dependencies, dependentRequired].flatMap((all) => Object.entries(all ?? {}));
+  const dependencyEntries = [dependencies, dependentRequired].flatMap((byName) => Object.entries(byName ?? {}));
   return [
-    own,
-    ...dependent.map(([name, one]) => ({ dependentSchemas: { [name]: Array.isArray(one) ? { required: one } : one } })),
-    ...(only === undefined ? [] : [{ enum: [only] }]),
+    keywords,
+    ...dependencyEntries.map(([name, dependency]) => ({
+      dependentSchemas: { [name]: Array.isArray(dependency) ? { required: dependency } : dependency },
+    })),
+    ...(constant === undefined ? [] : [{ enum: [constant] }]),
   ];
 }
 
 /**
  * Rewrites `unevaluatedProperties` and `unevaluatedItems` as rules for the properties and items that are not listed.
  */
-function unevaluated(owner: Constraints, certain: Form, inner: (schema: unknown) => Form[]): Form {
+function rewriteUnevaluated(
+  owner: Constraints,
+  unconditional: Alternative,
+  expand: (schema: unknown) => Alternative[],
+): Alternative {
   const { unevaluatedProperties, unevaluatedItems } = owner;
   if (unevaluatedProperties === undefined && unevaluatedItems === undefined) {
     return [];
   }
-  const conditional = certain
-    .flatMap((one) => [one["if"], one["then"], one["else"], ...Object.values(one.dependentSchemas ?? {})])
-    .flatMap(inner)
+  const conditional = unconditional
+    .flatMap((constraints) => [
+      constraints["if"],
+      constraints["then"],
+      constraints["else"],
+      ...Object.values(constraints.dependentSchemas ?? {}),
+    ])
+    .flatMap(expand)
     .flat();
-  const form = [...certain, ...conditional];
-  const has = (keyword: string) => form.some((one) => one[keyword] !== undefined);
-  const named = (keyword: string) =>
-    Object.fromEntries(form.flatMap((one) => Object.keys(one[keyword] ?? {})).map((name) => [name, true]));
+  const alternative = [...unconditional, ...conditional];
+  const has = (keyword: string) => alternative.some((constraints) => constraints[keyword] !== undefined);
+  const allowListed = (keyword: string) =>
+    Object.fromEntries(
+      alternative.flatMap((constraints) => Object.keys(constraints[keyword] ?? {})).map((name) => [name, true]),
+    );
   const rules: Constraints[] = [];
   if (unevaluatedProperties !== undefined && !has("additionalProperties")) {
     rules.push({
-      properties: named("properties"),
-      patternProperties: named("patternProperties"),
+      properties: allowListed("properties"),
+      patternProperties: allowListed("patternProperties"),
       additionalProperties: unevaluatedProperties,
     });
   }
   if (unevaluatedItems !== undefined && !has("items")) {
     rules.push({
-      prefixItems: Object.values(named("prefixItems")),
-      items: has("contains") ? anyOf(owner, [...valuesOf(form, "contains"), unevaluatedItems]) : unevaluatedItems,
+      prefixItems: Object.values(allowListed("prefixItems")),
+      items: has("contains")
+        ? anyOf(owner, [...valuesOf(alternative, "contains"), unevaluatedItems])
+        : unevaluatedItems,
     });
   }
   return rules;
 }
 
 /** Collects the values of `keyword` from all constraints of a schema alternative. */
-export function valuesOf<T = unknown>(form: Form, keyword: string): T[] {
-  return form.map((one) => one[keyword] as T).filter((value) => value !== undefined);
+export function valuesOf<T = unknown>(alternative: Alternative, keyword: string): T[] {
+  return alternative.map((constraints) => constraints[keyword] as T).filter((value) => value !== undefined);
 }
 
 export function matches(pattern: string, text: string): boolean {
@@ -151,15 +166,15 @@ export function matches(pattern: string, text: string): boolean {
   }
 }
 
-const choices = new WeakMap<object, { anyOf: unknown[] }[]>();
+const anyOfCache = new WeakMap<object, { anyOf: unknown[] }[]>();
 
 /** Returns an `anyOf` schema. The same branches yield the same object, so that cycles can be detected by identity. */
 export function anyOf(owner: object, branches: unknown[]): object {
-  const known = choices.get(owner) ?? [];
-  const same = known.find(
-    ({ anyOf }) => anyOf.length === branches.length && anyOf.every((one, i) => one === branches[i]),
+  const cached = anyOfCache.get(owner) ?? [];
+  const existing = cached.find(
+    ({ anyOf }) => anyOf.length === branches.length && anyOf.every((branch, i) => branch === branches[i]),
   );
-  const choice = same ?? { anyOf: branches };
-  choices.set(owner, same ? known : [...known, choice]);
-  return choice;
+  const schema = existing ?? { anyOf: branches };
+  anyOfCache.set(owner, existing ? cached : [...cached, schema]);
+  return schema;
 }

@@ -1,93 +1,101 @@
-import { at } from "../value-path.ts";
+import { prefixWithPath } from "../value-path.ts";
 import {
+  type Alternative,
   anyOf,
   type Constraints,
-  type Form,
-  formsOf,
+  dereference,
+  expandAlternatives,
   matches,
-  referred,
-  schemaIn,
+  parseDefinition,
   valuesOf,
 } from "./evolution-schema.ts";
 import {
-  allows,
-  exactly,
+  allowsType,
+  compareValueConstraints,
+  constraintsForValue,
+  describeTypes,
+  describeUnprovenConstraint,
+  enumValuesOf,
   isEqual,
-  listOf,
-  named,
   typeOf,
   typesOf,
-  unknownRule,
-  valueFaults,
 } from "./evolution-values.ts";
 
 // Finds values that the writer's JSON Schema allows and the reader's rejects. The problem is undecidable in general, so
 // uncertain cases are reported as incompatible. The check assumes that messages never contain a property that only the
 // reader's schema lists, and that the branches of a oneOf are mutually exclusive.
 
-type Fault = readonly [path: string, words: string];
+type Incompatibility = readonly [path: string, words: string];
 /** Lists the reasons why the reader's schema may reject a value that satisfies all of the writer's schemas. */
-type Compare = (reading: unknown, writing: readonly unknown[], step?: string) => Fault[];
+type Compare = (readerSchema: unknown, writerSchemas: readonly unknown[], pathPrefix?: string) => Incompatibility[];
 
-const maxFaults = 50;
+const maxIncompatibilities = 50;
 
 /** Lists the incompatibilities between a reader's and a writer's JSON Schema, each prefixed with its path. */
-export function jsonFaults(reader: string, writer: string): string[] {
+export function findJsonIncompatibilities(reader: string, writer: string): string[] {
   const ids = new Map<unknown, number>();
   const idOf = (schema: unknown) => ids.get(schema) ?? ids.set(schema, ids.size).size - 1;
-  const compared = new Map<string, Fault[]>();
+  const compared = new Map<string, Incompatibility[]>();
 
-  const compare: Compare = (given, all, step = "") => {
-    const reading = referred(given ?? true);
-    const writing = [...new Set(all.map(referred))];
-    const key = [reading, ...writing].map(idOf).join();
-    if (!compared.has(key) && reading !== true) {
+  const compare: Compare = (rawReader, rawWriters, pathPrefix = "") => {
+    const readerSchema = dereference(rawReader ?? true);
+    const writerSchemas = [...new Set(rawWriters.map(dereference))];
+    const key = [readerSchema, ...writerSchemas].map(idOf).join();
+    if (!compared.has(key) && readerSchema !== true) {
       // Record an empty result first, so that recursive schemas terminate.
       compared.set(key, []);
-      const forms = formsOf(reading);
+      const alternatives = expandAlternatives(readerSchema);
       compared.set(
         key,
-        formsOf({ allOf: writing })
-          .flatMap((form) => formFaults(compare, forms, form))
-          .slice(0, maxFaults),
+        expandAlternatives({ allOf: writerSchemas })
+          .flatMap((alternative) => compareAlternative(compare, alternatives, alternative))
+          .slice(0, maxIncompatibilities),
       );
     }
-    return (compared.get(key) ?? []).map(([path, words]) => [step + path, words]);
+    return (compared.get(key) ?? []).map(([path, message]) => [pathPrefix + path, message]);
   };
 
-  const faults = compare(schemaIn(reader), [schemaIn(writer)]);
-  return [...new Set(faults.map(([path, words]) => at(path.replace(/^\./, ""), words)))];
+  const incompatibilities = compare(parseDefinition(reader), [parseDefinition(writer)]);
+  return [...new Set(incompatibilities.map(([path, message]) => prefixWithPath(path.replace(/^\./, ""), message)))];
 }
 
 /**
- * Compares one alternative of the writer's schema with the reader's alternatives in `forms`. At least one of the
+ * Compares one alternative of the writer's schema with the reader's alternatives in `alternatives`. At least one of the
  * reader's alternatives must match.
  */
-function formFaults(compare: Compare, forms: readonly Form[], writing: Form): Fault[] {
-  function ofType(type: string, form: Form): Fault[] {
-    const faults = forms
-      .filter((one) => allows(one, type))
-      .map((one) =>
-        one.flatMap((reading) => [
-          ...valueFaults(reading, form, type).map((words): Fault => ["", words]),
-          ...(type === "object" ? propertyFaults(compare, reading, form) : []),
-          ...(type === "array" ? itemFaults(compare, reading, form) : []),
-          ...conditionFaults(compare, reading, [...form, { type }]),
+function compareAlternative(
+  compare: Compare,
+  alternatives: readonly Alternative[],
+  writerSchemas: Alternative,
+): Incompatibility[] {
+  function compareType(type: string, alternative: Alternative): Incompatibility[] {
+    const incompatibilities = alternatives
+      .filter((candidate) => allowsType(candidate, type))
+      .map((candidate) =>
+        candidate.flatMap((readerSchema) => [
+          ...compareValueConstraints(readerSchema, alternative, type).map((message): Incompatibility => ["", message]),
+          ...(type === "object" ? compareProperties(compare, readerSchema, alternative) : []),
+          ...(type === "array" ? compareItems(compare, readerSchema, alternative) : []),
+          ...compareConditionals(compare, readerSchema, [...alternative, { type }]),
         ]),
       );
-    const read =
-      forms.length === 0 ? "but rejected by the reader" : `read as ${[...new Set(forms.map(named))].join(" or ")}`;
+    const readerDescription =
+      alternatives.length === 0
+        ? "but rejected by the reader"
+        : `read as ${[...new Set(alternatives.map(describeTypes))].join(" or ")}`;
     // Report the closest alternative, which is probably the intended one.
     return (
-      faults.sort((a, b) => a.length - b.length)[0] ?? [
-        ["", `written as ${forms.length > 1 ? type : named(writing)}, ${read}`],
+      incompatibilities.sort((a, b) => a.length - b.length)[0] ?? [
+        ["", `written as ${alternatives.length > 1 ? type : describeTypes(writerSchemas)}, ${readerDescription}`],
       ]
     );
   }
-  const refused = listOf(writing)?.filter((value) => ofType(typeOf(value), [exactly(value), ...writing]).length > 0);
+  const rejectedValues = enumValuesOf(writerSchemas)?.filter(
+    (value) => compareType(typeOf(value), [constraintsForValue(value), ...writerSchemas]).length > 0,
+  );
   return (
-    refused?.map((value) => ["", `the writer allows ${JSON.stringify(value)}, but the reader rejects it`]) ??
-    typesOf(writing).flatMap((type) => ofType(type, writing))
+    rejectedValues?.map((value) => ["", `the writer allows ${JSON.stringify(value)}, but the reader rejects it`]) ??
+    typesOf(writerSchemas).flatMap((type) => compareType(type, writerSchemas))
   );
 }
 
@@ -99,95 +107,124 @@ function schemasOf(
   const byPattern = Object.entries(patternProperties).flatMap(([pattern, schema]) =>
     matches(pattern, name) ? [schema] : [],
   );
-  const own = Object.hasOwn(properties, name) ? [properties[name], ...byPattern] : byPattern;
-  return own.length > 0 || additionalProperties === undefined || additionalProperties === true
-    ? own
+  const declared = Object.hasOwn(properties, name) ? [properties[name], ...byPattern] : byPattern;
+  return declared.length > 0 || additionalProperties === undefined || additionalProperties === true
+    ? declared
     : [additionalProperties];
 }
 
-function propertyFaults(compare: Compare, reading: Constraints, writing: Form): Fault[] {
+function compareProperties(compare: Compare, readerSchema: Constraints, writerSchemas: Alternative): Incompatibility[] {
   const {
     required = [],
     properties = {},
     patternProperties = {},
-    additionalProperties: others,
+    additionalProperties: readerAdditional,
     propertyNames,
     dependentSchemas = {},
-  } = reading;
-  const keysOf = (keyword: string) => valuesOf<object>(writing, keyword).flatMap(Object.keys);
-  const writtenAs = (name: string) => writing.flatMap((one) => schemasOf(one, name));
-  const always = valuesOf<string[]>(writing, "required").flat();
-  const faults = required
-    .filter((name) => !always.includes(name))
-    .map((name): Fault => [`.${name}`, "required by the reader, but may be missing"]);
-  for (const name of new Set([...keysOf("properties"), ...always, ...Object.keys(properties)])) {
-    const written = writtenAs(name);
-    for (const schema of (written.length > 0 || always.includes(name)) && !written.includes(false)
-      ? schemasOf(reading, name)
+  } = readerSchema;
+  const keysOf = (keyword: string) => valuesOf<object>(writerSchemas, keyword).flatMap(Object.keys);
+  const writerSchemasOf = (name: string) => writerSchemas.flatMap((constraints) => schemasOf(constraints, name));
+  const writerRequired = valuesOf<string[]>(writerSchemas, "required").flat();
+  const incompatibilities = required
+    .filter((name) => !writerRequired.includes(name))
+    .map((name): Incompatibility => [`.${name}`, "required by the reader, but may be missing"]);
+  for (const name of new Set([...keysOf("properties"), ...writerRequired, ...Object.keys(properties)])) {
+    const schemas = writerSchemasOf(name);
+    for (const schema of (schemas.length > 0 || writerRequired.includes(name)) && !schemas.includes(false)
+      ? schemasOf(readerSchema, name)
       : []) {
-      faults.push(
+      incompatibilities.push(
         ...(schema === false
           ? [[`.${name}`, "allowed by the writer, but rejected by the reader"] as const]
-          : compare(schema, written, `.${name}`)),
+          : compare(schema, schemas, `.${name}`)),
       );
     }
   }
-  // Returns the writer's schemas for a property that is not listed and matches none of the patterns in the `but`
+  // Returns the writer's schemas for a property that is not listed and matches none of the patterns in the `excluded`
   // argument. Within each constraint, such a property satisfies either a pattern's schema or `additionalProperties`.
-  const unlisted = (pattern?: string, but: object = {}) =>
-    writing.map(({ patternProperties: own = {}, additionalProperties = true }) => {
-      const possible = Object.entries(own).flatMap(([one, schema]) => (one in but ? [] : [schema]));
+  const getUnlistedSchemas = (pattern?: string, excluded: object = {}) =>
+    writerSchemas.map(({ patternProperties: patterns = {}, additionalProperties = true }) => {
+      const candidates = Object.entries(patterns).flatMap(([key, schema]) => (key in excluded ? [] : [schema]));
       return (
-        own[pattern as string] ??
-        (possible.length > 0 ? anyOf(own, [...possible, additionalProperties]) : additionalProperties)
+        patterns[pattern as string] ??
+        (candidates.length > 0 ? anyOf(patterns, [...candidates, additionalProperties]) : additionalProperties)
       );
     });
   for (const [pattern, schema] of Object.entries(patternProperties)) {
-    faults.push(...compare(schema, unlisted(pattern), `./${pattern}/`));
+    incompatibilities.push(...compare(schema, getUnlistedSchemas(pattern), `./${pattern}/`));
   }
-  const ofOthers = compare(others, unlisted(undefined, patternProperties), ".*");
-  faults.push(
-    ...(others === false && ofOthers.length > 0
+  const additionalIncompatibilities = compare(readerAdditional, getUnlistedSchemas(undefined, patternProperties), ".*");
+  incompatibilities.push(
+    ...(readerAdditional === false && additionalIncompatibilities.length > 0
       ? [["", "the writer allows additional properties, but the reader rejects them"] as const]
-      : ofOthers),
+      : additionalIncompatibilities),
   );
-  const names = unlisted().includes(false) ? { enum: keysOf("properties") } : { type: "string" };
-  if (compare(propertyNames, [names, ...valuesOf(writing, "propertyNames")]).length > 0) {
-    faults.push(["", unknownRule("propertyNames")]);
+  const names = getUnlistedSchemas().includes(false) ? { enum: keysOf("properties") } : { type: "string" };
+  if (compare(propertyNames, [names, ...valuesOf(writerSchemas, "propertyNames")]).length > 0) {
+    incompatibilities.push(["", describeUnprovenConstraint("propertyNames")]);
   }
-  for (const [name, schema] of Object.entries(dependentSchemas).filter(([name]) => !writtenAs(name).includes(false))) {
-    const then = [
-      ...writing,
+  for (const [name, schema] of Object.entries(dependentSchemas).filter(
+    ([name]) => !writerSchemasOf(name).includes(false),
+  )) {
+    const schemasIfPresent = [
+      ...writerSchemas,
       { type: "object", required: [name] },
-      ...writing.map((one) => one.dependentSchemas?.[name]),
+      ...writerSchemas.map((constraints) => constraints.dependentSchemas?.[name]),
     ];
-    faults.push(...compare(schema, then).map(([path, words]): Fault => [path, `${words} (when ${name} is present)`]));
+    incompatibilities.push(
+      ...compare(schema, schemasIfPresent).map(
+        ([path, message]): Incompatibility => [path, `${message} (when ${name} is present)`],
+      ),
+    );
   }
-  return faults;
+  return incompatibilities;
 }
 
-function itemFaults(compare: Compare, reading: Constraints, writing: Form): Fault[] {
+function compareItems(compare: Compare, readerSchema: Constraints, writerSchemas: Alternative): Incompatibility[] {
   const schemaAt = ({ prefixItems = [], items = true }: Constraints, i: number) => prefixItems[i] ?? items;
-  const tuple = Math.max(0, ...valuesOf<unknown[]>([reading, ...writing], "prefixItems").map(({ length }) => length));
-  const most = Math.min(...valuesOf<number>(writing, "maxItems"));
-  const places = Array.from({ length: Math.min(tuple + 1, most) }, (_, i) => writing.map((one) => schemaAt(one, i)));
-  const faults = places.flatMap((written, i) => compare(schemaAt(reading, i), written, i < tuple ? `[${i}]` : "[]"));
-  const { contains, minContains = 1, maxContains = most } = reading;
-  const fits = (written: unknown[]) => compare(contains, written).length === 0;
-  const isEnough = (count: unknown) => Number(count) >= Number(minContains);
-  const hasEnough =
-    writing.some(
-      (one) => one["contains"] !== undefined && isEnough(one["minContains"] ?? 1) && fits([one["contains"]]),
+  const tupleLength = Math.max(
+    0,
+    ...valuesOf<unknown[]>([readerSchema, ...writerSchemas], "prefixItems").map(({ length }) => length),
+  );
+  const maxItems = Math.min(...valuesOf<number>(writerSchemas, "maxItems"));
+  const itemSchemas = Array.from({ length: Math.min(tupleLength + 1, maxItems) }, (_, i) =>
+    writerSchemas.map((constraints) => schemaAt(constraints, i)),
+  );
+  const incompatibilities = itemSchemas.flatMap((schemas, i) =>
+    compare(schemaAt(readerSchema, i), schemas, i < tupleLength ? `[${i}]` : "[]"),
+  );
+  const { contains, minContains = 1, maxContains = maxItems } = readerSchema;
+  const matchesContains = (schemas: unknown[]) => compare(contains, schemas).length === 0;
+  const reachesMinimum = (count: unknown) => Number(count) >= Number(minContains);
+  const meetsMinContains =
+    writerSchemas.some(
+      (constraints) =>
+        constraints["contains"] !== undefined &&
+        reachesMinimum(constraints["minContains"] ?? 1) &&
+        matchesContains([constraints["contains"]]),
     ) ||
-    ([0, ...valuesOf(writing, "minItems")].some(isEnough) && places.slice(0, Number(minContains)).every(fits));
-  const hasFew =
-    most <= Number(maxContains) ||
-    writing.some((one) => isEqual(one["contains"], contains) && Number(one["maxContains"]) <= Number(maxContains));
-  return contains === undefined || (hasEnough && hasFew) ? faults : [...faults, ["", unknownRule("contains")]];
+    ([0, ...valuesOf(writerSchemas, "minItems")].some(reachesMinimum) &&
+      itemSchemas.slice(0, Number(minContains)).every(matchesContains));
+  const meetsMaxContains =
+    maxItems <= Number(maxContains) ||
+    writerSchemas.some(
+      (constraints) =>
+        isEqual(constraints["contains"], contains) && Number(constraints["maxContains"]) <= Number(maxContains),
+    );
+  return contains === undefined || (meetsMinContains && meetsMaxContains)
+    ? incompatibilities
+    : [...incompatibilities, ["", describeUnprovenConstraint("contains")]];
 }
 
-function conditionFaults(compare: Compare, reading: Constraints, writing: Form): Fault[] {
-  const same = writing.filter((one) => isEqual(one["if"], reading["if"]));
-  const fails = (branch: string) => compare(reading[branch], [...writing, ...valuesOf(same, branch)]).length > 0;
-  return reading["if"] !== undefined && ["then", "else"].some(fails) ? [["", unknownRule("if")]] : [];
+function compareConditionals(
+  compare: Compare,
+  readerSchema: Constraints,
+  writerSchemas: Alternative,
+): Incompatibility[] {
+  const sameCondition = writerSchemas.filter((constraints) => isEqual(constraints["if"], readerSchema["if"]));
+  const isIncompatible = (branch: string) =>
+    compare(readerSchema[branch], [...writerSchemas, ...valuesOf(sameCondition, branch)]).length > 0;
+  return readerSchema["if"] !== undefined && ["then", "else"].some(isIncompatible)
+    ? [["", describeUnprovenConstraint("if")]]
+    : [];
 }

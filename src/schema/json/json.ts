@@ -1,21 +1,31 @@
 import { utf8 } from "../../lib/bytes.ts";
 import { checkBoolean } from "../../lib/check.ts";
 import { withDetails } from "../../lib/error-details.ts";
-import { checkNothingEmptied, parseJson, textWithBigints } from "../../lib/json.ts";
-import { earlierDefinitions } from "../definitions.ts";
-import { rejected, snapshots } from "../encode.ts";
-import { isStackOverflow, LimitError, stackLimit, validationBudget, warningBudget } from "../limits.ts";
+import { checkNoContentLost, parseJson, stringifyWithBigints } from "../../lib/json.ts";
+import { legacyDefinitions } from "../definitions.ts";
+import { schemaRejectedError, snapshots } from "../encode.ts";
+import {
+  createValidationBudget,
+  createWarningBudget,
+  isStackOverflow,
+  LimitError,
+  stackLimitMessage,
+} from "../limits.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions } from "../schema.ts";
-import { forValidator } from "./definition.ts";
-import { sameMeaning } from "./equivalence.ts";
-import { jsonFaults } from "./evolution.ts";
+import { toValidatorInput } from "./definition.ts";
+import { areEquivalent } from "./equivalence.ts";
+import { findJsonIncompatibilities } from "./evolution.ts";
 import { bundleJson } from "./references.ts";
 import { detachDefaults, mayHaveDefaults, withGeneratedDefaults } from "./standard/defaults.ts";
-import { generateDefinition, hasAmbiguousUnion, uncorrectedDefinition } from "./standard/generate-definition.ts";
-import { isPreserved, simpleJsonForm } from "./standard/json-form.ts";
+import {
+  generateDefinition,
+  generateUncorrectedDefinition,
+  hasAmbiguousUnion,
+} from "./standard/generate-definition.ts";
+import { isPreserved, toSimpleJsonForm } from "./standard/json-form.ts";
 import { describeAlteration } from "./standard/round-trip.ts";
-import { type Check, isStandardSchema, type StandardSchema, standardCheck } from "./standard/standard-schema.ts";
-import { jsonSchemaValidator, loadJsonSchemaLibrary } from "./validator.ts";
+import { type Check, createStandardCheck, isStandardSchema, type StandardSchema } from "./standard/standard-schema.ts";
+import { createJsonSchemaValidator, loadJsonSchemaLibrary } from "./validator.ts";
 
 /** Options for {@link json}. */
 export interface JsonOptions extends SchemaOptions {
@@ -115,14 +125,15 @@ export function json(
   if (jsonSchema !== undefined && !standard) {
     throw new TypeError(`"jsonSchema" requires "schema" to be a Standard Schema`);
   }
-  const given = standard ? (jsonSchema ?? generateDefinition(standard)) : schema;
-  const definition = given === undefined ? undefined : textOf(references ? withReferences(given, references) : given);
-  const declared = standard && jsonSchema === undefined ? uncorrectedDefinition(standard) : undefined;
-  const uncorrected = declared === undefined ? undefined : textWithBigints(declared);
-  let check = standard && standardCheck(standard, (uncorrected ?? definition)?.includes('"$ref"') ?? true);
-  const mayBeAmbiguous = declared === undefined || hasAmbiguousUnion([declared, given]);
+  const source = standard ? (jsonSchema ?? generateDefinition(standard)) : schema;
+  const definition =
+    source === undefined ? undefined : serializeSchema(references ? withReferences(source, references) : source);
+  const declared = standard && jsonSchema === undefined ? generateUncorrectedDefinition(standard) : undefined;
+  const uncorrected = declared === undefined ? undefined : stringifyWithBigints(declared);
+  let check = standard && createStandardCheck(standard, (uncorrected ?? definition)?.includes('"$ref"') ?? true);
+  const mayBeAmbiguous = declared === undefined || hasAmbiguousUnion([declared, source]);
   const hasDefaults = standard !== undefined && (declared === undefined || mayHaveDefaults(declared));
-  const checked: Check = (value, budget) => {
+  const runCheck: Check = (value, budget) => {
     if (!check) {
       throw new TypeError(
         "the json() schema is not prepared; await its prepare() first (createProducer and subscribe do this automatically)",
@@ -134,42 +145,42 @@ export function json(
 
   function serialize(value: unknown): string {
     const text = stringify(value, standard !== undefined);
-    checkNothingEmptied("payload", value, text);
+    checkNoContentLost("payload", value, text);
     return text;
   }
 
   function encode(value: unknown): Uint8Array {
-    return utf8.encode(schema === undefined ? serialize(value) : validated(value));
+    return utf8.encode(schema === undefined ? serialize(value) : validateAndSerialize(value));
   }
   snapshots.set(encode, (value) => (standard ? parse(encode(value)) : JSON.parse(serialize(value))));
 
   /** Validates the message as consumers will see it, and returns its final text. */
-  function validated(sent: unknown): string {
-    const form = standard && simpleJsonForm(sent);
+  function validateAndSerialize(sent: unknown): string {
+    const form = standard && toSimpleJsonForm(sent);
     const text = form ? JSON.stringify(form.value) : serialize(sent);
-    const checkInput = (input: unknown) => checked(input, validationBudget(text.length));
+    const checkInput = (input: unknown) => runCheck(input, createValidationBudget(text.length));
     const input = form ? form.value : JSON.parse(text);
     const received = checkInput(input);
-    let problem = received.complaint;
+    let problem = received.violation;
     const isIntact = form && (mayBeAmbiguous ? form.conversions.length === 0 : isPreserved(form, received.value));
     if (standard && (!isIntact || problem !== undefined)) {
-      const receiveAgain = () => checkInput(JSON.parse(text));
-      problem = describeAlteration({ schema: standard, sent, received, receiveAgain, check: checkInput }) ?? problem;
+      const revalidate = () => checkInput(JSON.parse(text));
+      problem = describeAlteration({ schema: standard, sent, received, revalidate, check: checkInput }) ?? problem;
     }
     if (problem !== undefined) {
-      throw rejected(subject, problem, received.cause);
+      throw schemaRejectedError(subject, problem, received.cause);
     }
-    const outputOf = (other: string) => checkInput(JSON.parse(other)).value;
+    const outputOf = (candidate: string) => checkInput(JSON.parse(candidate)).value;
     return hasDefaults ? withGeneratedDefaults(text, input, received.value, outputOf) : text;
   }
 
   return {
     subject,
     type: "json_schema",
-    compare: uncorrected === undefined ? jsonFaults : comparisonWith(definition, uncorrected),
+    compare: uncorrected === undefined ? findJsonIncompatibilities : createComparator(definition, uncorrected),
     // If the definition is omitted, any definition of an existing subject is accepted.
     ...(definition !== undefined && { definition }),
-    ...(standard && definition !== undefined && { isSame: equivalenceTo(definition, uncorrected) }),
+    ...(standard && definition !== undefined && { isSame: createEquivalenceCheck(definition, uncorrected) }),
     ...options,
     async prepare() {
       if (definition !== undefined) {
@@ -182,9 +193,9 @@ export function json(
       if (!validate) {
         return received;
       }
-      const { value, complaint, cause } = checked(received, validationBudget(data.length));
-      if (complaint !== undefined) {
-        throw new Error(complaint, cause === undefined ? undefined : { cause });
+      const { value, violation, cause } = runCheck(received, createValidationBudget(data.length));
+      if (violation !== undefined) {
+        throw new Error(violation, cause === undefined ? undefined : { cause });
       }
       if (hasDefaults) {
         detachDefaults(received, value);
@@ -193,19 +204,21 @@ export function json(
     },
     ...(schema !== undefined &&
       !validate && {
-        warning(one, hears) {
-          let isTold = false;
+        warning(baseSchema, onWarning) {
+          let hasWarned = false;
           return {
-            ...one,
+            ...baseSchema,
             decode(data) {
               const value = parse(data);
               // A Standard Schema's check may change its input.
-              const complaint = isTold ? undefined : quickComplaint(checked, standard ? parse(data) : value);
-              if (complaint !== undefined) {
-                isTold = true;
-                hears(
+              const violation = hasWarned
+                ? undefined
+                : findViolationForWarning(runCheck, standard ? parse(data) : value);
+              if (violation !== undefined) {
+                hasWarned = true;
+                onWarning(
                   "MESSAGE_INVALID",
-                  `does not match schema ${subject} but was delivered (set "validate: true" to reject such messages): ${complaint}`,
+                  `does not match schema ${subject} but was delivered (set "validate: true" to reject such messages): ${violation}`,
                 );
               }
               return value;
@@ -217,28 +230,33 @@ export function json(
 }
 
 /** Creates `compare` for a definition. Its corrections are not incompatible with a version that lacks them. */
-function comparisonWith(definition: string | undefined, uncorrected: string): typeof jsonFaults {
-  const asEarlier = (text: string) => (text === definition ? uncorrected : text);
+function createComparator(definition: string | undefined, uncorrected: string): typeof findJsonIncompatibilities {
+  const toLegacy = (text: string) => (text === definition ? uncorrected : text);
   return (reader, writer) => {
-    const faults = jsonFaults(reader, writer);
-    const earlierFaults = faults.length > 0 ? jsonFaults(asEarlier(reader), asEarlier(writer)) : faults;
-    return earlierFaults.length < faults.length ? earlierFaults : faults;
+    const incompatibilities = findJsonIncompatibilities(reader, writer);
+    const legacyIncompatibilities =
+      incompatibilities.length > 0 ? findJsonIncompatibilities(toLegacy(reader), toLegacy(writer)) : incompatibilities;
+    return legacyIncompatibilities.length < incompatibilities.length ? legacyIncompatibilities : incompatibilities;
   };
 }
 
-/** Creates `isSame` for a definition, which an earlier release may have registered as `earlier`. */
-function equivalenceTo(definition: string, earlier: string = definition): (registered: string) => boolean {
-  const isSame = (registered: string) => sameMeaning(definition, registered) || sameMeaning(earlier, registered);
-  earlierDefinitions.set(isSame, earlier);
+/** Creates `isSame` for a definition, which an earlier release may have registered as `legacyDefinition`. */
+function createEquivalenceCheck(
+  definition: string,
+  legacyDefinition: string = definition,
+): (registered: string) => boolean {
+  const isSame = (registered: string) =>
+    areEquivalent(definition, registered) || areEquivalent(legacyDefinition, registered);
+  legacyDefinitions.set(isSame, legacyDefinition);
   return isSame;
 }
 
 /**
  * Validates a value in order to emit a warning. Uses a small budget, and returns `undefined` if a limit is exceeded.
  */
-function quickComplaint(check: Check, value: unknown): string | undefined {
+function findViolationForWarning(check: Check, value: unknown): string | undefined {
   try {
-    return check(value, warningBudget()).complaint;
+    return check(value, createWarningBudget()).violation;
   } catch (error) {
     if (error instanceof LimitError || isStackOverflow(error)) {
       return undefined;
@@ -250,24 +268,25 @@ function quickComplaint(check: Check, value: unknown): string | undefined {
 function withReferences(schema: object | string, references: Readonly<Record<string, object>>): object | string {
   const find = (url: string, root: string) =>
     Object.entries(references).find(
-      ([name, one]) => Object(one).$id === url || (URL.canParse(name, root) && new URL(name, root).href === url),
+      ([name, document]) =>
+        Object(document).$id === url || (URL.canParse(name, root) && new URL(name, root).href === url),
     )?.[1];
-  return bundleJson(parsedOrThrow(textOf(schema)), "schema:/the/folder/of/it", find) ?? schema;
+  return bundleJson(parseOrThrow(serializeSchema(schema)), "schema:/the/folder/of/it", find) ?? schema;
 }
 
 /** Serializes and checks a JSON Schema. */
-function textOf(schema: unknown): string {
+function serializeSchema(schema: unknown): string {
   const text = typeof schema === "string" ? schema : stringify(schema, false);
-  const parsed = parsedOrThrow(text);
+  const parsed = parseOrThrow(text);
   if (typeof parsed !== "boolean" && (typeof parsed !== "object" || parsed === null || Array.isArray(parsed))) {
     throw new TypeError(`"schema" must be a JSON Schema, as an object or a JSON string`);
   }
   // Throws for unsupported patterns and references.
-  forValidator(parsed);
+  toValidatorInput(parsed);
   return text;
 }
 
-function parsedOrThrow(text: string): unknown {
+function parseOrThrow(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
@@ -287,12 +306,12 @@ function stringify(value: unknown, allowsBigints: boolean): string {
     text = JSON.stringify(value);
   } catch (cause) {
     if (isStackOverflow(cause)) {
-      throw new LimitError(stackLimit);
+      throw new LimitError(stackLimitMessage);
     }
     if (!allowsBigints || !/bigint/i.test((cause as Error).message)) {
       throw new TypeError(`"payload" cannot be serialized as JSON: ${(cause as Error).message}`, { cause });
     }
-    text = textWithBigints(value);
+    text = stringifyWithBigints(value);
   }
   if (text === undefined) {
     throw new TypeError(`"payload" cannot be serialized as JSON: received ${typeof value}`);
@@ -303,8 +322,8 @@ function stringify(value: unknown, allowsBigints: boolean): string {
 async function loadCheck(definition: string): Promise<Check> {
   const library = await loadJsonSchemaLibrary();
   try {
-    const complaintOf = jsonSchemaValidator(library, definition);
-    return (value, budget) => ({ value, complaint: complaintOf(value, budget) });
+    const validate = createJsonSchemaValidator(library, definition);
+    return (value, budget) => ({ value, violation: validate(value, budget) });
   } catch (cause) {
     throw withDetails(new TypeError(`"schema" is not a valid JSON Schema: ${(cause as Error).message}`, { cause }), {
       options: ["schema"],

@@ -3,44 +3,44 @@
 
 /** Rust syntax and its JavaScript equivalent. */
 // biome-ignore format: a table
-const others: Record<string, string> = {
+const replacements: Record<string, string> = {
   "\\A": "(?<![\\s\\S])", "\\z": "(?![\\s\\S])", "(?P<": "(?<",
   "[:alnum:]": "0-9A-Za-z", "[:alpha:]": "A-Za-z", "[:digit:]": "0-9", "[:lower:]": "a-z", "[:upper:]": "A-Z",
   "[:space:]": "\\t-\\r ", "[:blank:]": "\\t ", "[:word:]": "\\w", "[:xdigit:]": "0-9A-Fa-f",
   "[:punct:]": "!-\\/:-@\\[-`\\{-~",
 };
 
-const tokens = /\\[pPux]\{[^}]*\}|\\[pP][A-Z]|\\.|\(\?P<|\[:[a-z]+:\]|\{\d+(?:,\d*)?\}|\[\^?\]?|[\]}.]/gsu;
+const tokenPattern = /\\[pPux]\{[^}]*\}|\\[pP][A-Z]|\\.|\(\?P<|\[:[a-z]+:\]|\{\d+(?:,\d*)?\}|\[\^?\]?|[\]}.]/gsu;
 
 /** Translates a pattern for `new RegExp(…, "u")`. Throws a `TypeError` if JavaScript has no equivalent. */
-export function readable(pattern: string): string {
-  const found = [translated(pattern), pattern].find((one) => {
+export function toJsPattern(pattern: string): string {
+  const validPattern = [translatePattern(pattern), pattern].find((candidate) => {
     try {
-      return new RegExp(one, "u");
+      return new RegExp(candidate, "u");
     } catch {
       return false;
     }
   });
-  if (found === undefined) {
+  if (validPattern === undefined) {
     throw new TypeError(
       `"schema" has a pattern that JavaScript does not support: ${JSON.stringify(pattern.slice(0, 200))}`,
     );
   }
-  return found;
+  return validPattern;
 }
 
-function translated(pattern: string): string {
+function translatePattern(pattern: string): string {
   // Leading inline flags become a modifier group, which newer engines support.
   const [, flags = "", rest = pattern] = /^\(\?([imsu]+)\)(.*)$/s.exec(pattern) ?? [];
-  const known = flags.replaceAll("u", "");
+  const modifiers = flags.replaceAll("u", "");
   let depth = 0;
   let isNested = false;
-  const written = rest.replace(tokens, (token) => {
-    if (Object.hasOwn(others, token)) {
-      return others[token] as string;
+  const translated = rest.replace(tokenPattern, (token) => {
+    if (Object.hasOwn(replacements, token)) {
+      return replacements[token] as string;
     }
     if (token.startsWith("\\")) {
-      return escaped(token);
+      return translateEscape(token);
     }
     if (token.startsWith("[")) {
       depth++;
@@ -52,14 +52,14 @@ function translated(pattern: string): string {
       depth--;
       return token;
     }
-    const isLone = (token === "]" || token === "}") && depth === 0 && !isNested;
-    return isLone ? `\\${token}` : token === "." && depth === 0 && !known.includes("s") ? "[^\\n]" : token;
+    const isUnmatched = (token === "]" || token === "}") && depth === 0 && !isNested;
+    return isUnmatched ? `\\${token}` : token === "." && depth === 0 && !modifiers.includes("s") ? "[^\\n]" : token;
   });
-  return known === "" ? written : `(?${known}:${written})`;
+  return modifiers === "" ? translated : `(?${modifiers}:${translated})`;
 }
 
 /** Translates an escape. JavaScript only allows identity escapes for its own syntax characters. */
-function escaped(token: string): string {
+function translateEscape(token: string): string {
   const character = token.slice(1);
   if (/^[pP][A-Z]$/.test(character)) {
     return `\\${character[0]}{${character[1]}}`;

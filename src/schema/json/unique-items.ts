@@ -6,13 +6,13 @@ import type { Budget } from "../limits.ts";
 const maxPairwise = 64;
 
 /**
- * Builds the rule that replaces `uniqueItems: true`. Before each validation, `withDuplicates` is filled with the result
+ * Builds the rule that replaces `uniqueItems: true`. Before each validation, `arraysWithDuplicates` is filled with the result
  * of {@link findDuplicates}.
  */
-export function uniqueItemsRule(withDuplicates: unknown[]): object {
+export function uniqueItemsRule(arraysWithDuplicates: unknown[]): object {
   const isLong = { type: "array", minItems: maxPairwise + 1 };
   // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema
-  return { if: isLong, then: { not: { enum: withDuplicates } }, else: { uniqueItems: true } };
+  return { if: isLong, then: { not: { enum: arraysWithDuplicates } }, else: { uniqueItems: true } };
 }
 
 /** Whether a validation error comes from {@link uniqueItemsRule} on a long array. */
@@ -22,21 +22,21 @@ export function isDuplicateError(keywordLocation: string): boolean {
 
 /** Returns the long arrays in `json` that contain duplicate items. */
 export function findDuplicates(json: unknown, budget: Budget): unknown[] {
-  const long = longArraysIn(json, []);
-  const found = long.filter((array) => new Set(array.map(canonicalText)).size < array.length);
+  const longArrays = collectLongArrays(json, []);
+  const arraysWithDuplicates = longArrays.filter((array) => new Set(array.map(canonicalText)).size < array.length);
   // The validator may compare every long array with every array that has duplicates.
-  budget.spend(long.length * found.length);
-  return found;
+  budget.spend(longArrays.length * arraysWithDuplicates.length);
+  return arraysWithDuplicates;
 }
 
-function longArraysIn(json: unknown, found: unknown[][]): unknown[][] {
+function collectLongArrays(json: unknown, result: unknown[][]): unknown[][] {
   if (Array.isArray(json) && json.length > maxPairwise) {
-    found.push(json);
+    result.push(json);
   }
-  for (const inner of typeof json === "object" && json !== null ? Object.values(json) : []) {
-    longArraysIn(inner, found);
+  for (const member of typeof json === "object" && json !== null ? Object.values(json) : []) {
+    collectLongArrays(member, result);
   }
-  return found;
+  return result;
 }
 
 /** Serializes a value so that equal values yield the same text, regardless of property order. */
@@ -47,6 +47,6 @@ function canonicalText(json: unknown): string {
   if (Array.isArray(json)) {
     return `[${json.map(canonicalText)}]`;
   }
-  const members = Object.entries(json).map(([name, inner]) => `${JSON.stringify(name)}:${canonicalText(inner)}`);
+  const members = Object.entries(json).map(([name, member]) => `${JSON.stringify(name)}:${canonicalText(member)}`);
   return `{${members.sort()}}`;
 }

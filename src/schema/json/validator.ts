@@ -1,7 +1,7 @@
 import type { Schema as Definition, OutputUnit } from "@cfworker/json-schema";
 import { DanubeError } from "../../errors.ts";
-import { type Budget, validationBudget, warningBudget } from "../limits.ts";
-import { forValidator } from "./definition.ts";
+import { type Budget, createValidationBudget, createWarningBudget } from "../limits.ts";
+import { toValidatorInput } from "./definition.ts";
 import { findDuplicates, isDuplicateError } from "./unique-items.ts";
 
 /** The exports of `@cfworker/json-schema`. */
@@ -14,10 +14,10 @@ export type JsonSchemaLibrary = typeof import("@cfworker/json-schema");
 export type JsonSchemaValidator = (value: unknown, budget: Budget) => string | undefined;
 
 /** Maximum number of reported errors. One invalid property can cause dozens. */
-const maxComplaints = 3;
+const maxViolations = 3;
 
 // biome-ignore format: a list of words
-const containers: ReadonlySet<string> = new Set([
+const containerKeywords: ReadonlySet<string> = new Set([
   "properties", "patternProperties", "additionalProperties", "unevaluatedProperties", "propertyNames", "dependentSchemas",
   "items", "prefixItems", "additionalItems", "unevaluatedItems", "allOf", "$ref", "$recursiveRef", "if",
 ]);
@@ -41,22 +41,22 @@ export async function loadJsonSchemaLibrary(): Promise<JsonSchemaLibrary> {
  * Creates a validator from a definition. The validator does not generate code, so it works in runtimes that forbid
  * `eval`.
  */
-export function jsonSchemaValidator(library: JsonSchemaLibrary, definition: string): JsonSchemaValidator {
-  const { schema, draft, withDuplicates } = forValidator(JSON.parse(definition));
+export function createJsonSchemaValidator(library: JsonSchemaLibrary, definition: string): JsonSchemaValidator {
+  const { schema, draft, arraysWithDuplicates } = toValidatorInput(JSON.parse(definition));
   const subschemas = library.dereference(schema);
-  const reference = danglingReference(subschemas);
+  const reference = findDanglingReference(subschemas);
   if (reference !== undefined) {
     throw new Error(`cannot resolve $ref ${JSON.stringify(reference)}; external references are not fetched`);
   }
-  let current = validationBudget(0);
+  let currentBudget = createValidationBudget(0);
   // Only recursion and the comparisons of long arrays can take superlinear time.
   const isRecursive = hasCycle(schema, subschemas);
-  const isCostly = (one: Definition | boolean) =>
-    isRecursive || (withDuplicates && Object(one).enum === withDuplicates);
-  onEachUse(Object.values(subschemas).filter(isCostly), () => current.spend(1));
+  const isCostly = (subschema: Definition | boolean) =>
+    isRecursive || (arraysWithDuplicates && Object(subschema).enum === arraysWithDuplicates);
+  onEachUse(Object.values(subschemas).filter(isCostly), () => currentBudget.spend(1));
 
   /** Collects all validation errors. Returns `undefined` if collecting them exceeds the budget. */
-  function allErrors(value: unknown): OutputUnit[] | undefined {
+  function collectErrors(value: unknown): OutputUnit[] | undefined {
     try {
       return library.validate(value, schema, draft, subschemas, false).errors;
     } catch {
@@ -65,14 +65,14 @@ export function jsonSchemaValidator(library: JsonSchemaLibrary, definition: stri
   }
 
   return (value, budget) => {
-    current = budget;
-    withDuplicates?.push(...findDuplicates(value, budget));
+    currentBudget = budget;
+    arraysWithDuplicates?.push(...findDuplicates(value, budget));
     try {
       const { valid, errors } = library.validate(value, schema, draft, subschemas, true);
-      current = warningBudget();
-      return valid ? undefined : describeErrors(allErrors(value) ?? errors);
+      currentBudget = createWarningBudget();
+      return valid ? undefined : describeErrors(collectErrors(value) ?? errors);
     } finally {
-      withDuplicates?.splice(0);
+      arraysWithDuplicates?.splice(0);
     }
   };
 }
@@ -86,9 +86,9 @@ function hasCycle(root: unknown, subschemas: Readonly<Record<string, unknown>>):
     }
     states.set(node, "open");
     const { $recursiveRef, __absolute_ref__: target } = node as Definition;
-    const isFound = $recursiveRef !== undefined || [...Object.values(node), target && subschemas[target]].some(visit);
+    const isCyclic = $recursiveRef !== undefined || [...Object.values(node), target && subschemas[target]].some(visit);
     states.set(node, "done");
-    return isFound;
+    return isCyclic;
   }
   return visit(root);
 }
@@ -113,24 +113,24 @@ function onEachUse(subschemas: readonly (Definition | boolean)[], listener: () =
 
 function describeErrors(errors: readonly OutputUnit[]): string {
   // Every enclosing keyword also reports a nested failure. Prefer the innermost errors, which are more informative.
-  const telling = errors.filter(({ keyword }) => !containers.has(keyword));
-  const told = (telling.length > 0 ? telling : errors).slice(0, maxComplaints);
-  const complaints = told.map(({ instanceLocation, keywordLocation, error }) => {
+  const leafErrors = errors.filter(({ keyword }) => !containerKeywords.has(keyword));
+  const reportedErrors = (leafErrors.length > 0 ? leafErrors : errors).slice(0, maxViolations);
+  const violations = reportedErrors.map(({ instanceLocation, keywordLocation, error }) => {
     return `${instanceLocation}: ${isDuplicateError(keywordLocation) ? "Duplicate items." : withoutValue(error)}`;
   });
-  return complaints.join("; ");
+  return violations.join("; ");
 }
 
 /** Removes the payload value from the start of an error message about a number. */
-function withoutValue(complaint: string): string {
-  return complaint.replace(/^-?\d\S* is (not a multiple|greater|less)/, "Number is $1");
+function withoutValue(message: string): string {
+  return message.replace(/^-?\d\S* is (not a multiple|greater|less)/, "Number is $1");
 }
 
 /** Finds an unresolvable `$ref`. The library would only notice it when a value reaches it. */
-function danglingReference(places: Readonly<Record<string, Definition | boolean>>): string | undefined {
-  for (const place of Object.values(places)) {
-    const { $ref, __absolute_ref__: target = "" } = typeof place === "object" ? place : {};
-    if ($ref !== undefined && places[target] === undefined) {
+function findDanglingReference(subschemas: Readonly<Record<string, Definition | boolean>>): string | undefined {
+  for (const subschema of Object.values(subschemas)) {
+    const { $ref, __absolute_ref__: target = "" } = typeof subschema === "object" ? subschema : {};
+    if ($ref !== undefined && subschemas[target] === undefined) {
       return $ref;
     }
   }

@@ -27,12 +27,13 @@ export interface ProtobufField {
 export type ProtobufMessages = Map<string, { name: string; fields: Map<number, ProtobufField> }>;
 
 /** Groups of wire-compatible types. */
-const alike = [/^(u?int\d+|bool|enum)$/, /^sint/, /^(string|bytes)$/, /fixed32$/, /fixed64$/];
-const isAlike = (a = "", b = "") => a === b || alike.some((types) => types.test(a) && types.test(b));
-const wireOf = ({ kind, type }: ProtobufField) => (kind === "scalar" ? type : kind);
+const compatibleTypeGroups = [/^(u?int\d+|bool|enum)$/, /^sint/, /^(string|bytes)$/, /fixed32$/, /fixed64$/];
+const isWireCompatible = (a = "", b = "") =>
+  a === b || compatibleTypeGroups.some((types) => types.test(a) && types.test(b));
+const wireTypeOf = ({ kind, type }: ProtobufField) => (kind === "scalar" ? type : kind);
 const shortName = ({ type }: ProtobufField) => type.slice(type.lastIndexOf(".") + 1);
 
-function shown(field: ProtobufField): string {
+function describeField(field: ProtobufField): string {
   const { key, isRepeated, kind } = field;
   return `${key ? `map from ${key} to ` : isRepeated ? "repeated " : ""}${kind === "group" ? "delimited " : ""}${shortName(field)}`;
 }
@@ -48,97 +49,109 @@ function entryFields(field: ProtobufField, messages: ProtobufMessages): (Protobu
 }
 
 /** Lists the incompatibilities between a reader's and a writer's Protobuf message types. */
-export function messageFaults(readable: ProtobufMessages, written: ProtobufMessages): string[] {
+export function findProtobufIncompatibilities(
+  readerMessages: ProtobufMessages,
+  writerMessages: ProtobufMessages,
+): string[] {
   const pairs = new Set<string>();
-  for (const [full, { name }] of written) {
+  for (const [writerName, { name }] of writerMessages) {
     // The package name is not on the wire, and may have changed.
-    const read = readable.has(full)
-      ? full
-      : [...readable].find(([other, one]) => one.name === name && !written.has(other))?.[0];
-    if (read) {
-      pairs.add(`${read} ${full}`);
+    const readerName = readerMessages.has(writerName)
+      ? writerName
+      : [...readerMessages].find(([fullName, message]) => message.name === name && !writerMessages.has(fullName))?.[0];
+    if (readerName) {
+      pairs.add(`${readerName} ${writerName}`);
     }
   }
-  const names = (all: ProtobufMessages) => [...all.values()].map(({ name }) => name).join(" or ");
-  const faults = pairs.size === 0 ? [`written as ${names(written)}, read as ${names(readable)}`] : [];
+  const formatNames = (messages: ProtobufMessages) => [...messages.values()].map(({ name }) => name).join(" or ");
+  const incompatibilities =
+    pairs.size === 0 ? [`written as ${formatNames(writerMessages)}, read as ${formatNames(readerMessages)}`] : [];
 
   /**
    * Compares a map with a list of messages. On the wire, a map entry has the key as field 1 and the value as field 2.
    */
-  function fitsAsEntries(reading: ProtobufField, writing: ProtobufField): boolean {
-    const [readKey, readValue] = entryFields(reading, readable);
-    const [writtenKey, writtenValue] = entryFields(writing, written);
-    const isEntries = readKey && readValue && writtenKey && writtenValue;
-    return isEntries ? fits(readKey, writtenKey) && fits(readValue, writtenValue) : false;
+  function areEntriesCompatible(readerField: ProtobufField, writerField: ProtobufField): boolean {
+    const [readerKey, readerValue] = entryFields(readerField, readerMessages);
+    const [writerKey, writerValue] = entryFields(writerField, writerMessages);
+    const hasEntryFields = readerKey && readerValue && writerKey && writerValue;
+    return hasEntryFields ? isCompatible(readerKey, writerKey) && isCompatible(readerValue, writerValue) : false;
   }
 
-  function fits(reading: ProtobufField, writing: ProtobufField): boolean {
-    if (Boolean(reading.key) !== Boolean(writing.key)) {
-      return fitsAsEntries(reading, writing);
+  function isCompatible(readerField: ProtobufField, writerField: ProtobufField): boolean {
+    if (Boolean(readerField.key) !== Boolean(writerField.key)) {
+      return areEntriesCompatible(readerField, writerField);
     }
-    if (readable.has(reading.type) && written.has(writing.type)) {
-      pairs.add(`${reading.type} ${writing.type}`);
-    } else if (reading.kind === "message" && writing.kind === "message") {
+    if (readerMessages.has(readerField.type) && writerMessages.has(writerField.type)) {
+      pairs.add(`${readerField.type} ${writerField.type}`);
+    } else if (readerField.kind === "message" && writerField.kind === "message") {
       // If a type comes from an unavailable import, only its name can be compared.
-      const [a, b] = [reading.type, writing.type].map((type) => `.${type.replace(/^\./, "")}`) as [string, string];
+      const [a, b] = [readerField.type, writerField.type].map((type) => `.${type.replace(/^\./, "")}`) as [
+        string,
+        string,
+      ];
       if (!a.endsWith(b) && !b.endsWith(a)) {
         return false;
       }
     }
     // A singular field can be read as a repeated one.
     return (
-      isAlike(wireOf(reading), wireOf(writing)) &&
-      isAlike(reading.key, writing.key) &&
-      (reading.isRepeated || !writing.isRepeated)
+      isWireCompatible(wireTypeOf(readerField), wireTypeOf(writerField)) &&
+      isWireCompatible(readerField.key, writerField.key) &&
+      (readerField.isRepeated || !writerField.isRepeated)
     );
   }
 
-  // The loop also visits the pairs that `fits` adds for nested messages.
+  // The loop also visits the pairs that `isCompatible` adds for nested messages.
   for (const pair of pairs) {
-    const [read = "", full = ""] = pair.split(" ");
-    const { name, fields } = written.get(full) ?? {};
-    const known = [...(readable.get(read)?.fields ?? [])];
-    for (const [number, reading] of known) {
-      const writing = fields?.get(number);
-      const add = (words: string) => faults.push(`${name}, field ${number}: ${words}`);
-      if (writing && !fits(reading, writing)) {
-        const [was, is] =
-          shown(writing) === shown(reading) ? [writing.type, reading.type] : [shown(writing), shown(reading)];
-        add(`written as ${was}, read as ${is}`);
+    const [readerName = "", writerName = ""] = pair.split(" ");
+    const { name, fields } = writerMessages.get(writerName) ?? {};
+    const readerFields = [...(readerMessages.get(readerName)?.fields ?? [])];
+    for (const [number, readerField] of readerFields) {
+      const writerField = fields?.get(number);
+      const add = (message: string) => incompatibilities.push(`${name}, field ${number}: ${message}`);
+      if (writerField && !isCompatible(readerField, writerField)) {
+        const [writerType, readerType] =
+          describeField(writerField) === describeField(readerField)
+            ? [writerField.type, readerField.type]
+            : [describeField(writerField), describeField(readerField)];
+        add(`written as ${writerType}, read as ${readerType}`);
       }
       // A changed name usually means that the field number was reused.
-      if (writing && writing.name !== reading.name) {
-        add(`written as "${writing.name}", read as "${reading.name}"`);
+      if (writerField && writerField.name !== readerField.name) {
+        add(`written as "${writerField.name}", read as "${readerField.name}"`);
       }
-      if (reading.isRequired && !writing?.isRequired) {
+      if (readerField.isRequired && !writerField?.isRequired) {
         add("required by the reader, but may be missing");
       }
-      const isApart = (other?: ProtobufField) =>
-        writing && other && (other.oneof === undefined || other.oneof !== writing.oneof);
-      const [rival] =
-        known.find(
-          ([other, { oneof }]) =>
-            other < number && oneof !== undefined && oneof === reading.oneof && isApart(fields?.get(other)),
+      const canCoexist = (otherField?: ProtobufField) =>
+        writerField && otherField && (otherField.oneof === undefined || otherField.oneof !== writerField.oneof);
+      const [conflictingNumber] =
+        readerFields.find(
+          ([otherNumber, { oneof }]) =>
+            otherNumber < number &&
+            oneof !== undefined &&
+            oneof === readerField.oneof &&
+            canCoexist(fields?.get(otherNumber)),
         ) ?? [];
-      if (rival) {
-        add(`may be set together with field ${rival}, but the reader's oneof keeps only one of them`);
+      if (conflictingNumber) {
+        add(`may be set together with field ${conflictingNumber}, but the reader's oneof keeps only one of them`);
       }
     }
   }
-  return faults;
+  return incompatibilities;
 }
 
 export const isDescriptorSet = (definition: string): boolean => /^[\w+/\s]+=*\s*$/.test(definition);
 
 /** Parses a base64 FileDescriptorSet, which `protobuf()` registers by default. */
-export function describedMessages(definition: string): ProtobufMessages {
+export function parseDescriptorSet(definition: string): ProtobufMessages {
   const messages: ProtobufMessages = new Map();
-  function add(file: FileDescriptorProto, outer: string, message: DescriptorProto): void {
-    const name = outer + message.name;
-    const fields = new Map(message.field.map((field) => [field.number, fieldOf(file, message, field)]));
+  function add(file: FileDescriptorProto, prefix: string, message: DescriptorProto): void {
+    const name = prefix + message.name;
+    const fields = new Map(message.field.map((field) => [field.number, toProtobufField(file, message, field)]));
     messages.set(`${file.package && "."}${file.package}.${name}`, { name, fields });
-    for (const inner of message.nestedType.filter(({ options }) => !options?.mapEntry)) {
-      add(file, `${name}.`, inner);
+    for (const nested of message.nestedType.filter(({ options }) => !options?.mapEntry)) {
+      add(file, `${name}.`, nested);
     }
   }
   for (const file of fromBinary(FileDescriptorSetSchema, base64Decode(definition)).file) {
@@ -149,15 +162,15 @@ export function describedMessages(definition: string): ProtobufMessages {
   return messages;
 }
 
-function fieldOf(
+function toProtobufField(
   file: FileDescriptorProto,
   { nestedType }: DescriptorProto,
   field: FieldDescriptorProto,
 ): ProtobufField {
   const [key, value = field] =
     nestedType.find(({ name, options }) => options?.mapEntry && field.typeName.endsWith(`.${name}`))?.field ?? [];
-  const wire = ({ type }: FieldDescriptorProto) =>
-    String(Object.entries(Type).find(([, one]) => one === type)?.[0]).toLowerCase();
+  const typeNameOf = ({ type }: FieldDescriptorProto) =>
+    String(Object.entries(Type).find(([, typeNumber]) => typeNumber === type)?.[0]).toLowerCase();
   const { messageEncoding, fieldPresence } = field.options?.features ?? {};
   const isDelimited =
     !key &&
@@ -165,9 +178,9 @@ function fieldOf(
     (messageEncoding || file.options?.features?.messageEncoding) === Encoding.DELIMITED;
   return {
     name: field.name,
-    type: value.typeName || wire(value),
-    kind: isDelimited ? "group" : value.typeName ? (wire(value) as ProtobufField["kind"]) : "scalar",
-    key: key && wire(key),
+    type: value.typeName || typeNameOf(value),
+    kind: isDelimited ? "group" : value.typeName ? (typeNameOf(value) as ProtobufField["kind"]) : "scalar",
+    key: key && typeNameOf(key),
     oneof: Object.hasOwn(field, "oneofIndex") ? field.oneofIndex : undefined,
     isRepeated: field.label === Label.REPEATED && !key,
     isRequired: field.label === Label.REQUIRED || fieldPresence === Presence.LEGACY_REQUIRED,

@@ -11,11 +11,11 @@ import {
 import { base64Encode } from "@bufbuild/protobuf/wire";
 import { FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { checkNonEmptyString } from "../../lib/check.ts";
-import { isPlain } from "../../lib/cross-realm.ts";
-import { rejected } from "../encode.ts";
+import { isPlainObject } from "../../lib/cross-realm.ts";
+import { schemaRejectedError } from "../encode.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions } from "../schema.ts";
-import { describedMessages, isDescriptorSet, messageFaults } from "./evolution.ts";
-import { fieldsOf } from "./fields.ts";
+import { findProtobufIncompatibilities, isDescriptorSet, parseDescriptorSet } from "./evolution.ts";
+import { convertFields } from "./fields.ts";
 
 /** Options for {@link protobuf}. */
 export interface ProtobufOptions extends SchemaOptions {
@@ -57,20 +57,20 @@ export function protobuf<D extends DescMessage>(
   return {
     subject,
     type: "protobuf",
-    definition: source ?? descriptorSet(descriptor.file),
+    definition: source ?? encodeDescriptorSet(descriptor.file),
     compare: (reader, writer) =>
       [reader, writer].every(isDescriptorSet)
-        ? messageFaults(describedMessages(reader), describedMessages(writer))
+        ? findProtobufIncompatibilities(parseDescriptorSet(reader), parseDescriptorSet(writer))
         : undefined,
     ...options,
     encode(value) {
-      const fields = fitted(descriptor, value);
+      const fields = toMessageInit(descriptor, value);
       try {
         return toBinary(descriptor, create(descriptor, fields));
       } catch (cause) {
         // The original error quotes the field's value, so it is used neither as message nor as cause.
         const [, field] = /^cannot \w+ field (\S+)/.exec((cause as Error).message) ?? [];
-        throw rejected(subject, `${field ?? "a field"} has a value that cannot be encoded`);
+        throw schemaRejectedError(subject, `${field ?? "a field"} has a value that cannot be encoded`);
       }
     },
     decode: (data) => fromBinary(descriptor, data),
@@ -81,23 +81,23 @@ export function protobuf<D extends DescMessage>(
  * Validates and converts a payload. Without this check, a value with the wrong type or with unknown fields would
  * silently be encoded as an empty message.
  */
-function fitted<D extends DescMessage>(descriptor: D, value: MessageInitShape<D>): MessageInitShape<D> {
+function toMessageInit<D extends DescMessage>(descriptor: D, value: MessageInitShape<D>): MessageInitShape<D> {
   if (isMessage(value, descriptor)) {
     return value;
   }
-  if (!isPlain(value) || isMessage(value)) {
+  if (!isPlainObject(value) || isMessage(value)) {
     throw new TypeError(`"payload" must be a ${descriptor.typeName}, or an object with its fields`);
   }
-  return fieldsOf(descriptor, value, "payload") as MessageInitShape<D>;
+  return convertFields(descriptor, value, "payload") as MessageInitShape<D>;
 }
 
 /** Builds a base64 FileDescriptorSet that lists each file after its imports, as protoc does. */
-function descriptorSet(file: DescFile): string {
+function encodeDescriptorSet(file: DescFile): string {
   const files = new Set<DescFile>();
-  const add = (one: DescFile) => {
-    if (!files.has(one)) {
-      one.dependencies.forEach(add);
-      files.add(one);
+  const add = (current: DescFile) => {
+    if (!files.has(current)) {
+      current.dependencies.forEach(add);
+      files.add(current);
     }
   };
   add(file);

@@ -16,49 +16,49 @@ export interface AccessRecords {
 
 export function registerSecurityAdmin(
   router: ConnectRouter,
-  { around }: AdminServiceOptions,
+  { intercept }: AdminServiceOptions,
   { roles, bindings }: AccessRecords,
 ): void {
   const success = { success: true };
   const keyOf = (scope: string, resource: string, id: string) => JSON.stringify([scope, resource, id]);
 
-  function present<T>(value: T | undefined, what: string): T {
+  function requireField<T>(value: T | undefined, label: string): T {
     if (value === undefined) {
-      throw new ConnectError(`${what} is required`, Code.InvalidArgument);
+      throw new ConnectError(`${label} is required`, Code.InvalidArgument);
     }
     return value;
   }
 
-  function remove(from: Map<string, unknown>, key: string, what: string): typeof success {
-    if (!from.delete(key)) {
-      throw new ConnectError(`${what} not found`, Code.NotFound);
+  function remove(records: Map<string, unknown>, key: string, label: string): typeof success {
+    if (!records.delete(key)) {
+      throw new ConnectError(`${label} not found`, Code.NotFound);
     }
     return success;
   }
 
   router.service(SecurityAdmin, {
     createRole: (request, context) =>
-      around("CreateRole", context, () => {
-        const role = present(request.role, "role");
+      intercept("CreateRole", context, () => {
+        const role = requireField(request.role, "role");
         roles.set(role.name, role);
         return success;
       }),
-    listRoles: (_, context) => around("ListRoles", context, () => ({ roles: [...roles.values()] })),
-    deleteRole: ({ name }, context) => around("DeleteRole", context, () => remove(roles, name, `role '${name}'`)),
+    listRoles: (_, context) => intercept("ListRoles", context, () => ({ roles: [...roles.values()] })),
+    deleteRole: ({ name }, context) => intercept("DeleteRole", context, () => remove(roles, name, `role '${name}'`)),
     createBinding: (request, context) =>
-      around("CreateBinding", context, () => {
-        const binding = present(request.binding, "binding");
+      intercept("CreateBinding", context, () => {
+        const binding = requireField(request.binding, "binding");
         bindings.set(keyOf(binding.scope, binding.resourceName, binding.id), binding);
         return success;
       }),
     listAllBindings: (_, context) =>
-      around("ListAllBindings", context, () => {
-        const all = [...bindings.values()];
+      intercept("ListAllBindings", context, () => {
+        const allBindings = [...bindings.values()];
         // Real brokers list cluster-scoped bindings twice.
-        return { bindings: [...all.filter(({ scope }) => scope === "cluster"), ...all] };
+        return { bindings: [...allBindings.filter(({ scope }) => scope === "cluster"), ...allBindings] };
       }),
     deleteBinding: ({ scope, resourceName, bindingId }, context) =>
-      around("DeleteBinding", context, () =>
+      intercept("DeleteBinding", context, () =>
         remove(bindings, keyOf(scope, resourceName, bindingId), `binding '${bindingId}'`),
       ),
   });

@@ -3,16 +3,19 @@ import { BrokerAdmin, NamespaceAdmin } from "../../../gen/danube_admin/danube_ad
 import { namespaceOf } from "../metadata.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 
-export function registerBrokerAdmin(router: ConnectRouter, { shared, cluster, around }: AdminServiceOptions): void {
-  const { metadata, standalone } = shared;
+export function registerBrokerAdmin(
+  router: ConnectRouter,
+  { clusterContext, cluster, intercept }: AdminServiceOptions,
+): void {
+  const { metadata, standalone } = clusterContext;
 
-  function alone(why: string): ConnectError {
-    return new ConnectError(`Cannot unload broker: ${why}`, Code.FailedPrecondition);
+  function cannotUnloadError(reason: string): ConnectError {
+    return new ConnectError(`Cannot unload broker: ${reason}`, Code.FailedPrecondition);
   }
 
   router.service(BrokerAdmin, {
     listBrokers: (_, context) =>
-      around("ListBrokers", context, () => {
+      intercept("ListBrokers", context, () => {
         const running = cluster.brokers();
         return {
           brokers: running.map(({ index, url, adminUrl }) => ({
@@ -26,19 +29,19 @@ export function registerBrokerAdmin(router: ConnectRouter, { shared, cluster, ar
         };
       }),
     listNamespaces: (_, context) =>
-      around("ListNamespaces", context, () => {
+      intercept("ListNamespaces", context, () => {
         // Real brokers repeat a namespace for each of its topics.
-        const ofTopics = [...metadata.topics.keys()].map(namespaceOf);
-        return { namespaces: [...metadata.namespaces, ...ofTopics].sort() };
+        const topicNamespaces = [...metadata.topics.keys()].map(namespaceOf);
+        return { namespaces: [...metadata.namespaces, ...topicNamespaces].sort() };
       }),
     unloadBroker: ({ brokerId, namespacesInclude, dryRun }, context) =>
-      around("UnloadBroker", context, () => {
-        const others = cluster.brokers().filter(({ index }) => String(index) !== brokerId);
+      intercept("UnloadBroker", context, () => {
+        const otherBrokers = cluster.brokers().filter(({ index }) => String(index) !== brokerId);
         if (cluster.brokers().length < 2) {
-          throw alone("single broker cluster detected.");
+          throw cannotUnloadError("single broker cluster detected.");
         }
-        if (others.every(({ index }) => cluster.drained.has(index))) {
-          throw alone("no other active brokers available for reassignment.");
+        if (otherBrokers.every(({ index }) => cluster.drained.has(index))) {
+          throw cannotUnloadError("no other active brokers available for reassignment.");
         }
         const records = [...metadata.topics.values()].filter(
           ({ name, owner }) =>
@@ -56,20 +59,23 @@ export function registerBrokerAdmin(router: ConnectRouter, { shared, cluster, ar
         return { started: true, total, succeeded: total };
       }),
     activateBroker: ({ brokerId }, context) =>
-      around("ActivateBroker", context, () => {
+      intercept("ActivateBroker", context, () => {
         cluster.drained.delete(Number(brokerId));
         return { success: true };
       }),
   });
 }
 
-export function registerNamespaceAdmin(router: ConnectRouter, { shared, around }: AdminServiceOptions): void {
-  const { metadata, options } = shared;
+export function registerNamespaceAdmin(
+  router: ConnectRouter,
+  { clusterContext, intercept }: AdminServiceOptions,
+): void {
+  const { metadata, options } = clusterContext;
   const { namespaces } = metadata;
 
   router.service(NamespaceAdmin, {
     getNamespacePolicies: ({ name }, context) =>
-      around("GetNamespacePolicies", context, () => {
+      intercept("GetNamespacePolicies", context, () => {
         if (!namespaces.has(name)) {
           const message = `Unable to retrieve polices for the namespace ${name} due to Unable to retrieve the policies for the namespace`;
           throw new ConnectError(message, Code.NotFound);
@@ -86,7 +92,7 @@ export function registerNamespaceAdmin(router: ConnectRouter, { shared, around }
         return { policies: JSON.stringify(policies) };
       }),
     createNamespace: ({ name }, context) =>
-      around("CreateNamespace", context, () => {
+      intercept("CreateNamespace", context, () => {
         if (namespaces.has(name)) {
           const message = `Unable to create the namespace ${name} due to Namespace ${name} already exists.`;
           throw new ConnectError(message, Code.NotFound);
@@ -95,12 +101,14 @@ export function registerNamespaceAdmin(router: ConnectRouter, { shared, around }
         return { success: true };
       }),
     deleteNamespace: ({ name }, context) =>
-      around("DeleteNamespace", context, () => {
+      intercept("DeleteNamespace", context, () => {
         // As on real brokers, topics in any namespace whose name starts with `name` also prevent the deletion.
-        const isUsed = metadata.namesFrom(`/${name}`).length > 0;
+        const isUsed = metadata.namesWithPrefix(`/${name}`).length > 0;
         if (isUsed || !namespaces.delete(name)) {
-          const why = isUsed ? `Can't delete and non empty namespace: ${name}` : `Namespace ${name} does not exists.`;
-          throw new ConnectError(`Unable to delete the namespace ${name} due to ${why}`, Code.NotFound);
+          const reason = isUsed
+            ? `Can't delete and non empty namespace: ${name}`
+            : `Namespace ${name} does not exists.`;
+          throw new ConnectError(`Unable to delete the namespace ${name} due to ${reason}`, Code.NotFound);
         }
         return { success: true };
       }),

@@ -1,7 +1,7 @@
 import type { Broker } from "../broker.ts";
-import type { Shared } from "../cluster-context.ts";
+import type { ClusterContext } from "../cluster-context.ts";
 import type { TopicRecord } from "../metadata.ts";
-import type { Around } from "../middleware.ts";
+import type { RpcInterceptor } from "../middleware.ts";
 
 /** The cluster operations that the admin API needs. */
 export interface AdminCluster {
@@ -18,7 +18,7 @@ export interface AdminCluster {
 export interface AdminServiceOptions {
   /** The broker that receives the requests. */
   broker: Broker;
-  shared: Shared;
+  clusterContext: ClusterContext;
   cluster: AdminCluster;
-  around: Around;
+  intercept: RpcInterceptor;
 }

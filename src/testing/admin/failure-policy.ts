@@ -5,20 +5,20 @@ import {
   type SubscriptionFailurePolicy,
   SubscriptionFailurePolicySchema,
 } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import type { Redelivery } from "../consumers/redelivery.ts";
-import type { Stored } from "../consumers/stored-message.ts";
+import type { RedeliverySettings } from "../consumers/redelivery.ts";
+import type { LogEntry } from "../consumers/stored-message.ts";
 
 /** A subscription's failure policy and the redelivery behavior derived from it. */
-export interface KnownPolicy {
+export interface ResolvedPolicy {
   readonly policy: SubscriptionFailurePolicy;
-  readonly redelivery: Redelivery;
+  readonly redelivery: RedeliverySettings;
 }
 
 /**
  * Returns the default failure policy, which applies to a subscription that has no explicit policy when its first
  * consumer joins.
  */
-export function defaultPolicy(redelivery: Redelivery): KnownPolicy {
+export function defaultPolicy(redelivery: RedeliverySettings): ResolvedPolicy {
   const { ackTimeoutMs, maxDeliveries, delayMs } = redelivery;
   const policy = create(SubscriptionFailurePolicySchema, {
     maxRedeliveryCount: maxDeliveries - 1,
@@ -32,26 +32,26 @@ export function defaultPolicy(redelivery: Redelivery): KnownPolicy {
 }
 
 /**
- * Derives the redelivery behavior from an explicit policy. Settings that the policy does not cover come from `usual`.
+ * Derives the redelivery behavior from an explicit policy. Settings that the policy does not cover come from `defaults`.
  */
-export function knownPolicy(
+export function resolvePolicy(
   policy: SubscriptionFailurePolicy,
-  usual: Redelivery,
-  publishDeadLetter: (topic: string, stored: Stored, deliveries: number, reason: string | undefined) => boolean,
-): KnownPolicy {
+  defaults: RedeliverySettings,
+  publishDeadLetter: (topic: string, entry: LogEntry, deliveries: number, reason: string | undefined) => boolean,
+): ResolvedPolicy {
   const { maxRedeliveryCount, backoffStrategy, poisonPolicy, deadLetterTopic = "" } = policy;
-  const redelivery: Redelivery = {
-    ...usual,
+  const redelivery: RedeliverySettings = {
+    ...defaults,
     ackTimeoutMs: Number(policy.ackTimeoutMs),
     maxDeliveries: maxRedeliveryCount + 1,
-    delayMs(deliveries, wantedMs) {
+    delayMs(deliveries, requestedMs) {
       const factor = backoffStrategy === Backoff.Exponential ? 2 ** (deliveries - 1) : 1;
-      const delayMs = Math.max(wantedMs, Number(policy.baseRedeliveryDelayMs) * factor);
+      const delayMs = Math.max(requestedMs, Number(policy.baseRedeliveryDelayMs) * factor);
       return Math.min(Number(policy.maxRedeliveryDelayMs), delayMs);
     },
     ...(poisonPolicy !== Poison.Block && {
-      isSettled: (stored, deliveries, reason) =>
-        poisonPolicy === Poison.Drop || publishDeadLetter(deadLetterTopic, stored, deliveries, reason),
+      applyPoisonPolicy: (entry, deliveries, reason) =>
+        poisonPolicy === Poison.Drop || publishDeadLetter(deadLetterTopic, entry, deliveries, reason),
     }),
   };
   return { policy, redelivery };

@@ -1,9 +1,9 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import type { Stored } from "../consumers/stored-message.ts";
+import type { LogEntry } from "../consumers/stored-message.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 
-const ofDeadLetter =
+const deadLetterAttributePattern =
   /^x-(original-(topic|subscription|topic-offset|producer-id|broker-addr)|poison-policy|delivery-attempt|failure-reason)$/;
 
 const seekPageSize = 1_000;
@@ -11,16 +11,19 @@ const seekPageSize = 1_000;
 /**
  * Registers the RPCs of Danube 0.17 that read a topic's log. A broker that does not serve the topic sees an empty log.
  */
-export function registerStoredMessages(router: ConnectRouter, { broker, shared, around }: AdminServiceOptions): void {
+export function registerStoredMessages(
+  router: ConnectRouter,
+  { broker, clusterContext, intercept }: AdminServiceOptions,
+): void {
   const { method } = TopicAdmin;
-  const logOf = (topic: string) => broker.loaded.get(topic)?.log ?? [];
-  const { faults } = shared.dispatch;
+  const logOf = (topic: string) => broker.loadedTopics.get(topic)?.log ?? [];
+  const { faults } = clusterContext.dispatch;
   /**
    * The messages at which a cold read has already failed. A later read that starts at one of these messages succeeds.
    */
-  const cached = new WeakSet<Stored>();
+  const cached = new WeakSet<LogEntry>();
 
-  function read(topic: string, from: bigint | number, count: number): Stored[] {
+  function read(topic: string, from: bigint | number, count: number): LogEntry[] {
     const log = logOf(topic);
     const first = log[Number(from)];
     if (faults.has("cold-reads-give-up") && first && first !== log.at(-1) && !cached.has(first)) {
@@ -45,7 +48,7 @@ export function registerStoredMessages(router: ConnectRouter, { broker, shared, 
   }
 
   router.rpc(method.peekMessages, ({ topic, startOffset, count }, context) =>
-    around("PeekMessages", context, () => ({
+    intercept("PeekMessages", context, () => ({
       topic,
       messages: read(topic, startOffset, Math.min(count || 1, 100)).map(({ offset, message }) => {
         const { publishTime, producerName, payload, attributes, routingKey = "" } = message;
@@ -54,7 +57,7 @@ export function registerStoredMessages(router: ConnectRouter, { broker, shared, 
     })),
   );
   router.rpc(method.getTopicTimeRange, ({ name: topic }, context) =>
-    around("GetTopicTimeRange", context, () => {
+    intercept("GetTopicTimeRange", context, () => {
       const last = logOf(topic).at(-1);
       if (!last) {
         return { topic };
@@ -66,36 +69,41 @@ export function registerStoredMessages(router: ConnectRouter, { broker, shared, 
     }),
   );
   router.rpc(method.seekSubscription, ({ topic, subscription, toOffset, toTimestampNs: time }, context) =>
-    around("SeekSubscription", context, () => {
-      const served = broker.loaded.get(topic);
+    intercept("SeekSubscription", context, () => {
+      const loadedTopic = broker.loadedTopics.get(topic);
       if (toOffset === undefined && time === undefined) {
         throw new ConnectError("must specify either to_offset or to_timestamp_ns", Code.InvalidArgument);
       }
-      if (!served) {
+      if (!loadedTopic) {
         // Real brokers may still store a cursor, which the owner then overwrites.
         throw new ConnectError("topic storage unavailable", Code.NotFound);
       }
       const resolvedOffset = toOffset ?? offsetAt(topic, time as bigint);
-      served.seek(subscription, resolvedOffset);
+      loadedTopic.seek(subscription, resolvedOffset);
       return { success: true, topic, subscription, resolvedOffset };
     }),
   );
   router.rpc(method.replayDlq, ({ topic, subscription, dlqTopic, maxMessages, startOffset }, context) =>
-    around("ReplayDlq", context, async () => {
-      const policy = shared.metadata.topics.get(topic)?.policies.get(subscription)?.policy;
+    intercept("ReplayDlq", context, async () => {
+      const policy = clusterContext.metadata.topics.get(topic)?.policies.get(subscription)?.policy;
       const source = dlqTopic || policy?.deadLetterTopic || `${topic}/${subscription}-dlq`;
-      const letters = read(source, startOffset, Math.min(maxMessages || 100, 1_000));
-      for (const { message } of letters) {
+      const deadLetters = read(source, startOffset, Math.min(maxMessages || 100, 1_000));
+      for (const { message } of deadLetters) {
         const { payload, routingKey: key, producerName: producer, schemaId, schemaVersion } = message;
         const attributes = {
-          ...Object.fromEntries(Object.entries(message.attributes).filter(([name]) => !ofDeadLetter.test(name))),
+          ...Object.fromEntries(
+            Object.entries(message.attributes).filter(([name]) => !deadLetterAttributePattern.test(name)),
+          ),
           "x-danube-replayed-from-dlq": source,
           "x-danube-replayed-subscription": subscription,
         };
-        const rest = faults.has("replay-drops-key-and-schema") ? {} : { key, schemaId, schemaVersion };
-        await shared.publish(topic, payload, { attributes, producer, ...rest });
+        const keyAndSchema = faults.has("replay-drops-key-and-schema") ? {} : { key, schemaId, schemaVersion };
+        await clusterContext.publish(topic, payload, { attributes, producer, ...keyAndSchema });
       }
-      const counts = { replayedCount: letters.length, lastReplayedOffset: letters.at(-1)?.offset ?? startOffset };
+      const counts = {
+        replayedCount: deadLetters.length,
+        lastReplayedOffset: deadLetters.at(-1)?.offset ?? startOffset,
+      };
       return { success: true, sourceDlqTopic: source, targetTopic: topic, ...counts };
     }),
   );

@@ -1,42 +1,47 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { SubscriptionPoisonPolicy as Poison, TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import { has } from "../../protocol/features.ts";
+import { hasFeature } from "../../protocol/features.ts";
 import { publishDeadLetter } from "../dead-letters.ts";
 import type { Topic } from "../topic.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
-import { knownPolicy } from "./failure-policy.ts";
+import { resolvePolicy } from "./failure-policy.ts";
 
-export function registerSubscriptions(router: ConnectRouter, { broker, shared, around }: AdminServiceOptions): void {
-  const { metadata, dispatch } = shared;
+export function registerSubscriptions(
+  router: ConnectRouter,
+  { broker, clusterContext, intercept }: AdminServiceOptions,
+): void {
+  const { metadata, dispatch } = clusterContext;
 
-  const listsOnce = has(shared.version, "adminWithClients");
+  const deduplicatesNames = hasFeature(clusterContext.version, "adminWithClients");
 
   /**
    * Lists a topic's subscription names as real brokers do. Each name is truncated at its first slash. Before Danube
    * 0.17, a name is also repeated for each metadata record of the subscription.
    */
-  function listed(name: string): string[] {
+  function listSubscriptionNames(name: string): string[] {
     const record = metadata.topics.get(name);
-    const all = record ? [...record.policies.keys(), ...record.consumed, ...record.storedCheckpoints] : [];
-    const names = all.map((one) => one.replace(/\/.*/s, "")).sort();
-    return listsOnce ? [...new Set(names)] : names;
+    const fullNames = record
+      ? [...record.policies.keys(), ...record.usedSubscriptions, ...record.storedCheckpoints]
+      : [];
+    const names = fullNames.map((fullName) => fullName.replace(/\/.*/s, "")).sort();
+    return deduplicatesNames ? [...new Set(names)] : names;
   }
 
   function backlogOf(topic: Topic, subscription: string): number {
-    if (has(shared.version, "cursorTimer")) {
-      return topic.missing(subscription)?.length ?? topic.log.length;
+    if (hasFeature(clusterContext.version, "cursorTimer")) {
+      return topic.unackedMessages(subscription)?.length ?? topic.log.length;
     }
     // Brokers store the last acknowledged offset, which cannot be below 0.
-    const stored = topic.record.storedCursors.get(subscription);
-    return Math.max(0, topic.log.length - (stored === undefined ? 0 : Math.max(1, Number(stored))));
+    const cursor = topic.record.storedCursors.get(subscription);
+    return Math.max(0, topic.log.length - (cursor === undefined ? 0 : Math.max(1, Number(cursor))));
   }
 
   /** Builds the ExplainConsumerStall response, without the real broker's human-readable suggestions. */
-  function explained(name: string, subscription: string) {
-    if (!listed(name).includes(subscription)) {
+  function explainStall(name: string, subscription: string) {
+    if (!listSubscriptionNames(name).includes(subscription)) {
       return { status: "subscription_not_found", diagnosis: "The topic has no subscription with this name." };
     }
-    const topic = broker.loaded.get(name);
+    const topic = broker.loadedTopics.get(name);
     const consumers = topic?.subscriptions.get(subscription)?.consumers ?? [];
     const consumerCount = consumers.filter((consumer) => consumer.isAttached()).length;
     const backlog = topic ? backlogOf(topic, subscription) : 0;
@@ -56,18 +61,18 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
 
   const { method } = TopicAdmin;
   router.rpc(method.listSubscriptions, ({ name }, context) =>
-    around("ListSubscriptions", context, () => ({ subscriptions: listed(name) })),
+    intercept("ListSubscriptions", context, () => ({ subscriptions: listSubscriptionNames(name) })),
   );
   router.rpc(method.unsubscribe, ({ topic: name, subscription }, context) =>
-    around("Unsubscribe", context, async () => {
-      await broker.loaded.get(name)?.lock.exclusiveReleased();
+    intercept("Unsubscribe", context, async () => {
+      await broker.loadedTopics.get(name)?.lock.waitForExclusiveRelease();
       context.signal.throwIfAborted();
-      const topic = broker.loaded.get(name);
-      const known = topic?.subscriptions.get(subscription);
-      if (!topic || !known || known.consumers.some((consumer) => consumer.isActive())) {
+      const topic = broker.loadedTopics.get(name);
+      const existing = topic?.subscriptions.get(subscription);
+      if (!topic || !existing || existing.consumers.some((consumer) => consumer.isActive())) {
         // Real brokers return this error regardless of the cause.
-        const why = `Unable to unsubscribe as the subscription ${subscription} has active consumers`;
-        const message = `Unable to unsubscribe the subscription ${subscription} due to error: ${why}`;
+        const reason = `Unable to unsubscribe as the subscription ${subscription} has active consumers`;
+        const message = `Unable to unsubscribe the subscription ${subscription} due to error: ${reason}`;
         throw new ConnectError(message, Code.NotFound);
       }
       topic.unsubscribe(subscription);
@@ -75,7 +80,7 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
     }),
   );
   router.rpc(method.setSubscriptionFailurePolicy, ({ topic: name, subscription, failurePolicy }, context) =>
-    around("SetSubscriptionFailurePolicy", context, () => {
+    intercept("SetSubscriptionFailurePolicy", context, () => {
       if (!failurePolicy) {
         throw new ConnectError("failure_policy must be provided", Code.InvalidArgument);
       }
@@ -88,20 +93,20 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
         const message = "dead_letter_topic must be configured when poison_policy is DeadLetter";
         throw new ConnectError(message, Code.InvalidArgument);
       }
-      const publish = publishDeadLetter.bind(undefined, shared, subscription);
-      record.policies.set(subscription, knownPolicy(failurePolicy, dispatch.redelivery, publish));
+      const publish = publishDeadLetter.bind(undefined, clusterContext, subscription);
+      record.policies.set(subscription, resolvePolicy(failurePolicy, dispatch.redelivery, publish));
       return { success: true };
     }),
   );
   router.rpc(method.getSubscriptionFailurePolicy, ({ topic: name, subscription }, context) =>
-    around("GetSubscriptionFailurePolicy", context, () => {
-      const known = metadata.topics.get(name)?.policies.get(subscription);
-      return known ? { failurePolicy: known.policy } : {};
+    intercept("GetSubscriptionFailurePolicy", context, () => {
+      const resolved = metadata.topics.get(name)?.policies.get(subscription);
+      return resolved ? { failurePolicy: resolved.policy } : {};
     }),
   );
-  if (has(shared.version, "adminWithClients")) {
+  if (hasFeature(clusterContext.version, "adminWithClients")) {
     router.rpc(method.explainConsumerStall, ({ topic, subscription }, context) =>
-      around("ExplainConsumerStall", context, () => ({ topic, subscription, ...explained(topic, subscription) })),
+      intercept("ExplainConsumerStall", context, () => ({ topic, subscription, ...explainStall(topic, subscription) })),
     );
   }
 }

@@ -1,62 +1,62 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { DispatchStrategy, TopicAdmin, type TopicInfo } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import { has } from "../../protocol/features.ts";
+import { hasFeature } from "../../protocol/features.ts";
 import type { Plain } from "../../wire/message.ts";
 import { addTopic, checkFullName, partitionsOf } from "../create-topic.ts";
-import { intentOf } from "../intents.ts";
+import { resolveIntent } from "../intents.ts";
 import type { TopicRecord } from "../metadata.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 import { registerStoredMessages } from "./stored-messages.ts";
 import { registerSubscriptions } from "./subscriptions.ts";
 
 /** The status code descriptions that tonic includes in error messages. */
-const codeWords: { readonly [code in Code]?: string } = {
+const codeDescriptions: { readonly [code in Code]?: string } = {
   [Code.InvalidArgument]: "Client specified an invalid argument",
   [Code.AlreadyExists]: "Some entity that we attempted to create already exists",
   [Code.Unavailable]: "The service is currently unavailable",
 };
 
 export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceOptions): void {
-  const { shared, cluster, around } = options;
-  const { metadata, standalone } = shared;
+  const { clusterContext, cluster, intercept } = options;
+  const { metadata, standalone } = clusterContext;
 
-  function infoOf(
+  function toTopicInfo(
     { name, reliable }: TopicRecord,
     brokerId = String(metadata.findBroker(name) ?? ""),
   ): Plain<TopicInfo> {
     return { name, brokerId, delivery: reliable ? "Reliable" : "NonReliable" };
   }
 
-  function create(names: readonly string[], dispatch: DispatchStrategy, given = ""): { success: true } {
-    const intent = has(shared.version, "intents") ? intentOf(given) : undefined;
+  function create(names: readonly string[], dispatch: DispatchStrategy, intentName = ""): { success: true } {
+    const intent = hasFeature(clusterContext.version, "intents") ? resolveIntent(intentName) : undefined;
     const reliable = dispatch === DispatchStrategy.Reliable || intent?.reliable === true;
     for (const name of names) {
       try {
-        checkFullName(shared, name);
+        checkFullName(clusterContext, name);
         if (metadata.topics.has(name)) {
           throw new ConnectError(`Topic '${name}' already exists`, Code.AlreadyExists);
         }
-        shared.serve(addTopic(shared, name, reliable, intent));
+        clusterContext.assignTopic(addTopic(clusterContext, name, reliable, intent));
       } catch (error) {
         const { code, rawMessage } = ConnectError.from(error);
-        const why = `code: '${codeWords[code] ?? Code[code]}', message: "${rawMessage}"`;
-        throw new ConnectError(`Unable to create the topic ${name} due to ${why}`, Code.NotFound);
+        const reason = `code: '${codeDescriptions[code] ?? Code[code]}', message: "${rawMessage}"`;
+        throw new ConnectError(`Unable to create the topic ${name} due to ${reason}`, Code.NotFound);
       }
     }
     return { success: true };
   }
 
   /**
-   * Deletes a topic's metadata. `found` is the index of the broker that the lookup returned. The topic is unloaded only
+   * Deletes a topic's metadata. `brokerIndex` is the index of the broker that the lookup returned. The topic is unloaded only
    * if that broker owns it.
    */
-  function remove(name: string, found = metadata.topics.get(name)?.owner): void {
+  function remove(name: string, brokerIndex = metadata.topics.get(name)?.owner): void {
     const record = metadata.topics.get(name);
     metadata.topics.delete(name);
-    if (record && record.owner === found) {
+    if (record && record.owner === brokerIndex) {
       cluster.remove(record);
     } else if (record?.owner !== undefined) {
-      metadata.forgotten.add(record);
+      metadata.orphanedTopics.add(record);
     }
   }
 
@@ -67,45 +67,45 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
       );
     }
     // The prefix match also finds the partitions of other topics whose names start with `name`.
-    const partitions = metadata.namesFrom(name).filter((one) => one !== name && one.includes("-part-"));
+    const partitions = metadata.namesWithPrefix(name).filter((topic) => topic !== name && topic.includes("-part-"));
     if (partitions.length === 0 && metadata.findBroker(name) === undefined) {
       throw new Error(`Unable to find topic: ${name}`);
     }
-    for (const one of partitions.length > 0 ? partitions : [name]) {
-      const found = metadata.findBroker(one);
+    for (const topic of partitions.length > 0 ? partitions : [name]) {
+      const brokerIndex = metadata.findBroker(topic);
       // Partitions without a broker are silently skipped.
-      if (found !== undefined) {
-        remove(one, found);
+      if (brokerIndex !== undefined) {
+        remove(topic, brokerIndex);
       }
     }
   }
 
   const { method } = TopicAdmin;
   router.rpc(method.listNamespaceTopics, ({ name }, context) =>
-    around("ListNamespaceTopics", context, () => {
+    intercept("ListNamespaceTopics", context, () => {
       // The prefix match also finds topics in other namespaces whose names start with `name`.
-      const records = metadata.namesFrom(`/${name}`).map((topic) => metadata.topics.get(topic) as TopicRecord);
-      return { topics: records.map((record) => infoOf(record)) };
+      const records = metadata.namesWithPrefix(`/${name}`).map((topic) => metadata.topics.get(topic) as TopicRecord);
+      return { topics: records.map((record) => toTopicInfo(record)) };
     }),
   );
   router.rpc(method.listBrokerTopics, ({ brokerId }, context) =>
-    around("ListBrokerTopics", context, () => {
-      const records = [...metadata.topics.values(), ...metadata.forgotten].filter(
+    intercept("ListBrokerTopics", context, () => {
+      const records = [...metadata.topics.values(), ...metadata.orphanedTopics].filter(
         ({ owner }) => String(owner) === brokerId,
       );
-      return { topics: records.map((record) => infoOf(record, brokerId)) };
+      return { topics: records.map((record) => toTopicInfo(record, brokerId)) };
     }),
   );
   router.rpc(method.createTopic, ({ name, dispatchStrategy, intent }, context) =>
-    around("CreateTopic", context, () => create([name], dispatchStrategy, intent)),
+    intercept("CreateTopic", context, () => create([name], dispatchStrategy, intent)),
   );
   router.rpc(method.createPartitionedTopic, ({ baseName, partitions, dispatchStrategy, intent }, context) =>
-    around("CreatePartitionedTopic", context, () =>
+    intercept("CreatePartitionedTopic", context, () =>
       create(partitionsOf(baseName, partitions), dispatchStrategy, intent),
     ),
   );
   router.rpc(method.deleteTopic, ({ name }, context) =>
-    around("DeleteTopic", context, () => {
+    intercept("DeleteTopic", context, () => {
       try {
         (standalone ? remove : removeFromCluster)(name);
         return { success: true };
@@ -115,7 +115,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
     }),
   );
   router.rpc(method.unloadTopic, ({ name }, context) =>
-    around("UnloadTopic", context, () => {
+    intercept("UnloadTopic", context, () => {
       if (standalone) {
         throw new ConnectError("topic unload not available in standalone/edge mode", Code.Unimplemented);
       }
@@ -125,18 +125,18 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
           Code.FailedPrecondition,
         );
       }
-      const found = metadata.findBroker(name);
-      if (found === undefined) {
+      const brokerIndex = metadata.findBroker(name);
+      if (brokerIndex === undefined) {
         throw new ConnectError(`Unable to unload the topic ${name} due to Unable to find topic`, Code.NotFound);
       }
       // The lookup may have found another topic's broker, in which case nothing happens.
-      const isMeant = (record: TopicRecord) => record.name === name && record.owner === found;
-      const forgotten = [...metadata.forgotten].find(isMeant);
+      const isTarget = (record: TopicRecord) => record.name === name && record.owner === brokerIndex;
+      const orphan = [...metadata.orphanedTopics].find(isTarget);
       const record = metadata.topics.get(name);
-      if (forgotten) {
-        metadata.forgotten.delete(forgotten);
-        cluster.remove(forgotten);
-      } else if (record && isMeant(record)) {
+      if (orphan) {
+        metadata.orphanedTopics.delete(orphan);
+        cluster.remove(orphan);
+      } else if (record && isTarget(record)) {
         // Real brokers respond before the unload completes.
         void cluster.unload(record);
       }
@@ -144,7 +144,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
     }),
   );
   registerSubscriptions(router, options);
-  if (has(shared.version, "adminWithClients")) {
+  if (hasFeature(clusterContext.version, "adminWithClients")) {
     registerStoredMessages(router, options);
   }
 }

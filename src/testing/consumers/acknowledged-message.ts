@@ -1,7 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { has } from "../../protocol/features.ts";
+import { hasFeature } from "../../protocol/features.ts";
 import type { Broker } from "../broker.ts";
-import type { Shared } from "../cluster-context.ts";
+import type { ClusterContext } from "../cluster-context.ts";
 import { panic } from "../panic.ts";
 import type { Topic } from "../topic.ts";
 import type { Subscription } from "./subscription.ts";
@@ -12,21 +12,21 @@ interface MessageReference {
   readonly subscriptionName: string;
 }
 
-/** Finds the subscription and offset of a delivered message. `doing` describes the operation in error messages. */
+/** Finds the subscription and offset of a delivered message. `operation` describes the operation in error messages. */
 export type FindMessage = (
   message: MessageReference,
-  doing: string,
+  operation: string,
 ) => { topic: Topic; subscription: Subscription; offset: bigint };
 
 /**
  * Passes an Ack or a Nack to its subscription. While the command waits for a full queue, Danube 0.15 and earlier hold
- * the topic's lock. `canceled` returns a promise that resolves if the client cancels the call.
+ * the topic's lock. `whenCanceled` returns a promise that resolves if the client cancels the call.
  */
 export function queueCommand(
   { topic: { lock }, subscription }: ReturnType<FindMessage>,
-  { dispatch }: Shared,
+  { dispatch }: ClusterContext,
   command: () => Promise<void>,
-  canceled: () => Promise<unknown>,
+  whenCanceled: () => Promise<unknown>,
 ): Promise<void> {
   if (
     !dispatch.faults.has("blocked-subscription-locks-topic") ||
@@ -34,33 +34,33 @@ export function queueCommand(
   ) {
     return command();
   }
-  const gone = canceled();
-  let isGone = false;
-  void gone.then(() => (isGone = true));
-  return Promise.resolve(lock.exclusiveReleased()).then(() =>
-    isGone ? undefined : lock.holdExclusive(command(), gone),
+  const cancellation = whenCanceled();
+  let isCanceled = false;
+  void cancellation.then(() => (isCanceled = true));
+  return Promise.resolve(lock.waitForExclusiveRelease()).then(() =>
+    isCanceled ? undefined : lock.holdExclusive(command(), cancellation),
   );
 }
 
-export function messageFinder(broker: Broker, { version, topicNames }: Shared): FindMessage {
-  const missingIdRefused = has(version, "missingIdRefused");
-  const nameOf = has(version, "topicPaths") ? topicNames : (name: string) => name;
+export function createMessageFinder(broker: Broker, { version, resolveTopicName }: ClusterContext): FindMessage {
+  const rejectsMissingId = hasFeature(version, "missingIdRefused");
+  const resolveName = hasFeature(version, "topicPaths") ? resolveTopicName : (name: string) => name;
 
-  function withoutId(): never {
-    if (missingIdRefused) {
+  function throwMissingId(): never {
+    if (rejectsMissingId) {
       throw new ConnectError("missing msg_id", Code.InvalidArgument);
     }
     return panic("called `Option::unwrap()` on a `None` value");
   }
 
-  return ({ msgId, subscriptionName }, doing) => {
-    const { topicName: given, topicOffset: offset } = msgId ?? withoutId();
-    const topicName = nameOf(given);
-    const topic = broker.loaded.get(topicName);
+  return ({ msgId, subscriptionName }, operation) => {
+    const { topicName: requestedName, topicOffset: offset } = msgId ?? throwMissingId();
+    const topicName = resolveName(requestedName);
+    const topic = broker.loadedTopics.get(topicName);
     const subscription = topic?.subscriptions.get(subscriptionName);
     if (!topic || !subscription) {
-      const why = topic ? "Subscription not found" : `Topic ${topicName} not found in registry`;
-      throw new ConnectError(`Error ${doing}: ${why}`, Code.Internal);
+      const reason = topic ? "Subscription not found" : `Topic ${topicName} not found in registry`;
+      throw new ConnectError(`Error ${operation}: ${reason}`, Code.Internal);
     }
     return { topic, subscription, offset };
   };

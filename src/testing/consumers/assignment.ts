@@ -8,24 +8,28 @@ import type { Consumer } from "./consumer.ts";
  * Selects the consumer for a message key. Returns `undefined` if the message must wait for a consumer, or `"unmatched"`
  * if no consumer's filters match the key.
  */
-export type Assign = (key: string, consumers: readonly Consumer[]) => Consumer | undefined | "unmatched";
+export type ConsumerSelector = (key: string, consumers: readonly Consumer[]) => Consumer | undefined | "unmatched";
 
-export function assignment(type: SubscriptionType, keepKeysMs: number, faults: ReadonlySet<BrokerFault>): Assign {
+export function createConsumerSelector(
+  type: SubscriptionType,
+  keyRetentionMs: number,
+  faults: ReadonlySet<BrokerFault>,
+): ConsumerSelector {
   switch (type) {
     case SubscriptionType.Shared:
-      return inTurn(!faults.has("unread-stream-blocks-topic"));
+      return createRoundRobinSelector(!faults.has("unread-stream-blocks-topic"));
     case SubscriptionType.KeyShared:
-      return byKey(keepKeysMs, faults.has("key-shared-name-expires"));
+      return createKeySharedSelector(keyRetentionMs, faults.has("key-shared-name-expires"));
     case SubscriptionType.Failover:
-      return faults.has("standby-never-takes-over") ? first : oneAtATime();
+      return faults.has("standby-never-takes-over") ? selectFirst : createFailoverSelector();
     default:
-      return first;
+      return selectFirst;
   }
 }
 
-const first: Assign = (_key, [consumer]) => (consumer?.isActive() ? consumer : undefined);
+const selectFirst: ConsumerSelector = (_key, [consumer]) => (consumer?.isActive() ? consumer : undefined);
 
-function oneAtATime(): Assign {
+function createFailoverSelector(): ConsumerSelector {
   let current: Consumer | undefined;
   return (_key, consumers) => {
     if (!current?.isActive()) {
@@ -36,40 +40,42 @@ function oneAtATime(): Assign {
 }
 
 /**
- * Assigns messages round-robin. If `attachedFirst` is set, consumers without an open stream are skipped as long as any
+ * Assigns messages round-robin. If `preferAttached` is set, consumers without an open stream are skipped as long as any
  * consumer has an open stream.
  */
-function inTurn(attachedFirst: boolean): Assign {
-  let turn = 0;
+function createRoundRobinSelector(preferAttached: boolean): ConsumerSelector {
+  let nextIndex = 0;
   return (_key, consumers) => {
     const active = consumers.filter((consumer) => consumer.isActive());
-    const attached = attachedFirst ? active.filter((consumer) => consumer.isAttached()) : [];
+    const attached = preferAttached ? active.filter((consumer) => consumer.isAttached()) : [];
     const candidates = attached.length > 0 ? attached : active;
-    return candidates[turn++ % candidates.length];
+    return candidates[nextIndex++ % candidates.length];
   };
 }
 
-function byKey(keepKeysMs: number, namesExpire: boolean): Assign {
+function createKeySharedSelector(keyRetentionMs: number, namesExpire: boolean): ConsumerSelector {
   return (key, consumers) => {
-    const present = consumers.filter(
-      (consumer) => (namesExpire ? consumer.longestAwayMs() : consumer.awayMs()) < keepKeysMs,
+    const members = consumers.filter(
+      (consumer) => (namesExpire ? consumer.maxDisconnectedMs() : consumer.disconnectedMs()) < keyRetentionMs,
     );
-    const willing = present.filter(({ keyFilters }) => keyFilters.length === 0 || keyFilters.some(matches(key)));
-    if (willing.length === 0) {
-      return present.length > 0 ? "unmatched" : undefined;
+    const candidates = members.filter(
+      ({ keyFilters }) => keyFilters.length === 0 || keyFilters.some(createKeyMatcher(key)),
+    );
+    if (candidates.length === 0) {
+      return members.length > 0 ? "unmatched" : undefined;
     }
     // Uses rendezvous hashing, so that only a consumer's own keys are reassigned when it joins or leaves.
     const weight = ({ id }: Consumer) => hashModulo(`${key} ${id}`, 2 ** 32);
-    const owner = willing.reduce((best, consumer) => (weight(consumer) > weight(best) ? consumer : best));
+    const owner = candidates.reduce((best, consumer) => (weight(consumer) > weight(best) ? consumer : best));
     return owner.isActive() ? owner : undefined;
   };
 }
 
 /** Returns a predicate that tests a pattern against `key`. `*` matches any string, and `?` matches one byte. */
-function matches(key: string): (pattern: string) => boolean {
-  const bytes = (text: string) => String.fromCharCode(...utf8.encode(text));
+function createKeyMatcher(key: string): (pattern: string) => boolean {
+  const toByteString = (text: string) => String.fromCharCode(...utf8.encode(text));
   return (pattern) => {
-    const literal = bytes(pattern).replace(/[\\^$.|+()[\]{}]/g, "\\$&");
-    return new RegExp(`^${literal.replaceAll("*", ".*").replaceAll("?", ".")}$`, "s").test(bytes(key));
+    const literal = toByteString(pattern).replace(/[\\^$.|+()[\]{}]/g, "\\$&");
+    return new RegExp(`^${literal.replaceAll("*", ".*").replaceAll("?", ".")}$`, "s").test(toByteString(key));
   };
 }

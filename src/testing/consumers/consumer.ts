@@ -1,5 +1,5 @@
 import { now } from "../../lib/time.ts";
-import type { Stored } from "./stored-message.ts";
+import type { LogEntry } from "./stored-message.ts";
 
 /** A consumer and its delivery queue. The subscription remembers the consumer by name until the topic is unloaded. */
 export interface Consumer {
@@ -15,21 +15,21 @@ export interface Consumer {
   /** Whether the consumer has an open ReceiveMessages stream. */
   isAttached(): boolean;
   /** Milliseconds since the client disconnected, or 0 while the consumer is active. */
-  awayMs(): number;
+  disconnectedMs(): number;
   /** Duration of the longest disconnection, including the current one. */
-  longestAwayMs(): number;
+  maxDisconnectedMs(): number;
   /** Queues a message. Returns `false` if `capacity` messages are already unread. */
-  offer(stored: Stored, capacity: number): boolean;
+  offer(entry: LogEntry, capacity: number): boolean;
   /** Resolves when a message is read or the client disconnects. */
-  changed(): Promise<void>;
+  waitForChange(): Promise<void>;
   /** Number of queued messages that the stream has not read yet. */
-  unread(): number;
+  unreadCount(): number;
   /** Whether the message at `offset` of a reliable topic is queued and unread. */
   hasUnread(offset: bigint): boolean;
   /** Number of reads from the consumer's queue so far. */
   readCount(): number;
-  /** Truncates the queue of unread messages, keeping the first `oldest` entries. */
-  keep(oldest: number): void;
+  /** Truncates the queue of unread messages, keeping the first `length` entries. */
+  truncateQueue(length: number): void;
   /** Handles a repeated Subscribe call for this consumer, and ends the consumer's open stream, if any. */
   resume(): void;
   /** Opens a stream and ends the previous one. */
@@ -41,33 +41,33 @@ export interface Consumer {
 /** The consumer's side of a ReceiveMessages call. */
 export interface Attachment {
   /** Resolves to the next message, or to `undefined` when the stream has ended. */
-  next(): Promise<Stored | undefined>;
+  next(): Promise<LogEntry | undefined>;
   /** Handles a client disconnect. Returns `false` if this stream had already ended or been replaced. */
   detach(): boolean;
 }
 
-/** Creates a consumer. If `presentByStream` is set, the consumer is inactive until its stream is open. */
+/** Creates a consumer. If `requiresStream` is set, the consumer is inactive until its stream is open. */
 export function createConsumer(
   id: bigint,
   name: string,
   keyFilters: readonly string[],
-  presentByStream: boolean,
+  requiresStream: boolean,
 ): Consumer {
-  const unread: Stored[] = [];
+  const unread: LogEntry[] = [];
   let readCount = 0;
-  let attached: { end(): void } | undefined;
-  const withoutStream = () => (presentByStream ? now() : undefined);
-  let leftAt: number | undefined = withoutStream();
-  const awayMs = () => (leftAt === undefined ? 0 : now() - leftAt);
-  let longestAwayMs = 0;
-  // `onUnread` is called when a message is queued, and `onChange` when one is read.
-  let onUnread = () => {};
-  let onChange: (() => void)[] = [];
+  let activeStream: { end(): void } | undefined;
+  const initialDisconnectedAt = () => (requiresStream ? now() : undefined);
+  let disconnectedAt: number | undefined = initialDisconnectedAt();
+  const disconnectedMs = () => (disconnectedAt === undefined ? 0 : now() - disconnectedAt);
+  let maxDisconnectedMs = 0;
+  // `onQueued` is called when a message is queued, and `changeWaiters` when one is read.
+  let onQueued = () => {};
+  let changeWaiters: (() => void)[] = [];
 
-  function change(): void {
-    const waiting = onChange;
-    onChange = [];
-    for (const resolve of waiting) {
+  function notifyChange(): void {
+    const waiters = changeWaiters;
+    changeWaiters = [];
+    for (const resolve of waiters) {
       resolve();
     }
   }
@@ -76,68 +76,68 @@ export function createConsumer(
     id,
     name,
     keyFilters,
-    isActive: () => leftAt === undefined,
-    isAttached: () => attached !== undefined,
-    awayMs,
-    longestAwayMs: () => Math.max(longestAwayMs, awayMs()),
-    offer(stored, capacity) {
+    isActive: () => disconnectedAt === undefined,
+    isAttached: () => activeStream !== undefined,
+    disconnectedMs,
+    maxDisconnectedMs: () => Math.max(maxDisconnectedMs, disconnectedMs()),
+    offer(entry, capacity) {
       if (unread.length >= capacity) {
         return false;
       }
-      unread.push(stored);
-      onUnread();
+      unread.push(entry);
+      onQueued();
       return true;
     },
-    changed: () => new Promise((resolve) => onChange.push(resolve)),
-    unread: () => unread.length,
-    hasUnread: (offset) => unread.some((stored) => stored.offset === offset),
+    waitForChange: () => new Promise((resolve) => changeWaiters.push(resolve)),
+    unreadCount: () => unread.length,
+    hasUnread: (offset) => unread.some((entry) => entry.offset === offset),
     readCount: () => readCount,
-    keep: (oldest) => void unread.splice(oldest),
+    truncateQueue: (length) => void unread.splice(length),
     resume() {
-      longestAwayMs = Math.max(longestAwayMs, awayMs());
-      leftAt = withoutStream();
-      attached?.end();
-      change();
+      maxDisconnectedMs = Math.max(maxDisconnectedMs, disconnectedMs());
+      disconnectedAt = initialDisconnectedAt();
+      activeStream?.end();
+      notifyChange();
     },
     attach() {
-      attached?.end();
-      leftAt = undefined;
+      activeStream?.end();
+      disconnectedAt = undefined;
       let ended = false;
       const stream = {
         end() {
           ended = true;
-          attached = undefined;
-          onUnread();
+          activeStream = undefined;
+          onQueued();
         },
       };
-      attached = stream;
+      activeStream = stream;
       return {
         async next() {
           while (!ended && unread.length === 0) {
-            await new Promise<void>((resolve) => (onUnread = resolve));
+            await new Promise<void>((resolve) => (onQueued = resolve));
           }
-          const stored = ended ? undefined : unread.shift();
+          const entry = ended ? undefined : unread.shift();
           readCount++;
-          change();
-          return stored;
+          notifyChange();
+          return entry;
         },
         detach() {
-          if (attached !== stream) {
+          if (activeStream !== stream) {
             return false;
           }
           stream.end();
-          leftAt = now();
-          change();
+          disconnectedAt = now();
+          notifyChange();
           return true;
         },
       };
     },
     remove(endsStream) {
-      leftAt ??= now();
+      disconnectedAt ??= now();
       if (endsStream) {
-        attached?.end();
+        activeStream?.end();
       }
-      change();
+      notifyChange();
     },
   };
 }

@@ -1,64 +1,71 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { has, type Version } from "../../protocol/features.ts";
-import { prefixed } from "../../transport/grpc/messages.ts";
+import { hasFeature, type Version } from "../../protocol/features.ts";
+import { frameMessage } from "../../transport/grpc/messages.ts";
 import { receiveMessages } from "../../wire/delivered-message.ts";
 import type { Broker } from "../broker.ts";
-import { messageOf } from "../grpc-request.ts";
-import { grpcHead, grpcOk, refuse } from "../grpc-response.ts";
+import { decodeRequest } from "../grpc-request.ts";
+import { grpcHeaders, grpcOkTrailers, sendError } from "../grpc-response.ts";
 import type { Exchange, RequestHandler } from "../http2/exchange.ts";
-import type { Around } from "../middleware.ts";
+import type { RpcInterceptor } from "../middleware.ts";
 import type { Attachment, Consumer } from "./consumer.ts";
-import { delivered } from "./stored-message.ts";
-import type { Dispatch, KnownConsumer } from "./subscription.ts";
+import { encodeForDelivery } from "./stored-message.ts";
+import type { ConsumerEntry, DispatchSettings } from "./subscription.ts";
 
-type Faults = Dispatch["faults"];
+type Faults = DispatchSettings["faults"];
 
 /** Disconnects that wait for a blocked subscription. Until they complete, the consumer's next one goes unnoticed. */
 const stuckDisconnects = new WeakMap<Consumer, Promise<void>>();
 
 /** Handles ReceiveMessages, the stream that delivers a consumer's messages. */
-export function deliveries(broker: Broker, version: Version, faults: Faults, around: Around): RequestHandler {
-  const rightsOfKnown = has(version, "rightsOfKnown");
+export function createReceiveHandler(
+  broker: Broker,
+  version: Version,
+  faults: Faults,
+  intercept: RpcInterceptor,
+): RequestHandler {
+  const looksUpConsumerFirst = hasFeature(version, "rightsOfKnown");
 
   /**
-   * Selects the error for a failed call. Danube versions with the `rightsOfKnown` feature look up the consumer before
+   * Selects the error for a failed call. Danube versions with the `looksUpConsumerFirst` feature look up the consumer before
    * they check permissions, so NOT_FOUND takes precedence over an injected PERMISSION_DENIED.
    */
-  function failureOf(exchange: Exchange, reason: unknown): unknown {
-    if (rightsOfKnown && ConnectError.from(reason).code === Code.PermissionDenied) {
+  function selectError(exchange: Exchange, reason: unknown): unknown {
+    if (looksUpConsumerFirst && ConnectError.from(reason).code === Code.PermissionDenied) {
       try {
         findConsumer(broker, exchange);
-      } catch (unknown) {
-        return unknown;
+      } catch (error) {
+        return error;
       }
     }
     return reason;
   }
 
   return (exchange) => {
-    around("ReceiveMessages", exchange, () => openStream(broker, exchange, faults)).then(
+    intercept("ReceiveMessages", exchange, () => openStream(broker, exchange, faults)).then(
       (stream) => deliver(exchange, stream),
       // The status goes in the headers, because clients treat headers without a status as an open stream.
-      (reason) => refuse(exchange, failureOf(exchange, reason)),
+      (reason) => sendError(exchange, selectError(exchange, reason)),
     );
   };
 }
 
-function findConsumer(broker: Broker, exchange: Exchange): KnownConsumer {
-  const { consumerId } = messageOf(exchange, receiveMessages.input.decode);
-  const found = broker.findConsumer(consumerId);
-  if (!found) {
+function findConsumer(broker: Broker, exchange: Exchange): ConsumerEntry {
+  const { consumerId } = decodeRequest(exchange, receiveMessages.input.decode);
+  const entry = broker.findConsumer(consumerId);
+  if (!entry) {
     throw new ConnectError(`The consumer with the id ${consumerId} does not exist`, Code.NotFound);
   }
-  return found;
+  return entry;
 }
 
 function openStream(broker: Broker, exchange: Exchange, faults: Faults): Attachment | Promise<Attachment> {
-  const unlocked = broker.lockOf(messageOf(exchange, receiveMessages.input.decode).consumerId)?.exclusiveReleased();
+  const unlocked = broker
+    .lockOf(decodeRequest(exchange, receiveMessages.input.decode).consumerId)
+    ?.waitForExclusiveRelease();
   if (unlocked) {
     return unlocked.then(() => openStream(broker, exchange, faults));
   }
-  if (exchange.isOver()) {
+  if (exchange.isEnded()) {
     // Discard the request, as Subscribe does. The client would not read this stream, and attaching it would end any
     // newer stream of the consumer.
     throw new ConnectError("the client disconnected", Code.Aborted);
@@ -68,30 +75,30 @@ function openStream(broker: Broker, exchange: Exchange, faults: Faults): Attachm
   function detach(): void {
     if (stream.detach()) {
       const isStuck = subscription.isFull() && faults.has("blocked-subscription-locks-topic");
-      const redelivering = subscription.redeliver(consumer);
+      const redelivery = subscription.redeliver(consumer);
       if (isStuck) {
         stuckDisconnects.set(
           consumer,
-          redelivering.then(() => void stuckDisconnects.delete(consumer)),
+          redelivery.then(() => void stuckDisconnects.delete(consumer)),
         );
       }
     }
   }
-  exchange.onGone = () => {
+  exchange.onAbort = () => {
     void (stuckDisconnects.get(consumer)?.then(detach) ?? detach());
     exchange.onSent();
   };
-  subscription.attached(consumer);
+  subscription.onAttached(consumer);
   return stream;
 }
 
 async function deliver(exchange: Exchange, stream: Attachment): Promise<void> {
   // Send the headers before the first message, so that clients know that the stream is open.
-  exchange.respond(grpcHead);
-  for (let stored = await stream.next(); stored; stored = await stream.next()) {
-    if (!exchange.write(prefixed(delivered(stored))) && !exchange.isOver()) {
+  exchange.respond(grpcHeaders);
+  for (let entry = await stream.next(); entry; entry = await stream.next()) {
+    if (!exchange.write(frameMessage(encodeForDelivery(entry))) && !exchange.isEnded()) {
       await new Promise<void>((resolve) => (exchange.onSent = resolve));
     }
   }
-  exchange.end(grpcOk);
+  exchange.end(grpcOkTrailers);
 }

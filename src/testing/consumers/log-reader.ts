@@ -1,19 +1,19 @@
-import type { Stored } from "./stored-message.ts";
+import type { LogEntry } from "./stored-message.ts";
 
 /** A subscription's read position in its topic's log. */
 export interface LogReader {
   /** Returns the next message and advances the position. */
-  next(): Stored | undefined;
+  next(): LogEntry | undefined;
   isAtEnd(): boolean;
   /** Whether the reader has stopped for good because it lagged. */
   hasStopped(): boolean;
 }
 
 /** Number of messages that real brokers buffer for a lagging subscription. */
-const realBacklog = 256;
+const maxLag = 256;
 
 export interface LogReaderOptions {
-  /** The behavior when a subscription lags by more than `realBacklog` messages. */
+  /** The behavior when a subscription lags by more than `maxLag` messages. */
   lag: "kept" | "lost" | "stops";
   /** Whether the topic was moved, so that its earlier messages are read from shared storage. */
   isResumed: boolean;
@@ -22,21 +22,21 @@ export interface LogReaderOptions {
 }
 
 export function createLogReader(
-  log: readonly Stored[],
+  log: readonly LogEntry[],
   start: bigint,
   { lag, isResumed, onSkip }: LogReaderOptions,
 ): LogReader {
   let position = Number(start);
   let end = Number.POSITIVE_INFINITY;
-  const stored = isResumed ? log.length : position;
+  const persistedEnd = isResumed ? log.length : position;
   return {
     next() {
-      if (position >= stored && log.length - position > realBacklog) {
+      if (position >= persistedEnd && log.length - position > maxLag) {
         if (lag === "lost") {
-          onSkip(position, log.length - realBacklog);
-          position = log.length - realBacklog;
+          onSkip(position, log.length - maxLag);
+          position = log.length - maxLag;
         } else if (lag === "stops") {
-          end = Math.min(end, position + realBacklog);
+          end = Math.min(end, position + maxLag);
         }
       }
       const message = position < end ? log[position] : undefined;

@@ -1,45 +1,45 @@
 import type { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
-import { assignment } from "./assignment.ts";
+import { createConsumerSelector } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";
-import { watchReading } from "./read-monitor.ts";
-import type { Dispatch, Subscription } from "./subscription.ts";
+import { monitorReads } from "./read-monitor.ts";
+import type { DispatchSettings, Subscription } from "./subscription.ts";
 
 /**
  * Creates a subscription that dispatches each message to one currently connected consumer. Unread messages are lost.
  */
-export function nonReliableSubscription(
+export function createNonReliableSubscription(
   name: string,
   type: SubscriptionType,
-  { redelivery, faults, timers }: Dispatch,
+  { redelivery, faults, timers }: DispatchSettings,
 ): Subscription {
   const consumers: Consumer[] = [];
-  const assign = assignment(type, redelivery.keepKeysMs, faults);
+  const selectConsumer = createConsumerSelector(type, redelivery.keyRetentionMs, faults);
   const capacities = new Map<Consumer, () => number>();
-  const nothing = () => Promise.resolve();
+  const noop = () => Promise.resolve();
   return {
     name,
     type,
     consumers,
-    publish(stored) {
-      const consumer = assign(stored.message.routingKey ?? stored.message.producerName, consumers);
+    publish(entry) {
+      const consumer = selectConsumer(entry.message.routingKey ?? entry.message.producerName, consumers);
       if (consumer !== undefined && consumer !== "unmatched") {
-        const capacity = capacities.get(consumer) ?? watchReading(consumer, timers);
+        const capacity = capacities.get(consumer) ?? monitorReads(consumer, timers);
         capacities.set(consumer, capacity);
-        consumer.offer(stored, capacity());
+        consumer.offer(entry, capacity());
       }
       return undefined;
     },
-    redeliver: nothing,
-    attached() {},
-    ack: nothing,
-    nack: nothing,
+    redeliver: noop,
+    onAttached() {},
+    ack: noop,
+    nack: noop,
     extend: async () => false,
-    report: async () => false,
-    skip: async () => 0,
+    storeCheckpoint: async () => false,
+    evictSkipped: async () => 0,
     cursor: () => 0n,
-    missing: () => [],
+    unackedMessages: () => [],
     isFull: () => false,
-    join: nothing,
+    join: noop,
     stalledBy: () => undefined,
     close() {
       for (const consumer of consumers) {

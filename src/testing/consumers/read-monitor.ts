@@ -12,24 +12,24 @@ const capacity = { detached: 4, stopped: 8, reading: 1_000 };
  * Number of consecutive checks without a read before a consumer counts as stopped. One check is not enough, because the
  * process may just be busy.
  */
-const checks = 5;
-const checkMs = 20;
+const maxIdleChecks = 5;
+const checkIntervalMs = 20;
 
 /**
  * Monitors whether a consumer is reading its stream. The returned function reports the consumer's current queue
  * capacity.
  */
-export function watchReading(consumer: Consumer, timers: Timers): () => number {
-  let stoppedAt: number | undefined;
-  let checking = false;
+export function monitorReads(consumer: Consumer, timers: Timers): () => number {
+  let stoppedAtCount: number | undefined;
+  let isChecking = false;
 
-  function check(count: number, left: number): void {
-    checking = left > 0 && consumer.unread() > capacity.stopped && consumer.readCount() === count;
-    if (checking) {
-      timers.after(checkMs, () => check(count, left - 1));
-    } else if (left === 0 && consumer.readCount() === count) {
-      stoppedAt = count;
-      consumer.keep(capacity.stopped);
+  function check(count: number, remaining: number): void {
+    isChecking = remaining > 0 && consumer.unreadCount() > capacity.stopped && consumer.readCount() === count;
+    if (isChecking) {
+      timers.schedule(checkIntervalMs, () => check(count, remaining - 1));
+    } else if (remaining === 0 && consumer.readCount() === count) {
+      stoppedAtCount = count;
+      consumer.truncateQueue(capacity.stopped);
     }
   }
 
@@ -38,11 +38,11 @@ export function watchReading(consumer: Consumer, timers: Timers): () => number {
       return capacity.detached;
     }
     const count = consumer.readCount();
-    if (stoppedAt === count) {
+    if (stoppedAtCount === count) {
       return capacity.stopped;
     }
-    if (!checking && consumer.unread() > capacity.stopped) {
-      check(count, checks);
+    if (!isChecking && consumer.unreadCount() > capacity.stopped) {
+      check(count, maxIdleChecks);
     }
     return capacity.reading;
   };

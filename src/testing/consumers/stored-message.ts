@@ -2,19 +2,19 @@ import { toBinary } from "@bufbuild/protobuf";
 import { type StreamMessage, StreamMessageSchema } from "../../../gen/danube/danube_api_pb.ts";
 
 /** A message and its offset in the topic. */
-export interface Stored {
+export interface LogEntry {
   readonly offset: bigint;
   readonly message: StreamMessage;
 }
 
 /** Encodes a message for delivery, adding its offset. */
-export function delivered({ offset, message }: Stored): Uint8Array {
+export function encodeForDelivery({ offset, message }: LogEntry): Uint8Array {
   const msgId = { ...(message.msgId as NonNullable<StreamMessage["msgId"]>), topicOffset: offset };
   return toBinary(StreamMessageSchema, { ...message, msgId });
 }
 
 /** Returns a copy of the message with the checkpoint as an attribute. */
-export function withCheckpoint({ offset, message }: Stored, checkpoint: string): Stored {
+export function withCheckpoint({ offset, message }: LogEntry, checkpoint: string): LogEntry {
   const attributes = { ...message.attributes, "x-danube-checkpoint-b64": checkpoint };
   return { offset, message: { ...message, attributes } };
 }
@@ -23,6 +23,6 @@ export function withCheckpoint({ offset, message }: Stored, checkpoint: string):
  * Returns the key that KeyShared subscriptions use to distribute a message: its routing key or, if it has none, the
  * producer name.
  */
-export function keyOf({ message: { routingKey, producerName } }: Stored): string {
+export function keyOf({ message: { routingKey, producerName } }: LogEntry): string {
   return routingKey ?? producerName;
 }

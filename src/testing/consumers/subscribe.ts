@@ -4,7 +4,7 @@ import {
   ConsumerRequest_SubscriptionType as SubscriptionType,
 } from "../../../gen/danube/danube_api_pb.ts";
 import { untilAborted } from "../../lib/abort.ts";
-import { has, type Version } from "../../protocol/features.ts";
+import { hasFeature, type Version } from "../../protocol/features.ts";
 import { randomId } from "../random-id.ts";
 import type { Topic } from "../topic.ts";
 import type { BrokerFault, BrokerOptions } from "../types.ts";
@@ -17,56 +17,58 @@ export async function joinTopic(
   options: BrokerOptions,
   version: Version,
   faults: ReadonlySet<BrokerFault>,
-  canceled: AbortSignal,
+  signal: AbortSignal,
 ): Promise<bigint> {
-  const presentByStream = !faults.has("subscribe-counts-as-connected");
+  const requiresStream = !faults.has("subscribe-counts-as-connected");
   const { consumerName, subscription: name, subscriptionType: type, keyFilters } = request;
   const { subscriptions } = topic;
   if (faults.has("new-subscription-waits-for-publish")) {
-    await topic.lock.sharedReleased();
+    await topic.lock.waitForSharedRelease();
   }
   if (topic.lock.isHeldExclusively()) {
-    await topic.lock.exclusiveReleased();
-    canceled.throwIfAborted();
+    await topic.lock.waitForExclusiveRelease();
+    signal.throwIfAborted();
   }
-  const known = subscriptions.get(name);
-  const same = known?.consumers.find((consumer) => consumer.name === consumerName);
-  if (known && same) {
-    same.resume();
+  const existingSubscription = subscriptions.get(name);
+  const existingConsumer = existingSubscription?.consumers.find((consumer) => consumer.name === consumerName);
+  if (existingSubscription && existingConsumer) {
+    existingConsumer.resume();
     if (faults.has("replay-goes-to-first-stream")) {
-      await known.redeliver(same);
+      await existingSubscription.redeliver(existingConsumer);
     }
-    return same.id;
+    return existingConsumer.id;
   }
   checkTopicLimits(topic, options);
   // The first consumer determines the subscription type. The type requested by later consumers is ignored.
-  if (!known && !isType(type, version)) {
-    throw refusal(topic, "Should not get here");
+  if (!existingSubscription && !isSupportedType(type, version)) {
+    throw subscribeError(topic, "Should not get here");
   }
-  const subscription = known ?? topic.subscribe(name, type);
+  const subscription = existingSubscription ?? topic.subscribe(name, type);
   const { consumers } = subscription;
   const { maxConsumersPerSubscription = 0 } = options;
   if (maxConsumersPerSubscription > 0 && consumers.length >= maxConsumersPerSubscription) {
     const counts = `Current: ${consumers.length}, Limit: ${maxConsumersPerSubscription}`;
-    const where = `on topic ${topic.record.name} subscription ${name}`;
-    throw refusal(topic, `Consumer limit per subscription reached ${where}. ${counts}`);
+    const location = `on topic ${topic.record.name} subscription ${name}`;
+    throw subscribeError(topic, `Consumer limit per subscription reached ${location}. ${counts}`);
   }
   if (subscription.type === SubscriptionType.Exclusive && consumers.length > 0) {
-    const why = "the Exclusive subscription can't be shared with other consumers";
-    throw refusal(topic, `Not allowed to add the Consumer: ${consumerName}, ${why}`);
+    const reason = "the Exclusive subscription can't be shared with other consumers";
+    throw subscribeError(topic, `Not allowed to add the Consumer: ${consumerName}, ${reason}`);
   }
   if (subscription.isFull() && faults.has("blocked-subscription-locks-topic")) {
-    await topic.lock.holdExclusive(subscription.join(), untilAborted(canceled));
-    canceled.throwIfAborted();
+    await topic.lock.holdExclusive(subscription.join(), untilAborted(signal));
+    signal.throwIfAborted();
   }
-  const consumer = createConsumer(randomId(), consumerName, keyFilters, presentByStream);
+  const consumer = createConsumer(randomId(), consumerName, keyFilters, requiresStream);
   consumers.push(consumer);
   return consumer.id;
 }
 
-function isType(type: SubscriptionType, version: Version): boolean {
-  const isNew = type === SubscriptionType.KeyShared;
-  return (Object.values(SubscriptionType) as number[]).includes(type) && (!isNew || has(version, "keyShared"));
+function isSupportedType(type: SubscriptionType, version: Version): boolean {
+  const isKeyShared = type === SubscriptionType.KeyShared;
+  return (
+    (Object.values(SubscriptionType) as number[]).includes(type) && (!isKeyShared || hasFeature(version, "keyShared"))
+  );
 }
 
 function checkTopicLimits({ record, subscriptions }: Topic, options: BrokerOptions): void {
@@ -78,15 +80,15 @@ function checkTopicLimits({ record, subscriptions }: Topic, options: BrokerOptio
       Code.PermissionDenied,
     );
   }
-  const current = [...subscriptions.values()].reduce((sum, { consumers }) => sum + consumers.length, 0);
-  if (maxConsumersPerTopic > 0 && current >= maxConsumersPerTopic) {
+  const consumerCount = [...subscriptions.values()].reduce((sum, { consumers }) => sum + consumers.length, 0);
+  if (maxConsumersPerTopic > 0 && consumerCount >= maxConsumersPerTopic) {
     throw new ConnectError(
-      `Consumer limit per topic reached for ${record.name}. Current: ${current}, Limit: ${maxConsumersPerTopic}`,
+      `Consumer limit per topic reached for ${record.name}. Current: ${consumerCount}, Limit: ${maxConsumersPerTopic}`,
       Code.ResourceExhausted,
     );
   }
 }
 
-function refusal({ record }: Topic, why: string): ConnectError {
-  return new ConnectError(`Not able to subscribe to the topic ${record.name} due to ${why}`, Code.PermissionDenied);
+function subscribeError({ record }: Topic, reason: string): ConnectError {
+  return new ConnectError(`Not able to subscribe to the topic ${record.name} due to ${reason}`, Code.PermissionDenied);
 }

@@ -2,21 +2,21 @@ import type { ConsumerRequest_SubscriptionType as SubscriptionType } from "../..
 import type { Timers } from "../timers.ts";
 import type { BrokerFault } from "../types.ts";
 import type { Consumer } from "./consumer.ts";
-import type { Redelivery } from "./redelivery.ts";
-import type { Stored } from "./stored-message.ts";
+import type { RedeliverySettings } from "./redelivery.ts";
+import type { LogEntry } from "./stored-message.ts";
 
 /** The settings that control how a broker dispatches messages. */
-export interface Dispatch {
+export interface DispatchSettings {
   readonly timers: Timers;
   /** Whether messages can have deadlines and belong to cancellable tasks. */
   readonly hasTasks: boolean;
   readonly maxUnacked: number;
-  readonly redelivery: Redelivery;
+  readonly redelivery: RedeliverySettings;
   readonly faults: ReadonlySet<BrokerFault>;
 }
 
 /** A consumer and its subscription. */
-export interface KnownConsumer {
+export interface ConsumerEntry {
   readonly consumer: Consumer;
   readonly subscription: Subscription;
 }
@@ -31,23 +31,23 @@ export interface Subscription {
   readonly type: SubscriptionType;
   readonly consumers: Consumer[];
   /** Called when a message is published to the topic. */
-  publish(stored: Stored): Promise<void> | undefined;
+  publish(entry: LogEntry): Promise<void> | undefined;
   /** Redelivers a consumer's unacknowledged messages after its client connects or disconnects. */
   redeliver(consumer: Consumer): Promise<void>;
   /** Called when a consumer opens its stream. */
-  attached(consumer: Consumer): void;
+  onAttached(consumer: Consumer): void;
   ack(offset: bigint): Promise<void>;
   nack(offset: bigint, delayMs: number, reason: string | undefined): Promise<void>;
   /** Extends a message's ack deadline. Returns whether the message is unacknowledged. */
   extend(offset: bigint, extensionMs: number): Promise<boolean>;
   /** Stores a checkpoint for the message's next delivery. Returns whether the message is unacknowledged. */
-  report(offset: bigint, checkpoint: Uint8Array): Promise<boolean>;
+  storeCheckpoint(offset: bigint, checkpoint: Uint8Array): Promise<boolean>;
   /** Evicts the unacknowledged messages that are cancelled or past their deadline, and returns their count. */
-  skip(): Promise<number>;
+  evictSkipped(): Promise<number>;
   /** Returns the offset before which all messages are acknowledged. */
   cursor(): bigint;
   /** Returns the unacknowledged messages published since the subscription was created. */
-  missing(): Stored[];
+  unackedMessages(): LogEntry[];
   /** Whether the queue of commands, such as acknowledgements, is full. Further commands wait for capacity. */
   isFull(): boolean;
   /** Resolves when the queue of commands has accepted the command that adds a consumer. */

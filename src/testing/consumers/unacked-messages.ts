@@ -1,11 +1,11 @@
 import { now } from "../../lib/time.ts";
 import type { Consumer } from "./consumer.ts";
-import type { Redelivery } from "./redelivery.ts";
-import { keyOf, type Stored } from "./stored-message.ts";
+import type { RedeliverySettings } from "./redelivery.ts";
+import { keyOf, type LogEntry } from "./stored-message.ts";
 
 /** A message between its first delivery and its acknowledgement. */
-export interface OpenMessage {
-  readonly stored: Stored;
+export interface UnackedMessage {
+  readonly entry: LogEntry;
   readonly key: string;
   deliveries: number;
   /** Delivery state. A message is `"dead"` once it has exhausted its delivery attempts. */
@@ -18,19 +18,19 @@ export interface OpenMessage {
 }
 
 /** The unacknowledged messages of a reliable subscription, oldest first. */
-export interface OpenMessages {
+export interface UnackedMessages {
   count(): number;
-  add(stored: Stored): OpenMessage;
+  add(entry: LogEntry): UnackedMessage;
   remove(offset: bigint): void;
-  get(offset: bigint): OpenMessage | undefined;
-  all(): Iterable<OpenMessage>;
+  get(offset: bigint): UnackedMessage | undefined;
+  all(): Iterable<UnackedMessage>;
   /** Returns the messages that may be sent now. */
-  due(): OpenMessage[];
+  dueMessages(): UnackedMessage[];
   hasDead(): boolean;
   /** Records a delivery to a consumer. */
-  sent(message: OpenMessage, consumer: Consumer): void;
+  markSent(message: UnackedMessage, consumer: Consumer): void;
   /** Records a nack or an ack timeout. */
-  failed(message: OpenMessage, wantedDelayMs: number, reason: string | undefined): void;
+  markFailed(message: UnackedMessage, requestedDelayMs: number, reason: string | undefined): void;
   /** Extends a message's ack deadline. Returns whether the message is unacknowledged. */
   extend(offset: bigint, extensionMs: number): boolean;
   /** Requeues a consumer's messages for immediate redelivery. If `consumer` is `undefined`, requeues all messages. */
@@ -40,11 +40,11 @@ export interface OpenMessages {
 /**
  * Creates a tracker for unacknowledged messages. A message that fails after `maxDeliveries` deliveries becomes dead.
  */
-export function createOpenMessages(redelivery: Redelivery, maxDeliveries: number): OpenMessages {
-  const messages = new Map<bigint, OpenMessage>();
+export function createUnackedMessages(redelivery: RedeliverySettings, maxDeliveries: number): UnackedMessages {
+  const messages = new Map<bigint, UnackedMessage>();
   const counts = { unsent: 0, sent: 0, dead: 0 };
 
-  function change(message: OpenMessage, state: OpenMessage["state"]): void {
+  function setState(message: UnackedMessage, state: UnackedMessage["state"]): void {
     counts[message.state]--;
     counts[state]++;
     message.state = state;
@@ -52,17 +52,17 @@ export function createOpenMessages(redelivery: Redelivery, maxDeliveries: number
 
   return {
     count: () => messages.size,
-    add(stored) {
-      const message: OpenMessage = {
-        stored,
-        key: keyOf(stored),
+    add(entry) {
+      const message: UnackedMessage = {
+        entry,
+        key: keyOf(entry),
         deliveries: 0,
         state: "unsent",
         dueAt: 0,
         consumer: undefined,
         reason: undefined,
       };
-      messages.set(stored.offset, message);
+      messages.set(entry.offset, message);
       counts.unsent++;
       return message;
     },
@@ -75,7 +75,7 @@ export function createOpenMessages(redelivery: Redelivery, maxDeliveries: number
     },
     get: (offset) => messages.get(offset),
     all: () => messages.values(),
-    due() {
+    dueMessages() {
       // Avoid scanning the messages in the common case that all of them have been sent.
       if (counts.unsent === 0) {
         return [];
@@ -84,24 +84,24 @@ export function createOpenMessages(redelivery: Redelivery, maxDeliveries: number
       return [...messages.values()].filter(({ state, dueAt }) => state === "unsent" && dueAt <= time);
     },
     hasDead: () => counts.dead > 0,
-    sent(message, consumer) {
-      change(message, "sent");
+    markSent(message, consumer) {
+      setState(message, "sent");
       message.deliveries++;
       message.dueAt = now() + redelivery.ackTimeoutMs;
       message.consumer = consumer;
     },
-    failed(message, wantedDelayMs, reason) {
+    markFailed(message, requestedDelayMs, reason) {
       if (message.state === "dead") {
         return;
       }
       message.consumer = undefined;
       message.reason = reason;
       if (message.deliveries >= maxDeliveries) {
-        change(message, "dead");
+        setState(message, "dead");
         return;
       }
-      change(message, "unsent");
-      message.dueAt = now() + redelivery.delayMs(message.deliveries, wantedDelayMs);
+      setState(message, "unsent");
+      message.dueAt = now() + redelivery.delayMs(message.deliveries, requestedDelayMs);
     },
     extend(offset, extensionMs) {
       const message = messages.get(offset);
@@ -114,7 +114,7 @@ export function createOpenMessages(redelivery: Redelivery, maxDeliveries: number
     release(consumer) {
       for (const message of messages.values()) {
         if (message.state !== "dead" && (consumer === undefined || message.consumer === consumer)) {
-          change(message, "unsent");
+          setState(message, "unsent");
           message.dueAt = 0;
         }
       }

@@ -4,9 +4,9 @@ export interface WorkQueue {
    * Queues a work item, and resolves once the item is queued. If `limit` items are already queued, waits for capacity
    * first.
    */
-  add(work: () => void | Promise<void>): Promise<void>;
+  add(task: () => void | Promise<void>): Promise<void>;
   /** Queues work and resolves to its result. Rejects if the queue ends first. */
-  ask<T>(work: () => T): Promise<T>;
+  request<T>(task: () => T): Promise<T>;
   isIdle(): boolean;
   isFull(): boolean;
   /** Stops processing the queue. Pending and later `add()` calls resolve immediately. */
@@ -14,26 +14,26 @@ export interface WorkQueue {
 }
 
 export function createWorkQueue(limit: number): WorkQueue {
-  const queued: (() => void | Promise<void>)[] = [];
-  const waiting: (() => void)[] = [];
-  const asking = new Set<(reason: Error) => void>();
+  const tasks: (() => void | Promise<void>)[] = [];
+  const capacityWaiters: (() => void)[] = [];
+  const pendingRejects = new Set<(reason: Error) => void>();
   let busy = false;
   let ended = false;
 
   async function run(): Promise<void> {
     busy = true;
-    for (let work = queued.shift(); work && !ended; work = queued.shift()) {
-      waiting.shift()?.();
-      await work();
+    for (let task = tasks.shift(); task && !ended; task = tasks.shift()) {
+      capacityWaiters.shift()?.();
+      await task();
     }
     busy = false;
   }
 
-  async function add(work: () => void | Promise<void>): Promise<void> {
-    while (queued.length >= limit && !ended) {
-      await new Promise<void>((resolve) => waiting.push(resolve));
+  async function add(task: () => void | Promise<void>): Promise<void> {
+    while (tasks.length >= limit && !ended) {
+      await new Promise<void>((resolve) => capacityWaiters.push(resolve));
     }
-    queued.push(work);
+    tasks.push(task);
     if (!busy) {
       void run();
     }
@@ -41,22 +41,22 @@ export function createWorkQueue(limit: number): WorkQueue {
 
   return {
     add,
-    ask: (work) =>
+    request: (task) =>
       new Promise((resolve, reject) => {
-        asking.add(reject);
+        pendingRejects.add(reject);
         void add(() => {
-          asking.delete(reject);
-          resolve(work());
+          pendingRejects.delete(reject);
+          resolve(task());
         });
       }),
     isIdle: () => !busy,
-    isFull: () => queued.length >= limit && !ended,
+    isFull: () => tasks.length >= limit && !ended,
     end() {
       ended = true;
-      for (const accept of waiting.splice(0)) {
-        accept();
+      for (const resolve of capacityWaiters.splice(0)) {
+        resolve();
       }
-      for (const reject of asking) {
+      for (const reject of pendingRejects) {
         reject(new Error("the topic was unloaded"));
       }
     },

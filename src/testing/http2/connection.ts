@@ -12,7 +12,7 @@ import { createOutgoing } from "../../transport/http2/outgoing.ts";
 import * as Setting from "../../transport/http2/setting.ts";
 import { initialSettings } from "../../transport/http2/settings.ts";
 import type { RequestHandler } from "./exchange.ts";
-import { createRequests, type IncomingRequest, type ServerStream } from "./requests.ts";
+import { createRequestReceiver, type IncomingRequest, type ServerStream } from "./requests.ts";
 import { type ExchangeConnection, StreamExchange } from "./stream-exchange.ts";
 
 /** The server side of an HTTP/2 connection (RFC 9113). The caller provides the byte transport. */
@@ -20,26 +20,26 @@ export interface ServerConnection {
   /** Processes received bytes. The connection may retain the chunk. */
   receive(chunk: Uint8Array): void;
   /** Signals that the socket is writable again. */
-  drained(): void;
+  onDrain(): void;
   /** Signals that the socket has closed. */
-  ended(): void;
+  onClose(): void;
 }
 
 export interface ServerConnectionOptions {
   /**
-   * Writes bytes, and may retain them until `isTaken()` is true. Returns `false` to pause writing until `drained()` is
+   * Writes bytes, and may retain them until `isFlushed()` is true. Returns `false` to pause writing until `onDrain()` is
    * called.
    */
   write(bytes: Uint8Array): boolean;
   /** Whether all written bytes have been flushed. */
-  isTaken(): boolean;
+  isFlushed(): boolean;
   /** Closes the connection after flushing. */
   end(): void;
   /** Closes the connection immediately. */
-  cut(): void;
+  destroy(): void;
   handler: RequestHandler;
   /** Frequently used response headers, which are encoded in advance and matched by array identity. */
-  usual: readonly HeaderFields[];
+  commonHeaders: readonly HeaderFields[];
 }
 
 const streamWindow = 1 << 20;
@@ -50,57 +50,59 @@ export function createServerConnection(options: ServerConnectionOptions): Server
   const settings = { ...initialSettings(), isClient: true };
   const guard = createFloodGuard(now);
   const encoder = createEncoder();
-  const usual = new Map<HeaderFields, PreparedFields>(options.usual.map((fields) => [fields, prepareFields(fields)]));
+  const preparedHeaders = new Map<HeaderFields, PreparedFields>(
+    options.commonHeaders.map((fields) => [fields, prepareFields(fields)]),
+  );
   /** Number of preface bytes received. */
-  let greeted = 0;
-  let over = false;
+  let prefaceOffset = 0;
+  let isClosed = false;
 
   const writer = createFrameWriter({
     ...options,
-    schedule: soon,
+    schedule: scheduleNextTick,
     send(bytes) {
-      if (!over && !options.write(bytes)) {
-        outgoing.hold(true);
+      if (!isClosed && !options.write(bytes)) {
+        outgoing.setPaused(true);
       }
     },
   });
   const outgoing = createOutgoing<IncomingRequest>({
     writer,
     settings,
-    onSent: guard.sent,
+    onSent: guard.recordSent,
     // Unused, because this server never opens streams.
     firstStreamId: 2,
     encodeHead: () => new Uint8Array(0),
     onExhausted() {},
   });
-  const way: ExchangeConnection = {
+  const connection: ExchangeConnection = {
     sendFields(stream, fields, end) {
-      const prepared = usual.get(fields);
+      const prepared = preparedHeaders.get(fields);
       const block = prepared ? encoder.encodePrepared(prepared) : encoder.encode(fields);
       writer.headers(stream.id, block, end, settings.maxFrameSize);
       if (end) {
-        forget(stream);
+        closeStream(stream);
       }
     },
     pump: outgoing.pump,
     reset(stream) {
       writer.rstStream(stream.id, ErrorCode.cancel);
-      forget(stream);
+      closeStream(stream);
     },
-    cut() {
-      options.cut();
+    destroy() {
+      options.destroy();
       // Do not wait for the socket's close event: later writes must be discarded.
-      ended();
+      onClose();
     },
   };
-  const requests = createRequests({
+  const requests = createRequestReceiver({
     writer,
     outgoing,
     settings,
     maxHeaderBytes,
     streamWindow,
     connectionWindow,
-    guard: guard.count,
+    countFrame: guard.count,
     onHeaderTableSize: encoder.setMaxTableSize,
     onSettings() {},
     onSettingsAck() {},
@@ -108,7 +110,7 @@ export function createServerConnection(options: ServerConnectionOptions): Server
     onGoaway() {},
     decodeFields: createFieldsDecoder(),
     onRequest(stream, body) {
-      const exchange = new StreamExchange(way, stream, body);
+      const exchange = new StreamExchange(connection, stream, body);
       stream.listener = exchange;
       options.handler(exchange);
     },
@@ -116,7 +118,7 @@ export function createServerConnection(options: ServerConnectionOptions): Server
       if (code !== undefined) {
         writer.rstStream(stream.id, code);
       }
-      lose(stream);
+      abortStream(stream);
     },
   });
   const read = createFrameReader(requests.onFrame);
@@ -127,13 +129,13 @@ export function createServerConnection(options: ServerConnectionOptions): Server
   ]);
   writer.windowUpdate(0, connectionWindow - 65_535);
 
-  function forget(stream: ServerStream): void {
+  function closeStream(stream: ServerStream): void {
     stream.done = true;
-    outgoing.leave(stream);
+    outgoing.remove(stream);
   }
 
-  function lose(stream: ServerStream): void {
-    forget(stream);
+  function abortStream(stream: ServerStream): void {
+    closeStream(stream);
     stream.listener.onFailure(new StreamFailure("lost", "the client disconnected"));
   }
 
@@ -141,44 +143,44 @@ export function createServerConnection(options: ServerConnectionOptions): Server
    * Checks the connection preface (RFC 9113 §3.4) and returns the bytes after it. A client that uses another protocol
    * still gets a response, so that a TLS client can detect that the server is plaintext.
    */
-  function greet(chunk: Uint8Array): Uint8Array {
-    let at = 0;
-    while (greeted < preface.length && at < chunk.length) {
-      if (chunk[at++] !== preface.charCodeAt(greeted++)) {
+  function readPreface(chunk: Uint8Array): Uint8Array {
+    let offset = 0;
+    while (prefaceOffset < preface.length && offset < chunk.length) {
+      if (chunk[offset++] !== preface.charCodeAt(prefaceOffset++)) {
         throw new ConnectionError(ErrorCode.protocolError, "invalid connection preface");
       }
     }
-    return chunk.subarray(at);
+    return chunk.subarray(offset);
   }
 
-  function ended(): void {
-    if (!over) {
-      over = true;
-      outgoing.clear().open.forEach(lose);
+  function onClose(): void {
+    if (!isClosed) {
+      isClosed = true;
+      outgoing.clear().open.forEach(abortStream);
     }
   }
 
   return {
     receive(chunk) {
-      if (over) {
+      if (isClosed) {
         return;
       }
       try {
-        read(greeted < preface.length ? greet(chunk) : chunk);
+        read(prefaceOffset < preface.length ? readPreface(chunk) : chunk);
       } catch (error) {
         const code = error instanceof ConnectionError ? error.code : ErrorCode.internalError;
         writer.goaway(code, requests.lastStreamId());
         writer.flush();
         options.end();
-        ended();
+        onClose();
       }
     },
-    drained: () => outgoing.hold(false),
-    ended,
+    onDrain: () => outgoing.setPaused(false),
+    onClose,
   };
 }
 
-type NextTick = (work: () => void) => void;
+type NextTick = (callback: () => void) => void;
 
 // Tests may fake nextTick, even before this module loads. Sinon's fake timers keep a reference to the original.
 const { clock } = process.nextTick as { clock?: { _nextTick?: NextTick } };
@@ -187,6 +189,6 @@ const nextTick: NextTick = clock?._nextTick ?? process.nextTick;
 /**
  * Runs a function after the pending microtasks, so that responses to requests that arrived together share one write.
  */
-export function soon(work: () => void): void {
-  nextTick.call(process, work);
+export function scheduleNextTick(callback: () => void): void {
+  nextTick.call(process, callback);
 }

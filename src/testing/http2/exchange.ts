@@ -5,12 +5,12 @@ export interface Exchange {
   readonly path: string;
   /** The request headers. */
   readonly fields: HeaderFields;
-  /** The request body, truncated if it exceeds {@link mostBodyBytes}. */
+  /** The request body, truncated if it exceeds {@link maxBodyBytes}. */
   readonly body: Uint8Array;
   /** Whether the response is complete, the stream was reset, or the client has disconnected. */
-  isOver(): boolean;
+  isEnded(): boolean;
   /** Called if the client disconnects or resets the stream before the response is complete. */
-  onGone: () => void;
+  onAbort: () => void;
   /** Called when all written data has been sent. */
   onSent: () => void;
   /** Sends the response headers. If `end` is set, the response has no body or trailers. */
@@ -22,13 +22,13 @@ export interface Exchange {
   /** Resets the stream (RST_STREAM with CANCEL). */
   reset(): void;
   /** Drops the client's connection. */
-  cut(): void;
+  dropConnection(): void;
 }
 
 export type RequestHandler = (exchange: Exchange) => void;
 
 /** Maximum size of a buffered request body. It is larger than any message that brokers accept. */
-export const mostBodyBytes: number = 64 * 1024 * 1024;
+export const maxBodyBytes: number = 64 * 1024 * 1024;
 
 /** Returns the value of a request header. */
 export function headerOf({ fields }: Pick<Exchange, "fields">, name: string): string | undefined {

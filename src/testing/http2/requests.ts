@@ -1,5 +1,5 @@
 import { concat, readUint32 } from "../../lib/bytes.ts";
-import { type ControlOptions, createControlFrames, size } from "../../transport/http2/control-frames.ts";
+import { type ControlOptions, checkFrameSize, createControlFrames } from "../../transport/http2/control-frames.ts";
 import * as ErrorCode from "../../transport/http2/error-code.ts";
 import { ConnectionError, StreamError } from "../../transport/http2/failures.ts";
 import { checkFields, type HeaderFields } from "../../transport/http2/fields.ts";
@@ -8,20 +8,20 @@ import type { OnFrame } from "../../transport/http2/frame-reader.ts";
 import * as FrameType from "../../transport/http2/frame-type.ts";
 import { contentEnd, contentStart, createHeaderBlocks } from "../../transport/http2/header-blocks.ts";
 import type { Outgoing } from "../../transport/http2/outgoing.ts";
-import { ignored, newStream, type Stream } from "../../transport/http2/stream.ts";
-import { mostBodyBytes } from "./exchange.ts";
+import { newStream, noopListener, type Stream } from "../../transport/http2/stream.ts";
+import { maxBodyBytes } from "./exchange.ts";
 
 /** A client-initiated stream. Its `head` holds the parts of the request received so far. */
 export type ServerStream = Stream<IncomingRequest>;
 
 export interface IncomingRequest {
   readonly fields: HeaderFields;
-  readonly parts: Uint8Array[];
+  readonly chunks: Uint8Array[];
   bytes: number;
-  isWhole: boolean;
+  isComplete: boolean;
 }
 
-export interface RequestsOptions extends ControlOptions {
+export interface RequestReceiverOptions extends ControlOptions {
   outgoing: Outgoing<IncomingRequest>;
   /** Decodes header blocks, in order of arrival. Throws {@link ConnectionError} or {@link StreamError}. */
   decodeFields(bytes: Uint8Array, from: number, end: number): HeaderFields;
@@ -39,30 +39,30 @@ export interface RequestsOptions extends ControlOptions {
 }
 
 /** The receiving half of a server connection, which handles each frame type (RFC 9113 §6). */
-export interface Requests {
+export interface RequestReceiver {
   /** Handles a received frame. Throws {@link ConnectionError} on a connection-level protocol violation. */
   readonly onFrame: OnFrame;
   /** The highest stream ID that the client has opened. */
   lastStreamId(): number;
 }
 
-export function createRequests(options: RequestsOptions): Requests {
-  const { writer, outgoing, settings, guard, streamWindow, connectionWindow } = options;
-  const control = createControlFrames(options, outgoing.adjust);
+export function createRequestReceiver(options: RequestReceiverOptions): RequestReceiver {
+  const { writer, outgoing, settings, countFrame, streamWindow, connectionWindow } = options;
+  const control = createControlFrames(options, outgoing.applySettings);
   const blocks = createHeaderBlocks(options.maxHeaderBytes, onHeaderBlock);
-  let began = false;
+  let hasReceivedSettings = false;
   let lastStreamId = 0;
   // Bytes received since the last connection-level WINDOW_UPDATE.
-  let received = 0;
+  let receivedBytes = 0;
 
   function finish(stream: ServerStream): void {
-    const { parts } = stream.head;
-    stream.head.isWhole = true;
-    options.onRequest(stream, parts.length === 1 ? (parts[0] as Uint8Array) : concat(parts));
+    const { chunks } = stream.head;
+    stream.head.isComplete = true;
+    options.onRequest(stream, chunks.length === 1 ? (chunks[0] as Uint8Array) : concat(chunks));
   }
 
   /** Throws unless the client has opened the stream. Client-initiated streams have odd IDs (RFC 9113 §5.1.1). */
-  function refuseIdle(streamId: number): void {
+  function assertNotIdle(streamId: number): void {
     if (streamId === 0 || streamId % 2 === 0 || streamId > lastStreamId) {
       throw new ConnectionError(ErrorCode.protocolError, `received a frame on idle stream ${streamId}`);
     }
@@ -73,12 +73,12 @@ export function createRequests(options: RequestsOptions): Requests {
     if (isNew) {
       lastStreamId = streamId;
     }
-    refuseIdle(streamId);
+    assertNotIdle(streamId);
     // §4.3: header blocks must be decoded even for closed streams.
     const fields = options.decodeFields(bytes, from, end);
     if (isNew) {
-      const head: IncomingRequest = { fields, parts: [], bytes: 0, isWhole: false };
-      const stream = newStream(head, [], ignored);
+      const head: IncomingRequest = { fields, chunks: [], bytes: 0, isComplete: false };
+      const stream = newStream(head, [], noopListener);
       stream.id = streamId;
       stream.window = settings.initialWindowSize;
       stream.credit = streamWindow;
@@ -91,11 +91,11 @@ export function createRequests(options: RequestsOptions): Requests {
     }
     const stream = outgoing.open.get(streamId);
     if (!stream) {
-      guard();
+      countFrame();
       return;
     }
     // §8.1: a second header block contains trailers. gRPC requests do not use them, so they are only validated.
-    if (!endStream || stream.head.isWhole) {
+    if (!endStream || stream.head.isComplete) {
       throw new StreamError(ErrorCode.protocolError, "unexpected HEADERS frame after the request headers");
     }
     checkFields(fields, 0);
@@ -107,12 +107,12 @@ export function createRequests(options: RequestsOptions): Requests {
     const from = contentStart(flags, bytes, start, length);
     const to = contentEnd(flags, bytes, start, length);
     const end = (flags & Flag.endStream) !== 0;
-    refuseIdle(streamId);
+    assertNotIdle(streamId);
     // §6.9.1: DATA on closed streams also counts against the connection window.
-    received += length;
-    if (received >= connectionWindow >> 1) {
-      writer.windowUpdate(0, received);
-      received = 0;
+    receivedBytes += length;
+    if (receivedBytes >= connectionWindow >> 1) {
+      writer.windowUpdate(0, receivedBytes);
+      receivedBytes = 0;
     }
     const stream = outgoing.open.get(streamId);
     if (!stream) {
@@ -120,17 +120,17 @@ export function createRequests(options: RequestsOptions): Requests {
     }
     const { head } = stream;
     stream.credit -= length;
-    if (head.isWhole || stream.credit < 0) {
-      const [code, what] = head.isWhole
+    if (head.isComplete || stream.credit < 0) {
+      const [code, message] = head.isComplete
         ? [ErrorCode.streamClosed, "received DATA after END_STREAM"]
         : [ErrorCode.flowControlError, "DATA exceeds the stream's flow-control window"];
-      throw new StreamError(code, what);
+      throw new StreamError(code, message);
     }
     if (from === to && !end) {
-      guard();
+      countFrame();
     }
-    if (to > from && head.bytes <= mostBodyBytes) {
-      head.parts.push(bytes.subarray(from, to));
+    if (to > from && head.bytes <= maxBodyBytes) {
+      head.chunks.push(bytes.subarray(from, to));
       head.bytes += to - from;
     }
     if (end) {
@@ -143,20 +143,20 @@ export function createRequests(options: RequestsOptions): Requests {
 
   /** Handles a WINDOW_UPDATE frame (RFC 9113 §6.9). */
   function onWindowUpdate(streamId: number, bytes: Uint8Array, start: number, length: number): void {
-    size(length === 4, "WINDOW_UPDATE");
+    checkFrameSize(length === 4, "WINDOW_UPDATE");
     const increment = readUint32(bytes, start) & 0x7f_ff_ff_ff;
     const stream = outgoing.open.get(streamId);
     if (streamId !== 0) {
-      refuseIdle(streamId);
+      assertNotIdle(streamId);
       if (!stream) {
         return;
       }
     }
     if (increment === 0) {
-      const RuleError = stream ? StreamError : ConnectionError;
-      throw new RuleError(ErrorCode.protocolError, "WINDOW_UPDATE increment must not be 0");
+      const ErrorClass = stream ? StreamError : ConnectionError;
+      throw new ErrorClass(ErrorCode.protocolError, "WINDOW_UPDATE increment must not be 0");
     }
-    outgoing.widen(stream, increment);
+    outgoing.increaseWindow(stream, increment);
   }
 
   function onFrame(
@@ -168,12 +168,12 @@ export function createRequests(options: RequestsOptions): Requests {
     length: number,
   ): void {
     // §3.4: the first frame is the client's SETTINGS.
-    if (!began && (type !== FrameType.settings || flags & Flag.ack)) {
+    if (!hasReceivedSettings && (type !== FrameType.settings || flags & Flag.ack)) {
       throw new ConnectionError(ErrorCode.protocolError, "expected SETTINGS as the first frame");
     }
-    began = true;
+    hasReceivedSettings = true;
     // §6.10: only CONTINUATION frames may follow an incomplete header block.
-    if (blocks.unfinished() && type !== FrameType.continuation) {
+    if (blocks.expectsContinuation() && type !== FrameType.continuation) {
       throw new ConnectionError(ErrorCode.protocolError, "expected CONTINUATION to complete the header block");
     }
     switch (type) {
@@ -187,9 +187,9 @@ export function createRequests(options: RequestsOptions): Requests {
         blocks.continuation(flags, streamId, bytes, start, length);
         break;
       case FrameType.rstStream: {
-        size(length === 4, "RST_STREAM");
-        refuseIdle(streamId);
-        guard();
+        checkFrameSize(length === 4, "RST_STREAM");
+        assertNotIdle(streamId);
+        countFrame();
         const stream = outgoing.open.get(streamId);
         if (stream) {
           options.onReset(stream);
@@ -212,7 +212,7 @@ export function createRequests(options: RequestsOptions): Requests {
         throw new ConnectionError(ErrorCode.protocolError, "unexpected PUSH_PROMISE from a client");
       default:
         // §5.5, §5.3.2: unknown and PRIORITY frames are ignored.
-        guard();
+        countFrame();
     }
   }
 
@@ -242,13 +242,13 @@ export function createRequests(options: RequestsOptions): Requests {
  * Throws {@link StreamError}.
  */
 function checkRequest(fields: HeaderFields): void {
-  let missing = 2;
-  let at = 0;
-  for (; fields[at]?.startsWith(":"); at += 2) {
-    missing -= fields[at] === ":method" || fields[at] === ":path" ? 1 : 0;
+  let missingCount = 2;
+  let index = 0;
+  for (; fields[index]?.startsWith(":"); index += 2) {
+    missingCount -= fields[index] === ":method" || fields[index] === ":path" ? 1 : 0;
   }
-  if (missing !== 0) {
+  if (missingCount !== 0) {
     throw new StreamError(ErrorCode.protocolError, "request is missing the :method or :path pseudo-header");
   }
-  checkFields(fields, at);
+  checkFields(fields, index);
 }

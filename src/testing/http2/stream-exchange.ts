@@ -9,7 +9,7 @@ export interface ExchangeConnection {
   /** Sends the stream's queued data, as far as flow control allows. */
   pump(stream: ServerStream): void;
   reset(stream: ServerStream): void;
-  cut(): void;
+  destroy(): void;
 }
 
 /**
@@ -20,8 +20,8 @@ export class StreamExchange implements Exchange, Http2StreamListener {
   readonly path: string;
   readonly fields: HeaderFields;
   readonly body: Uint8Array;
-  onGone: () => void = nothing;
-  onSent: () => void = nothing;
+  onAbort: () => void = noop;
+  onSent: () => void = noop;
   readonly #stream: ServerStream;
   readonly #connection: ExchangeConnection;
   #trailers: HeaderFields | undefined;
@@ -34,7 +34,7 @@ export class StreamExchange implements Exchange, Http2StreamListener {
     this.body = body;
   }
 
-  isOver(): boolean {
+  isEnded(): boolean {
     return this.#stream.done;
   }
 
@@ -67,8 +67,8 @@ export class StreamExchange implements Exchange, Http2StreamListener {
     }
   }
 
-  cut(): void {
-    this.#connection.cut();
+  dropConnection(): void {
+    this.#connection.destroy();
   }
 
   // Callbacks from the connection.
@@ -82,7 +82,7 @@ export class StreamExchange implements Exchange, Http2StreamListener {
   }
 
   onFailure(): void {
-    this.onGone();
+    this.onAbort();
   }
 
   /** Unused, because the request is complete before the exchange is created. */
@@ -90,4 +90,4 @@ export class StreamExchange implements Exchange, Http2StreamListener {
   onData(): void {}
 }
 
-function nothing(): void {}
+function noop(): void {}

@@ -6,31 +6,31 @@ const logicalTypes: readonly unknown[] = [
   "timestamp-nanos", "local-timestamp-millis", "local-timestamp-micros", "local-timestamp-nanos", "duration",
 ];
 const promotions = ["int long", "float double", "long double", "int double", "bytes string", "string bytes"];
-const parts: Record<string, string> = { array: "items", map: "values" };
+const elementKeys: Record<string, string> = { array: "items", map: "values" };
 
 /**
  * Whether real brokers consider data written with the `writer` schema to be readable with the `reader` schema. Brokers
  * treat a union as compatible with any type. For records, they check only added fields and do not compare field types.
  */
-export function reads(reader: Json, writer: Json): boolean {
-  const kind = kindOf(reader);
-  const written = kindOf(writer);
-  if (kind === "union" || written === "union" || promotions.includes(`${written} ${kind}`)) {
+export function canRead(reader: Json, writer: Json): boolean {
+  const readerKind = kindOf(reader);
+  const writerKind = kindOf(writer);
+  if (readerKind === "union" || writerKind === "union" || promotions.includes(`${writerKind} ${readerKind}`)) {
     return true;
   }
-  if (shape(reader) === shape(writer)) {
+  if (comparisonKeyOf(reader) === comparisonKeyOf(writer)) {
     return true;
   }
-  if (kind !== written || !isObject(reader) || !isObject(writer)) {
+  if (readerKind !== writerKind || !isObject(reader) || !isObject(writer)) {
     return false;
   }
-  if (kind === "record") {
-    const known = fieldsOf(writer).map(({ name }) => name);
-    const added = fieldsOf(reader).filter(({ name }) => !known.includes(name as Json));
+  if (readerKind === "record") {
+    const writerFieldNames = fieldsOf(writer).map(({ name }) => name);
+    const added = fieldsOf(reader).filter(({ name }) => !writerFieldNames.includes(name as Json));
     return nameOf(reader) === nameOf(writer) && added.every(isOptional);
   }
-  const part = parts[kind];
-  return part !== undefined && reads(reader[part] as Json, writer[part] as Json);
+  const elementKey = elementKeys[readerKind];
+  return elementKey !== undefined && canRead(reader[elementKey] as Json, writer[elementKey] as Json);
 }
 
 /**
@@ -45,14 +45,16 @@ function isOptional({ type, default: fallback }: JsonObject): boolean {
  * Returns a key for comparing schemas. As on real brokers, the key includes a record's field types but not its field
  * names.
  */
-function shape(schema: Json): string {
+function comparisonKeyOf(schema: Json): string {
   if (Array.isArray(schema)) {
-    return JSON.stringify(schema.map(shape));
+    return JSON.stringify(schema.map(comparisonKeyOf));
   }
-  const own = isObject(schema) ? schema : {};
-  const { items, values, symbols, size, precision, scale = 0 } = own;
-  const inner = [...fieldsOf(own).map(({ type }) => type), items, values].map((type) => type && shape(type));
-  return JSON.stringify([kindOf(schema), nameOf(own), inner, symbols, size, precision, scale]);
+  const definition = isObject(schema) ? schema : {};
+  const { items, values, symbols, size, precision, scale = 0 } = definition;
+  const childKeys = [...fieldsOf(definition).map(({ type }) => type), items, values].map(
+    (type) => type && comparisonKeyOf(type),
+  );
+  return JSON.stringify([kindOf(schema), nameOf(definition), childKeys, symbols, size, precision, scale]);
 }
 
 /** Returns a schema's kind: its logical type, its type, `union`, or the name of the type that it references. */

@@ -1,9 +1,9 @@
 import { Buffer } from "node:buffer";
 import { inflateRawSync } from "node:zlib";
 import type avsc from "avsc";
-import { type AvroLibrary, avroContainers } from "../../schema/avro/container.ts";
-import { forAvsc, otherDefaults } from "../../schema/avro/definition.ts";
-import { canonical, type Json } from "./json.ts";
+import { type AvroLibrary, createAvroContainers } from "../../schema/avro/container.ts";
+import { compileUnsupportedDefaults, toAvscDefinition } from "../../schema/avro/definition.ts";
+import { type Json, toCanonicalJson } from "./json.ts";
 
 /**
  * Loads the optional avsc package. The import must be directly inside a `try`, so that bundlers tolerate its absence.
@@ -17,7 +17,7 @@ export async function loadAvroLibrary(): Promise<AvroLibrary> {
 }
 
 /** Creates a schema parser. */
-function reading(library: AvroLibrary): (schema: Json) => avsc.Type {
+function createSchemaParser(library: AvroLibrary): (schema: Json) => avsc.Type {
   // By default, avsc rejects `long` values that a JavaScript number cannot represent exactly. Validation does not need
   // exact values.
   const long = library.types.LongType.__with({
@@ -34,11 +34,11 @@ function reading(library: AvroLibrary): (schema: Json) => avsc.Type {
     compare: () => 0,
   });
   return (schema) => {
-    const definition = forAvsc(schema, false);
+    const definition = toAvscDefinition(schema, false);
     const options = { noAnonymousTypes: true, registry: { long } };
     // Validate the schema's default values. This throws if one is invalid.
-    otherDefaults(library.Type.forSchema(definition.plain, { ...options, wrapUnions: true }), definition);
-    return library.Type.forSchema(definition.plain, { ...options, registry: { long } });
+    compileUnsupportedDefaults(library.Type.forSchema(definition.schema, { ...options, wrapUnions: true }), definition);
+    return library.Type.forSchema(definition.schema, { ...options, registry: { long } });
   };
 }
 
@@ -47,30 +47,30 @@ function reading(library: AvroLibrary): (schema: Json) => avsc.Type {
  * object container files, and decode the first record with the file's own schema. The decoded value must be valid
  * against `schema`, ignoring record names.
  */
-export function avroCheck(library: AvroLibrary, schema: Json): (payload: Uint8Array) => void {
-  const typeOf = reading(library);
-  const { blockOf } = avroContainers(library);
-  const reader = typeOf(schema);
+export function createAvroValidator(library: AvroLibrary, schema: Json): (payload: Uint8Array) => void {
+  const parseType = createSchemaParser(library);
+  const { readBlock } = createAvroContainers(library);
+  const reader = parseType(schema);
   return (payload) => {
     if (Buffer.from(payload.subarray(0, 4)).toString("latin1") !== "Obj\x01") {
       throw new Error("wrong magic in header");
     }
-    const { definition, codec, data } = blockOf(payload);
+    const { definition, codec, data } = readBlock(payload);
     if (codec !== "null" && codec !== "deflate") {
       throw new Error(`the codec ${codec} is not supported`);
     }
     const records = codec === "deflate" ? inflateRawSync(data) : data;
     const writer = JSON.parse(definition) as Json;
-    const { value, offset } = typeOf(writer).decode(records);
+    const { value, offset } = parseType(writer).decode(records);
     if (offset < 0) {
       throw new Error("truncated buffer");
     }
-    if (canonical(writer) === canonical(schema)) {
+    if (toCanonicalJson(writer) === toCanonicalJson(schema)) {
       return;
     }
     reader.isValid(value, {
-      errorHook(path, found, type) {
-        throw new Error(`invalid ${type}: ${JSON.stringify(found)} (${path.join(".")})`);
+      errorHook(path, invalidValue, type) {
+        throw new Error(`invalid ${type}: ${JSON.stringify(invalidValue)} (${path.join(".")})`);
       },
     });
   };

@@ -1,92 +1,93 @@
-import { reads } from "./avro-compatibility.ts";
+import { canRead } from "./avro-compatibility.ts";
 import type { ParsedSchema } from "./definitions.ts";
 import { isObject, type Json, type JsonObject } from "./json.ts";
 
 export type CompatibilityMode = "none" | "backward" | "forward" | "full";
 
-const modes: Record<CompatibilityMode, string> = {
+const modeNames: Record<CompatibilityMode, string> = {
   none: "None",
   backward: "Backward",
   forward: "Forward",
   full: "Full",
 };
 
-export function modeOf(word: string): CompatibilityMode | undefined {
-  const mode = word.toLowerCase();
-  return Object.hasOwn(modes, mode) ? (mode as CompatibilityMode) : undefined;
+export function parseMode(name: string): CompatibilityMode | undefined {
+  const mode = name.toLowerCase();
+  return Object.hasOwn(modeNames, mode) ? (mode as CompatibilityMode) : undefined;
 }
 
-export const modeName = (mode: CompatibilityMode): string => modes[mode];
+export const modeName = (mode: CompatibilityMode): string => modeNames[mode];
 
 /**
- * Returns the errors that a real broker reports for a schema change from `old` to `next`. The list is empty if the
+ * Returns the errors that a real broker reports for a schema change from `previous` to `next`. The list is empty if the
  * schemas are compatible.
  */
-export function incompatibilities(old: ParsedSchema, next: ParsedSchema, mode: CompatibilityMode): string[] {
+export function findIncompatibilities(previous: ParsedSchema, next: ParsedSchema, mode: CompatibilityMode): string[] {
   if (mode === "none") {
     return [];
   }
-  if (old.type !== next.type) {
+  if (previous.type !== next.type) {
     return ["Schema types must match (cannot change from Avro to JSON, etc.)"];
   }
-  const before = old.json;
+  const before = previous.json;
   const after = next.json;
   if (before === undefined || after === undefined) {
     return [];
   }
-  const rules = old.type === "avro" ? avro : json;
+  const rules = previous.type === "avro" ? avroRules : jsonRules;
   const backward = mode === "forward" ? [] : rules.backward(before, after);
   return backward.length > 0 || mode === "backward" ? backward : rules.forward(before, after);
 }
 
-const avro = {
-  backward: (old: Json, next: Json) =>
-    reads(next, old) ? [] : ["Reader schema cannot read data written with writer schema"],
-  forward: (old: Json, next: Json) => (reads(old, next) ? [] : ["Old schema cannot read data written with new schema"]),
+const avroRules = {
+  backward: (previous: Json, next: Json) =>
+    canRead(next, previous) ? [] : ["Reader schema cannot read data written with writer schema"],
+  forward: (previous: Json, next: Json) =>
+    canRead(previous, next) ? [] : ["Old schema cannot read data written with new schema"],
 };
-const json = { backward: jsonBackward, forward: jsonForward };
+const jsonRules = { backward: checkJsonBackward, forward: checkJsonForward };
 
 // For JSON schemas, real brokers compare only the top-level properties.
 
-function jsonBackward(old: Json, next: Json): string[] {
-  const oldProperties = properties(old);
-  const newProperties = properties(next);
-  const wasRequired = required(old);
+function checkJsonBackward(previous: Json, next: Json): string[] {
+  const oldProperties = propertiesOf(previous);
+  const newProperties = propertiesOf(next);
+  const wasRequired = requiredNamesOf(previous);
   const removed = wasRequired.filter((name) => !has(newProperties, name));
-  const tightened = required(next).filter((name) => has(oldProperties, name) && !wasRequired.includes(name));
+  const tightened = requiredNamesOf(next).filter((name) => has(oldProperties, name) && !wasRequired.includes(name));
   return [
     ...removed.map((name) => `Backward incompatible: removed required field '${name}'`),
     ...tightened.map((name) => `Backward incompatible: made optional field '${name}' required`),
-    ...changedTypes(old, next).map((name) => `Backward incompatible: changed type of field '${name}'`),
+    ...findChangedTypes(previous, next).map((name) => `Backward incompatible: changed type of field '${name}'`),
   ];
 }
 
-function jsonForward(old: Json, next: Json): string[] {
-  const added = required(next).filter((name) => !has(properties(old), name));
+function checkJsonForward(previous: Json, next: Json): string[] {
+  const added = requiredNamesOf(next).filter((name) => !has(propertiesOf(previous), name));
   return [
     ...added.map((name) => `Forward incompatible: added new required field '${name}'`),
-    ...changedTypes(old, next).map((name) => `Forward incompatible: changed type of field '${name}'`),
+    ...findChangedTypes(previous, next).map((name) => `Forward incompatible: changed type of field '${name}'`),
   ];
 }
 
-function changedTypes(old: Json, next: Json): string[] {
-  const before = properties(old) ?? {};
-  const after = properties(next) ?? {};
-  const shared = Object.keys(before).filter((name) => Object.hasOwn(after, name));
-  return shared.sort().filter((name) => {
+function findChangedTypes(previous: Json, next: Json): string[] {
+  const before = propertiesOf(previous) ?? {};
+  const after = propertiesOf(next) ?? {};
+  const commonNames = Object.keys(before).filter((name) => Object.hasOwn(after, name));
+  return commonNames.sort().filter((name) => {
     const [a, b] = [before[name], after[name]].map((property) => (isObject(property) ? property["type"] : undefined));
     return a !== undefined && b !== undefined && JSON.stringify(a) !== JSON.stringify(b);
   });
 }
 
-function properties(schema: Json): JsonObject | undefined {
-  const found = isObject(schema) ? schema["properties"] : undefined;
-  return isObject(found) ? found : undefined;
+function propertiesOf(schema: Json): JsonObject | undefined {
+  const value = isObject(schema) ? schema["properties"] : undefined;
+  return isObject(value) ? value : undefined;
 }
 
-function required(schema: Json): string[] {
-  const found = isObject(schema) ? schema["required"] : undefined;
-  return Array.isArray(found) ? found.filter((name) => typeof name === "string") : [];
+function requiredNamesOf(schema: Json): string[] {
+  const value = isObject(schema) ? schema["required"] : undefined;
+  return Array.isArray(value) ? value.filter((name) => typeof name === "string") : [];
 }
 
 function has(object: JsonObject | undefined, name: string): boolean {

@@ -1,11 +1,15 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { fingerprinted } from "../../schema/fingerprint.ts";
-import { type JsonSchemaLibrary, jsonSchemaValidator, loadJsonSchemaLibrary } from "../../schema/json/validator.ts";
-import { validationBudget } from "../../schema/limits.ts";
+import { toCanonicalText } from "../../schema/fingerprint.ts";
+import {
+  createJsonSchemaValidator,
+  type JsonSchemaLibrary,
+  loadJsonSchemaLibrary,
+} from "../../schema/json/validator.ts";
+import { createValidationBudget } from "../../schema/limits.ts";
 import { panic } from "../panic.ts";
-import { avroCheck, loadAvroLibrary } from "./avro.ts";
-import { fromUtf8, isObject, type Json, sha256, telling } from "./json.ts";
-import { schemaFault } from "./meta-schema.ts";
+import { createAvroValidator, loadAvroLibrary } from "./avro.ts";
+import { fromUtf8, isObject, type Json, sha256, withErrorPrefix } from "./json.ts";
+import { findSchemaProblem } from "./meta-schema.ts";
 
 type StoredSchemaType = "bytes" | "string" | "number" | "avro" | "json_schema" | "protobuf";
 
@@ -40,8 +44,8 @@ const types: Record<string, StoredSchemaType> = {
 
 /** Parses a schema. Rejects with the real broker's error if the schema is invalid. */
 export async function parseSchema(typeName: string, bytes: Uint8Array): Promise<ParsedSchema> {
-  const word = typeName.toLowerCase();
-  const type = Object.hasOwn(types, word) ? types[word] : undefined;
+  const lowercaseName = typeName.toLowerCase();
+  const type = Object.hasOwn(types, lowercaseName) ? types[lowercaseName] : undefined;
   switch (type) {
     case undefined:
       throw new Error(`Unknown schema type: ${typeName}`);
@@ -52,48 +56,48 @@ export async function parseSchema(typeName: string, bytes: Uint8Array): Promise<
     case "number":
       return { type, fingerprint: type, definition: "Number", check: checkNumber };
     case "avro":
-      return avroSchema(telling("Invalid UTF-8 in Avro schema", () => fromUtf8(bytes)));
+      return parseAvroSchema(withErrorPrefix("Invalid UTF-8 in Avro schema", () => fromUtf8(bytes)));
     case "json_schema":
-      return jsonSchema(telling("Invalid UTF-8 in JSON schema", () => fromUtf8(bytes)));
+      return parseJsonSchema(withErrorPrefix("Invalid UTF-8 in JSON schema", () => fromUtf8(bytes)));
     case "protobuf":
-      return protobufSchema(telling("Invalid UTF-8 in Protobuf schema", () => fromUtf8(bytes)));
+      return parseProtobufSchema(withErrorPrefix("Invalid UTF-8 in Protobuf schema", () => fromUtf8(bytes)));
   }
 }
 
-async function avroSchema(raw_schema: string): Promise<ParsedSchema> {
-  const library = await needs("avsc", loadAvroLibrary);
-  const { json, check } = telling("Invalid Avro schema", () => {
-    const json = JSON.parse(raw_schema) as Json;
-    return { json, check: avroCheck(library, json) };
+async function parseAvroSchema(rawSchema: string): Promise<ParsedSchema> {
+  const library = await loadPackage("avsc", loadAvroLibrary);
+  const { json, check } = withErrorPrefix("Invalid Avro schema", () => {
+    const json = JSON.parse(rawSchema) as Json;
+    return { json, check: createAvroValidator(library, json) };
   });
-  const fingerprint = sha256(fingerprinted("avro", raw_schema));
-  const definition = { Avro: { raw_schema, fingerprint } };
-  const told = (payload: Uint8Array) => telling("Avro validation failed", () => check(payload));
-  return { type: "avro", fingerprint, definition, json, check: told };
+  const fingerprint = sha256(toCanonicalText("avro", rawSchema));
+  const definition = { Avro: { raw_schema: rawSchema, fingerprint } };
+  const checkPayload = (payload: Uint8Array) => withErrorPrefix("Avro validation failed", () => check(payload));
+  return { type: "avro", fingerprint, definition, json, check: checkPayload };
 }
 
-async function jsonSchema(raw_schema: string): Promise<ParsedSchema> {
-  const json = telling("Invalid JSON in schema", () => JSON.parse(raw_schema) as Json);
+async function parseJsonSchema(rawSchema: string): Promise<ParsedSchema> {
+  const json = withErrorPrefix("Invalid JSON in schema", () => JSON.parse(rawSchema) as Json);
   // json() without a schema registers `{}`, which accepts everything and so needs no validator package.
-  const library = raw_schema === "{}" ? undefined : await needs("@cfworker/json-schema", loadJsonSchemaLibrary);
-  const check = library ? telling("Invalid JSON Schema", () => jsonSchemaCheck(library, json)) : () => {};
-  const fingerprint = sha256(fingerprinted("json_schema", raw_schema));
-  const definition = { JsonSchema: { raw_schema, fingerprint } };
-  const told = (payload: Uint8Array) => {
-    const value = telling("Invalid JSON data", () => JSON.parse(fromUtf8(payload)) as Json);
-    telling("JSON Schema validation failed", () => check(value));
+  const library = rawSchema === "{}" ? undefined : await loadPackage("@cfworker/json-schema", loadJsonSchemaLibrary);
+  const check = library ? withErrorPrefix("Invalid JSON Schema", () => compileJsonSchema(library, json)) : () => {};
+  const fingerprint = sha256(toCanonicalText("json_schema", rawSchema));
+  const definition = { JsonSchema: { raw_schema: rawSchema, fingerprint } };
+  const checkPayload = (payload: Uint8Array) => {
+    const value = withErrorPrefix("Invalid JSON data", () => JSON.parse(fromUtf8(payload)) as Json);
+    withErrorPrefix("JSON Schema validation failed", () => check(value));
   };
-  return { type: "json_schema", fingerprint, definition, json, check: told };
+  return { type: "json_schema", fingerprint, definition, json, check: checkPayload };
 }
 
-function protobufSchema(raw_proto: string): ParsedSchema {
-  const fingerprint = sha256(raw_proto);
-  const definition = { Protobuf: { raw_proto, message_name: "DefaultMessage", fingerprint } };
+function parseProtobufSchema(rawProto: string): ParsedSchema {
+  const fingerprint = sha256(rawProto);
+  const definition = { Protobuf: { raw_proto: rawProto, message_name: "DefaultMessage", fingerprint } };
   return { type: "protobuf", fingerprint, definition, check: () => panic("Protobuf validation not yet implemented") };
 }
 
 function checkString(payload: Uint8Array): void {
-  telling("Invalid UTF-8 string", () => fromUtf8(payload));
+  withErrorPrefix("Invalid UTF-8 string", () => fromUtf8(payload));
 }
 
 function checkNumber({ length }: Uint8Array): void {
@@ -103,7 +107,7 @@ function checkNumber({ length }: Uint8Array): void {
 }
 
 /** Loads an optional package that is needed only to register this type of schema. */
-async function needs<T>(name: string, load: () => Promise<T>): Promise<T> {
+async function loadPackage<T>(name: string, load: () => Promise<T>): Promise<T> {
   try {
     return await load();
   } catch {
@@ -112,22 +116,22 @@ async function needs<T>(name: string, load: () => Promise<T>): Promise<T> {
   }
 }
 
-const drafts = /^https?:\/\/json-schema\.org\/(draft-0[467]|draft\/(2019-09|2020-12))\/schema#?$/;
+const draftUrlPattern = /^https?:\/\/json-schema\.org\/(draft-0[467]|draft\/(2019-09|2020-12))\/schema#?$/;
 
 /** Compiles a JSON schema and returns a validator that throws for invalid values. */
-function jsonSchemaCheck(library: JsonSchemaLibrary, schema: Json): (value: Json) => void {
-  const named = isObject(schema) ? schema["$schema"] : undefined;
-  const draft = typeof named === "string" ? named : "https://json-schema.org/draft/2020-12/schema";
-  const unknown = drafts.test(draft) ? undefined : `Unknown meta-schema: '${draft}'`;
-  const fault = unknown ?? schemaFault(library, schema, draft);
-  if (fault !== undefined) {
-    throw new Error(fault);
+function compileJsonSchema(library: JsonSchemaLibrary, schema: Json): (value: Json) => void {
+  const metaSchema = isObject(schema) ? schema["$schema"] : undefined;
+  const draft = typeof metaSchema === "string" ? metaSchema : "https://json-schema.org/draft/2020-12/schema";
+  const draftProblem = draftUrlPattern.test(draft) ? undefined : `Unknown meta-schema: '${draft}'`;
+  const problem = draftProblem ?? findSchemaProblem(library, schema, draft);
+  if (problem !== undefined) {
+    throw new Error(problem);
   }
-  const validate = jsonSchemaValidator(library, JSON.stringify(schema));
+  const validate = createJsonSchemaValidator(library, JSON.stringify(schema));
   return (value) => {
-    const complaint = validate(value, validationBudget(JSON.stringify(value).length));
-    if (complaint !== undefined) {
-      throw new Error(complaint);
+    const violation = validate(value, createValidationBudget(JSON.stringify(value).length));
+    if (violation !== undefined) {
+      throw new Error(violation);
     }
   };
 }

@@ -10,13 +10,13 @@ export function isObject(value: Json | undefined): value is JsonObject {
 }
 
 /** Serializes a value canonically, with sorted keys and no whitespace. */
-export function canonical(value: Json): string {
+export function toCanonicalJson(value: Json): string {
   if (Array.isArray(value)) {
-    return `[${value.map(canonical).join(",")}]`;
+    return `[${value.map(toCanonicalJson).join(",")}]`;
   }
   if (isObject(value)) {
-    const entries = Object.keys(value).sort();
-    return `{${entries.map((key) => `${JSON.stringify(key)}:${canonical(value[key] as Json)}`).join(",")}}`;
+    const keys = Object.keys(value).sort();
+    return `{${keys.map((key) => `${JSON.stringify(key)}:${toCanonicalJson(value[key] as Json)}`).join(",")}}`;
   }
   return JSON.stringify(value);
 }
@@ -31,11 +31,11 @@ export function fromUtf8(bytes: Uint8Array): string {
   return utf8.decode(bytes);
 }
 
-/** Runs `work`, and prefixes the message of any error with `what`, as real brokers do. */
-export function telling<T>(what: string, work: () => T): T {
+/** Runs `operation`, and prefixes the message of any error with `prefix`, as real brokers do. */
+export function withErrorPrefix<T>(prefix: string, operation: () => T): T {
   try {
-    return work();
+    return operation();
   } catch (cause) {
-    throw new Error(`${what}: ${(cause as Error).message}`, { cause });
+    throw new Error(`${prefix}: ${(cause as Error).message}`, { cause });
   }
 }

@@ -1,6 +1,6 @@
-import { readable } from "../../schema/json/patterns.ts";
+import { toJsPattern } from "../../schema/json/patterns.ts";
 import type { JsonSchemaLibrary } from "../../schema/json/validator.ts";
-import { canonical, isObject, type Json, type JsonObject } from "./json.ts";
+import { isObject, type Json, type JsonObject, toCanonicalJson } from "./json.ts";
 
 // The validator library does not check that a schema is itself valid, so this module implements a subset of the JSON
 // Schema meta-schemas.
@@ -15,10 +15,11 @@ const rules: [keywords: string, rule: (value: Json, draft: string) => boolean][]
   ["minimum maximum exclusiveMinimum exclusiveMaximum", isLimit],
   ["multipleOf", (value) => typeof value === "number" && value > 0],
   ["enum", (value) => Array.isArray(value)],
-  ["required", isSet],
+  ["required", isStringSet],
   [
     "type",
-    (value) => (isSet(value) ? value.length > 0 && value.every((word) => types.includes(word)) : types.includes(value)),
+    (value) =>
+      isStringSet(value) ? value.length > 0 && value.every((item) => types.includes(item)) : types.includes(value),
   ],
   ["allOf anyOf oneOf prefixItems", (value) => Array.isArray(value) && value.length > 0],
   ["items", (value, draft) => !(Array.isArray(value) && draft.includes("2020-12"))],
@@ -39,43 +40,45 @@ function isLimit(value: Json, draft: string): boolean {
   return typeof value === "number" || (typeof value === "boolean" && draft.includes("draft-04"));
 }
 
-function isSet(value: Json): value is string[] {
+function isStringSet(value: Json): value is string[] {
   return (
-    Array.isArray(value) && value.every((word) => typeof word === "string") && new Set(value).size === value.length
+    Array.isArray(value) && value.every((item) => typeof item === "string") && new Set(value).size === value.length
   );
 }
 
 function isPattern(value: Json): boolean {
   try {
-    return typeof value === "string" && readable(value) !== undefined;
+    return typeof value === "string" && toJsPattern(value) !== undefined;
   } catch {
     return false;
   }
 }
 
 /** Describes the first error in a schema, or returns `undefined` if the schema is valid. */
-export function schemaFault(library: JsonSchemaLibrary, schema: Json, draft: string): string | undefined {
+export function findSchemaProblem(library: JsonSchemaLibrary, schema: Json, draft: string): string | undefined {
   if (!isObject(schema)) {
-    return typeof schema === "boolean" ? undefined : `${canonical(schema)} is not a schema`;
+    return typeof schema === "boolean" ? undefined : `${toCanonicalJson(schema)} is not a schema`;
   }
   for (const [keyword, value] of Object.entries(schema)) {
     if (rules.some(([keywords, rule]) => keywords.split(" ").includes(keyword) && !rule(value, draft))) {
-      return `"${keyword}" cannot be ${canonical(value)}`;
+      return `"${keyword}" cannot be ${toCanonicalJson(value)}`;
     }
-    const faults = schemasIn(library, keyword, value).map((inner) => schemaFault(library, inner, draft));
-    const fault = faults.find((found) => found !== undefined);
-    if (fault !== undefined) {
-      return fault;
+    const problems = subschemasOf(library, keyword, value).map((subschema) =>
+      findSchemaProblem(library, subschema, draft),
+    );
+    const problem = problems.find((candidate) => candidate !== undefined);
+    if (problem !== undefined) {
+      return problem;
     }
   }
   return undefined;
 }
 
-function schemasIn(library: JsonSchemaLibrary, keyword: string, value: Json): Json[] {
+function subschemasOf(library: JsonSchemaLibrary, keyword: string, value: Json): Json[] {
   const { schemaArrayKeyword, schemaKeyword, schemaMapKeyword } = library;
   if (schemaMapKeyword[keyword] === true) {
     return Object.values(value as JsonObject);
   }
-  const list = Array.isArray(value) && schemaArrayKeyword[keyword] === true;
-  return list ? value : schemaKeyword[keyword] === true ? [value] : [];
+  const isList = Array.isArray(value) && schemaArrayKeyword[keyword] === true;
+  return isList ? value : schemaKeyword[keyword] === true ? [value] : [];
 }

@@ -1,4 +1,4 @@
-import { type CompatibilityMode, incompatibilities, modeName } from "./compatibility.ts";
+import { type CompatibilityMode, findIncompatibilities, modeName } from "./compatibility.ts";
 import type { ParsedSchema } from "./definitions.ts";
 
 /** One version of a subject. */
@@ -23,7 +23,7 @@ export interface Subject {
 }
 
 /** The metadata supplied when a schema is registered. */
-type SchemaNotes = Pick<StoredVersion, "createdBy" | "description" | "tags">;
+type VersionMetadata = Pick<StoredVersion, "createdBy" | "description" | "tags">;
 
 export type StoredValidationPolicy = "none" | "warn" | "enforce";
 
@@ -36,7 +36,11 @@ interface StoredTopicConfig {
 
 /** The schemas of a cluster. Failed operations throw errors with the same messages as a real broker. */
 export interface SchemaStore {
-  register(name: string, schema: ParsedSchema, notes: SchemaNotes): { id: bigint; version: number; isNew: boolean };
+  register(
+    name: string,
+    schema: ParsedSchema,
+    metadata: VersionMetadata,
+  ): { id: bigint; version: number; isNew: boolean };
   subject(name: string): Subject;
   latest(name: string): StoredVersion;
   /** Returns the name of the subject with the given ID. */
@@ -55,7 +59,7 @@ export interface SchemaStore {
    * Checks whether a subject can be assigned to a topic. Real brokers use a separate lookup for this, which does not
    * find empty names or names that start or end with a slash.
    */
-  isKnownToTopics(name: string): boolean;
+  isAssignable(name: string): boolean;
 }
 
 export function createSchemaStore(): SchemaStore {
@@ -67,80 +71,80 @@ export function createSchemaStore(): SchemaStore {
   let lastId = 0n;
 
   function subject(name: string): Subject {
-    const found = subjects.get(path(name, "metadata"));
-    if (!found) {
+    const record = subjects.get(toStoragePath(name, "metadata"));
+    if (!record) {
       throw new Error(`Schema metadata not found for subject: ${name}`);
     }
-    return found;
+    return record;
   }
 
-  const keep = (record: Subject) => subjects.set(path(record.name, "metadata"), record);
+  const saveSubject = (record: Subject) => subjects.set(toStoragePath(record.name, "metadata"), record);
 
-  function add(name: string, version: number, schema: ParsedSchema, notes: SchemaNotes): StoredVersion {
-    const added = { version, schema, createdAt: BigInt(Math.floor(Date.now() / 1_000)), ...notes };
-    versions.set(path(name, "versions", String(version)), added);
+  function add(name: string, version: number, schema: ParsedSchema, metadata: VersionMetadata): StoredVersion {
+    const added = { version, schema, createdAt: BigInt(Math.floor(Date.now() / 1_000)), ...metadata };
+    versions.set(toStoragePath(name, "versions", String(version)), added);
     return added;
   }
 
   return {
     topicConfigs: new Map(),
-    register(name, schema, notes) {
-      const known = subjects.get(path(name, "metadata"));
-      if (!known) {
+    register(name, schema, metadata) {
+      const existing = subjects.get(toStoragePath(name, "metadata"));
+      if (!existing) {
         const id = ++lastId;
-        keep({ id, name, versions: [add(name, 1, schema, notes)], mode: "backward" });
+        saveSubject({ id, name, versions: [add(name, 1, schema, metadata)], mode: "backward" });
         names.set(id, name);
         return { id, version: 1, isNew: true };
       }
-      const same = known.versions.find((version) => version.schema.fingerprint === schema.fingerprint);
-      if (same) {
-        return { id: known.id, version: same.version, isNew: false };
+      const duplicate = existing.versions.find((version) => version.schema.fingerprint === schema.fingerprint);
+      if (duplicate) {
+        return { id: existing.id, version: duplicate.version, isNew: false };
       }
-      const newest = known.versions.at(-1) as StoredVersion;
-      const errors = incompatibilities(newest.schema, schema, known.mode);
+      const newest = existing.versions.at(-1) as StoredVersion;
+      const errors = findIncompatibilities(newest.schema, schema, existing.mode);
       if (errors.length > 0) {
         throw new Error(
-          `Schema is not compatible with subject '${name}' (mode: ${modeName(known.mode)}): ${errors.join("; ")}`,
+          `Schema is not compatible with subject '${name}' (mode: ${modeName(existing.mode)}): ${errors.join("; ")}`,
         );
       }
       const version = newest.version + 1;
-      keep({ ...known, versions: [...known.versions, add(name, version, schema, notes)] });
-      return { id: known.id, version, isNew: true };
+      saveSubject({ ...existing, versions: [...existing.versions, add(name, version, schema, metadata)] });
+      return { id: existing.id, version, isNew: true };
     },
     subject,
     latest: (name) => subject(name).versions.at(-1) as StoredVersion,
     nameOf: (id) => names.get(id),
     version(name, version) {
-      const found = versions.get(path(name, "versions", String(version)));
-      if (!found) {
+      const record = versions.get(toStoragePath(name, "versions", String(version)));
+      if (!record) {
         throw new Error(`Schema version ${version} not found for subject: ${name}`);
       }
-      return found;
+      return record;
     },
     versions(name) {
-      const beginning = path(name, "versions");
-      const keys = [...versions.keys()].filter((key) => key.startsWith(beginning));
+      const prefix = toStoragePath(name, "versions");
+      const keys = [...versions.keys()].filter((key) => key.startsWith(prefix));
       const numbers = keys.map((key) => key.slice(key.lastIndexOf("/") + 1)).sort((a, b) => Number(a) - Number(b));
-      return numbers.flatMap((number) => versions.get(path(name, "versions", number)) ?? []);
+      return numbers.flatMap((number) => versions.get(toStoragePath(name, "versions", number)) ?? []);
     },
     deleteVersion(name, version) {
-      versions.delete(path(name, "versions", String(version)));
+      versions.delete(toStoragePath(name, "versions", String(version)));
     },
-    setMode: (name, mode) => void keep({ ...subject(name), mode }),
+    setMode: (name, mode) => void saveSubject({ ...subject(name), mode }),
     subjects() {
       // Real brokers truncate a name at its first slash.
-      const first = new Set([...subjects.keys()].map((key) => key.split("/")[2] as string));
-      return [...first].flatMap((name) => {
-        const found = subjects.get(path(name, "metadata"));
-        return found ? [{ ...found, name }] : [];
+      const truncatedNames = new Set([...subjects.keys()].map((key) => key.split("/")[2] as string));
+      return [...truncatedNames].flatMap((name) => {
+        const record = subjects.get(toStoragePath(name, "metadata"));
+        return record ? [{ ...record, name }] : [];
       });
     },
-    isKnownToTopics: (name) => subjects.has(`/schemas/${name}/metadata`),
+    isAssignable: (name) => subjects.has(`/schemas/${name}/metadata`),
   };
 }
 
 /** Joins paths as real brokers do: trailing slashes are dropped, and a leading slash replaces the separator. */
-function path(...parts: string[]): string {
+function toStoragePath(...parts: string[]): string {
   let joined = "/schemas";
   for (const part of parts.map((part) => part.replace(/\/+$/, ""))) {
     joined += part === "" || part.startsWith("/") ? part : `/${part}`;

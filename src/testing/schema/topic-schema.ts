@@ -11,7 +11,7 @@ export interface StoredTopicSchema {
   assign(subject: string): void;
   setPolicy(policy: StoredValidationPolicy, checksPayload: boolean): void;
   /** Returns the real broker's reason for rejecting the message, or `undefined` if it is accepted. */
-  refuses(message: StreamMessage): string | undefined;
+  findRejectionReason(message: StreamMessage): string | undefined;
 }
 
 export function createTopicSchema(topic: string, schemas: SchemaStore): StoredTopicSchema {
@@ -22,19 +22,19 @@ export function createTopicSchema(topic: string, schemas: SchemaStore): StoredTo
   // The version of the first message seen with each schema ID. Later messages are validated against that version.
   const seen = new Map<bigint, { subject: string; version: number }>();
 
-  function payloadFault({ schemaId, payload }: StreamMessage): string | undefined {
-    const known = seen.get(schemaId as bigint) as { subject: string; version: number };
-    let what = `Schema version not found: ${known.subject}/${known.version} -`;
+  function findPayloadProblem({ schemaId, payload }: StreamMessage): string | undefined {
+    const firstSeen = seen.get(schemaId as bigint) as { subject: string; version: number };
+    let prefix = `Schema version not found: ${firstSeen.subject}/${firstSeen.version} -`;
     try {
-      const { schema } = schemas.version(known.subject, known.version);
-      what = "Payload validation failed:";
+      const { schema } = schemas.version(firstSeen.subject, firstSeen.version);
+      prefix = "Payload validation failed:";
       schema.check(payload);
       return undefined;
     } catch (error) {
       if (isPanic(error)) {
         throw error;
       }
-      return `${what} ${(error as Error).message}`;
+      return `${prefix} ${(error as Error).message}`;
     }
   }
 
@@ -49,16 +49,16 @@ export function createTopicSchema(topic: string, schemas: SchemaStore): StoredTo
       return checksPayload;
     },
     assign(name) {
-      if (!schemas.isKnownToTopics(name)) {
+      if (!schemas.isAssignable(name)) {
         throw new Error(`Schema subject '${name}' not found in registry. Please register schema first.`);
       }
       subject = name;
     },
-    setPolicy(next, checks) {
-      policy = next;
-      checksPayload = checks;
+    setPolicy(newPolicy, shouldCheckPayload) {
+      policy = newPolicy;
+      checksPayload = shouldCheckPayload;
     },
-    refuses(message) {
+    findRejectionReason(message) {
       const enforced = policy === "enforce";
       if (policy === "none") {
         return undefined;
@@ -71,18 +71,18 @@ export function createTopicSchema(topic: string, schemas: SchemaStore): StoredTo
         return enforced ? `Message missing schema_id for topic ${topic} (expected subject: ${subject})` : undefined;
       }
       // An unknown ID or an invalid payload is rejected even under the "warn" policy.
-      const known = seen.get(schemaId)?.subject ?? schemas.nameOf(schemaId);
-      if (known === undefined) {
+      const messageSubject = seen.get(schemaId)?.subject ?? schemas.nameOf(schemaId);
+      if (messageSubject === undefined) {
         return `Schema ID ${schemaId} not found in registry`;
       }
-      if (known !== subject) {
-        const mismatch = `message schema_id=${schemaId} belongs to subject '${known}', but topic requires '${subject}'`;
+      if (messageSubject !== subject) {
+        const mismatch = `message schema_id=${schemaId} belongs to subject '${messageSubject}', but topic requires '${subject}'`;
         return enforced ? `Schema subject mismatch for topic ${topic}: ${mismatch}` : undefined;
       }
       if (!seen.has(schemaId)) {
-        seen.set(schemaId, { subject: known, version: schemaVersion });
+        seen.set(schemaId, { subject: messageSubject, version: schemaVersion });
       }
-      return checksPayload ? payloadFault(message) : undefined;
+      return checksPayload ? findPayloadProblem(message) : undefined;
     },
   };
 }

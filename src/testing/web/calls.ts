@@ -16,7 +16,7 @@ import { file_danube_danube_api, TopicLookupResponseSchema } from "../../../gen/
 import { topicLookup } from "../../../gen/danube/danube_api_wire.ts";
 import { file_danube_admin_danube_admin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import { file_danube_schema_schema_registry } from "../../../gen/danube_schema/schema_registry_pb.ts";
-import { mostBodyBytes } from "../http2/exchange.ts";
+import { maxBodyBytes } from "../http2/exchange.ts";
 import { forwardCall, type Upstream } from "./forwarded-call.ts";
 
 /** Finds the running broker with the given advertised URL, or any running broker if the URL is `undefined`. */
@@ -30,8 +30,10 @@ const responseKey = createContextKey<ServerResponse | undefined>(undefined);
 const grpcWebHeaders = { "content-type": "application/grpc-web+proto" };
 
 /** Creates a request handler that forwards gRPC-Web calls to the brokers. */
-export function createWebCalls(route: Route): (request: IncomingMessage, response: ServerResponse) => Promise<void> {
-  const router = createConnectRouter({ connect: false, grpc: false, readMaxBytes: mostBodyBytes });
+export function createGrpcWebHandler(
+  route: Route,
+): (request: IncomingMessage, response: ServerResponse) => Promise<void> {
+  const router = createConnectRouter({ connect: false, grpc: false, readMaxBytes: maxBodyBytes });
   registerMethods(router, route);
   const handlers = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
 
@@ -106,6 +108,6 @@ function registerMethods(router: ConnectRouter, route: Route): void {
  * not use the gateway still connect to the brokers directly.
  */
 function advertiseGateway(lookupResponse: Uint8Array, gatewayUrl: string): Uint8Array {
-  const found = fromBinary(TopicLookupResponseSchema, lookupResponse);
-  return toBinary(TopicLookupResponseSchema, { ...found, connectUrl: gatewayUrl, proxy: true });
+  const response = fromBinary(TopicLookupResponseSchema, lookupResponse);
+  return toBinary(TopicLookupResponseSchema, { ...response, connectUrl: gatewayUrl, proxy: true });
 }

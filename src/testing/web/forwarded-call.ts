@@ -2,7 +2,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { onAbort } from "../../lib/abort.ts";
 import { prefixBytes } from "../../transport/broker-transport.ts";
 import { toFields, toHeaders } from "../../transport/grpc/header-fields.ts";
-import { createMessageSplitter, prefixed } from "../../transport/grpc/messages.ts";
+import { createMessageSplitter, frameMessage } from "../../transport/grpc/messages.ts";
 import type { HeaderFields } from "../../transport/http2/fields.ts";
 import type { Exchange, RequestHandler } from "../http2/exchange.ts";
 import { brokerUnreachable } from "../proxy.ts";
@@ -11,7 +11,7 @@ import { brokerUnreachable } from "../proxy.ts";
 export interface Upstream {
   readonly handler: RequestHandler;
   /** Aborts when the broker is killed. */
-  readonly killed: AbortSignal;
+  readonly killSignal: AbortSignal;
 }
 
 export interface ForwardedRequest {
@@ -33,7 +33,9 @@ export async function* forwardCall(
     throw brokerUnavailable();
   }
   const exchange = new ForwardedExchange(request);
-  const listeners = [request.signal, upstream.killed].map((signal) => onAbort(signal, () => exchange.cut()));
+  const listeners = [request.signal, upstream.killSignal].map((signal) =>
+    onAbort(signal, () => exchange.dropConnection()),
+  );
   try {
     upstream.handler(exchange);
     yield* exchange.messages();
@@ -41,7 +43,7 @@ export async function* forwardCall(
     for (const remove of listeners) {
       remove?.();
     }
-    exchange.cut();
+    exchange.dropConnection();
   }
 }
 
@@ -54,7 +56,7 @@ class ForwardedExchange implements Exchange {
   readonly path: string;
   readonly fields: HeaderFields;
   readonly body: Uint8Array;
-  onGone: () => void = () => {};
+  onAbort: () => void = () => {};
   onSent: () => void = () => {};
   readonly #onOpen: (() => void) | undefined;
   readonly #unread: Uint8Array[] = [];
@@ -69,7 +71,7 @@ class ForwardedExchange implements Exchange {
     grpcHeader.set("content-type", "application/grpc");
     this.path = path;
     this.fields = [":method", "POST", ":path", path, ...toFields(grpcHeader)];
-    this.body = prefixed(message);
+    this.body = frameMessage(message);
     this.#onOpen = onOpen;
   }
 
@@ -88,14 +90,14 @@ class ForwardedExchange implements Exchange {
     }
   }
 
-  isOver(): boolean {
+  isEnded(): boolean {
     return this.#result !== undefined;
   }
 
   respond(fields: HeaderFields, end = false): void {
     if (end) {
       this.end(fields);
-    } else if (!this.isOver()) {
+    } else if (!this.isEnded()) {
       this.#onOpen?.();
     }
   }
@@ -105,7 +107,7 @@ class ForwardedExchange implements Exchange {
    * backpressure from a slow client.
    */
   write(bytes: Uint8Array): boolean {
-    if (!this.isOver()) {
+    if (!this.isEnded()) {
       this.#splitter.push(bytes);
       this.#wakeReader?.();
     }
@@ -113,17 +115,17 @@ class ForwardedExchange implements Exchange {
   }
 
   end(trailers: HeaderFields): void {
-    this.#finish(errorIn(toHeaders(trailers)));
+    this.#finish(errorFromTrailers(toHeaders(trailers)));
   }
 
   reset(): void {
     this.#finish(brokerUnavailable());
   }
 
-  cut(): void {
-    if (!this.isOver()) {
+  dropConnection(): void {
+    if (!this.isEnded()) {
       this.reset();
-      this.onGone();
+      this.onAbort();
     }
   }
 
@@ -133,7 +135,7 @@ class ForwardedExchange implements Exchange {
   }
 }
 
-function errorIn(trailers: Headers): ConnectError | undefined {
+function errorFromTrailers(trailers: Headers): ConnectError | undefined {
   const code = Number(trailers.get("grpc-status") ?? Code.Internal);
   const message = decodeURIComponent(trailers.get("grpc-message") ?? "");
   // A trailers-only response also contains the regular response headers.

@@ -1,9 +1,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
-import { listenAnywhere } from "../ports.ts";
+import { listenOnFreePort } from "../ports.ts";
 import type { BrokerOptions, WebOptions } from "../types.ts";
-import { createWebCalls, type Route } from "./calls.ts";
+import { createGrpcWebHandler, type Route } from "./calls.ts";
 import { applyCors } from "./cors.ts";
 
 export interface WebServerOptions extends WebOptions {
@@ -22,7 +22,7 @@ export interface WebServer {
  * Starts a gRPC-Web gateway in front of the brokers. It uses HTTP/1.1, because browsers support HTTP/2 only over TLS.
  */
 export async function startWebServer({ host, port = 0, origins, tls, route }: WebServerOptions): Promise<WebServer> {
-  const serveCall = createWebCalls(route);
+  const serveCall = createGrpcWebHandler(route);
 
   function serve(request: IncomingMessage, response: ServerResponse): void {
     if (applyCors(request, response, origins)) {
@@ -31,17 +31,17 @@ export async function startWebServer({ host, port = 0, origins, tls, route }: We
     }
   }
 
-  function listen(at: number): Promise<Server> {
+  function listen(listenPort: number): Promise<Server> {
     const server = tls ? createTlsServer({ ...tls, requestCert: Boolean(tls.ca) }, serve) : createServer(serve);
     // Disable the idle timeout, because a call would fail if a client reused a connection just as the server closed it.
     server.keepAliveTimeout = 0;
     return new Promise((resolve, reject) => {
       server.once("error", reject);
-      server.listen(at, host, () => resolve(server));
+      server.listen(listenPort, host, () => resolve(server));
     });
   }
 
-  const server = await (port === 0 ? listenAnywhere(listen) : listen(port));
+  const server = await (port === 0 ? listenOnFreePort(listen) : listen(port));
   return {
     port: (server.address() as AddressInfo).port,
     stop() {

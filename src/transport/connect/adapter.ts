@@ -14,9 +14,9 @@ import { createAsyncIterable } from "@connectrpc/connect/protocol";
 import { type ProducerRequest, SchemaReferenceSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { errorText, syncResult } from "../../lib/user-callbacks.ts";
 import { maxTimeoutMs, prefixBytes, type StreamingTransport } from "../broker-transport.ts";
-import { CallFailure, isAnswer } from "../call-failure.ts";
-import { prefixed } from "../grpc/messages.ts";
-import { promisedStream } from "../grpc/promised-stream.ts";
+import { CallFailure, isStatusFailure } from "../call-failure.ts";
+import { frameMessage } from "../grpc/messages.ts";
+import { createAsyncStream } from "../grpc/promised-stream.ts";
 import { methodOf } from "./methods.ts";
 import { createResponseTimers } from "./response-timer.ts";
 
@@ -30,56 +30,62 @@ export interface ConnectTransport extends Transport {
  * otherwise fire before pending responses are read. Connect's timeout also covers transports that ignore the abort
  * signal, and limits how long a call waits behind incoming messages.
  */
-const laterMs = 10_000;
+const timeoutMarginMs = 10_000;
 
 /**
  * Adapts a Connect transport, converting between encoded bytes and message objects. Used for interceptors, node:http2
  * and custom transports.
  */
-export function overConnect(transport: ConnectTransport, url: string): StreamingTransport {
+export function fromConnectTransport(transport: ConnectTransport, url: string): StreamingTransport {
   const timers = createResponseTimers();
   return {
     unary({ rpc, request, header, timeoutMs }, listener) {
-      const ended = new AbortController();
-      let over = false;
-      const stopWaiting = timers.start(timeoutMs, () => {
+      const controller = new AbortController();
+      let isCanceled = false;
+      const stopTimer = timers.start(timeoutMs, () => {
         cancel();
         listener.onFailure(new CallFailure("deadline", `${url} did not respond in time`));
       });
       function cancel(): void {
-        over = true;
-        stopWaiting(false);
-        ended.abort();
+        isCanceled = true;
+        stopTimer(false);
+        controller.abort();
       }
       /** Stops the timer and returns whether the caller is still waiting for the result. */
-      function end(isAnswered: boolean): boolean {
-        stopWaiting(isAnswered);
-        return !over;
+      function end(hasResponded: boolean): boolean {
+        stopTimer(hasResponded);
+        return !isCanceled;
       }
       async function call(): Promise<Uint8Array> {
         const method = methodOf<DescMethodUnary>(rpc);
-        const message = unmistakable(decoded(method.input, request));
-        const answer = await transport.unary(method, ended.signal, later(timeoutMs), [...header], message);
-        return encoded(method.output, answer);
+        const message = restoreVersionField(decodeRequest(method.input, request));
+        const response = await transport.unary(
+          method,
+          controller.signal,
+          withTimeoutMargin(timeoutMs),
+          [...header],
+          message,
+        );
+        return encodeResponse(method.output, response);
       }
       call().then(
-        (answer) => end(true) && listener.onAnswer(answer),
-        (reason) => end(isAnswer(reason)) && listener.onFailure(reason),
+        (response) => end(true) && listener.onResponse(response),
+        (reason) => end(isStatusFailure(reason)) && listener.onFailure(reason),
       );
       return { cancel };
     },
     stream({ rpc, request, header, timeoutMs }, listener) {
-      return promisedStream(url, timeoutMs, listener, async ({ signal, onOpen, onMessage }) => {
+      return createAsyncStream(url, timeoutMs, listener, async ({ signal, onOpen, onMessage }) => {
         const method = methodOf<DescMethodServerStreaming>(rpc);
-        const messages = [decoded(method.input, request)];
-        const backstopMs = timeoutMs === undefined ? undefined : later(timeoutMs);
-        const answer = await transport.stream(method, signal, backstopMs, [...header], createAsyncIterable(messages));
+        const messages = [decodeRequest(method.input, request)];
+        const backstopMs = timeoutMs === undefined ? undefined : withTimeoutMargin(timeoutMs);
+        const response = await transport.stream(method, signal, backstopMs, [...header], createAsyncIterable(messages));
         onOpen();
-        for await (const message of answer.message) {
+        for await (const message of response.message) {
           timers.onMessage();
-          const full = onMessage(encoded(method.output, { message }));
-          if (full) {
-            await full;
+          const backpressure = onMessage(encodeResponse(method.output, { message }));
+          if (backpressure) {
+            await backpressure;
           }
           if (signal.aborted) {
             // The transport may ignore the signal.
@@ -92,19 +98,19 @@ export function overConnect(transport: ConnectTransport, url: string): Streaming
   };
 }
 
-function later(timeoutMs: number): number {
-  return Math.min(maxTimeoutMs, timeoutMs + laterMs);
+function withTimeoutMargin(timeoutMs: number): number {
+  return Math.min(maxTimeoutMs, timeoutMs + timeoutMarginMs);
 }
 
 /** Decodes a copy of the request, so that interceptors cannot access the shared buffer, which holds other messages. */
-function decoded<I extends DescMessage>(input: I, request: Uint8Array): MessageShape<I> {
+function decodeRequest<I extends DescMessage>(input: I, request: Uint8Array): MessageShape<I> {
   return fromBinary(input, request.slice(prefixBytes));
 }
 
 /** Encodes a response message. Throws if a custom transport or an interceptor returned an invalid value. */
-function encoded(output: DescMessage, answer: { message: unknown } | undefined): Uint8Array {
+function encodeResponse(output: DescMessage, response: { message: unknown } | undefined): Uint8Array {
   try {
-    return prefixed(toBinary(output, syncResult((answer as { message: MessageShape<DescMessage> }).message)));
+    return frameMessage(toBinary(output, syncResult((response as { message: MessageShape<DescMessage> }).message)));
   } catch (cause) {
     throw new CallFailure("garbled", `the response is not a valid ${output.typeName}: ${errorText(cause)}`, { cause });
   }
@@ -115,7 +121,7 @@ function encoded(output: DescMessage, answer: { message: unknown } | undefined):
  * the version oneof, so that Danube 0.5 brokers cannot misread it (see registry/registry-client.ts). protobuf-es keeps
  * only the last of the two fields.
  */
-function unmistakable<M extends Message>(message: M): M {
+function restoreVersionField<M extends Message>(message: M): M {
   const { schemaRef } = message as Partial<ProducerRequest>;
   if (message.$typeName !== "danube.ProducerRequest" || !schemaRef || schemaRef.versionRef.case === undefined) {
     return message;
@@ -126,8 +132,10 @@ function unmistakable<M extends Message>(message: M): M {
   }
   const { useLatest, minVersion } = SchemaReferenceSchema.field;
   const [field, value] = versionRef.case === "minVersion" ? [minVersion, versionRef.value] : [useLatest, 1];
-  const both = create(SchemaReferenceSchema, { subject, versionRef: { case: "pinnedVersion", value: 1 } });
+  const restoredRef = create(SchemaReferenceSchema, { subject, versionRef: { case: "pinnedVersion", value: 1 } });
   // Unknown fields are serialized after known fields.
-  both.$unknown = [{ no: field.number, wireType: WireType.Varint, data: new BinaryWriter().uint32(value).finish() }];
-  return { ...message, schemaRef: both };
+  restoredRef.$unknown = [
+    { no: field.number, wireType: WireType.Varint, data: new BinaryWriter().uint32(value).finish() },
+  ];
+  return { ...message, schemaRef: restoredRef };
 }

@@ -11,7 +11,7 @@ export function toConnectError(failure: CallFailure): ConnectError {
   return new ConnectError(failure.message, codeOf(failure), undefined, undefined, failure);
 }
 
-const byKind: { readonly [kind in FailureKind]: Code } = {
+const codesByKind: { readonly [kind in FailureKind]: Code } = {
   status: Code.Unknown,
   unreachable: Code.Unavailable,
   refused: Code.Unavailable,
@@ -26,7 +26,7 @@ const byKind: { readonly [kind in FailureKind]: Code } = {
 };
 
 /** The RST_STREAM codes that do not map to INTERNAL (see "Errors" in gRPC's PROTOCOL-HTTP2). */
-const byReset: ReadonlyMap<number | undefined, Code> = new Map([
+const codesByResetCode: ReadonlyMap<number | undefined, Code> = new Map([
   [ErrorCode.cancel, Code.Canceled],
   [ErrorCode.refusedStream, Code.Unavailable],
   [ErrorCode.enhanceYourCalm, Code.ResourceExhausted],
@@ -34,6 +34,6 @@ const byReset: ReadonlyMap<number | undefined, Code> = new Map([
 ]);
 
 function codeOf({ kind, status, cause }: CallFailure): Code {
-  const reset = kind === "reset" && cause instanceof StreamFailure ? byReset.get(cause.code) : undefined;
-  return status ?? reset ?? byKind[kind];
+  const reset = kind === "reset" && cause instanceof StreamFailure ? codesByResetCode.get(cause.code) : undefined;
+  return status ?? reset ?? codesByKind[kind];
 }

@@ -12,11 +12,11 @@ import {
 import { ProducerService as ProducerService5 } from "../../../gen/danube_0_5/danube_api_pb.ts";
 import { createProducer as createInlineProducer } from "../../../gen/danube_0_5/danube_api_wire.ts";
 import { ListSubjectsRequestSchema, SchemaRegistry } from "../../../gen/danube_schema/schema_registry_pb.ts";
-import { extendNothing, subscribeWithNumber } from "../../wire/probes.ts";
+import { extendVisibilityProbe, keySharedProbe } from "../../wire/probes.ts";
 import type { RpcMethod } from "../../wire/rpc.ts";
 
 const services = [ProducerService, ConsumerService, Discovery, HealthCheck, AuthService, SchemaRegistry];
-const byPath: ReadonlyMap<string, DescMethod> = new Map(
+const methodsByPath: ReadonlyMap<string, DescMethod> = new Map(
   services.flatMap(({ typeName, methods }) => methods.map((method) => [`/${typeName}/${method.name}`, method])),
 );
 
@@ -24,18 +24,18 @@ const byPath: ReadonlyMap<string, DescMethod> = new Map(
  * Schema of a message without fields, which preserves all data as unknown fields. Importing Protobuf's `Empty` instead
  * would add all other well-known types to the bundle.
  */
-const anything = ListSubjectsRequestSchema;
+const opaqueSchema = ListSubjectsRequestSchema;
 
 /** Describes a method without its message types. Used for admin calls, whose descriptors would enlarge every bundle. */
-function opaque({ path, name }: RpcMethod): DescMethod {
+function createOpaqueMethod({ path, name }: RpcMethod): DescMethod {
   const parent = { ...ConsumerService, typeName: path.split("/")[1] as string };
-  return { ...ConsumerService.method.ack, name, parent, input: anything, output: anything };
+  return { ...ConsumerService.method.ack, name, parent, input: opaqueSchema, output: opaqueSchema };
 }
 
 /** Methods whose message types differ from the current service definitions. */
-const others: ReadonlyMap<RpcMethod, DescMethod> = new Map<RpcMethod, DescMethod>([
-  [subscribeWithNumber, { ...ConsumerService.method.subscribe, input: anything }],
-  [extendNothing, { ...ConsumerService.method.extendVisibility, input: anything }],
+const methodOverrides: ReadonlyMap<RpcMethod, DescMethod> = new Map<RpcMethod, DescMethod>([
+  [keySharedProbe, { ...ConsumerService.method.subscribe, input: opaqueSchema }],
+  [extendVisibilityProbe, { ...ConsumerService.method.extendVisibility, input: opaqueSchema }],
   [createReliableProducer, ProducerService4.method.createProducer],
   [createInlineProducer, ProducerService5.method.createProducer],
   [getInlineSchema, Discovery4.method.getSchema],
@@ -43,5 +43,5 @@ const others: ReadonlyMap<RpcMethod, DescMethod> = new Map<RpcMethod, DescMethod
 
 /** Returns the protobuf-es descriptor of a method, which Connect, interceptors and custom transports require. */
 export function methodOf<D extends DescMethod>(rpc: RpcMethod): D {
-  return (others.get(rpc) ?? byPath.get(rpc.path) ?? opaque(rpc)) as D;
+  return (methodOverrides.get(rpc) ?? methodsByPath.get(rpc.path) ?? createOpaqueMethod(rpc)) as D;
 }

@@ -7,39 +7,39 @@ import { expireAfter } from "../../lib/timeout.ts";
  */
 export interface ResponseTimers {
   /** Runs `expire` when the call times out. The returned function stops the timer. */
-  start(timeoutMs: number, expire: () => void): (isAnswered: boolean) => void;
+  start(timeoutMs: number, expire: () => void): (hasResponded: boolean) => void;
   /** Records a message on a stream. */
   onMessage(): void;
 }
 
 export function createResponseTimers(): ResponseTimers {
-  let started = 0;
-  let lastAnswered = 0;
-  let messageAt = Number.NEGATIVE_INFINITY;
+  let lastStartedId = 0;
+  let lastRespondedId = 0;
+  let lastMessageAt = Number.NEGATIVE_INFINITY;
 
   return {
     start(timeoutMs, expire) {
-      const number = ++started;
+      const callId = ++lastStartedId;
       let stop = expireAfter(check, timeoutMs);
 
       function check(): void {
-        const leftMs = messageAt + timeoutMs - now();
-        if (lastAnswered < number && leftMs > 0) {
-          stop = expireAfter(check, leftMs);
+        const remainingMs = lastMessageAt + timeoutMs - now();
+        if (lastRespondedId < callId && remainingMs > 0) {
+          stop = expireAfter(check, remainingMs);
         } else {
           expire();
         }
       }
 
-      return (isAnswered) => {
+      return (hasResponded) => {
         stop();
-        if (isAnswered) {
-          lastAnswered = Math.max(lastAnswered, number);
+        if (hasResponded) {
+          lastRespondedId = Math.max(lastRespondedId, callId);
         }
       };
     },
     onMessage() {
-      messageAt = now();
+      lastMessageAt = now();
     },
   };
 }

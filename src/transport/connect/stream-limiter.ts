@@ -6,22 +6,22 @@ import { CallFailure } from "../call-failure.ts";
  * The limit on concurrent streams that applies until the server advertises its own limit. Matches the default of
  * node:http2.
  */
-const atFirst = 100;
+const initialMaxStreams = 100;
 
 /**
  * Queues unary calls while the server's limit on concurrent streams is reached. Without this queue, the calls would
  * wait in the HTTP/2 layer underneath Connect, and the wait would count toward the response timeout.
  */
-export function inTurns(create: CreateStreamingTransport): CreateStreamingTransport {
+export function withStreamLimit(create: CreateStreamingTransport): CreateStreamingTransport {
   return (url, options) => {
     const waiting = new Set<() => void>();
-    let allowed = atFirst;
-    let used = 0;
+    let maxStreams = initialMaxStreams;
+    let activeStreams = 0;
 
     const transport = create(url, {
       ...options,
       onMaxStreams(count) {
-        allowed = count;
+        maxStreams = count;
         options.onMaxStreams?.(count);
         beginNext();
       },
@@ -29,7 +29,7 @@ export function inTurns(create: CreateStreamingTransport): CreateStreamingTransp
 
     function beginNext(): void {
       for (const begin of waiting) {
-        if (used >= allowed) {
+        if (activeStreams >= maxStreams) {
           return;
         }
         waiting.delete(begin);
@@ -38,13 +38,13 @@ export function inTurns(create: CreateStreamingTransport): CreateStreamingTransp
     }
 
     /** Occupies a stream slot and returns a function that releases it. */
-    function leave(): () => void {
-      let isOver = false;
-      used++;
+    function acquireSlot(): () => void {
+      let isReleased = false;
+      activeStreams++;
       return () => {
-        if (!isOver) {
-          isOver = true;
-          used--;
+        if (!isReleased) {
+          isReleased = true;
+          activeStreams--;
           beginNext();
         }
       };
@@ -53,22 +53,22 @@ export function inTurns(create: CreateStreamingTransport): CreateStreamingTransp
     return {
       unary(call, listener) {
         let running: Cancelable | undefined;
-        let end = () => {};
+        let releaseSlot = () => {};
         const begin = () => {
-          stopWaiting();
-          end = leave();
+          cancelTimeout();
+          releaseSlot = acquireSlot();
           running = transport.unary(call, {
-            onAnswer(answer) {
-              end();
-              listener.onAnswer(answer);
+            onResponse(response) {
+              releaseSlot();
+              listener.onResponse(response);
             },
             onFailure(failure) {
-              end();
+              releaseSlot();
               listener.onFailure(failure);
             },
           });
         };
-        const stopWaiting = expireAfter(() => {
+        const cancelTimeout = expireAfter(() => {
           waiting.delete(begin);
           listener.onFailure(new CallFailure("refused", `${url} did not accept the call in time`));
         }, call.timeoutMs);
@@ -76,33 +76,33 @@ export function inTurns(create: CreateStreamingTransport): CreateStreamingTransp
         beginNext();
         return {
           cancel() {
-            stopWaiting();
+            cancelTimeout();
             waiting.delete(begin);
             running?.cancel();
-            end();
+            releaseSlot();
           },
         };
       },
       stream(call, listener) {
         // The caller has already checked for capacity (cluster/connections/stream-capacity.ts).
-        const end = leave();
-        const { cancel, taken } = transport.stream(call, {
+        const releaseSlot = acquireSlot();
+        const { cancel, release } = transport.stream(call, {
           onOpen: () => listener.onOpen(),
           onMessage: (message) => listener.onMessage(message),
           onEnd() {
-            end();
+            releaseSlot();
             listener.onEnd();
           },
           onFailure(failure) {
-            end();
+            releaseSlot();
             listener.onFailure(failure);
           },
         });
         return {
-          taken,
+          release,
           cancel() {
             cancel();
-            end();
+            releaseSlot();
           },
         };
       },

@@ -5,13 +5,13 @@ import type { CreateStreamingTransport } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { TransportFactory } from "../select-transport.ts";
 import type { TransportOptions } from "../transport-options.ts";
-import { type ConnectTransport, overConnect } from "./adapter.ts";
-import { type CallFacts, httpStatus, toCallFailure } from "./failure.ts";
+import { type ConnectTransport, fromConnectTransport } from "./adapter.ts";
+import { type CallFailureContext, httpStatusOf, toCallFailure } from "./failure.ts";
 
 /** The connection underneath a built-in Connect transport. */
 interface Connection {
   /** Whether the broker has ever sent HTTP/2 data. Omitted if the transport cannot detect HTTP/2 data. */
-  spokeHttp2?(): boolean;
+  hasReceivedHttp2?(): boolean;
   connected?(): boolean;
   /** Ends all calls, including future ones. */
   close(): void;
@@ -25,17 +25,17 @@ export function withCallFailures(transport: Transport, url: string, connection: 
     if (closed && !signal?.aborted) {
       return new CallFailure("lost", `the connection to ${url} was closed by the client`, { cause: reason });
     }
-    const facts: CallFacts = {
+    const context: CallFailureContext = {
       url,
       signal,
-      spokeHttp2: connection.spokeHttp2?.(),
+      hasReceivedHttp2: connection.hasReceivedHttp2?.(),
       connected: connection.connected?.(),
     };
-    return toCallFailure(reason, facts);
+    return toCallFailure(reason, context);
   }
 
   return {
-    ...translated(transport, toFailure),
+    ...translateErrors(transport, toFailure),
     close() {
       closed = true;
       connection.close();
@@ -43,62 +43,65 @@ export function withCallFailures(transport: Transport, url: string, connection: 
   };
 }
 
-/** Wraps `transport` so that its errors are translated by `failure`. */
-function translated(
+/** Wraps `transport` so that its errors are translated by `toFailure`. */
+function translateErrors(
   transport: Transport,
-  failure: (reason: unknown, signal: AbortSignal | undefined) => CallFailure,
+  toFailure: (reason: unknown, signal: AbortSignal | undefined) => CallFailure,
 ): Transport {
   return {
     async unary(method, signal, timeoutMs, header, input, contextValues) {
       try {
         return await transport.unary(method, signal, timeoutMs, header, input, contextValues);
       } catch (reason) {
-        throw failure(reason, signal);
+        throw toFailure(reason, signal);
       }
     },
     async stream(method, signal, timeoutMs, header, input, contextValues) {
       try {
         const response = await transport.stream(method, signal, timeoutMs, header, input, contextValues);
-        return { ...response, message: messages(response.message, (reason) => failure(reason, signal)) };
+        return { ...response, message: translateStreamErrors(response.message, (reason) => toFailure(reason, signal)) };
       } catch (reason) {
-        throw failure(reason, signal);
+        throw toFailure(reason, signal);
       }
     },
   };
 }
 
-async function* messages<T>(source: AsyncIterable<T>, failure: (reason: unknown) => CallFailure): AsyncGenerator<T> {
+async function* translateStreamErrors<T>(
+  source: AsyncIterable<T>,
+  toFailure: (reason: unknown) => CallFailure,
+): AsyncGenerator<T> {
   try {
     yield* source;
   } catch (reason) {
-    throw failure(reason);
+    throw toFailure(reason);
   }
 }
 
 /** Codes that transports generate locally. All other codes are assumed to come from the broker. */
-const ownCodes: readonly Code[] = [Code.Canceled, Code.Unknown, Code.DeadlineExceeded, Code.Internal];
+const localCodes: readonly Code[] = [Code.Canceled, Code.Unknown, Code.DeadlineExceeded, Code.Internal];
 
 /**
  * Adapts a custom Connect transport, which does not need to implement `close` or use {@link CallFailure}. The `tls`
  * option is passed to the factory unchanged, so function-valued settings are not resolved here.
  */
-export function adapted(create: TransportFactory): CreateStreamingTransport {
+export function adaptCustomTransport(create: TransportFactory): CreateStreamingTransport {
   return (url, options) => {
-    const given = syncResult(create(url, options as TransportOptions));
-    if (typeof given?.unary !== "function") {
-      throw new TypeError(`"transport" must return a Connect transport, received ${describe(given)}`);
+    const transport = syncResult(create(url, options as TransportOptions));
+    if (typeof transport?.unary !== "function") {
+      throw new TypeError(`"transport" must return a Connect transport, received ${describe(transport)}`);
     }
-    const failure = (reason: unknown, signal: AbortSignal | undefined) =>
+    const toFailure = (reason: unknown, signal: AbortSignal | undefined) =>
       reason instanceof ConnectError &&
       !signal?.aborted &&
-      !ownCodes.includes(reason.code) &&
-      httpStatus(reason) === undefined
+      !localCodes.includes(reason.code) &&
+      httpStatusOf(reason) === undefined
         ? new CallFailure("status", reason.rawMessage, {
             status: reason.code,
             metadata: reason.metadata,
             cause: reason,
           })
-        : toCallFailure(reason, { url, signal, spokeHttp2: undefined });
-    return overConnect({ ...translated(given, failure), close: () => given.close?.() }, url);
+        : toCallFailure(reason, { url, signal, hasReceivedHttp2: undefined });
+    return fromConnectTransport({ ...translateErrors(transport, toFailure), close: () => transport.close?.() }, url);
   };
 }

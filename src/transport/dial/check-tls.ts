@@ -3,14 +3,14 @@ import { isBytes } from "../../lib/cross-realm.ts";
 import { optionError } from "../../lib/error-details.ts";
 import type { TlsOptions, TlsSettings } from "../transport-options.ts";
 
-export const tlsNames: readonly (keyof TlsOptions)[] = ["ca", "cert", "key", "passphrase", "serverName"];
+export const tlsOptionNames: readonly (keyof TlsOptions)[] = ["ca", "cert", "key", "passphrase", "serverName"];
 
 /** Throws a `TypeError` for invalid TLS settings. Function-valued settings are not called. */
 export function checkTls(tls: TlsSettings): void {
   for (const name of ["ca", "cert", "key"] as const) {
     const value: unknown = tls[name];
     const values = name === "ca" && Array.isArray(value) ? value : [value];
-    const isPem = (one: unknown) => (typeof one === "string" && one !== "") || isBytes(one);
+    const isPem = (item: unknown) => (typeof item === "string" && item !== "") || isBytes(item);
     // An empty list is rejected, because Bun would fall back to its default CAs.
     if (value !== undefined && typeof value !== "function" && (values.length === 0 || !values.every(isPem))) {
       throw optionError(`tls.${name}`, "must be non-empty PEM data, as a string or bytes");

@@ -3,60 +3,65 @@ import { checkOptions, kindOf } from "../../lib/check.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { DialOptions, TlsOptions, TlsSettings } from "../transport-options.ts";
-import { checkTls, tlsNames } from "./check-tls.ts";
+import { checkTls, tlsOptionNames } from "./check-tls.ts";
 
 /** Default timeout in milliseconds for the proxy's response and for function-valued TLS settings. */
-export const defaultPatienceMs = 5_000;
+export const defaultDialTimeoutMs = 5_000;
 
 /**
  * Resolves the TLS settings for one connection attempt. Rejects with a {@link CallFailure} of kind `"unreachable"`,
  * which is retryable, if a function-valued setting throws or times out. The kind is `"untrusted"` if the resolved
  * settings are invalid.
  */
-export async function currentTls(
+export async function resolveTls(
   url: string,
-  { tls, patienceMs = defaultPatienceMs }: DialOptions,
+  { tls, dialTimeoutMs = defaultDialTimeoutMs }: DialOptions,
   signal?: AbortSignal,
 ): Promise<TlsOptions | undefined> {
   if (tls === undefined) {
     return undefined;
   }
-  const limit = timeLimit(patienceMs, signal);
+  const limit = timeLimit(dialTimeoutMs, signal);
   try {
-    const settings = (await given("tls", tls)) as TlsSettings;
-    checkOptions('"tls"', settings, tlsNames);
-    const values = tlsNames.map(async (name) => [name, await given(`tls.${name}`, settings[name])] as const);
-    const all = await unlessAborted(Promise.all(values), limit.signal);
+    const settings = (await resolveSetting("tls", tls)) as TlsSettings;
+    checkOptions('"tls"', settings, tlsOptionNames);
+    const values = tlsOptionNames.map(
+      async (name) => [name, await resolveSetting(`tls.${name}`, settings[name])] as const,
+    );
+    const entries = await unlessAborted(Promise.all(values), limit.signal);
     // Omit undefined values, because custom transports spread this object over their own settings.
-    const current: TlsOptions = Object.fromEntries(all.filter(([, value]) => value !== undefined));
-    checkTls(current);
-    return current;
+    const resolved: TlsOptions = Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+    checkTls(resolved);
+    return resolved;
   } catch (cause) {
     throw limit.signal.aborted
-      ? new CallFailure("unreachable", `cannot connect to ${url}: a function in "tls" timed out after ${patienceMs} ms`)
+      ? new CallFailure(
+          "unreachable",
+          `cannot connect to ${url}: a function in "tls" timed out after ${dialTimeoutMs} ms`,
+        )
       : tlsFailure(url, cause);
   } finally {
     limit.end();
   }
 
-  async function given(name: string, value: unknown): Promise<unknown> {
+  async function resolveSetting(name: string, value: unknown): Promise<unknown> {
     if (typeof value !== "function") {
       return value;
     }
-    const asked = (async () => value())().catch((cause) => {
+    const pending = (async () => value())().catch((cause) => {
       // Omit the function's error message, which may contain secrets. The original error is available as the cause.
       const { code } = Object(cause) as { code?: unknown };
-      const known = typeof code === "string" && /^E[A-Z_]+$/.test(code) ? ` (${code})` : "";
-      throw new CallFailure("unreachable", `cannot connect to ${url}: the function "${name}" failed${known}`, {
+      const codeSuffix = typeof code === "string" && /^E[A-Z_]+$/.test(code) ? ` (${code})` : "";
+      throw new CallFailure("unreachable", `cannot connect to ${url}: the function "${name}" failed${codeSuffix}`, {
         cause,
       });
     });
-    const answer = await unlessAborted(asked, limit.signal);
+    const result = await unlessAborted(pending, limit.signal);
     // Reject `undefined`, which would silently select the runtime's default CAs.
-    if (answer === undefined || typeof answer === "function") {
-      throw new TypeError(`the function "${name}" must return a setting, received ${kindOf(answer)}`);
+    if (result === undefined || typeof result === "function") {
+      throw new TypeError(`the function "${name}" must return a setting, received ${kindOf(result)}`);
     }
-    return answer;
+    return result;
   }
 }
 

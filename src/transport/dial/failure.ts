@@ -1,24 +1,24 @@
 import { withDetails } from "../../lib/error-details.ts";
 import { runtimeVersion } from "../../lib/runtime-version.ts";
 import { CallFailure } from "../call-failure.ts";
-import { findCause, isForbidden, messageOf, plainWords } from "../error-causes.ts";
+import { findCause, formatCauses, isForbidden, messageOf } from "../error-causes.ts";
 import { endpointOf } from "./endpoint.ts";
 
 /** Matches runtime errors for an unreachable host. Any other failure of a TLS connection is treated as a TLS error. */
-const networkTrouble =
+const networkErrorPattern =
   /ECONN|ENOTFOUND|EAI_|ETIMEDOUT|EHOST|ENET|EPIPE|EADDR|refused|timed out|unreachable|getaddrinfo|failed to lookup|reset by peer|no route|socket (hang|was closed|disconnected)|was closed|aborted|unexpected end of file|handshake eof/i;
 
 /** Matches runtime errors for a certificate from an unknown CA. */
-const unknownAuthority = /self.signed|UnknownIssuer|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|unable to (get|verify)/i;
+const unknownCaPattern = /self.signed|UnknownIssuer|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|unable to (get|verify)/i;
 
 /** Classifies an error that prevented a connection. */
 export function dialFailure(url: string, reason: unknown): CallFailure {
-  const denial = permissionDenial(reason, endpointOf(url).authority);
+  const denial = describePermissionDenial(reason, endpointOf(url).authority);
   if (denial) {
     return new CallFailure("forbidden", `cannot connect to ${url}: ${denial}`, { cause: reason });
   }
-  const text = plainWords(reason);
-  const isNetwork = networkTrouble.test(text);
+  const text = formatCauses(reason);
+  const isNetwork = networkErrorPattern.test(text);
   if (!isNetwork && findCause(reason, isRuntimeDefect)) {
     return runtimeFailure(url, reason);
   }
@@ -35,9 +35,9 @@ export function dialFailure(url: string, reason: unknown): CallFailure {
 }
 
 /** Classifies an error on an open connection. `hasReceived` is true if the peer has sent any data on it. */
-export function lostConnection(url: string, reason: unknown, hasReceived: boolean): CallFailure {
+export function classifyConnectionError(url: string, reason: unknown, hasReceived: boolean): CallFailure {
   // In TLS 1.3, the server rejects a client certificate after the client has finished its handshake.
-  if (!hasReceived && /alert|certificate/i.test(plainWords(reason))) {
+  if (!hasReceived && /alert|certificate/i.test(formatCauses(reason))) {
     return dialFailure(url, reason);
   }
   return new CallFailure("lost", `the connection to ${url} was lost: ${messageOf(reason)}`, { cause: reason });
@@ -47,15 +47,15 @@ export function lostConnection(url: string, reason: unknown, hasReceived: boolea
  * Classifies an exception thrown by a socket API. Network errors normally arrive as events, so an unrecognized
  * exception indicates a runtime defect and is not retryable.
  */
-export function thrownByRuntime(url: string, reason: unknown): CallFailure {
+export function classifySocketException(url: string, reason: unknown): CallFailure {
   const failure = dialFailure(url, reason);
-  const isUnexplained = failure.kind === "unreachable" && !networkTrouble.test(plainWords(reason));
+  const isUnexplained = failure.kind === "unreachable" && !networkErrorPattern.test(formatCauses(reason));
   return isUnexplained ? runtimeFailure(url, reason) : failure;
 }
 
 /** Describes the missing permission if the runtime denied the connection to `authority` (`host:port`). */
-export function permissionDenial(reason: unknown, authority: string): string | undefined {
-  const text = plainWords(reason);
+export function describePermissionDenial(reason: unknown, authority: string): string | undefined {
+  const text = formatCauses(reason);
   // Deno checks network permission when it resolves a host name, but the resulting error mentions neither the
   // permission nor the `--allow-net` flag.
   if (runtimeVersion.Deno !== undefined && text.includes("getaddrinfo EPERM")) {
@@ -70,7 +70,7 @@ function isRuntimeDefect(error: unknown): boolean {
 }
 
 function runtimeFailure(url: string, reason: unknown): CallFailure {
-  return new CallFailure("garbled", `the runtime failed to connect to ${url}: ${plainWords(reason)}`, {
+  return new CallFailure("garbled", `the runtime failed to connect to ${url}: ${formatCauses(reason)}`, {
     cause: reason,
   });
 }
@@ -79,5 +79,5 @@ function tlsHint(text: string): string {
   if (/wrong.version.number|InvalidContentType/i.test(text)) {
     return "; if the broker does not use TLS, use an http:// URL";
   }
-  return unknownAuthority.test(text) ? '; add the CA certificate to "tls.ca"' : "";
+  return unknownCaPattern.test(text) ? '; add the CA certificate to "tls.ca"' : "";
 }

@@ -2,8 +2,8 @@ import { Buffer } from "node:buffer";
 import { kindOf } from "../../lib/check.ts";
 import { optionError, withDetails } from "../../lib/error-details.ts";
 import { CallFailure } from "../call-failure.ts";
-import { plainWords } from "../error-causes.ts";
-import { permissionDenial } from "./failure.ts";
+import { formatCauses } from "../error-causes.ts";
+import { describePermissionDenial } from "./failure.ts";
 
 /** An HTTP proxy that supports CONNECT tunnels (RFC 9110 §9.3.6). */
 export interface HttpProxy {
@@ -16,21 +16,21 @@ export interface HttpProxy {
 }
 
 /** Parses the "proxy" option. Throws a `TypeError` whose message never contains the password. */
-export function readProxy(given: unknown): HttpProxy {
-  const wrong = (why: string) =>
-    optionError("proxy", `must be http://host:port or http://user:password@host:port${why}`);
-  if (typeof given !== "string") {
-    throw wrong(`, received ${kindOf(given)}`);
+export function parseProxy(value: unknown): HttpProxy {
+  const invalidProxyError = (detail: string) =>
+    optionError("proxy", `must be http://host:port or http://user:password@host:port${detail}`);
+  if (typeof value !== "string") {
+    throw invalidProxyError(`, received ${kindOf(value)}`);
   }
-  const url = parsed(given);
+  const url = tryParseUrl(value);
   if (url?.protocol === "https:") {
-    throw wrong("; HTTPS proxies are not supported");
+    throw invalidProxyError("; HTTPS proxies are not supported");
   }
-  if (url?.protocol !== "http:" || !/^https?:\/\//i.test(given.trim())) {
-    throw wrong("; percent-encode characters such as / # ? in the password");
+  if (url?.protocol !== "http:" || !/^https?:\/\//i.test(value.trim())) {
+    throw invalidProxyError("; percent-encode characters such as / # ? in the password");
   }
   if (url.pathname !== "/" || url.search !== "" || url.hash !== "") {
-    throw wrong(", without a path, query or fragment");
+    throw invalidProxyError(", without a path, query or fragment");
   }
   const { username, password, hostname, port } = url;
   return {
@@ -40,11 +40,11 @@ export function readProxy(given: unknown): HttpProxy {
     authorization:
       username === "" && password === ""
         ? undefined
-        : `Basic ${Buffer.from(`${decoded(username)}:${decoded(password)}`).toString("base64")}`,
+        : `Basic ${Buffer.from(`${percentDecode(username)}:${percentDecode(password)}`).toString("base64")}`,
   };
 }
 
-function parsed(text: string): URL | undefined {
+function tryParseUrl(text: string): URL | undefined {
   try {
     return new URL(text);
   } catch {
@@ -54,7 +54,7 @@ function parsed(text: string): URL | undefined {
 }
 
 /** Percent-decodes a string. A percent sign that does not start an escape is kept literally. */
-function decoded(text: string): string {
+function percentDecode(text: string): string {
   try {
     return decodeURIComponent(text.replace(/%(?![0-9a-f]{2})/gi, "%25"));
   } catch {
@@ -63,7 +63,7 @@ function decoded(text: string): string {
 }
 
 /** Size limit for the proxy's response header, in bytes. */
-const longestHead = 65_536;
+const maxHeadBytes = 65_536;
 
 /** A CONNECT request and its response, independent of the socket that carries them. */
 export interface TunnelHandshake {
@@ -74,16 +74,16 @@ export interface TunnelHandshake {
    */
   receive(chunk: Uint8Array): Uint8Array | undefined;
   /** Creates the failure for a proxy that has not responded within `ms` milliseconds. */
-  timedOut(ms: number): CallFailure;
+  timeoutFailure(ms: number): CallFailure;
   /** Creates the failure for a proxy that closed the connection without responding. */
-  closed(): CallFailure;
+  closeFailure(): CallFailure;
   /** Creates the failure for a socket error. */
-  failed(reason: unknown): CallFailure;
+  socketFailure(reason: unknown): CallFailure;
 }
 
 /** Creates the handshake for a tunnel to `target` (`host:port`). The proxy resolves the host name. */
 export function createTunnelHandshake(proxy: HttpProxy, target: string): TunnelHandshake {
-  const through = `cannot connect to ${target}: the proxy ${proxy.name}`;
+  const errorPrefix = `cannot connect to ${target}: the proxy ${proxy.name}`;
   const credentials = proxy.authorization === undefined ? "" : `Proxy-Authorization: ${proxy.authorization}\r\n`;
   let head = Buffer.alloc(0);
 
@@ -92,8 +92,8 @@ export function createTunnelHandshake(proxy: HttpProxy, target: string): TunnelH
     const text = head.toString("latin1");
     const end = text.indexOf("\r\n\r\n");
     const isHttp = text.startsWith("HTTP/1.".slice(0, text.length));
-    if (!isHttp || (end < 0 && head.length > longestHead)) {
-      throw new CallFailure("garbled", `${through} sent an invalid HTTP response`);
+    if (!isHttp || (end < 0 && head.length > maxHeadBytes)) {
+      throw new CallFailure("garbled", `${errorPrefix} sent an invalid HTTP response`);
     }
     if (end < 0) {
       return undefined;
@@ -108,34 +108,34 @@ export function createTunnelHandshake(proxy: HttpProxy, target: string): TunnelH
     if (status >= 200 && status < 300) {
       return rest;
     }
-    throw refusal(through, status);
+    throw classifyProxyStatus(errorPrefix, status);
   }
 
   return {
     request: Buffer.from(`CONNECT ${target} HTTP/1.1\r\nHost: ${target}\r\n${credentials}\r\n`),
     receive,
-    timedOut: (ms) => new CallFailure("unreachable", `${through} did not respond within ${ms} ms`),
-    closed: () => new CallFailure("unreachable", `${through} closed the connection without a response`),
-    failed(reason) {
-      const denial = permissionDenial(reason, `${proxy.host}:${proxy.port}`);
-      const message = `${through} cannot be reached: ${denial ?? plainWords(reason)}`;
+    timeoutFailure: (ms) => new CallFailure("unreachable", `${errorPrefix} did not respond within ${ms} ms`),
+    closeFailure: () => new CallFailure("unreachable", `${errorPrefix} closed the connection without a response`),
+    socketFailure(reason) {
+      const denial = describePermissionDenial(reason, `${proxy.host}:${proxy.port}`);
+      const message = `${errorPrefix} cannot be reached: ${denial ?? formatCauses(reason)}`;
       return new CallFailure(denial ? "forbidden" : "unreachable", message, { cause: reason });
     },
   };
 }
 
-function refusal(through: string, status: number): CallFailure {
-  const said = `${through} responded with HTTP ${status}`;
+function classifyProxyStatus(errorPrefix: string, status: number): CallFailure {
+  const message = `${errorPrefix} responded with HTTP ${status}`;
   if (status === 407) {
-    return withDetails(new CallFailure("forbidden", `${said}; set a valid user name and password in "proxy"`), {
+    return withDetails(new CallFailure("forbidden", `${message}; set a valid user name and password in "proxy"`), {
       httpStatus: status,
     });
   }
   if (status === 401 || status === 403) {
-    return new CallFailure("forbidden", `${said}: access denied`);
+    return new CallFailure("forbidden", `${message}: access denied`);
   }
   // Retryable statuses indicate that the broker is unavailable or the proxy is overloaded.
   return (status >= 500 && status !== 501 && status !== 505) || status === 408 || status === 429
-    ? new CallFailure("unreachable", said)
-    : new CallFailure("garbled", `${said}; check that the proxy supports CONNECT`);
+    ? new CallFailure("unreachable", message)
+    : new CallFailure("garbled", `${message}; check that the proxy supports CONNECT`);
 }

@@ -1,6 +1,6 @@
 import type { CallFailure } from "../call-failure.ts";
 import { notHttp2Hint } from "../error-causes.ts";
-import { byHttpStatus, redirectTo } from "../grpc/status.ts";
+import { describeRedirect, failureFromHttpStatus } from "../grpc/status.ts";
 
 /**
  * Returns a failure if the first bytes received are an HTTP/1 response, which web servers and load balancers send when
@@ -15,6 +15,6 @@ export function http1Failure(url: string, bytes: Uint8Array): CallFailure | unde
   const [head = ""] = new TextDecoder().decode(bytes).split("\r\n\r\n", 1);
   const [, status] = /^HTTP\/1\.\d (\d{3})/.exec(head) ?? [];
   const [, location] = /^location: *(\S+)/im.exec(head) ?? [];
-  const said = ["over HTTP/1", redirectTo(location)].filter(Boolean).join(", ");
-  return status ? byHttpStatus(url, Number(status), { said, hint: notHttp2Hint(url) }) : undefined;
+  const detail = ["over HTTP/1", describeRedirect(location)].filter(Boolean).join(", ");
+  return status ? failureFromHttpStatus(url, Number(status), { detail, hint: notHttp2Hint(url) }) : undefined;
 }

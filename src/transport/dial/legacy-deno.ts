@@ -12,10 +12,10 @@ import { delay } from "../../lib/timers.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { DialOptions } from "../transport-options.ts";
 import type { Dial } from "./byte-stream.ts";
-import { currentTls, defaultPatienceMs, tlsFailure } from "./current-tls.ts";
+import { defaultDialTimeoutMs, resolveTls, tlsFailure } from "./current-tls.ts";
 import { endpointOf } from "./endpoint.ts";
-import { dialFailure, lostConnection } from "./failure.ts";
-import { createTunnelHandshake, type HttpProxy, readProxy } from "./http-proxy.ts";
+import { classifyConnectionError, dialFailure } from "./failure.ts";
+import { createTunnelHandshake, type HttpProxy, parseProxy } from "./http-proxy.ts";
 import { http1Failure } from "./http1-response.ts";
 import { type Pems, readPems } from "./pem.ts";
 
@@ -41,7 +41,7 @@ interface DenoSockets {
 
 const { Deno } = globalThis as unknown as { Deno: DenoSockets };
 
-const readBytes = 65_536;
+const readBufferBytes = 65_536;
 /** Number of queued bytes above which `write` signals backpressure. */
 const maxQueuedBytes = 256 * 1024;
 /**
@@ -64,14 +64,14 @@ export const dialOldDeno: Dial = (url, options = {}, listener) => {
   let cancelAbandon: (() => void) | undefined;
 
   async function run(): Promise<void> {
-    const { opened, received } = await open(url, options, signal);
+    const { socket, received } = await open(url, options, signal);
     signal.throwIfAborted();
-    conn = opened;
+    conn = socket;
     applyRef();
     listener.onOpen();
     void flush();
     receive(received);
-    const buffer = new Uint8Array(readBytes);
+    const buffer = new Uint8Array(readBufferBytes);
     for (let length = await conn.read(buffer); length !== null; length = await conn.read(buffer)) {
       receive(buffer.slice(0, length));
     }
@@ -130,7 +130,7 @@ export const dialOldDeno: Dial = (url, options = {}, listener) => {
     if (reason instanceof CallFailure) {
       return reason;
     }
-    return conn ? lostConnection(url, reason, hasReceived) : dialFailure(url, reason);
+    return conn ? classifyConnectionError(url, reason, hasReceived) : dialFailure(url, reason);
   }
 
   function close(failure?: CallFailure): void {
@@ -156,14 +156,14 @@ export const dialOldDeno: Dial = (url, options = {}, listener) => {
       void flush();
       return queuedBytes <= maxQueuedBytes;
     },
-    isTaken: () => queuedBytes === 0,
+    isFlushed: () => queuedBytes === 0,
     end() {
       isEnding = true;
       void flush();
     },
     destroy: () => nextMicrotask(close),
-    ref(on) {
-      isReferenced = on;
+    ref(shouldRef) {
+      isReferenced = shouldRef;
       applyRef();
     },
   };
@@ -174,40 +174,40 @@ async function open(
   url: string,
   options: DialOptions,
   signal: AbortSignal,
-): Promise<{ opened: Conn; received: Uint8Array }> {
+): Promise<{ socket: Conn; received: Uint8Array }> {
   const { host, port, authority, secure } = endpointOf(url);
-  const { proxy, patienceMs = defaultPatienceMs } = options;
-  const { ca, cert, key, serverName = host } = secure ? await tlsSettings(url, options, signal) : {};
+  const { proxy, dialTimeoutMs = defaultDialTimeoutMs } = options;
+  const { ca, cert, key, serverName = host } = secure ? await loadTlsSettings(url, options, signal) : {};
   const tls = { caCerts: ca, alpnProtocols: ["h2"] };
   let received: Uint8Array = new Uint8Array(0);
-  let opened: Conn;
+  let socket: Conn;
 
   if (cert !== undefined) {
     // Only connectTls accepts a client certificate, and it always opens a new TCP connection.
     if (proxy !== undefined || serverName !== host) {
       throw tlsFailure(url, new Error('"tls.cert" with "proxy" or "tls.serverName" requires Deno 2.8 or later'));
     }
-    opened = closeOnAbort(await Deno.connectTls({ hostname: host, port, cert, key, ...tls }), signal);
+    socket = closeOnAbort(await Deno.connectTls({ hostname: host, port, cert, key, ...tls }), signal);
   } else {
     if (proxy === undefined) {
-      opened = await connectTcp(host, port, signal);
+      socket = await connectTcp(host, port, signal);
     } else {
-      ({ opened, received } = await openTunnel(readProxy(proxy), authority, patienceMs, signal));
+      ({ socket, received } = await openTunnel(parseProxy(proxy), authority, dialTimeoutMs, signal));
     }
     if (secure) {
-      opened = closeOnAbort(await Deno.startTls(opened, { hostname: serverName, ...tls }), signal);
+      socket = closeOnAbort(await Deno.startTls(socket, { hostname: serverName, ...tls }), signal);
     }
   }
-  await opened.handshake?.();
-  return { opened, received };
+  await socket.handshake?.();
+  return { socket, received };
 }
 
-async function tlsSettings(
+async function loadTlsSettings(
   url: string,
   options: DialOptions,
   signal: AbortSignal,
 ): Promise<Pems & { serverName?: string | undefined }> {
-  const tls = (await currentTls(url, options, signal)) ?? {};
+  const tls = (await resolveTls(url, options, signal)) ?? {};
   try {
     return { ...readPems(tls), serverName: tls.serverName };
   } catch (reason) {
@@ -224,32 +224,32 @@ async function connectTcp(hostname: string, port: number, signal: AbortSignal): 
 async function openTunnel(
   proxy: HttpProxy,
   target: string,
-  patienceMs: number,
+  timeoutMs: number,
   signal: AbortSignal,
-): Promise<{ opened: Conn; received: Uint8Array }> {
+): Promise<{ socket: Conn; received: Uint8Array }> {
   const handshake = createTunnelHandshake(proxy, target);
 
-  async function negotiate(): Promise<{ opened: Conn; received: Uint8Array }> {
-    const opened = await connectTcp(proxy.host, proxy.port, signal);
-    await writeAll(opened, handshake.request);
-    const buffer = new Uint8Array(readBytes);
-    for (let length = await opened.read(buffer); length !== null; length = await opened.read(buffer)) {
+  async function negotiate(): Promise<{ socket: Conn; received: Uint8Array }> {
+    const socket = await connectTcp(proxy.host, proxy.port, signal);
+    await writeAll(socket, handshake.request);
+    const buffer = new Uint8Array(readBufferBytes);
+    for (let length = await socket.read(buffer); length !== null; length = await socket.read(buffer)) {
       const received = handshake.receive(buffer.subarray(0, length));
       if (received) {
-        return { opened, received };
+        return { socket, received };
       }
     }
-    throw handshake.closed();
+    throw handshake.closeFailure();
   }
 
-  const limit = timeLimit(patienceMs, signal);
+  const limit = timeLimit(timeoutMs, signal);
   try {
     return await unlessAborted(negotiate(), limit.signal);
   } catch (reason) {
     if (reason instanceof CallFailure) {
       throw reason;
     }
-    throw limit.isOver() ? handshake.timedOut(patienceMs) : handshake.failed(reason);
+    throw limit.isExpired() ? handshake.timeoutFailure(timeoutMs) : handshake.socketFailure(reason);
   } finally {
     limit.end();
   }

@@ -3,35 +3,35 @@ import type { ConnectionOptions } from "node:tls";
 import { CallFailure } from "../call-failure.ts";
 import type { DialOptions, TlsOptions } from "../transport-options.ts";
 import { checkTls } from "./check-tls.ts";
-import { currentTls, defaultPatienceMs, tlsFailure } from "./current-tls.ts";
+import { defaultDialTimeoutMs, resolveTls, tlsFailure } from "./current-tls.ts";
 import { endpointOf } from "./endpoint.ts";
-import { thrownByRuntime } from "./failure.ts";
-import { readProxy } from "./http-proxy.ts";
+import { classifySocketException } from "./failure.ts";
+import { parseProxy } from "./http-proxy.ts";
 import { openTunnel } from "./node-tunnel.ts";
 import { readPems } from "./pem.ts";
 
 /** Throws a `TypeError` for invalid settings. Function-valued settings are validated later, when they are called. */
 export function checkDialOptions({ tls, proxy }: DialOptions): void {
   if (proxy !== undefined) {
-    readProxy(proxy);
+    parseProxy(proxy);
   }
   if (tls !== undefined && typeof tls !== "function") {
     checkTls(tls);
     const { ca, cert, key, passphrase } = tls;
     readPems({
-      ca: plain(ca),
-      cert: plain(cert),
-      key: typeof passphrase === "function" ? undefined : plain(key),
-      passphrase: plain(passphrase),
+      ca: staticValueOf(ca),
+      cert: staticValueOf(cert),
+      key: typeof passphrase === "function" ? undefined : staticValueOf(key),
+      passphrase: staticValueOf(passphrase),
     });
   }
 }
 
-function plain<T>(setting: T): Exclude<T, (...all: never) => unknown> | undefined {
-  return typeof setting === "function" ? undefined : (setting as Exclude<T, (...all: never) => unknown>);
+function staticValueOf<T>(setting: T): Exclude<T, (...args: never) => unknown> | undefined {
+  return typeof setting === "function" ? undefined : (setting as Exclude<T, (...args: never) => unknown>);
 }
 
-export interface Opening {
+export interface OpenSocketOptions {
   /** Receives incoming data in place of "data" events. Ignored when a proxy is used. */
   onread?: OnReadOpts;
   /** Aborts the connection attempt. */
@@ -42,22 +42,24 @@ export interface Opening {
    */
   onSocket?(socket: Socket): void;
   /** Called with the socket to the broker, before it emits any event. */
-  take(socket: Socket): void;
+  attach(socket: Socket): void;
 }
 
 /**
  * Opens a socket to a broker URL, using TLS and a proxy if configured. Rejects with a {@link CallFailure} if no socket
  * can be created. Later errors are emitted by the socket.
  */
-export async function openSocket(url: string, options: DialOptions, opening: Opening): Promise<void> {
+export async function openSocket(url: string, options: DialOptions, openOptions: OpenSocketOptions): Promise<void> {
   const { host, port, authority, secure } = endpointOf(url);
-  const { onread, signal, take, onSocket = () => {} } = opening;
-  const { proxy, patienceMs = defaultPatienceMs } = options;
-  const tls = secure ? tlsOptions(url, host, await currentTls(url, options, signal)) : undefined;
+  const { onread, signal, attach, onSocket = () => {} } = openOptions;
+  const { proxy, dialTimeoutMs = defaultDialTimeoutMs } = options;
+  const tls = secure ? toNodeTlsOptions(url, host, await resolveTls(url, options, signal)) : undefined;
   // Import node:tls lazily, because loading it noticeably slows the startup of scripts that do not use TLS.
   const nodeTls = tls && (await import("node:tls"));
   const tunnel =
-    proxy === undefined ? undefined : await openTunnel(readProxy(proxy), authority, { patienceMs, signal, onSocket });
+    proxy === undefined
+      ? undefined
+      : await openTunnel(parseProxy(proxy), authority, { dialTimeoutMs, signal, onSocket });
   if (signal.aborted) {
     tunnel?.destroy();
     throw new CallFailure("aborted", `the connection to ${url} was aborted`);
@@ -67,20 +69,20 @@ export async function openSocket(url: string, options: DialOptions, opening: Ope
     const target = { host, port, ...(tunnel ? { socket: tunnel } : onread && { onread }) };
     socket = nodeTls ? nodeTls.connect({ ...target, ...tls }) : (tunnel ?? connectTcp(target));
     if (!tunnel) {
-      refuseItself(socket);
+      rejectSelfConnection(socket);
     } else if (tls) {
       socket.once("close", () => tunnel.destroy());
     }
     onSocket(socket);
-    take(socket);
+    attach(socket);
   } catch (reason) {
     socket?.destroy();
     tunnel?.destroy();
-    throw thrownByRuntime(url, reason);
+    throw classifySocketException(url, reason);
   }
 }
 
-function tlsOptions(url: string, host: string, tls: TlsOptions = {}): ConnectionOptions {
+function toNodeTlsOptions(url: string, host: string, tls: TlsOptions = {}): ConnectionOptions {
   // RFC 6066 does not allow an IP address as the server name, although certificates may contain IP addresses.
   const servername = tls.serverName ?? (isIP(host) ? undefined : host);
   try {
@@ -101,7 +103,7 @@ function tlsOptions(url: string, host: string, tls: TlsOptions = {}): Connection
  * and connect the socket to itself. This happens when a client keeps reconnecting to a stopped broker whose port is in
  * the ephemeral range, as container ports often are.
  */
-export function refuseItself(socket: Socket): void {
+export function rejectSelfConnection(socket: Socket): void {
   socket.once("connect", () => {
     const { localPort, remotePort, localAddress, remoteAddress } = socket;
     if (localPort !== undefined && localPort === remotePort && localAddress === remoteAddress) {

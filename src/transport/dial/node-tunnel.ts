@@ -5,7 +5,7 @@ import { createTunnelHandshake, type HttpProxy } from "./http-proxy.ts";
 
 export interface TunnelOptions {
   /** Milliseconds to wait for the proxy's response. */
-  patienceMs: number;
+  dialTimeoutMs: number;
   signal: AbortSignal;
   /** Called with the socket as soon as it is created. */
   onSocket(socket: Socket): void;
@@ -18,15 +18,15 @@ export interface TunnelOptions {
 export function openTunnel(
   proxy: HttpProxy,
   target: string,
-  { patienceMs, signal, onSocket }: TunnelOptions,
+  { dialTimeoutMs, signal, onSocket }: TunnelOptions,
 ): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const handshake = createTunnelHandshake(proxy, target);
     const socket = connect({ host: proxy.host, port: proxy.port });
     onSocket(socket);
-    const cancelTimeout = delay(() => fail(handshake.timedOut(patienceMs)), patienceMs);
+    const cancelTimeout = delay(() => fail(handshake.timeoutFailure(dialTimeoutMs)), dialTimeoutMs);
     const onAbort = () => fail(new CallFailure("aborted", `the connection to ${target} was aborted`));
-    const onClose = () => fail(handshake.closed());
+    const onClose = () => fail(handshake.closeFailure());
 
     function stopListening(): void {
       cancelTimeout();
@@ -57,7 +57,7 @@ export function openTunnel(
     }
 
     // This listener is never removed, because an unhandled "error" event terminates the process.
-    socket.on("error", (reason) => fail(handshake.failed(reason)));
+    socket.on("error", (reason) => fail(handshake.socketFailure(reason)));
     socket.on("data", onData);
     socket.once("close", onClose);
     signal.addEventListener("abort", onAbort, { once: true });

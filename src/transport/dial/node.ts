@@ -2,28 +2,28 @@ import type { OnReadOpts, Socket } from "node:net";
 import { createBufferPool } from "../../lib/buffer-pool.ts";
 import type { CallFailure } from "../call-failure.ts";
 import type { Dial } from "./byte-stream.ts";
-import { dialFailure, lostConnection } from "./failure.ts";
+import { classifyConnectionError, dialFailure } from "./failure.ts";
 import { http1Failure } from "./http1-response.ts";
 import { deferFullReads } from "./legacy-bun.ts";
 import { openSocket } from "./node-socket.ts";
 
-const readBytes = 65_536;
+const readBufferBytes = 65_536;
 /** Maximum size of a chunk that is copied into a shared slab, in bytes. */
-const smallBytes = 1_024;
+const maxPooledBytes = 1_024;
 /** Pool for small chunks. Buffers are never returned to the pool, because readers may retain them. */
 const pool = createBufferPool(8_192, 0);
 
 /** Opens a connection with node:net and node:tls. Used in Node, Deno and Bun. */
-export const dialNode: Dial = (url, options = {}, givenListener) => {
-  const listener = deferFullReads(url, givenListener);
-  const abandoned = new AbortController();
+export const dialNode: Dial = (url, options = {}, rawListener) => {
+  const listener = deferFullReads(url, rawListener);
+  const controller = new AbortController();
   /** Bytes written before the socket exists. */
-  let early: Uint8Array[] = [];
+  let pendingWrites: Uint8Array[] = [];
   let socket: Socket | undefined;
-  const held: Socket[] = [];
-  let hold = true;
+  const sockets: Socket[] = [];
+  let isReferenced = true;
   let open = false;
-  let spoke = false;
+  let hasReceived = false;
   let ending = false;
   let failure: CallFailure | undefined;
   let destroyed = false;
@@ -31,14 +31,14 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
   // Read into one reusable buffer and copy from it. Allocating a buffer and emitting an event for each read would add
   // significantly to the cost of handling a response.
   const onread: OnReadOpts = {
-    buffer: new Uint8Array(readBytes),
+    buffer: new Uint8Array(readBufferBytes),
     callback(length, buffer) {
-      if (!spoke && isHttp1(buffer.subarray(0, length))) {
+      if (!hasReceived && isHttp1(buffer.subarray(0, length))) {
         return true;
       }
       // Buffer.prototype.slice does not copy.
       listener.onBytes(
-        length > smallBytes ? Uint8Array.prototype.slice.call(buffer, 0, length) : beside(buffer, length),
+        length > maxPooledBytes ? Uint8Array.prototype.slice.call(buffer, 0, length) : copyToPool(buffer, length),
       );
       return true;
     },
@@ -46,7 +46,7 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
 
   /** Inspects the first bytes received, and closes the connection if they are an HTTP/1 response. */
   function isHttp1(bytes: Uint8Array): boolean {
-    spoke = true;
+    hasReceived = true;
     failure = http1Failure(url, bytes);
     if (failure) {
       socket?.destroy();
@@ -54,21 +54,21 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
     return failure !== undefined;
   }
 
-  function opened(): void {
+  function onOpen(): void {
     open = true;
     listener.onOpen();
   }
 
-  function take(taken: Socket): void {
-    socket = taken;
-    taken.setNoDelay(true);
-    taken.on("drain", () => listener.onDrain());
-    taken.on("error", (reason) => {
-      failure ??= open ? lostConnection(url, reason, spoke) : dialFailure(url, reason);
+  function attach(brokerSocket: Socket): void {
+    socket = brokerSocket;
+    brokerSocket.setNoDelay(true);
+    brokerSocket.on("drain", () => listener.onDrain());
+    brokerSocket.on("error", (reason) => {
+      failure ??= open ? classifyConnectionError(url, reason, hasReceived) : dialFailure(url, reason);
     });
     // The peer has closed its side and may never read pending writes, so do not wait for them.
-    taken.once("end", () => taken.destroy());
-    taken.once("close", () => {
+    brokerSocket.once("end", () => brokerSocket.destroy());
+    brokerSocket.once("close", () => {
       if (!open && !destroyed) {
         failure ??= dialFailure(url, new Error("the connection was closed"));
       }
@@ -76,41 +76,41 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
     });
     if (options.proxy !== undefined) {
       // This also delivers any bytes that arrived together with the proxy's response.
-      taken.on("data", (chunk: Uint8Array) => {
-        if (spoke || !isHttp1(chunk)) {
+      brokerSocket.on("data", (chunk: Uint8Array) => {
+        if (hasReceived || !isHttp1(chunk)) {
           listener.onBytes(chunk);
         }
       });
     }
     if (url.startsWith("https:")) {
-      taken.once("secureConnect", opened);
-    } else if (taken.connecting) {
-      taken.once("connect", opened);
+      brokerSocket.once("secureConnect", onOpen);
+    } else if (brokerSocket.connecting) {
+      brokerSocket.once("connect", onOpen);
     } else {
-      opened();
+      onOpen();
     }
-    for (const bytes of early) {
-      taken.write(bytes);
+    for (const bytes of pendingWrites) {
+      brokerSocket.write(bytes);
     }
-    early = [];
+    pendingWrites = [];
     if (ending) {
-      taken.end();
+      brokerSocket.end();
     }
-    taken.resume();
+    brokerSocket.resume();
   }
 
   openSocket(url, options, {
     onread,
-    signal: abandoned.signal,
-    onSocket(one) {
-      held.push(one);
-      if (!hold) {
-        one.unref();
+    signal: controller.signal,
+    onSocket(newSocket) {
+      sockets.push(newSocket);
+      if (!isReferenced) {
+        newSocket.unref();
       }
     },
-    take,
+    attach,
   }).catch((reason: CallFailure) => {
-    early = [];
+    pendingWrites = [];
     listener.onClose(destroyed ? undefined : reason);
   });
 
@@ -119,23 +119,23 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
       if (socket) {
         return !socket.writable || socket.write(bytes);
       }
-      early.push(bytes);
+      pendingWrites.push(bytes);
       return true;
     },
-    isTaken: () => (socket ? socket.writableLength === 0 : early.length === 0),
+    isFlushed: () => (socket ? socket.writableLength === 0 : pendingWrites.length === 0),
     end() {
       ending = true;
       socket?.end();
     },
     destroy() {
       destroyed = true;
-      abandoned.abort();
+      controller.abort();
       socket?.destroy();
     },
-    ref(on) {
-      hold = on;
-      for (const one of held) {
-        on ? one.ref() : one.unref();
+    ref(shouldRef) {
+      isReferenced = shouldRef;
+      for (const handle of sockets) {
+        shouldRef ? handle.ref() : handle.unref();
       }
     },
   };
@@ -145,8 +145,8 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
  * Copies a chunk into the pool. Allocating a separate buffer would cost more than all other processing of a SendMessage
  * response.
  */
-function beside(buffer: Uint8Array, length: number): Uint8Array {
-  const copy = pool.place(length).bytes;
+function copyToPool(buffer: Uint8Array, length: number): Uint8Array {
+  const copy = pool.allocate(length).bytes;
   copy.set(buffer.subarray(0, length));
   return copy;
 }

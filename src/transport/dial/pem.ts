@@ -1,7 +1,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { optionError } from "../../lib/error-details.ts";
 import { isRuntimeBefore } from "../../lib/runtime-version.ts";
-import { plainWords } from "../error-causes.ts";
+import { formatCauses } from "../error-causes.ts";
 import type { TlsOptions } from "../transport-options.ts";
 
 /** Certificates and keys in a form that every runtime accepts. */
@@ -18,18 +18,18 @@ export interface Pems {
  */
 const canMatchKeys = !isRuntimeBefore("Deno", "2.8") && !isRuntimeBefore("Bun", "1.2.23");
 
-type Name = "ca" | "cert" | "key";
+type PemOptionName = "ca" | "cert" | "key";
 
 /**
  * Parses and validates PEM settings. Throws a `TypeError` that identifies the setting and the problem, but never
  * contains the value. Decrypts the key here, because runtimes differ in which ciphers their TLS stacks support.
  */
-export function readPems({ ca, cert, key, passphrase }: Pick<TlsOptions, Name | "passphrase">): Pems {
-  const chain = cert === undefined ? [] : certificates("cert", cert);
-  const { secret, pem } = key === undefined ? { secret: undefined, pem: undefined } : privateKey(key, passphrase);
-  const [own, ...others] = chain.map(({ certificate }) => certificate);
-  if (canMatchKeys && own && secret && !own.checkPrivateKey(secret)) {
-    throw others.some((other) => other.checkPrivateKey(secret))
+export function readPems({ ca, cert, key, passphrase }: Pick<TlsOptions, PemOptionName | "passphrase">): Pems {
+  const chain = cert === undefined ? [] : parseCertificates("cert", cert);
+  const { secret, pem } = key === undefined ? { secret: undefined, pem: undefined } : parsePrivateKey(key, passphrase);
+  const [leaf, ...issuers] = chain.map(({ certificate }) => certificate);
+  if (canMatchKeys && leaf && secret && !leaf.checkPrivateKey(secret)) {
+    throw issuers.some((issuer) => issuer.checkPrivateKey(secret))
       ? optionError(
           "tls.cert",
           'must start with the certificate that matches "tls.key", followed by the CA certificates',
@@ -38,8 +38,8 @@ export function readPems({ ca, cert, key, passphrase }: Pick<TlsOptions, Name | 
       : optionError("tls.key", 'does not match "tls.cert"', "tls.cert");
   }
   return {
-    ...(ca !== undefined && { ca: [ca].flat().map((one) => joined(certificates("ca", one))) }),
-    ...(cert !== undefined && { cert: joined(chain) }),
+    ...(ca !== undefined && { ca: [ca].flat().map((bundle) => joinPems(parseCertificates("ca", bundle))) }),
+    ...(cert !== undefined && { cert: joinPems(chain) }),
     ...(pem !== undefined && { key: pem }),
   };
 }
@@ -49,31 +49,34 @@ interface Certificate {
   certificate: X509Certificate;
 }
 
-function joined(certificates: readonly Certificate[]): string {
+function joinPems(certificates: readonly Certificate[]): string {
   return certificates.map(({ pem }) => pem).join("");
 }
 
-function certificates(name: Name, value: string | Uint8Array): Certificate[] {
-  const found: Certificate[] = [];
+function parseCertificates(name: PemOptionName, value: string | Uint8Array): Certificate[] {
+  const certificates: Certificate[] = [];
   let reason: unknown;
-  for (const pem of blocks(name, value, /CERTIFICATE$/, "certificate")) {
+  for (const pem of extractPemBlocks(name, value, /CERTIFICATE$/, "certificate")) {
     try {
-      found.push({ pem, certificate: new X509Certificate(pem) });
+      certificates.push({ pem, certificate: new X509Certificate(pem) });
     } catch (error) {
       reason = error;
     }
   }
   // A CA bundle may contain certificates that this runtime cannot parse.
-  if (found.length === 0 || (reason !== undefined && name === "cert")) {
-    throw optionError(`tls.${name}`, `has a certificate that cannot be read: ${plainWords(reason)}`);
+  if (certificates.length === 0 || (reason !== undefined && name === "cert")) {
+    throw optionError(`tls.${name}`, `has a certificate that cannot be read: ${formatCauses(reason)}`);
   }
-  return found;
+  return certificates;
 }
 
-function privateKey(value: string | Uint8Array, passphrase: string | undefined): { secret: KeyObject; pem: string } {
-  const [key = ""] = blocks("key", value, /PRIVATE KEY$/, "private key");
-  const locked = /^-----BEGIN ENCRYPTED |^Proc-Type: *4, *ENCRYPTED/m.test(key);
-  if (!locked) {
+function parsePrivateKey(
+  value: string | Uint8Array,
+  passphrase: string | undefined,
+): { secret: KeyObject; pem: string } {
+  const [key = ""] = extractPemBlocks("key", value, /PRIVATE KEY$/, "private key");
+  const isEncrypted = /^-----BEGIN ENCRYPTED |^Proc-Type: *4, *ENCRYPTED/m.test(key);
+  if (!isEncrypted) {
     return { secret: readKey(() => createPrivateKey(key), "cannot be read"), pem: key };
   }
   if (passphrase === undefined) {
@@ -94,35 +97,40 @@ function privateKey(value: string | Uint8Array, passphrase: string | undefined):
 }
 
 /**
- * Runs `work`, and converts any error to an option error for `tls.key`. If the error does not indicate a wrong
- * passphrase, the text in `unknown` is reported as the reason.
+ * Runs `operation`, and converts any error to an option error for `tls.key`. If the error does not indicate a wrong
+ * passphrase, the text in `fallbackReason` is reported as the reason.
  */
-function readKey<T>(work: () => T, problem: string, unknown?: string): T {
+function readKey<T>(operation: () => T, problem: string, fallbackReason?: string): T {
   try {
-    return work();
+    return operation();
   } catch (error) {
-    const text = plainWords(error);
-    const reason = unknown === undefined || /decrypt/i.test(text) ? text : `${unknown} (${text})`;
+    const text = formatCauses(error);
+    const reason = fallbackReason === undefined || /decrypt/i.test(text) ? text : `${fallbackReason} (${text})`;
     throw optionError("tls.key", `${problem}: ${reason}`, "tls.passphrase");
   }
 }
 
 /** Extracts the PEM blocks of one kind, with whitespace normalized as OpenSSL requires. */
-function blocks(name: Name, value: string | Uint8Array, kind: RegExp, wanted: string): string[] {
+function extractPemBlocks(
+  name: PemOptionName,
+  value: string | Uint8Array,
+  labelPattern: RegExp,
+  expected: string,
+): string[] {
   const text = typeof value === "string" ? value : new TextDecoder().decode(value);
-  const all = [...text.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----[ \t]*\r?\n.*?\n[ \t]*-----END \1-----/gs)];
-  if (all.length === 0) {
-    throw optionError(`tls.${name}`, `must be PEM data, but ${whyNot(text)}`);
+  const blocks = [...text.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----[ \t]*\r?\n.*?\n[ \t]*-----END \1-----/gs)];
+  if (blocks.length === 0) {
+    throw optionError(`tls.${name}`, `must be PEM data, but ${describeInvalidPem(text)}`);
   }
-  const found = all.filter(([, label = ""]) => kind.test(label));
-  if (found.length === 0) {
-    throw optionError(`tls.${name}`, `must be a ${wanted}, received a PEM block of type ${all[0]?.[1]}`);
+  const matching = blocks.filter(([, label = ""]) => labelPattern.test(label));
+  if (matching.length === 0) {
+    throw optionError(`tls.${name}`, `must be a ${expected}, received a PEM block of type ${blocks[0]?.[1]}`);
   }
-  return found.map(([block]) => `${block.replace(/^[ \t]+|[ \t\r]+$/gm, "")}\n`);
+  return matching.map(([block]) => `${block.replace(/^[ \t]+|[ \t\r]+$/gm, "")}\n`);
 }
 
 /** Explains why a string is not valid PEM. The result is used as the last clause of an error message. */
-function whyNot(text: string): string {
+function describeInvalidPem(text: string): string {
   if (text.trim() === "") {
     return "is empty";
   }

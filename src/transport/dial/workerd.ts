@@ -2,19 +2,19 @@
 // @ts-types="./workerd-sockets.d.ts"
 import { connect, type Socket } from "cloudflare:sockets";
 import { CallFailure } from "../call-failure.ts";
-import { chainText } from "../error-causes.ts";
+import { joinCauseMessages } from "../error-causes.ts";
 import { type ByteStream, type ByteStreamListener, type Dial, failedStream } from "./byte-stream.ts";
 
 /**
  * Number of queued bytes at which `write` signals backpressure. Writing resumes when the queue has drained to half this
  * size.
  */
-const maxWaitingBytes = 256 * 1024;
+const maxQueuedBytes = 256 * 1024;
 
 /** Opens a connection with cloudflare:sockets, which has no TLS settings. Used in Cloudflare Workers. */
 export const dialWorkerd: Dial = (url, _tls, listener) => {
   try {
-    return carry(openSocket(url), url, listener);
+    return toByteStream(openSocket(url), url, listener);
   } catch (reason) {
     // Workers can open sockets only while they handle a request.
     return failedStream(listener, dialFailure(url, reason));
@@ -32,32 +32,32 @@ function openSocket(url: string): Socket {
   );
 }
 
-function carry(socket: Socket, url: string, listener: ByteStreamListener): ByteStream {
+function toByteStream(socket: Socket, url: string, listener: ByteStreamListener): ByteStream {
   const reader = socket.readable.getReader();
   const writer = socket.writable.getWriter();
   let open = false;
   let ending = false;
-  let over = false;
-  let broken = false;
-  let waiting = 0;
-  let full = false;
+  let isClosed = false;
+  let hasWriteFailed = false;
+  let queuedBytes = 0;
+  let isFull = false;
 
   // These rejections can be ignored, because reads and writes report the same errors. An unhandled rejection would be
   // reported as a Worker error.
   for (const promise of [socket.closed, reader.closed, writer.closed]) {
-    void quietly(() => promise);
+    void ignoreErrors(() => promise);
   }
   void receive();
 
   async function receive(): Promise<void> {
     try {
       await socket.opened;
-      if (over) {
+      if (isClosed) {
         return;
       }
       open = true;
       listener.onOpen();
-      for (let chunk = await reader.read(); !chunk.done && !over; chunk = await reader.read()) {
+      for (let chunk = await reader.read(); !chunk.done && !isClosed; chunk = await reader.read()) {
         listener.onBytes(chunk.value);
       }
       // The peer closed or reset the connection. Workers do not distinguish the two.
@@ -73,13 +73,13 @@ function carry(socket: Socket, url: string, listener: ByteStreamListener): ByteS
       // `desiredSize` is always 1 and `ready` is always resolved.
       await writer.write(bytes);
     } catch (reason) {
-      broken = true;
+      hasWriteFailed = true;
       fail(reason);
       return;
     }
-    waiting -= bytes.length;
-    if (full && !over && waiting <= maxWaitingBytes / 2) {
-      full = false;
+    queuedBytes -= bytes.length;
+    if (isFull && !isClosed && queuedBytes <= maxQueuedBytes / 2) {
+      isFull = false;
       listener.onDrain();
     }
   }
@@ -87,40 +87,40 @@ function carry(socket: Socket, url: string, listener: ByteStreamListener): ByteS
   function fail(reason: unknown): void {
     finish(
       open
-        ? new CallFailure("lost", `the connection to ${url} was lost: ${chainText(reason)}`, { cause: reason })
+        ? new CallFailure("lost", `the connection to ${url} was lost: ${joinCauseMessages(reason)}`, { cause: reason })
         : dialFailure(url, reason),
     );
   }
 
   function finish(failure: CallFailure | undefined): void {
-    if (over) {
+    if (isClosed) {
       return;
     }
-    over = true;
+    isClosed = true;
     // Without abort(), close() would wait for the peer to read pending writes. Skip abort() after a failed write:
     // nothing is pending, and workerd 1.20260730 would reject a promise that this code cannot handle.
-    if (!broken) {
-      void quietly(() => writer.abort());
+    if (!hasWriteFailed) {
+      void ignoreErrors(() => writer.abort());
     }
-    void quietly(() => reader.cancel());
-    void quietly(() => socket.close());
+    void ignoreErrors(() => reader.cancel());
+    void ignoreErrors(() => socket.close());
     listener.onClose(failure);
   }
 
   return {
     write(bytes) {
-      if (over || ending) {
+      if (isClosed || ending) {
         return true;
       }
-      waiting += bytes.length;
-      full ||= waiting >= maxWaitingBytes;
+      queuedBytes += bytes.length;
+      isFull ||= queuedBytes >= maxQueuedBytes;
       void send(bytes);
-      return !full;
+      return !isFull;
     },
-    isTaken: () => waiting === 0,
+    isFlushed: () => queuedBytes === 0,
     end() {
       ending = true;
-      void quietly(() => writer.close());
+      void ignoreErrors(() => writer.close());
     },
     destroy: () => queueMicrotask(() => finish(undefined)),
     // A Worker is kept alive by the request that it serves.
@@ -130,16 +130,16 @@ function carry(socket: Socket, url: string, listener: ByteStreamListener): ByteS
 
 /** Creates a retryable failure, because Workers report an unreachable host and an untrusted certificate identically. */
 function dialFailure(url: string, reason: unknown): CallFailure {
-  const certificate = url.startsWith("https:")
+  const certificateHint = url.startsWith("https:")
     ? " (the certificate may also be untrusted or issued for another host; Workers do not report the cause)"
     : "";
-  return new CallFailure("unreachable", `cannot connect to ${url}: ${chainText(reason)}${certificate}`, {
+  return new CallFailure("unreachable", `cannot connect to ${url}: ${joinCauseMessages(reason)}${certificateHint}`, {
     cause: reason,
   });
 }
 
-async function quietly(work: () => Promise<unknown>): Promise<void> {
+async function ignoreErrors(operation: () => Promise<unknown>): Promise<void> {
   try {
-    await work();
+    await operation();
   } catch {}
 }

@@ -8,9 +8,9 @@ const trailerFlag = 0x80;
 const maxTrailerBytes = 64 * 1024;
 
 /** Splits a gRPC-Web response into frames, regardless of chunking. Throws a {@link CallFailure} for malformed input. */
-export interface WebFrames {
+export interface WebFrameParser {
   /** Consumes a chunk of the body and returns the frames that it completes. */
-  push(piece: Uint8Array): Uint8Array[];
+  push(chunk: Uint8Array): Uint8Array[];
   /** Signals the end of the body. Throws if the response is incomplete. */
   end(): void;
 }
@@ -25,49 +25,49 @@ export function isTrailer(frame: Uint8Array): boolean {
  * larger than `maxBytes` are rejected. `hasStatus` is true if the response headers contain a gRPC status. That status
  * is valid only if the response has no body.
  */
-export function createWebFrames(url: string, maxBytes: number, hasStatus: boolean): WebFrames {
-  let trailers = false;
+export function createWebFrameParser(url: string, maxBytes: number, hasStatus: boolean): WebFrameParser {
+  let hasTrailer = false;
   let hasBody = false;
   let frames: Uint8Array[] = [];
 
-  const garbled = (what: string) => new CallFailure("garbled", `the response from ${url} ${what}`);
+  const malformedFailure = (problem: string) => new CallFailure("garbled", `the response from ${url} ${problem}`);
 
   const splitter = createMessageSplitter({
     onPrefix(flag, length) {
       hasBody = true;
-      if (trailers) {
-        throw garbled("has unexpected data after the trailer");
+      if (hasTrailer) {
+        throw malformedFailure("has unexpected data after the trailer");
       }
-      const what = flag === trailerFlag ? "a trailer" : "a message";
+      const frameKind = flag === trailerFlag ? "a trailer" : "a message";
       const limit = flag === trailerFlag ? maxTrailerBytes : maxBytes;
       if (flag === 1 || flag === (trailerFlag | 1)) {
-        throw garbled(`has ${what} that is compressed, but compression was not requested`);
+        throw malformedFailure(`has ${frameKind} that is compressed, but compression was not requested`);
       }
       if (flag !== 0 && flag !== trailerFlag) {
-        throw garbled(`is not valid gRPC-Web: unknown frame flag ${flag}`);
+        throw malformedFailure(`is not valid gRPC-Web: unknown frame flag ${flag}`);
       }
       if (length > limit) {
-        throw garbled(`has ${what} of ${length} bytes, which exceeds the limit of ${limit} bytes`);
+        throw malformedFailure(`has ${frameKind} of ${length} bytes, which exceeds the limit of ${limit} bytes`);
       }
-      trailers = flag === trailerFlag;
+      hasTrailer = flag === trailerFlag;
     },
     onMessage: (frame) => void frames.push(frame),
   });
 
   return {
-    push(piece) {
+    push(chunk) {
       frames = [];
-      splitter.push(piece);
+      splitter.push(chunk);
       return frames;
     },
     end() {
-      if (!splitter.isWhole()) {
-        throw garbled(`has a truncated ${trailers ? "trailer" : "message"}; a proxy may have cut it off`);
+      if (!splitter.isAtBoundary()) {
+        throw malformedFailure(`has a truncated ${hasTrailer ? "trailer" : "message"}; a proxy may have cut it off`);
       }
-      if (!trailers && hasStatus && hasBody) {
-        throw garbled("has a body, but its status is in the headers instead of the trailer");
+      if (!hasTrailer && hasStatus && hasBody) {
+        throw malformedFailure("has a body, but its status is in the headers instead of the trailer");
       }
-      if (!trailers && !hasStatus) {
+      if (!hasTrailer && !hasStatus) {
         throw new CallFailure("lost", `the response from ${url} ended without a status`);
       }
     },

@@ -1,6 +1,6 @@
 import { prefixBytes } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
-import { failureByStatus } from "../grpc/status.ts";
+import { failureFromGrpcStatus } from "../grpc/status.ts";
 
 /**
  * Returns the failure that the trailer frame reports, or `undefined` on success. If there is no trailer, the status is
@@ -8,10 +8,10 @@ import { failureByStatus } from "../grpc/status.ts";
  */
 export function failureOf(url: string, header: Headers, trailer: Uint8Array | undefined): CallFailure | undefined {
   if (!trailer) {
-    return failureByStatus(url, header, header);
+    return failureFromGrpcStatus(url, header, header);
   }
   const text = decoder.decode(trailer.subarray(prefixBytes));
-  return isOk.test(text) ? undefined : failureByStatus(url, header, trailerOf(url, text));
+  return okTrailerPattern.test(text) ? undefined : failureFromGrpcStatus(url, header, parseTrailer(url, text));
 }
 
 const decoder = new TextDecoder();
@@ -19,10 +19,10 @@ const decoder = new TextDecoder();
 /**
  * Matches the trailer that Envoy and other proxies send for a successful call without metadata. Used as a fast path.
  */
-const isOk = /^grpc-status: ?0\r\n$/;
+const okTrailerPattern = /^grpc-status: ?0\r\n$/;
 
 /** Parses a trailer, skipping lines that are not fields. Throws a {@link CallFailure} for invalid HTTP fields. */
-function trailerOf(url: string, text: string): Headers {
+function parseTrailer(url: string, text: string): Headers {
   const trailer = new Headers();
   for (const line of text.split("\r\n")) {
     const colon = line.indexOf(":");

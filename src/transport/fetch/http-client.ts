@@ -2,7 +2,7 @@ import { getAbortSignalReason, type UniversalClientFn } from "@connectrpc/connec
 import { concat } from "../../lib/bytes.ts";
 import { CallFailure } from "../call-failure.ts";
 import { toConnectError } from "../connect/connect-errors.ts";
-import type { PostWeb } from "./calls.ts";
+import type { GrpcWebClient } from "./calls.ts";
 
 /** An HTTP client for Connect, built on `fetch`. Used for calls that go through Connect. */
 export interface FetchHttpClient {
@@ -11,37 +11,37 @@ export interface FetchHttpClient {
   close(): void;
 }
 
-export function createFetchHttpClient(post: PostWeb): FetchHttpClient {
-  const open = new Set<AbortController>();
+export function createFetchHttpClient(post: GrpcWebClient): FetchHttpClient {
+  const activeCalls = new Set<AbortController>();
   let closed = false;
 
   return {
     async send({ url, header, body, signal }) {
       // Combine the signals manually, because AbortSignal.any leaks memory in Node.
-      const ended = new AbortController();
-      const abort = () => ended.abort();
+      const controller = new AbortController();
+      const abort = () => controller.abort();
       const release = () => {
         signal?.removeEventListener("abort", abort);
-        open.delete(ended);
+        activeCalls.delete(controller);
       };
-      const told = (reason: unknown) => {
+      const handleFailure = (reason: unknown) => {
         release();
-        const ours = reason instanceof CallFailure ? toConnectError(reason) : reason;
-        return signal?.aborted ? getAbortSignalReason(signal) : ours;
+        const error = reason instanceof CallFailure ? toConnectError(reason) : reason;
+        return signal?.aborted ? getAbortSignalReason(signal) : error;
       };
-      async function* pieces(source: AsyncGenerator<Uint8Array[], void>): AsyncGenerator<Uint8Array> {
+      async function* flattenFrames(source: AsyncGenerator<Uint8Array[], void>): AsyncGenerator<Uint8Array> {
         try {
           for await (const frames of source) {
             yield* frames;
           }
         } catch (reason) {
-          throw told(reason);
+          throw handleFailure(reason);
         } finally {
           release();
         }
       }
 
-      open.add(ended);
+      activeCalls.add(controller);
       signal?.addEventListener("abort", abort, { once: true });
       if (closed || signal?.aborted) {
         abort();
@@ -54,27 +54,32 @@ export function createFetchHttpClient(post: PostWeb): FetchHttpClient {
         }
         // Browsers control the `user-agent` header. Browsers that allow overriding it require CORS permission to do so.
         header.delete("user-agent");
-        const answer = await post({ path: new URL(url).pathname, header, body: concat(chunks), signal: ended.signal });
-        const answered = { status: 200, header: new Headers(answer.header), trailer: new Headers() };
+        const response = await post({
+          path: new URL(url).pathname,
+          header,
+          body: concat(chunks),
+          signal: controller.signal,
+        });
+        const connectResponse = { status: 200, header: new Headers(response.header), trailer: new Headers() };
         // Normalize these two headers: they are already validated, and Connect is stricter than gRPC requires.
-        answered.header.delete("grpc-encoding");
-        answered.header.set("content-type", "application/grpc-web+proto");
-        const rest = pieces(answer.frames);
+        connectResponse.header.delete("grpc-encoding");
+        connectResponse.header.set("content-type", "application/grpc-web+proto");
+        const rest = flattenFrames(response.frames);
         // If no body follows, a gRPC status in the headers applies regardless of the HTTP status. Proxies send such
         // responses with HTTP 503.
-        const first = answer.header.has("grpc-status") ? (await rest.next()).value : undefined;
+        const first = response.header.has("grpc-status") ? (await rest.next()).value : undefined;
         if (first) {
-          answered.header.delete("grpc-status");
+          connectResponse.header.delete("grpc-status");
         }
-        return { ...answered, body: first ? prepend(first, rest) : rest };
+        return { ...connectResponse, body: first ? prepend(first, rest) : rest };
       } catch (reason) {
-        throw told(reason);
+        throw handleFailure(reason);
       }
     },
     close() {
       closed = true;
-      for (const ended of open) {
-        ended.abort();
+      for (const controller of activeCalls) {
+        controller.abort();
       }
     },
   };

@@ -1,18 +1,18 @@
 import { createTransport } from "@connectrpc/connect/protocol-grpc-web";
 import { type CreateStreamingTransport, maxReceiveBytes } from "../broker-transport.ts";
-import { type ConnectTransport, overConnect } from "../connect/adapter.ts";
+import { type ConnectTransport, fromConnectTransport } from "../connect/adapter.ts";
 import { protocolOptions } from "../connect/protocol-options.ts";
 import { withCallFailures } from "../connect/translate.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";
-import { createPostWeb } from "./calls.ts";
+import { createGrpcWebClient } from "./calls.ts";
 import { createFetchHttpClient } from "./http-client.ts";
 
 /** Creates a Connect gRPC-Web transport that uses the runtime's `fetch`. */
-export function fetchConnect(url: string, options: BrokerTransportOptions): ConnectTransport {
-  const { send, close } = createFetchHttpClient(createPostWeb(url, maxReceiveBytes));
+export function createFetchConnectTransport(url: string, options: BrokerTransportOptions): ConnectTransport {
+  const { send, close } = createFetchHttpClient(createGrpcWebClient(url, maxReceiveBytes));
   return withCallFailures(createTransport(protocolOptions(url, send, options)), url, { close });
 }
 
 /** The `"fetch"` transport, with interceptors applied to every call. */
 export const interceptedFetch: CreateStreamingTransport = (url, options) =>
-  overConnect(fetchConnect(url, options), url);
+  fromConnectTransport(createFetchConnectTransport(url, options), url);

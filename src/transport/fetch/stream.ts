@@ -1,58 +1,58 @@
 import { type CreateStreamingTransport, maxReceiveBytes, type StreamRequest } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
-import { type PromisedStream, promisedStream, type StreamReading } from "../grpc/promised-stream.ts";
+import { type AsyncMessageStream, createAsyncStream, type StreamSink } from "../grpc/promised-stream.ts";
 import { webRequestHeader } from "../grpc/request-header.ts";
-import { createPostWeb, type PostWeb } from "./calls.ts";
-import { brokenOff } from "./failure.ts";
+import { createGrpcWebClient, type GrpcWebClient } from "./calls.ts";
+import { interruptedFailure } from "./failure.ts";
 import { isTrailer } from "./grpc-web-frames.ts";
 import { failureOf } from "./grpc-web-trailer.ts";
 import { createFetchUnary } from "./unary.ts";
 
 /** Creates a streaming gRPC-Web transport that uses `fetch`. The runtime and the proxy control idle timeouts. */
 export const streamingFetchTransport: CreateStreamingTransport = (url) => {
-  const post = createPostWeb(url, maxReceiveBytes);
+  const post = createGrpcWebClient(url, maxReceiveBytes);
   const unary = createFetchUnary(post, url, maxReceiveBytes);
-  const open = new Set<PromisedStream>();
+  const openStreams = new Set<AsyncMessageStream>();
   let closed = false;
-  const giveUp = ({ fail }: PromisedStream) =>
+  const failAsClosed = ({ fail }: AsyncMessageStream) =>
     fail(new CallFailure("lost", `the connection to ${url} was closed by the client`));
 
   return {
     ...unary,
     stream(request, listener) {
-      const stream = promisedStream(url, request.timeoutMs, listener, (reading) =>
-        read(post, url, request, reading).finally(() => open.delete(stream)),
+      const stream = createAsyncStream(url, request.timeoutMs, listener, (sink) =>
+        read(post, url, request, sink).finally(() => openStreams.delete(stream)),
       );
-      open.add(stream);
+      openStreams.add(stream);
       if (closed) {
-        giveUp(stream);
+        failAsClosed(stream);
       }
       return stream;
     },
     close() {
       closed = true;
-      open.forEach(giveUp);
+      openStreams.forEach(failAsClosed);
       unary.close();
     },
   };
 };
 
 async function read(
-  post: PostWeb,
+  post: GrpcWebClient,
   url: string,
   { rpc, request, header, timeoutMs }: StreamRequest,
-  { signal, onOpen, onMessage }: StreamReading,
+  { signal, onOpen, onMessage }: StreamSink,
 ): Promise<void> {
   try {
     // Copy the body, because workerd does not copy it, and a proxy may respond before the whole body has been sent.
     const body = request.slice();
-    const answer = await post({ path: rpc.path, header: webRequestHeader(header, timeoutMs), body, signal });
-    let isOpen = !answer.header.has("grpc-status");
+    const response = await post({ path: rpc.path, header: webRequestHeader(header, timeoutMs), body, signal });
+    let isOpen = !response.header.has("grpc-status");
     if (isOpen) {
       onOpen();
     }
     let trailer: Uint8Array | undefined;
-    for await (const frames of answer.frames) {
+    for await (const frames of response.frames) {
       for (const frame of frames) {
         if (isTrailer(frame)) {
           trailer = frame;
@@ -61,18 +61,18 @@ async function read(
             isOpen = true;
             onOpen();
           }
-          const full = onMessage(frame);
-          if (full) {
-            await full;
+          const backpressure = onMessage(frame);
+          if (backpressure) {
+            await backpressure;
           }
         }
       }
     }
-    const failure = failureOf(url, answer.header, trailer);
+    const failure = failureOf(url, response.header, trailer);
     if (failure) {
       throw failure;
     }
   } catch (reason) {
-    throw reason instanceof CallFailure ? reason : brokenOff(reason, url);
+    throw reason instanceof CallFailure ? reason : interruptedFailure(reason, url);
   }
 }

@@ -1,7 +1,7 @@
 import { bunBuildHint } from "../../lib/bun-build-hint.ts";
 import { type CreateTransport, maxReceiveBytes } from "../broker-transport.ts";
 import type { BuiltInTransport } from "../select-transport.ts";
-import { createPostWeb } from "./calls.ts";
+import { createGrpcWebClient } from "./calls.ts";
 import { createFetchUnary } from "./unary.ts";
 
 /**
@@ -9,10 +9,10 @@ import { createFetchUnary } from "./unary.ts";
  * manages the connections.
  */
 export const fetchTransport: CreateTransport = (url) =>
-  createFetchUnary(createPostWeb(url, maxReceiveBytes), url, maxReceiveBytes);
+  createFetchUnary(createGrpcWebClient(url, maxReceiveBytes), url, maxReceiveBytes);
 
 /** The `"fetch"` transport, which is the same in all runtimes. */
 export const builtInFetch: BuiltInTransport = {
   create: fetchTransport,
-  dials: `fetch uses the TLS and proxy settings of the runtime${bunBuildHint}`,
+  checkDialOptions: `fetch uses the TLS and proxy settings of the runtime${bunBuildHint}`,
 };

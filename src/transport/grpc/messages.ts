@@ -2,7 +2,7 @@ import { concat, readUint32, writeUint32 } from "../../lib/bytes.ts";
 import { prefixBytes } from "../broker-transport.ts";
 
 /** Frames a message for gRPC: uncompressed and length-prefixed. */
-export function prefixed(message: Uint8Array): Uint8Array {
+export function frameMessage(message: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(prefixBytes + message.length);
   writeUint32(bytes, 1, message.length);
   bytes.set(message, prefixBytes);
@@ -23,9 +23,9 @@ export interface MessageListener {
 /** Splits a chunked body into length-prefixed gRPC messages. */
 export interface MessageSplitter {
   /** Consumes a chunk of the body. */
-  push(piece: Uint8Array): void;
+  push(chunk: Uint8Array): void;
   /** Whether the data so far ends at a message boundary. */
-  isWhole(): boolean;
+  isAtBoundary(): boolean;
 }
 
 export function createMessageSplitter(listener: MessageListener): MessageSplitter {
@@ -37,47 +37,47 @@ class Splitter implements MessageSplitter {
   readonly #listener: MessageListener;
   // The incomplete message: its chunks, their total size, and its expected length (0 if not yet known).
   #parts: Uint8Array[] = [];
-  #held = 0;
+  #bufferedBytes = 0;
   #length = 0;
 
   constructor(listener: MessageListener) {
     this.#listener = listener;
   }
 
-  push(piece: Uint8Array): void {
+  push(chunk: Uint8Array): void {
     const listener = this.#listener;
-    for (let at = 0; at < piece.length; ) {
-      if (this.#held === 0 && piece.length - at >= prefixBytes) {
-        this.#readPrefix(piece, at);
+    for (let offset = 0; offset < chunk.length; ) {
+      if (this.#bufferedBytes === 0 && chunk.length - offset >= prefixBytes) {
+        this.#readPrefix(chunk, offset);
       }
-      const part = piece.subarray(at, at + (this.#length || prefixBytes) - this.#held);
-      at += part.length;
-      this.#held += part.length;
+      const part = chunk.subarray(offset, offset + (this.#length || prefixBytes) - this.#bufferedBytes);
+      offset += part.length;
+      this.#bufferedBytes += part.length;
       if (listener.onMessage || this.#length === 0) {
         this.#parts.push(part);
       }
-      if (this.#length === 0 && this.#held === prefixBytes) {
+      if (this.#length === 0 && this.#bufferedBytes === prefixBytes) {
         // The prefix was split across chunks.
         this.#parts = [concat(this.#parts)];
         this.#readPrefix(this.#parts[0] as Uint8Array, 0);
       }
-      if (this.#held === this.#length) {
+      if (this.#bufferedBytes === this.#length) {
         const message = this.#parts.length === 1 ? (this.#parts[0] as Uint8Array) : concat(this.#parts);
         this.#parts = [];
-        this.#held = 0;
+        this.#bufferedBytes = 0;
         this.#length = 0;
         listener.onMessage?.(message);
       }
     }
   }
 
-  isWhole(): boolean {
-    return this.#held === 0;
+  isAtBoundary(): boolean {
+    return this.#bufferedBytes === 0;
   }
 
-  #readPrefix(bytes: Uint8Array, at: number): void {
-    const announced = readUint32(bytes, at + 1);
-    this.#listener.onPrefix?.(bytes[at] as number, announced);
-    this.#length = prefixBytes + announced;
+  #readPrefix(bytes: Uint8Array, offset: number): void {
+    const messageLength = readUint32(bytes, offset + 1);
+    this.#listener.onPrefix?.(bytes[offset] as number, messageLength);
+    this.#length = prefixBytes + messageLength;
   }
 }

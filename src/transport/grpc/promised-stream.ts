@@ -3,10 +3,10 @@ import type { MessageStream, StreamListener } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 
 /** Read-ahead limit in bytes. Matches the stream window of our HTTP/2 implementation. */
-const aheadBytes = 1 << 20;
+const maxReadAheadBytes = 1 << 20;
 
 /** Callbacks through which a promise-based transport delivers a stream. */
-export interface StreamReading {
+export interface StreamSink {
   /** Aborts when the stream is canceled. */
   readonly signal: AbortSignal;
   onOpen(): void;
@@ -15,7 +15,7 @@ export interface StreamReading {
 }
 
 /** A message stream that the transport can terminate with a failure. */
-export interface PromisedStream extends MessageStream {
+export interface AsyncMessageStream extends MessageStream {
   /** Fails the stream, unless it has already ended. */
   fail(failure: CallFailure): void;
 }
@@ -24,60 +24,60 @@ export interface PromisedStream extends MessageStream {
  * Creates a stream that is driven by `read`. The promise that `read` returns must resolve when the stream ends, or
  * reject with a {@link CallFailure}.
  */
-export function promisedStream(
+export function createAsyncStream(
   url: string,
   timeoutMs: number | undefined,
   listener: StreamListener,
-  read: (reading: StreamReading) => Promise<void>,
-): PromisedStream {
-  const ended = new AbortController();
-  let over = false;
-  let untaken = 0;
-  let goOn: (() => void) | undefined;
+  read: (sink: StreamSink) => Promise<void>,
+): AsyncMessageStream {
+  const controller = new AbortController();
+  let isFinished = false;
+  let unreadBytes = 0;
+  let resume: (() => void) | undefined;
 
-  const stopWaiting =
+  const cancelTimeout =
     timeoutMs === undefined
       ? () => {}
       : expireAfter(() => fail(new CallFailure("deadline", `the stream from ${url} timed out`)), timeoutMs);
 
   /** Marks the stream as finished and returns whether it was still open. */
   function finish(): boolean {
-    const first = !over;
-    over = true;
-    stopWaiting();
-    return first;
+    const wasOpen = !isFinished;
+    isFinished = true;
+    cancelTimeout();
+    return wasOpen;
   }
 
   function cancel(): void {
     finish();
-    ended.abort();
-    goOn?.();
+    controller.abort();
+    resume?.();
   }
 
   function fail(failure: CallFailure): void {
-    if (!over) {
+    if (!isFinished) {
       cancel();
       listener.onFailure(failure);
     }
   }
 
   read({
-    signal: ended.signal,
+    signal: controller.signal,
     onOpen() {
-      if (!over) {
+      if (!isFinished) {
         listener.onOpen();
       }
     },
     onMessage(message) {
-      if (over) {
+      if (isFinished) {
         return undefined;
       }
-      untaken += message.length;
+      unreadBytes += message.length;
       listener.onMessage(message);
-      return untaken < aheadBytes || over
+      return unreadBytes < maxReadAheadBytes || isFinished
         ? undefined
         : new Promise((resolve) => {
-            goOn = resolve;
+            resume = resolve;
           });
     },
   }).then(
@@ -85,10 +85,10 @@ export function promisedStream(
     (reason) => finish() && listener.onFailure(reason),
   );
   return {
-    taken(bytes) {
-      untaken -= bytes;
-      if (untaken < aheadBytes) {
-        goOn?.();
+    release(bytes) {
+      unreadBytes -= bytes;
+      if (unreadBytes < maxReadAheadBytes) {
+        resume?.();
       }
     },
     cancel,

@@ -17,55 +17,60 @@ export function isCustomField(name: string): boolean {
 }
 
 /** Creates the failure for a gRPC status from a broker. `metadata` holds the response headers and trailers. */
-export function statusFailure(code: number, words: string, metadata?: Headers, cause?: unknown): CallFailure {
+export function statusFailure(code: number, message: string, metadata?: Headers, cause?: unknown): CallFailure {
   const hasCustom = metadata !== undefined && [...metadata].some(([name]) => isCustomField(name));
   // tonic servers enforce grpc-timeout themselves and report it as CANCELED.
-  return code === Code.DeadlineExceeded || (code === Code.Canceled && /timeout expired/i.test(words))
+  return code === Code.DeadlineExceeded || (code === Code.Canceled && /timeout expired/i.test(message))
     ? new CallFailure("deadline", "the call timed out on the broker", { cause })
-    : new CallFailure("status", words, { status: code, metadata: hasCustom ? metadata : undefined, cause });
+    : new CallFailure("status", message, { status: code, metadata: hasCustom ? metadata : undefined, cause });
 }
 
 /**
- * Returns the failure for the gRPC status of a response, or `undefined` on success. `last` holds the trailers, or the
+ * Returns the failure for the gRPC status of a response, or `undefined` on success. `trailer` holds the trailers, or the
  * headers of a trailers-only response. Ignores `grpc-status-details-bin`, which only adds detail to the status and
  * which brokers do not send.
  */
-export function failureByStatus(url: string, header: Headers, last: Headers, cause?: unknown): CallFailure | undefined {
-  const status = last.get("grpc-status");
+export function failureFromGrpcStatus(
+  url: string,
+  header: Headers,
+  trailer: Headers,
+  cause?: unknown,
+): CallFailure | undefined {
+  const status = trailer.get("grpc-status");
   if (status === null) {
     return new CallFailure("lost", `the response from ${url} ended without a status`);
   }
   if (status === "0") {
     return undefined;
   }
-  const metadata = new Headers(last);
-  if (last !== header) {
+  const metadata = new Headers(trailer);
+  if (trailer !== header) {
     for (const [name, value] of header) {
       metadata.append(name, value);
     }
   }
-  return parseStatus(status, last.get("grpc-message"), metadata, cause);
+  return parseStatus(status, trailer.get("grpc-message"), metadata, cause);
 }
 
 /** Creates a failure from a nonzero `grpc-status` and its `grpc-message`. */
 export function parseStatus(status: string, message: string | null, metadata?: Headers, cause?: unknown): CallFailure {
   const code = Number.parseInt(status, 10);
   return code >= Code.Canceled && code <= Code.Unauthenticated
-    ? statusFailure(code, decoded(message ?? ""), metadata, cause)
+    ? statusFailure(code, decodeGrpcMessage(message ?? ""), metadata, cause)
     : statusFailure(Code.Unknown, `invalid grpc-status: ${status}`, metadata, cause);
 }
 
 /** Percent-decodes a `grpc-message` value. Returns the value unchanged if its encoding is invalid. */
-function decoded(words: string): string {
+function decodeGrpcMessage(message: string): string {
   try {
-    return decodeURIComponent(words);
+    return decodeURIComponent(message);
   } catch {
-    return words;
+    return message;
   }
 }
 
 /** Maps HTTP statuses to gRPC codes (see "HTTP to gRPC Status Code Mapping"). All others map to UNKNOWN. */
-const byHttp: Readonly<Record<number, number>> = {
+const codesByHttpStatus: Readonly<Record<number, number>> = {
   400: Code.Internal,
   401: Code.Unauthenticated,
   403: Code.PermissionDenied,
@@ -80,38 +85,38 @@ const byHttp: Readonly<Record<number, number>> = {
  * The gRPC codes of the HTTP errors that a proxy returns if its broker is unavailable or access is denied. Any other
  * code indicates that there is no broker behind the URL.
  */
-const ofProxies: readonly number[] = [Code.Unauthenticated, Code.PermissionDenied, Code.Unavailable];
+const proxyErrorCodes: readonly number[] = [Code.Unauthenticated, Code.PermissionDenied, Code.Unavailable];
 
 /** Details of an HTTP response that has no gRPC status. */
-export interface HttpAnswer {
+export interface HttpResponseDetails {
   /** Additional text from the response. */
-  said: string | undefined;
+  detail: string | undefined;
   /** The expected protocol. Default: gRPC. */
-  wanted?: string;
+  expectedProtocol?: string;
   /** Troubleshooting advice, shown if there is no broker behind the URL. */
   hint?: string;
   cause?: unknown;
 }
 
 /** Classifies a response that has an HTTP status but no gRPC status. */
-export function byHttpStatus(url: string, http: number, answer: HttpAnswer): CallFailure {
-  const { said, wanted = "gRPC", hint, cause } = answer;
-  const status = byHttp[http] ?? Code.Unknown;
-  const kind = ofProxies.includes(status) ? "status" : "garbled";
-  const words = `${url} responded with HTTP ${http}${said ? ` (${said})` : ""} instead of ${wanted}`;
+export function failureFromHttpStatus(url: string, httpStatus: number, response: HttpResponseDetails): CallFailure {
+  const { detail, expectedProtocol = "gRPC", hint, cause } = response;
+  const status = codesByHttpStatus[httpStatus] ?? Code.Unknown;
+  const kind = proxyErrorCodes.includes(status) ? "status" : "garbled";
+  const message = `${url} responded with HTTP ${httpStatus}${detail ? ` (${detail})` : ""} instead of ${expectedProtocol}`;
   return withDetails(
-    new CallFailure(kind, kind === "garbled" && hint ? `${words}; ${hint}` : words, { status, cause }),
-    { httpStatus: http },
+    new CallFailure(kind, kind === "garbled" && hint ? `${message}; ${hint}` : message, { status, cause }),
+    { httpStatus },
   );
 }
 
 /** Whether a proxy or another HTTP server responded in place of a broker. */
-export function isHttpAnswer(failure: CallFailure): boolean {
+export function isHttpFailure(failure: CallFailure): boolean {
   return detailsOf(failure).httpStatus !== undefined;
 }
 
 /** Describes a `location` header, omitting the query and fragment, which may contain secrets. */
-export function redirectTo(location: string | null | undefined): string | undefined {
+export function describeRedirect(location: string | null | undefined): string | undefined {
   return location ? `a redirect to ${location.replace(/[?#].*/s, "")}, which is not followed` : undefined;
 }
 
@@ -119,8 +124,8 @@ export function redirectTo(location: string | null | undefined): string | undefi
  * Returns a failure for an unknown `grpc-encoding`. Known encodings are accepted, because an encoding applies only to
  * messages that have the compression flag set.
  */
-export function unknownCoding(url: string, coding: string | null): CallFailure | undefined {
-  return /^(identity|gzip|deflate|snappy|zstd|br|)$/i.test(coding ?? "")
+export function detectUnknownEncoding(url: string, encoding: string | null): CallFailure | undefined {
+  return /^(identity|gzip|deflate|snappy|zstd|br|)$/i.test(encoding ?? "")
     ? undefined
-    : new CallFailure("garbled", `the response from ${url} has the unsupported encoding "${coding}"`);
+    : new CallFailure("garbled", `the response from ${url} has the unsupported encoding "${encoding}"`);
 }

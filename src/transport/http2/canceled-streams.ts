@@ -1,7 +1,7 @@
 import type { Stream } from "./stream.ts";
 
 /** Classification of a frame on a closed stream. */
-export type Late =
+export type LateFrameKind =
   /** The frame could have been in flight when the stream was reset. */
   | "expected"
   /** The peer has sent more frames or data than could have been in flight when the stream was reset. */
@@ -10,29 +10,29 @@ export type Late =
   | "never";
 
 /** Tracks the streams that we reset. Frames that were in flight may still arrive on them (RFC 9113 §5.1). */
-export interface GivenUp {
+export interface CanceledStreams {
   add(stream: Pick<Stream<unknown>, "id" | "credit" | "gotHeaders">): void;
   /** Classifies a DATA frame on a closed stream. `end` is its END_STREAM flag. */
-  data(streamId: number, length: number, end: boolean): Late;
+  classifyData(streamId: number, length: number, end: boolean): LateFrameKind;
   /** Classifies a header block on a closed stream. */
-  headers(streamId: number, end: boolean): Late;
+  classifyHeaders(streamId: number, end: boolean): LateFrameKind;
   /** Records a RST_STREAM frame from the peer. */
   reset(streamId: number): void;
   size(): number;
 }
 
-/** Creates a tracker for reset streams. If the number of streams exceeds `most`, the oldest stream is evicted. */
-export function createGivenUp(most = 10_000): GivenUp {
+/** Creates a tracker for reset streams. If the number of streams exceeds `maxStreams`, the oldest stream is evicted. */
+export function createCanceledStreams(maxStreams = 10_000): CanceledStreams {
   // Each stream may have a whole response in flight, up to the size of its window.
   const streams = new Map<number, { credit: number; gotHeaders: boolean }>();
   // The highest stream ID that has been evicted.
-  let forgotten = 0;
+  let highestEvictedId = 0;
 
-  function unknown(streamId: number): Late {
-    return streamId <= forgotten ? "surplus" : "never";
+  function classifyUntracked(streamId: number): LateFrameKind {
+    return streamId <= highestEvictedId ? "surplus" : "never";
   }
 
-  function done(streamId: number, end: boolean): void {
+  function deleteIfEnded(streamId: number, end: boolean): void {
     if (end) {
       streams.delete(streamId);
     }
@@ -41,32 +41,32 @@ export function createGivenUp(most = 10_000): GivenUp {
   return {
     add({ id, credit, gotHeaders }) {
       streams.set(id, { credit, gotHeaders });
-      if (streams.size > most) {
+      if (streams.size > maxStreams) {
         const oldest = streams.keys().next().value as number;
         streams.delete(oldest);
-        forgotten = Math.max(forgotten, oldest);
+        highestEvictedId = Math.max(highestEvictedId, oldest);
       }
     },
-    data(streamId, length, end) {
+    classifyData(streamId, length, end) {
       const stream = streams.get(streamId);
       if (!stream) {
-        return unknown(streamId);
+        return classifyUntracked(streamId);
       }
       stream.credit -= length;
-      done(streamId, end);
+      deleteIfEnded(streamId, end);
       return stream.credit < 0 || (length === 0 && !end) ? "surplus" : "expected";
     },
-    headers(streamId, end) {
+    classifyHeaders(streamId, end) {
       const stream = streams.get(streamId);
       if (!stream) {
-        return unknown(streamId);
+        return classifyUntracked(streamId);
       }
       const surplus = stream.gotHeaders && !end;
       stream.gotHeaders = true;
-      done(streamId, end);
+      deleteIfEnded(streamId, end);
       return surplus ? "surplus" : "expected";
     },
-    reset: (streamId) => done(streamId, true),
+    reset: (streamId) => deleteIfEnded(streamId, true),
     size: () => streams.size,
   };
 }

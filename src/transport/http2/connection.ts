@@ -1,5 +1,5 @@
 import { isError } from "../../lib/cross-realm.ts";
-import { createGivenUp } from "./canceled-streams.ts";
+import { createCanceledStreams } from "./canceled-streams.ts";
 import { maxStreamId } from "./constants.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError, StreamFailure, type StreamFailureKind } from "./failures.ts";
@@ -10,22 +10,22 @@ import { createFrameWriter } from "./frame-writer.ts";
 import { createIncoming } from "./incoming.ts";
 import { createMarkers, type Marker } from "./markers.ts";
 import { createOutgoing } from "./outgoing.ts";
-import { createResets, type Resets } from "./resets.ts";
+import { createResetLimiter, type ResetLimiter } from "./resets.ts";
 import * as Setting from "./setting.ts";
 import { initialSettings } from "./settings.ts";
-import { type Http2StreamListener, ignored, newStream, type Stream } from "./stream.ts";
+import { type Http2StreamListener, newStream, noopListener, type Stream } from "./stream.ts";
 
 /** The client side of an HTTP/2 connection (RFC 9113). The caller performs the I/O. */
 export interface Http2Connection<Head> {
   /**
-   * Starts a request. `head` is passed to `encodeHead`. If `more` is true, the caller sends the rest of the body with
+   * Starts a request. `head` is passed to `encodeHead`. If `hasMore` is true, the caller sends the rest of the body with
    * `write()`. If the connection no longer accepts requests, the listener is notified synchronously with a failure of
    * kind `"refused"`. A request with a `flow` is paced by the send window, and must have a complete, non-empty body.
    */
   request(
     head: Head,
     body: Uint8Array | undefined,
-    more: boolean,
+    hasMore: boolean,
     listener: Http2StreamListener,
     flow?: object,
   ): Stream<Head>;
@@ -35,22 +35,22 @@ export interface Http2Connection<Head> {
   consume(stream: Stream<Head>, bytes: number): void;
   /** Cancels a stream. Its listener receives no further events. */
   cancel(stream: Stream<Head>): void;
-  /** Sends a PING (§6.7). Any incoming data shows that the peer is alive; see {@link received}. */
+  /** Sends a PING (§6.7). Any incoming data shows that the peer is alive; see {@link chunksReceived}. */
   ping(): void;
   /** Whether new requests are accepted. False after GOAWAY, after closing, or when stream IDs are exhausted. */
-  takesRequests(): boolean;
+  acceptsRequests(): boolean;
   /** Number of open or queued streams, excluding canceled ones. */
-  load(): number;
+  streamCount(): number;
   /** Number of streams queued because of the peer's concurrency limit. */
-  queued(): number;
+  queuedCount(): number;
   /** Number of chunks received. */
-  received(): number;
+  chunksReceived(): number;
   /** Number of bytes written. */
-  sent(): number;
+  bytesSent(): number;
   /** Upper bound on the request bytes that the peer has not yet read. */
-  untaken(): number;
+  unreadBytes(): number;
   /** Number of paced bytes that the peer may have to read before it sends anything. */
-  untilConfirmation(): number;
+  bytesUntilConfirmation(): number;
   /** When the link last made progress with a backlog, in either direction. */
   progressAt(): number;
   /** When a stream last waited for a backlog that was making progress. Stops advancing once the peer has read it. */
@@ -62,27 +62,27 @@ export interface Http2Connection<Head> {
   /** Processes received bytes. */
   receive(chunk: Uint8Array): void;
   /** Resumes sending after `write` signaled backpressure. */
-  drained(): void;
+  handleDrain(): void;
   /** Reports that the socket has closed, with the cause if there is one. */
-  ended(cause?: unknown): void;
+  handleClose(cause?: unknown): void;
 }
 
 export interface Http2ConnectionOptions<Head> {
   /**
-   * Writes bytes, and may retain them until `isTaken()` is true. Returns `false` to pause writing until `drained()` is
+   * Writes bytes, and may retain them until `isFlushed()` is true. Returns `false` to pause writing until `handleDrain()` is
    * called.
    */
   write(bytes: Uint8Array): boolean;
   /** Whether the socket no longer needs any of the written buffers, so that they can be reused. */
-  isTaken(): boolean;
+  isFlushed(): boolean;
   /** Closes the socket after pending writes. */
   end(): void;
   /** Schedules a function to run at the end of the current turn of the event loop, or shortly after. */
-  schedule(work: () => void): void;
+  schedule(callback: () => void): void;
   /**
-   * Runs `work` after `ms` milliseconds without keeping the process alive. Returns a function that cancels the timer.
+   * Runs `callback` after `ms` milliseconds without keeping the process alive. Returns a function that cancels the timer.
    */
-  delay(work: () => void, ms: number): () => void;
+  delay(callback: () => void, ms: number): () => void;
   /** Encodes the header block of a request. Called in the order in which requests are sent. */
   encodeHead(head: Head): Uint8Array;
   /** Called with the peer's size limit for the encoder's dynamic table. */
@@ -97,10 +97,10 @@ export interface Http2ConnectionOptions<Head> {
   /** Called when the peer acknowledges a {@link Http2Connection.ping}. */
   onPingAck?: (() => void) | undefined;
   /**
-   * Called when the connection stops accepting requests. Open streams continue. `code` and `words` are the error code
+   * Called when the connection stops accepting requests. Open streams continue. `code` and `debugData` are the error code
    * and debug data of the GOAWAY frame.
    */
-  onDraining(code: number, words: string): void;
+  onDraining(code: number, debugData: string): void;
   /** Called when the connection has ended. `failure` is set if the peer or the network caused it. */
   onEnd(failure: Error | undefined): void;
   /** Returns the time in milliseconds since an arbitrary origin. */
@@ -122,40 +122,40 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   const { streamWindow = 1 << 20, connectionWindow = 1 << 24, maxHeaderBytes = 1 << 16, now } = options;
   const settings = initialSettings();
   const guard = createFloodGuard(now);
-  const givenUp = createGivenUp();
+  const canceledStreams = createCanceledStreams();
   let draining = false;
-  let over = false;
+  let isClosed = false;
   // The peer's GOAWAY, if it had an error code.
-  let leave: { code: number; words: string } | undefined;
+  let goaway: { code: number; debugData: string } | undefined;
   // Activity is tracked with counters, which are cheaper than timestamps.
-  let received = 0;
-  let sent = 0;
+  let chunksReceived = 0;
+  let bytesSent = 0;
   let receivedSinceProgress = 0;
   let receivedAt = Number.NEGATIVE_INFINITY;
 
   const writer = createFrameWriter({
     ...options,
     send(bytes) {
-      sent += bytes.length;
-      if (!over && !options.write(bytes)) {
-        outgoing.hold(true);
+      bytesSent += bytes.length;
+      if (!isClosed && !options.write(bytes)) {
+        outgoing.setPaused(true);
       }
     },
   });
-  const markers = createMarkers({ write: () => writer.settings([]), onBegin: () => resets.onSettingsAck(), now });
+  const markers = createMarkers({ write: () => writer.settings([]), onInitialAck: () => resets.onSettingsAck(), now });
   const outgoing = createOutgoing<Head>({
     ...options,
     writer,
     markers,
     settings,
     firstStreamId: options.firstStreamId ?? 1,
-    onSent: guard.sent,
+    onSent: guard.recordSent,
     onExhausted: () => drain(maxStreamId),
   });
-  const resets: Resets<Stream<Head>> = createResets({
+  const resets: ResetLimiter<Stream<Head>> = createResetLimiter({
     ...options,
-    reset: (stream) => giveUp(stream, ErrorCode.cancel),
-    ask: () => markers.send(resets.onSettingsAck),
+    reset: (stream) => resetStream(stream, ErrorCode.cancel),
+    sendProbe: () => markers.send(resets.onSettingsAck),
   });
   const read = createFrameReader(
     createIncoming<Head>({
@@ -165,8 +165,8 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       settings,
       maxHeaderBytes,
       connectionWindow,
-      guard: guard.count,
-      givenUp,
+      countFrame: guard.count,
+      canceledStreams,
       onPadding: consume,
       onEnd: finish,
       onFailure: fail,
@@ -207,55 +207,55 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
 
   /** Handles the end of a response. Any unsent part of the request is discarded. */
   function finish(stream: Stream<Head>): void {
-    resets.onAnswer(stream);
+    resets.onResponse(stream);
     if (stream.sentEnd) {
       markers.confirm(stream.position);
     } else {
       // §8.1: the peer does not need the rest of the request.
       writer.rstStream(stream.id, ErrorCode.noError);
     }
-    forget(stream);
+    removeStream(stream);
   }
 
   function fail(stream: Stream<Head>, failure: StreamFailure, code?: number): void {
     if (code !== undefined) {
-      giveUp(stream, code);
+      resetStream(stream, code);
     } else {
-      forget(stream);
+      removeStream(stream);
     }
     stream.listener.onFailure(failure);
   }
 
-  function giveUp(stream: Stream<Head>, code: number): void {
+  function resetStream(stream: Stream<Head>, code: number): void {
     writer.rstStream(stream.id, code);
-    givenUp.add(stream);
-    forget(stream);
+    canceledStreams.add(stream);
+    removeStream(stream);
   }
 
-  function forget(stream: Stream<Head>): void {
+  function removeStream(stream: Stream<Head>): void {
     stream.done = true;
     resets.delete(stream);
-    outgoing.leave(stream);
+    outgoing.remove(stream);
     endIfDone();
   }
 
   /** Closes a draining connection once no caller is waiting for a response (§6.8). */
   function endIfDone(): void {
-    if (draining && load() === 0) {
+    if (draining && streamCount() === 0) {
       end(undefined);
     }
   }
 
   /** Stops accepting requests, and fails all queued streams and all streams with an ID above `lastStreamId` (§6.8). */
-  function drain(lastStreamId: number, code: number = ErrorCode.noError, words = ""): void {
+  function drain(lastStreamId: number, code: number = ErrorCode.noError, debugData = ""): void {
     if (!draining) {
       draining = true;
-      options.onDraining(code, words);
+      options.onDraining(code, debugData);
     }
     if (code !== ErrorCode.noError) {
-      leave = { code, words };
+      goaway = { code, debugData };
     }
-    const unprocessed = [...outgoing.unstarted(), ...outgoing.open.all()].filter(
+    const unprocessed = [...outgoing.unstarted(), ...outgoing.open.toArray()].filter(
       ({ id }) => id === 0 || id > lastStreamId,
     );
     for (const stream of unprocessed) {
@@ -269,7 +269,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     endIfDone();
   }
 
-  function load(): number {
+  function streamCount(): number {
     return outgoing.open.size() + outgoing.unstartedCount() - resets.size();
   }
 
@@ -284,45 +284,45 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   }
 
   function end(failure: Error | undefined): void {
-    if (over) {
+    if (isClosed) {
       return;
     }
     if (failure instanceof ConnectionError) {
       writer.goaway(failure.code);
     }
     writer.flush();
-    over = true;
+    isClosed = true;
     options.end();
     const { waiting, open } = outgoing.clear();
     resets.clear();
     const kind = failure instanceof ConnectionError ? "malformed" : "lost";
-    const why = failure?.message ?? "the connection was closed";
-    const words = leave?.words ? `${why} (${leave.words})` : why;
-    const tell = (stream: Stream<Head>, kind: StreamFailureKind) => {
+    const reason = failure?.message ?? "the connection was closed";
+    const message = goaway?.debugData ? `${reason} (${goaway.debugData})` : reason;
+    const notifyFailure = (stream: Stream<Head>, kind: StreamFailureKind) => {
       // A listener may cancel other streams.
       if (!stream.done) {
         stream.done = true;
-        stream.listener.onFailure(new StreamFailure(kind, words, { code: leave?.code, cause: failure }));
+        stream.listener.onFailure(new StreamFailure(kind, message, { code: goaway?.code, cause: failure }));
       }
     };
     for (const stream of waiting) {
-      tell(stream, "refused");
+      notifyFailure(stream, "refused");
     }
     for (const stream of open) {
-      tell(stream, kind);
+      notifyFailure(stream, kind);
     }
     options.onEnd(failure);
   }
 
   return {
-    request(head, body, more, listener, flow) {
+    request(head, body, hasMore, listener, flow) {
       const stream = newStream(head, body && body.length > 0 ? [body] : [], listener);
       stream.credit = streamWindow;
-      stream.ending = !more;
+      stream.ending = !hasMore;
       stream.flow = flow;
       // Send any pending resets that are now due, to free stream slots.
-      resets.next();
-      if (draining || over) {
+      resets.flush();
+      if (draining || isClosed) {
         stream.done = true;
         listener.onFailure(new StreamFailure("refused", "the connection is closing"));
       } else {
@@ -346,31 +346,31 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
         return;
       }
       if (stream.id === 0) {
-        forget(stream);
+        removeStream(stream);
         return;
       }
       stream.done = true;
-      stream.listener = ignored;
+      stream.listener = noopListener;
       outgoing.drop(stream);
       resets.add(stream);
       endIfDone();
     },
     ping: () => writer.ping(new Uint8Array(8), false),
-    takesRequests: () => !draining && !over,
-    load,
-    queued: () => (outgoing.hasSlot() ? 0 : outgoing.unstartedCount()),
-    received: () => received,
-    sent: () => sent,
-    untaken: outgoing.untaken,
-    untilConfirmation: markers.untilConfirmation,
+    acceptsRequests: () => !draining && !isClosed,
+    streamCount,
+    queuedCount: () => (outgoing.hasSlot() ? 0 : outgoing.unstartedCount()),
+    chunksReceived: () => chunksReceived,
+    bytesSent: () => bytesSent,
+    unreadBytes: outgoing.unreadBytes,
+    bytesUntilConfirmation: markers.bytesUntilConfirmation,
     progressAt,
     delayedAt,
     mark: markers.mark,
     receive(chunk) {
-      if (over) {
+      if (isClosed) {
         return;
       }
-      received++;
+      chunksReceived++;
       receivedSinceProgress += chunk.length;
       if (receivedSinceProgress >= progressBytes) {
         receivedSinceProgress = 0;
@@ -378,12 +378,12 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       }
       try {
         read(chunk);
-        resets.next();
+        resets.flush();
       } catch (error) {
         end(isError(error) ? error : new Error(String(error)));
       }
     },
-    drained: () => outgoing.hold(false),
-    ended: (cause) => end(isError(cause) ? cause : new Error("the peer closed the connection", { cause })),
+    handleDrain: () => outgoing.setPaused(false),
+    handleClose: (cause) => end(isError(cause) ? cause : new Error("the peer closed the connection", { cause })),
   };
 }

@@ -9,7 +9,7 @@ export interface ControlOptions {
   writer: FrameWriter;
   settings: PeerSettings;
   /** Counts a frame toward the flood limit. */
-  guard(): void;
+  countFrame(): void;
   /** Called with the maximum table size that the HPACK encoder may use (§6.5.2). */
   onHeaderTableSize(bytes: number): void;
   /** Called for each SETTINGS frame, after `onHeaderTableSize`, with the peer's limit on concurrent streams (§6.5). */
@@ -19,7 +19,7 @@ export interface ControlOptions {
   /** Called when the peer acknowledges our PING (§6.7). */
   onPingAck?: (() => void) | undefined;
   /** Called with the last stream ID, error code and debug data of a GOAWAY frame (§6.8). */
-  onGoaway(lastStreamId: number, code: number, words: string): void;
+  onGoaway(lastStreamId: number, code: number, debugData: string): void;
 }
 
 /** Handlers for connection-level frames. */
@@ -33,30 +33,30 @@ export interface ControlFrames {
  * Creates the handlers for SETTINGS, PING and GOAWAY frames. `onWindowChange` receives the amount by which the peer's
  * settings changed all stream windows (§6.9.2).
  */
-export function createControlFrames(options: ControlOptions, onWindowChange: (by: number) => void): ControlFrames {
-  const { writer, settings, guard } = options;
+export function createControlFrames(options: ControlOptions, onWindowChange: (delta: number) => void): ControlFrames {
+  const { writer, settings, countFrame } = options;
   return {
     /** Handles a SETTINGS frame (§6.5). */
     settings(flags, streamId, bytes, start, length) {
-      ofConnection(streamId, "SETTINGS");
-      guard();
+      checkConnectionLevel(streamId, "SETTINGS");
+      countFrame();
       if (flags & Flag.ack) {
-        size(length === 0, "SETTINGS");
+        checkFrameSize(length === 0, "SETTINGS");
         options.onSettingsAck();
         return;
       }
-      size(length % 6 === 0, "SETTINGS");
-      const before = settings.initialWindowSize;
+      checkFrameSize(length % 6 === 0, "SETTINGS");
+      const previousWindowSize = settings.initialWindowSize;
       applySettings(settings, bytes, start, length, options.onHeaderTableSize);
       options.onSettings(settings.maxConcurrentStreams);
       writer.settingsAck();
-      onWindowChange(settings.initialWindowSize - before);
+      onWindowChange(settings.initialWindowSize - previousWindowSize);
     },
     /** Handles a PING frame (§6.7). */
     ping(flags, streamId, bytes, start, length) {
-      ofConnection(streamId, "PING");
-      size(length === 8, "PING");
-      guard();
+      checkConnectionLevel(streamId, "PING");
+      checkFrameSize(length === 8, "PING");
+      countFrame();
       if (flags & Flag.ack) {
         options.onPingAck?.();
       } else {
@@ -65,11 +65,11 @@ export function createControlFrames(options: ControlOptions, onWindowChange: (by
     },
     /** Handles a GOAWAY frame (§6.8). */
     goaway(streamId, bytes, start, length) {
-      ofConnection(streamId, "GOAWAY");
-      size(length >= 8, "GOAWAY");
-      guard();
-      const words = debugText(bytes.subarray(start + 8, start + length));
-      options.onGoaway(readUint32(bytes, start) & 0x7f_ff_ff_ff, readUint32(bytes, start + 4), words);
+      checkConnectionLevel(streamId, "GOAWAY");
+      checkFrameSize(length >= 8, "GOAWAY");
+      countFrame();
+      const debugData = debugText(bytes.subarray(start + 8, start + length));
+      options.onGoaway(readUint32(bytes, start) & 0x7f_ff_ff_ff, readUint32(bytes, start + 4), debugData);
     },
   };
 }
@@ -82,14 +82,14 @@ function debugText(bytes: Uint8Array): string {
   return String.fromCharCode(...bytes.subarray(0, 4_096)).replace(/[^ -~]/g, "?");
 }
 
-function ofConnection(streamId: number, frame: string): void {
+function checkConnectionLevel(streamId: number, frameName: string): void {
   if (streamId !== 0) {
-    throw new ConnectionError(ErrorCode.protocolError, `unexpected ${frame} frame on stream ${streamId}`);
+    throw new ConnectionError(ErrorCode.protocolError, `unexpected ${frameName} frame on stream ${streamId}`);
   }
 }
 
-export function size(right: boolean, frame: string): void {
-  if (!right) {
-    throw new ConnectionError(ErrorCode.frameSizeError, `invalid ${frame} frame length`);
+export function checkFrameSize(isValid: boolean, frameName: string): void {
+  if (!isValid) {
+    throw new ConnectionError(ErrorCode.frameSizeError, `invalid ${frameName} frame length`);
   }
 }

@@ -1,5 +1,5 @@
 /** A protocol violation by the peer (RFC 9113 §5.4). */
-class RuleError extends Error {
+class Http2ProtocolError extends Error {
   readonly code: number;
 
   constructor(code: number, message: string) {
@@ -9,10 +9,10 @@ class RuleError extends Error {
 }
 
 /** A connection error (§5.4.1). It is handled by sending GOAWAY with the error code and closing the connection. */
-export class ConnectionError extends RuleError {}
+export class ConnectionError extends Http2ProtocolError {}
 
 /** A stream error (§5.4.2). It is handled by sending RST_STREAM with the error code. */
-export class StreamError extends RuleError {}
+export class StreamError extends Http2ProtocolError {}
 
 /** The category of a stream failure, as reported to the caller. */
 export type StreamFailureKind =
@@ -39,7 +39,7 @@ export class StreamFailure extends Error {
 }
 
 // Indexed by error code.
-const names = [
+const errorCodeNames = [
   "NO_ERROR",
   "PROTOCOL_ERROR",
   "INTERNAL_ERROR",
@@ -58,5 +58,5 @@ const names = [
 
 /** Returns the name of an HTTP/2 error code, for use in error messages. */
 export function errorCodeName(code: number): string {
-  return names[code] ?? `error ${code}`;
+  return errorCodeNames[code] ?? `error ${code}`;
 }

@@ -17,8 +17,9 @@ export function createFieldsDecoder(): (bytes: Uint8Array, from: number, end: nu
       return decoder.decode(bytes, from, end);
     } catch (error) {
       // If the table is empty, an oversized block cannot affect other streams.
-      const bomb = error instanceof HpackError && error.code === "LIST_TOO_LARGE" && decoder.table.length === 0;
-      throw bomb
+      const isStreamError =
+        error instanceof HpackError && error.code === "LIST_TOO_LARGE" && decoder.table.length === 0;
+      throw isStreamError
         ? new StreamError(ErrorCode.enhanceYourCalm, error.message)
         : new ConnectionError(ErrorCode.compressionError, (error as Error).message);
     }

@@ -11,7 +11,7 @@ export type HeaderFields = readonly string[];
 export function statusOf(fields: HeaderFields): number {
   const status = fields[0] === ":status" ? fields[1] : undefined;
   if (status === undefined || !/^[1-9]\d\d$/.test(status)) {
-    throw malformed(status === undefined ? "missing :status in response" : `invalid :status ${status}`);
+    throw protocolError(status === undefined ? "missing :status in response" : `invalid :status ${status}`);
   }
   checkFields(fields, 2);
   return Number(status);
@@ -27,8 +27,8 @@ const connectionFields: ReadonlySet<string> = new Set([
 ]);
 
 // Valid names are cached, because most header blocks repeat them.
-const goodNames = new Set<string>();
-const mostGoodNames = 1_000;
+const validNames = new Set<string>();
+const maxCachedNames = 1_000;
 
 /**
  * Validates the fields starting at index `from` (§8.2). Pseudo-header fields are rejected, as required for trailers
@@ -37,12 +37,12 @@ const mostGoodNames = 1_000;
 export function checkFields(fields: HeaderFields, from: number): void {
   for (let i = from; i < fields.length; i += 2) {
     const name = fields[i] as string;
-    if (!goodNames.has(name)) {
+    if (!validNames.has(name)) {
       checkName(name);
     }
     // §8.2.1: a field value must not contain NUL, CR or LF.
     if (/[\0\r\n]/.test(fields[i + 1] as string)) {
-      throw malformed(`line break or NUL in the value of header ${name}`);
+      throw protocolError(`line break or NUL in the value of header ${name}`);
     }
   }
 }
@@ -50,13 +50,13 @@ export function checkFields(fields: HeaderFields, from: number): void {
 function checkName(name: string): void {
   // §8.2.1: no uppercase letters and no colons. Pseudo-header fields must precede the fields checked here.
   if (!/^[!#$%&'*+\-.^_`|~0-9a-z]+$/.test(name) || connectionFields.has(name)) {
-    throw malformed(`invalid header name ${JSON.stringify(name.slice(0, 100))}`);
+    throw protocolError(`invalid header name ${JSON.stringify(name.slice(0, 100))}`);
   }
-  if (goodNames.size < mostGoodNames) {
-    goodNames.add(name);
+  if (validNames.size < maxCachedNames) {
+    validNames.add(name);
   }
 }
 
-function malformed(what: string): StreamError {
-  return new StreamError(ErrorCode.protocolError, what);
+function protocolError(message: string): StreamError {
+  return new StreamError(ErrorCode.protocolError, message);
 }

@@ -22,7 +22,7 @@ export interface FloodGuard {
    * respond to DATA frames with PINGs to estimate bandwidth. Others update the windows of closed streams, or reset
    * streams after responding.
    */
-  sent(): void;
+  recordSent(): void;
 }
 
 /**
@@ -30,23 +30,23 @@ export interface FloodGuard {
  * empty DATA, and frames on closed streams.
  */
 export function createFloodGuard(now: () => number): FloodGuard {
-  let allowed = burst;
-  let since = now();
+  let tokens = burst;
+  let refilledAt = now();
   return {
     count() {
-      if (--allowed >= 0) {
+      if (--tokens >= 0) {
         return;
       }
-      const at = now();
-      allowed = Math.min(burst, ((at - since) / 1_000) * perSecond) - 1;
-      since = at;
-      if (allowed < 0) {
+      const currentTime = now();
+      tokens = Math.min(burst, ((currentTime - refilledAt) / 1_000) * perSecond) - 1;
+      refilledAt = currentTime;
+      if (tokens < 0) {
         throw new ConnectionError(ErrorCode.enhanceYourCalm, "too many empty or control frames");
       }
     },
-    sent() {
-      if (allowed < burst) {
-        allowed += perRequestFrame;
+    recordSent() {
+      if (tokens < burst) {
+        tokens += perRequestFrame;
       }
     },
   };

@@ -22,45 +22,45 @@ export type OnFrame = (
  */
 export function createFrameReader(onFrame: OnFrame): (chunk: Uint8Array) => void {
   // The bytes of an incomplete frame.
-  let rest = new Uint8Array(0);
-  let held = 0;
+  let buffer = new Uint8Array(0);
+  let bufferedBytes = 0;
 
   /** Reads the complete frames in `bytes` and returns the offset of the first incomplete one. */
   function read(bytes: Uint8Array, end: number): number {
-    let at = 0;
-    while (end - at >= frameHeaderBytes) {
-      const length = readUint32(bytes, at) >>> 8;
+    let offset = 0;
+    while (end - offset >= frameHeaderBytes) {
+      const length = readUint32(bytes, offset) >>> 8;
       if (length > defaultMaxFrameSize) {
         throw new ConnectionError(ErrorCode.frameSizeError, `frame of ${length} bytes exceeds the maximum frame size`);
       }
-      const start = at + frameHeaderBytes;
+      const start = offset + frameHeaderBytes;
       if (end - start < length) {
         break;
       }
       // §4.1: the first bit of the stream ID is reserved.
-      const streamId = readUint32(bytes, at + 5) & 0x7f_ff_ff_ff;
-      onFrame(bytes[at + 3] as number, bytes[at + 4] as number, streamId, bytes, start, length);
-      at = start + length;
+      const streamId = readUint32(bytes, offset + 5) & 0x7f_ff_ff_ff;
+      onFrame(bytes[offset + 3] as number, bytes[offset + 4] as number, streamId, bytes, start, length);
+      offset = start + length;
     }
-    return at;
+    return offset;
   }
 
   /** Appends a chunk to the buffered bytes. */
   function append(chunk: Uint8Array, from: number): void {
-    const needed = held + chunk.length - from;
-    if (rest.length < needed) {
+    const needed = bufferedBytes + chunk.length - from;
+    if (buffer.length < needed) {
       // Allocate enough space for the largest frame, so that a frame that arrives byte by byte is not copied
       // repeatedly.
       const larger = new Uint8Array(Math.max(needed, frameHeaderBytes + defaultMaxFrameSize));
-      larger.set(rest.subarray(0, held));
-      rest = larger;
+      larger.set(buffer.subarray(0, bufferedBytes));
+      buffer = larger;
     }
-    rest.set(from === 0 ? chunk : chunk.subarray(from), held);
-    held = needed;
+    buffer.set(from === 0 ? chunk : chunk.subarray(from), bufferedBytes);
+    bufferedBytes = needed;
   }
 
   return (chunk) => {
-    if (held === 0) {
+    if (bufferedBytes === 0) {
       const end = read(chunk, chunk.length);
       if (end < chunk.length) {
         append(chunk, end);
@@ -68,15 +68,15 @@ export function createFrameReader(onFrame: OnFrame): (chunk: Uint8Array) => void
       return;
     }
     append(chunk, 0);
-    const end = held;
-    const done = read(rest, end);
-    // Listeners may hold views of `rest`, so the remainder moves to a new buffer.
-    held = end - done;
-    if (done > 0) {
-      rest = rest.slice(done, end);
+    const end = bufferedBytes;
+    const consumed = read(buffer, end);
+    // Listeners may hold views of `buffer`, so the remainder moves to a new buffer.
+    bufferedBytes = end - consumed;
+    if (consumed > 0) {
+      buffer = buffer.slice(consumed, end);
     }
-    if (held === 0) {
-      rest = empty;
+    if (bufferedBytes === 0) {
+      buffer = empty;
     }
   };
 }

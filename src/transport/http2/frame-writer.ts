@@ -33,25 +33,25 @@ export interface FrameWriter {
 const arenaBytes = 131_072;
 
 export interface FrameWriterOptions {
-  /** Sends bytes, and may retain them until `isTaken()` is true. */
+  /** Sends bytes, and may retain them until `isFlushed()` is true. */
   send(bytes: Uint8Array): void;
   /** Whether all sent buffers can be reused. */
-  isTaken(): boolean;
+  isFlushed(): boolean;
   /** Schedules a function to run at the end of the current turn of the event loop, or shortly after. */
   schedule(flush: () => void): void;
 }
 
-export function createFrameWriter({ send, isTaken, schedule }: FrameWriterOptions): FrameWriter {
+export function createFrameWriter({ send, isFlushed, schedule }: FrameWriterOptions): FrameWriter {
   let arena = new Uint8Array(0);
-  let from = 0;
-  let at = 0;
+  let flushedOffset = 0;
+  let offset = 0;
   let scheduled = false;
 
   function flush(): void {
     scheduled = false;
-    if (at > from) {
-      const bytes = arena.subarray(from, at);
-      from = at;
+    if (offset > flushedOffset) {
+      const bytes = arena.subarray(flushedOffset, offset);
+      flushedOffset = offset;
       send(bytes);
     }
   }
@@ -59,17 +59,17 @@ export function createFrameWriter({ send, isTaken, schedule }: FrameWriterOption
   /** Reserves the given number of bytes in the write buffer and schedules a flush. */
   function reserve(bytes: number): void {
     // Reuse the write buffer once it is free, to reduce garbage collection. An oversized buffer is not reused.
-    if (from === at && at > 0 && arena.length === arenaBytes && isTaken()) {
-      from = 0;
-      at = 0;
+    if (flushedOffset === offset && offset > 0 && arena.length === arenaBytes && isFlushed()) {
+      flushedOffset = 0;
+      offset = 0;
     }
-    if (at + bytes > arena.length) {
+    if (offset + bytes > arena.length) {
       const wasScheduled = scheduled;
       flush();
       scheduled = wasScheduled;
       arena = new Uint8Array(Math.max(arenaBytes, bytes));
-      from = 0;
-      at = 0;
+      flushedOffset = 0;
+      offset = 0;
     }
     if (!scheduled) {
       scheduled = true;
@@ -77,20 +77,20 @@ export function createFrameWriter({ send, isTaken, schedule }: FrameWriterOption
     }
   }
 
-  function uint32(value: number): void {
-    writeUint32(arena, at, value);
-    at += 4;
+  function appendUint32(value: number): void {
+    writeUint32(arena, offset, value);
+    offset += 4;
   }
 
   /** Reserves space for a frame and writes its header (§4.1). */
-  function frame(type: number, flags: number, streamId: number, length: number): void {
+  function beginFrame(type: number, flags: number, streamId: number, length: number): void {
     reserve(frameHeaderBytes + length);
-    arena[at++] = length >>> 16;
-    arena[at++] = length >>> 8;
-    arena[at++] = length;
-    arena[at++] = type;
-    arena[at++] = flags;
-    uint32(streamId);
+    arena[offset++] = length >>> 16;
+    arena[offset++] = length >>> 8;
+    arena[offset++] = length;
+    arena[offset++] = type;
+    arena[offset++] = flags;
+    appendUint32(streamId);
   }
 
   /**
@@ -98,56 +98,56 @@ export function createFrameWriter({ send, isTaken, schedule }: FrameWriterOption
    * small chunk.
    */
   function copy(bytes: Uint8Array, start: number, length: number): void {
-    arena.set(start === 0 && length === bytes.length ? bytes : bytes.subarray(start, start + length), at);
-    at += length;
+    arena.set(start === 0 && length === bytes.length ? bytes : bytes.subarray(start, start + length), offset);
+    offset += length;
   }
 
   return {
     preface() {
       reserve(preface.length);
       for (let i = 0; i < preface.length; i++) {
-        arena[at++] = preface.charCodeAt(i);
+        arena[offset++] = preface.charCodeAt(i);
       }
     },
     settings(settings) {
-      frame(FrameType.settings, 0, 0, 6 * settings.length);
+      beginFrame(FrameType.settings, 0, 0, 6 * settings.length);
       for (const [id, value] of settings) {
-        arena[at++] = id >>> 8;
-        arena[at++] = id;
-        uint32(value);
+        arena[offset++] = id >>> 8;
+        arena[offset++] = id;
+        appendUint32(value);
       }
     },
     headers(streamId, block, endStream, maxFrameSize) {
-      const end = endStream ? Flag.endStream : 0;
+      const endStreamFlag = endStream ? Flag.endStream : 0;
       for (let start = 0; start === 0 || start < block.length; start += maxFrameSize) {
         const length = Math.min(maxFrameSize, block.length - start);
-        const last = start + length === block.length ? Flag.endHeaders : 0;
+        const endHeadersFlag = start + length === block.length ? Flag.endHeaders : 0;
         const type = start === 0 ? FrameType.headers : FrameType.continuation;
-        frame(type, start === 0 ? end | last : last, streamId, length);
+        beginFrame(type, start === 0 ? endStreamFlag | endHeadersFlag : endHeadersFlag, streamId, length);
         copy(block, start, length);
       }
     },
     data(streamId, body, start, length, endStream) {
-      frame(FrameType.data, endStream ? Flag.endStream : 0, streamId, length);
+      beginFrame(FrameType.data, endStream ? Flag.endStream : 0, streamId, length);
       copy(body, start, length);
     },
     rstStream(streamId, code) {
-      frame(FrameType.rstStream, 0, streamId, 4);
-      uint32(code);
+      beginFrame(FrameType.rstStream, 0, streamId, 4);
+      appendUint32(code);
     },
-    settingsAck: () => frame(FrameType.settings, Flag.ack, 0, 0),
+    settingsAck: () => beginFrame(FrameType.settings, Flag.ack, 0, 0),
     ping(payload, ack) {
-      frame(FrameType.ping, ack ? Flag.ack : 0, 0, 8);
+      beginFrame(FrameType.ping, ack ? Flag.ack : 0, 0, 8);
       copy(payload, 0, 8);
     },
     goaway(code, lastStreamId = 0) {
-      frame(FrameType.goaway, 0, 0, 8);
-      uint32(lastStreamId);
-      uint32(code);
+      beginFrame(FrameType.goaway, 0, 0, 8);
+      appendUint32(lastStreamId);
+      appendUint32(code);
     },
     windowUpdate(streamId, increment) {
-      frame(FrameType.windowUpdate, 0, streamId, 4);
-      uint32(increment);
+      beginFrame(FrameType.windowUpdate, 0, streamId, 4);
+      appendUint32(increment);
     },
     flush,
   };

@@ -16,7 +16,7 @@ export interface HeaderBlocks {
   /** Handles a CONTINUATION frame (§6.10). */
   continuation(flags: number, streamId: number, bytes: Uint8Array, start: number, length: number): void;
   /** Whether the next frame must be a CONTINUATION. */
-  unfinished(): boolean;
+  expectsContinuation(): boolean;
 }
 
 /**
@@ -37,8 +37,8 @@ export function createHeaderBlocks(maxBytes: number, onBlock: OnBlock): HeaderBl
         // §6.2: skip the deprecated priority fields.
         from += flags & Flag.priority ? 5 : 0;
         if (from > end) {
-          const cut = from > start + length;
-          throw cut
+          const isTruncated = from > start + length;
+          throw isTruncated
             ? new ConnectionError(ErrorCode.frameSizeError, "HEADERS frame is too short")
             : new ConnectionError(ErrorCode.protocolError, "padding exceeds the frame length");
         }
@@ -67,7 +67,7 @@ export function createHeaderBlocks(maxBytes: number, onBlock: OnBlock): HeaderBl
       pending = undefined;
       onBlock(streamId, endStream, block, 0, block.length);
     },
-    unfinished: () => pending !== undefined,
+    expectsContinuation: () => pending !== undefined,
   };
 }
 

@@ -1,6 +1,6 @@
 import { readUint32 } from "../../lib/bytes.ts";
-import type { GivenUp, Late } from "./canceled-streams.ts";
-import { type ControlOptions, createControlFrames, size } from "./control-frames.ts";
+import type { CanceledStreams, LateFrameKind } from "./canceled-streams.ts";
+import { type ControlOptions, checkFrameSize, createControlFrames } from "./control-frames.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError, StreamError, StreamFailure } from "./failures.ts";
 import { checkFields, type HeaderFields, statusOf } from "./fields.ts";
@@ -22,7 +22,7 @@ export interface IncomingOptions<Head> extends ControlOptions {
   /** Receive window of the connection, in bytes (§6.9). */
   connectionWindow: number;
   /** Tracks the streams that the client has reset. */
-  givenUp: GivenUp;
+  canceledStreams: CanceledStreams;
   /** Called for padding, which counts against the window but is not passed to the listener. */
   onPadding(stream: Stream<Head>, bytes: number): void;
   /** Called when the response is complete. */
@@ -36,10 +36,10 @@ export interface IncomingOptions<Head> extends ControlOptions {
  * connection-level protocol violation.
  */
 export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
-  const { writer, outgoing, guard, givenUp, connectionWindow } = options;
-  const control = createControlFrames(options, outgoing.adjust);
+  const { writer, outgoing, countFrame, canceledStreams, connectionWindow } = options;
+  const control = createControlFrames(options, outgoing.applySettings);
   const blocks = createHeaderBlocks(options.maxHeaderBytes, onHeaderBlock);
-  let began = false;
+  let hasReceivedSettings = false;
   // Bytes received since the last connection-level WINDOW_UPDATE.
   let received = 0;
   // Identical blocks may decode to the same array, which does not need to be validated again.
@@ -47,17 +47,17 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
   let lastTrailer: HeaderFields | undefined;
 
   /** Handles a frame on a stream that we reset or that has ended. */
-  function onLate(streamId: number, late: Late): void {
-    if (late === "never") {
+  function onLateFrame(streamId: number, kind: LateFrameKind): void {
+    if (kind === "never") {
       throw new ConnectionError(ErrorCode.streamClosed, `unexpected frame on closed stream ${streamId}`);
     }
-    if (late === "surplus") {
-      guard();
+    if (kind === "surplus") {
+      countFrame();
     }
   }
 
   /** Throws if the stream was never opened. Only the client opens streams, with odd IDs (§5.1, §5.1.1). */
-  function refuseIdle(streamId: number): void {
+  function checkNotIdle(streamId: number): void {
     if (streamId === 0 || streamId % 2 === 0 || streamId >= outgoing.nextId()) {
       throw new ConnectionError(
         ErrorCode.protocolError,
@@ -71,7 +71,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     const end = (flags & Flag.endStream) !== 0;
     const from = contentStart(flags, bytes, start, length);
     const to = contentEnd(flags, bytes, start, length);
-    refuseIdle(streamId);
+    checkNotIdle(streamId);
     // §6.9.1: DATA on closed streams also counts against the connection window. Connection credit is released without
     // waiting for the reader, so that a slow reader cannot block other streams. The stream window already limits the
     // amount of unread data.
@@ -82,7 +82,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     }
     const stream = outgoing.open.get(streamId);
     if (!stream) {
-      onLate(streamId, givenUp.data(streamId, length, end));
+      onLateFrame(streamId, canceledStreams.classifyData(streamId, length, end));
       return;
     }
     if (!stream.gotHeaders) {
@@ -93,7 +93,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
       throw new StreamError(ErrorCode.flowControlError, "DATA exceeds the flow-control window");
     }
     if (from === to && !end) {
-      guard();
+      countFrame();
     }
     if (end) {
       options.onEnd(stream);
@@ -108,7 +108,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
   function onHeaderBlock(streamId: number, endStream: boolean, bytes: Uint8Array, from: number, end: number): void {
     const stream = outgoing.open.get(streamId);
     if (!stream) {
-      onLate(streamId, givenUp.headers(streamId, endStream));
+      onLateFrame(streamId, canceledStreams.classifyHeaders(streamId, endStream));
     }
     // §4.3: decode blocks of closed streams too, to keep the HPACK state in sync.
     const fields = options.decodeFields(bytes, from, end);
@@ -145,18 +145,18 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     if (endStream || status === 101) {
       throw new StreamError(ErrorCode.protocolError, `invalid interim response with status ${status}`);
     }
-    guard();
+    countFrame();
   }
 
   /** Handles a RST_STREAM frame (§6.4). */
   function onReset(streamId: number, bytes: Uint8Array, start: number, length: number): void {
-    size(length === 4, "RST_STREAM");
-    refuseIdle(streamId);
+    checkFrameSize(length === 4, "RST_STREAM");
+    checkNotIdle(streamId);
     const code = readUint32(bytes, start);
     const stream = outgoing.open.get(streamId);
     if (!stream) {
-      guard();
-      givenUp.reset(streamId);
+      countFrame();
+      canceledStreams.reset(streamId);
       return;
     }
     // §8.7: REFUSED_STREAM means that nothing was processed, which cannot be true if the server has sent headers.
@@ -166,25 +166,25 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
 
   /** Handles a WINDOW_UPDATE frame (§6.9). */
   function onWindowUpdate(streamId: number, bytes: Uint8Array, start: number, length: number): void {
-    size(length === 4, "WINDOW_UPDATE");
+    checkFrameSize(length === 4, "WINDOW_UPDATE");
     const increment = readUint32(bytes, start) & 0x7f_ff_ff_ff;
     if (streamId === 0) {
       if (increment === 0) {
         throw new ConnectionError(ErrorCode.protocolError, "WINDOW_UPDATE increment must not be 0");
       }
-      outgoing.widen(undefined, increment);
+      outgoing.increaseWindow(undefined, increment);
       return;
     }
-    refuseIdle(streamId);
+    checkNotIdle(streamId);
     const stream = outgoing.open.get(streamId);
     if (!stream) {
-      guard();
+      countFrame();
       return;
     }
     if (increment === 0) {
       throw new StreamError(ErrorCode.protocolError, "WINDOW_UPDATE increment must not be 0");
     }
-    outgoing.widen(stream, increment);
+    outgoing.increaseWindow(stream, increment);
   }
 
   function onFrame(
@@ -196,12 +196,12 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     length: number,
   ): void {
     // §3.4: the first frame is the peer's SETTINGS.
-    if (!began && (type !== FrameType.settings || flags & Flag.ack)) {
+    if (!hasReceivedSettings && (type !== FrameType.settings || flags & Flag.ack)) {
       throw new ConnectionError(ErrorCode.protocolError, "expected SETTINGS as the first frame");
     }
-    began = true;
+    hasReceivedSettings = true;
     // §6.10: no other frame may interrupt a header block.
-    if (blocks.unfinished() && type !== FrameType.continuation) {
+    if (blocks.expectsContinuation() && type !== FrameType.continuation) {
       throw new ConnectionError(ErrorCode.protocolError, "incomplete header block: expected a CONTINUATION frame");
     }
     switch (type) {
@@ -209,7 +209,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
         onData(flags, streamId, bytes, start, length);
         break;
       case FrameType.headers:
-        refuseIdle(streamId);
+        checkNotIdle(streamId);
         blocks.headers(flags, streamId, bytes, start, length);
         break;
       case FrameType.continuation:
@@ -235,15 +235,15 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
         if (streamId === 0) {
           throw new ConnectionError(ErrorCode.protocolError, "unexpected PRIORITY frame on stream 0");
         }
-        size(length === 5, "PRIORITY");
-        guard();
+        checkFrameSize(length === 5, "PRIORITY");
+        countFrame();
         break;
       case FrameType.pushPromise:
         // §8.4: our SETTINGS disable push.
         throw new ConnectionError(ErrorCode.protocolError, "unexpected PUSH_PROMISE frame");
       default:
         // §5.5: unknown frame types are ignored.
-        guard();
+        countFrame();
     }
   }
 

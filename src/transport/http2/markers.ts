@@ -24,7 +24,7 @@ export interface Markers {
    * Records paced bytes that were written as part of a request of `requestBytes`, and sets a marker if one is due.
    * Returns the position after the bytes.
    */
-  wrote(bytes: number, requestBytes: number): number;
+  recordWrite(bytes: number, requestBytes: number): number;
   /** Records that the peer has read up to `position`. */
   confirm(position: number): void;
   /** When the peer last confirmed a marker with paced bytes ahead of it. */
@@ -34,9 +34,9 @@ export interface Markers {
   /** Whether a marker was sent and has not been acknowledged yet. */
   isPending(): boolean;
   /** Whether the send window allows more paced bytes. */
-  hasRoom(): boolean;
+  hasCapacity(): boolean;
   /** Number of paced bytes that the peer may have to read before it confirms any. */
-  untilConfirmation(): number;
+  bytesUntilConfirmation(): number;
   /** Number of paced bytes between two markers. */
   spacing(): number;
 }
@@ -45,19 +45,19 @@ export interface MarkersOptions {
   /** Writes an empty SETTINGS frame. */
   write(): void;
   /** Called when the peer acknowledges the initial SETTINGS frame of the connection. */
-  onBegin(): void;
+  onInitialAck(): void;
   now(): number;
 }
 
-interface PlacedMarker extends Marker {
+interface PositionedMarker extends Marker {
   readAt: number | undefined;
   readonly position: number;
 }
 
-interface SentMarker extends PlacedMarker {
+interface SentMarker extends PositionedMarker {
   readonly sentAt: number;
   /** Number of unread bytes ahead of the marker when it was sent. */
-  readonly ahead: number;
+  readonly bytesAhead: number;
   readonly onRead: (() => void) | undefined;
 }
 
@@ -68,20 +68,26 @@ const maxSpacing = 32_768;
 /** Callers of `mark` share a marker for this many milliseconds. */
 const shareMs = 100;
 
-export function createMarkers({ write, onBegin, now }: MarkersOptions): Markers {
+export function createMarkers({ write, onInitialAck, now }: MarkersOptions): Markers {
   const window = createSendWindow();
   const pending = createQueue<SentMarker>();
   // Markers without a frame, which only responses and later markers confirm.
-  const unsent: PlacedMarker[] = [];
-  let written = 0;
-  let read = 0;
+  const unsent: PositionedMarker[] = [];
+  let bytesWritten = 0;
+  let bytesRead = 0;
   let confirmedAt = Number.NEGATIVE_INFINITY;
   let spacing = spacingFor(window.size());
-  let latestSent = expectAck(onBegin);
-  let latest: PlacedMarker = latestSent;
+  let latestSent = expectAck(onInitialAck);
+  let latest: PositionedMarker = latestSent;
 
   function expectAck(onRead: (() => void) | undefined): SentMarker {
-    const marker = { readAt: undefined, position: written, sentAt: now(), ahead: written - read, onRead };
+    const marker = {
+      readAt: undefined,
+      position: bytesWritten,
+      sentAt: now(),
+      bytesAhead: bytesWritten - bytesRead,
+      onRead,
+    };
     pending.push(marker);
     return marker;
   }
@@ -92,13 +98,13 @@ export function createMarkers({ write, onBegin, now }: MarkersOptions): Markers 
     return latest;
   }
 
-  const hasRoom = () => written - read < window.size();
+  const hasCapacity = () => bytesWritten - bytesRead < window.size();
 
   function confirm(position: number): void {
-    read = Math.max(read, position);
-    while (unsent.length > 0 && (unsent[0] as PlacedMarker).position <= read) {
+    bytesRead = Math.max(bytesRead, position);
+    while (unsent.length > 0 && (unsent[0] as PositionedMarker).position <= bytesRead) {
       confirmedAt = now();
-      (unsent.shift() as PlacedMarker).readAt = confirmedAt;
+      (unsent.shift() as PositionedMarker).readAt = confirmedAt;
     }
   }
 
@@ -106,20 +112,20 @@ export function createMarkers({ write, onBegin, now }: MarkersOptions): Markers 
     send,
     mark: () => (latestSent.readAt === undefined && now() - latestSent.sentAt < shareMs ? latestSent : send()),
     latest: () => latest,
-    wrote(bytes, requestBytes) {
-      written += bytes;
-      if (written - Math.max(read, latest.position) < spacing) {
-        return written;
+    recordWrite(bytes, requestBytes) {
+      bytesWritten += bytes;
+      if (bytesWritten - Math.max(bytesRead, latest.position) < spacing) {
+        return bytesWritten;
       }
       // Each acknowledgement costs both sides a wake-up, so small requests that are far from filling the window rely on
       // their responses.
-      if (requestBytes > 2 * spacing || written - read >= window.size() / 4) {
+      if (requestBytes > 2 * spacing || bytesWritten - bytesRead >= window.size() / 4) {
         send();
       } else {
-        latest = { readAt: undefined, position: written };
+        latest = { readAt: undefined, position: bytesWritten };
         unsent.push(latest);
       }
-      return written;
+      return bytesWritten;
     },
     confirm,
     confirmedAt: () => confirmedAt,
@@ -130,20 +136,20 @@ export function createMarkers({ write, onBegin, now }: MarkersOptions): Markers 
       }
       marker.readAt = now();
       confirm(marker.position);
-      if (marker.ahead > 0) {
+      if (marker.bytesAhead > 0) {
         confirmedAt = marker.readAt;
       }
-      window.measured(marker.ahead, marker.readAt - marker.sentAt);
+      window.recordSample(marker.bytesAhead, marker.readAt - marker.sentAt);
       spacing = spacingFor(window.size());
-      if (!hasRoom() && pending.size() === 0) {
+      if (!hasCapacity() && pending.size() === 0) {
         // The window has shrunk below bytes that may never get a response.
         send();
       }
       marker.onRead?.();
     },
     isPending: () => pending.size() > 0,
-    hasRoom,
-    untilConfirmation: () => Math.min(written - read, 2 * spacing),
+    hasCapacity,
+    bytesUntilConfirmation: () => Math.min(bytesWritten - bytesRead, 2 * spacing),
     spacing: () => spacing,
   };
 }

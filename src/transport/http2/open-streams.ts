@@ -5,7 +5,7 @@ export interface OpenStreams<S> {
   delete(id: number): void;
   size(): number;
   /** Returns all streams, oldest first. */
-  all(): S[];
+  toArray(): S[];
   clear(): void;
 }
 
@@ -20,30 +20,30 @@ export interface OpenStreams<S> {
 export function createOpenStreams<S extends { readonly id: number }>(): OpenStreams<S> {
   let slots = emptySlots<S>(64);
   // Streams that were still open when their slot was reused.
-  const old = new Map<number, S>();
+  const overflow = new Map<number, S>();
   let size = 0;
 
   const slotOf = (id: number) => (id >> 1) & (slots.length - 1);
 
   function put(stream: S): void {
     const slot = slotOf(stream.id);
-    const before = slots[slot];
-    if (before) {
-      old.set(before.id, before);
+    const occupant = slots[slot];
+    if (occupant) {
+      overflow.set(occupant.id, occupant);
     }
     slots[slot] = stream;
   }
 
-  function all(): S[] {
-    return [...old.values(), ...slots.filter((stream) => stream !== undefined)].sort((a, b) => a.id - b.id);
+  function toArray(): S[] {
+    return [...overflow.values(), ...slots.filter((stream) => stream !== undefined)].sort((a, b) => a.id - b.id);
   }
 
   return {
     add(stream) {
       if (size === slots.length >> 1) {
-        const streams = all();
+        const streams = toArray();
         slots = emptySlots(slots.length * 2);
-        old.clear();
+        overflow.clear();
         streams.forEach(put);
       }
       put(stream);
@@ -51,22 +51,22 @@ export function createOpenStreams<S extends { readonly id: number }>(): OpenStre
     },
     get(id) {
       const stream = slots[slotOf(id)];
-      return stream?.id === id ? stream : old.get(id);
+      return stream?.id === id ? stream : overflow.get(id);
     },
     delete(id) {
       const slot = slotOf(id);
       if (slots[slot]?.id === id) {
         slots[slot] = undefined;
         size--;
-      } else if (old.delete(id)) {
+      } else if (overflow.delete(id)) {
         size--;
       }
     },
     size: () => size,
-    all,
+    toArray,
     clear() {
       slots = emptySlots(64);
-      old.clear();
+      overflow.clear();
       size = 0;
     },
   };

@@ -28,17 +28,17 @@ export interface Outgoing<Head> {
   /** Discards the pending data of a stream without closing the stream. */
   drop(stream: Stream<Head>): void;
   /** Removes a closed stream, so that a queued one can start. */
-  leave(stream: Stream<Head>): void;
+  remove(stream: Stream<Head>): void;
   /** Increases the window of a stream, or of the connection if `stream` is undefined (§6.9). Throws on overflow. */
-  widen(stream: Stream<Head> | undefined, increment: number): void;
+  increaseWindow(stream: Stream<Head> | undefined, increment: number): void;
   /** Applies changed peer settings: adjusts all stream windows (§6.9.2) and starts queued streams (§6.5.2). */
-  adjust(windowChange: number): void;
+  applySettings(windowChange: number): void;
   /** Pauses or resumes sending for socket backpressure. */
-  hold(on: boolean): void;
+  setPaused(paused: boolean): void;
   /** Removes and returns all streams when the connection ends. */
   clear(): { waiting: Stream<Head>[]; open: Stream<Head>[] };
   /** Returns an upper bound on the number of sent bytes that the peer has not yet read (§6.9). */
-  untaken(): number;
+  unreadBytes(): number;
   /** The ID of the next stream. All lower IDs have been used. */
   nextId(): number;
 }
@@ -70,33 +70,33 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
   // The streams in the backlog that have started.
   const partlySent = new Set<Stream<Head>>();
   let window = defaultWindow;
-  let widest = window;
-  let held = false;
+  let peakWindow = window;
+  let isPaused = false;
   let nextId = options.firstStreamId;
 
   const hasSlot = () => open.size() < settings.maxConcurrentStreams && nextId <= maxStreamId;
-  const maySendPaced = () => !held && window > 0 && (markers as Markers).hasRoom();
+  const maySendPaced = () => !isPaused && window > 0 && (markers as Markers).hasCapacity();
 
   function start(stream: Stream<Head>): void {
     stream.id = nextId;
     stream.window = settings.initialWindowSize;
     nextId += 2;
     open.add(stream);
-    const onlyHead = stream.ending && stream.outgoing.length === 0;
+    const isHeadersOnly = stream.ending && stream.outgoing.length === 0;
     const block = encodeHead(stream.head);
-    writer.headers(stream.id, block, onlyHead, settings.maxFrameSize);
-    wrote(stream, block.length);
-    stream.sentEnd = onlyHead;
+    writer.headers(stream.id, block, isHeadersOnly, settings.maxFrameSize);
+    recordWrite(stream, block.length);
+    stream.sentEnd = isHeadersOnly;
     pump(stream);
     if (nextId > maxStreamId) {
       onExhausted();
     }
   }
 
-  function wrote(stream: Stream<Head>, bytes: number): void {
+  function recordWrite(stream: Stream<Head>, bytes: number): void {
     onSent();
     if (stream.flow && markers) {
-      stream.position = markers.wrote(bytes, stream.outgoing[0]?.length ?? 0);
+      stream.position = markers.recordWrite(bytes, stream.outgoing[0]?.length ?? 0);
       stream.marker = markers.latest();
     }
   }
@@ -121,12 +121,12 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
     while (!stream.sentEnd && stream.id !== 0 && !stream.done) {
       if (stream.outgoing.length === 0) {
         if (stream.ending) {
-          writer.data(stream.id, nothing, 0, 0, true);
+          writer.data(stream.id, emptyBytes, 0, 0, true);
           stream.sentEnd = true;
         }
         return;
       }
-      if (held || window <= 0 || stream.window <= 0) {
+      if (isPaused || window <= 0 || stream.window <= 0) {
         if (stream.window > 0) {
           blocked.add(stream);
         }
@@ -139,17 +139,17 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
   /** Sends the next DATA frame of a stream. Returns its length. */
   function sendFrame(stream: Stream<Head>, maxBytes: number): number {
     const { outgoing } = stream;
-    const piece = outgoing[0] as Uint8Array;
-    const left = piece.length - stream.sent;
-    const length = Math.min(left, stream.window, window, maxBytes);
-    const end = stream.ending && length === left && outgoing.length === 1;
-    writer.data(stream.id, piece, stream.sent, length, end);
-    wrote(stream, length);
+    const chunk = outgoing[0] as Uint8Array;
+    const remaining = chunk.length - stream.sent;
+    const length = Math.min(remaining, stream.window, window, maxBytes);
+    const end = stream.ending && length === remaining && outgoing.length === 1;
+    writer.data(stream.id, chunk, stream.sent, length, end);
+    recordWrite(stream, length);
     stream.sent += length;
     stream.window -= length;
     window -= length;
     stream.sentEnd = end;
-    if (length === left) {
+    if (length === remaining) {
       outgoing.shift();
       stream.sent = 0;
       if (outgoing.length === 0) {
@@ -204,7 +204,7 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
 
   function pumpBlocked(): void {
     for (const stream of blocked) {
-      if (held || window <= 0) {
+      if (isPaused || window <= 0) {
         return;
       }
       // If the connection blocks the stream again, the stream moves to the end of the queue.
@@ -213,7 +213,7 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
     sendBacklog();
   }
 
-  const unstarted = () => [...waiting, ...backlog.all().filter(({ id }) => id === 0)];
+  const unstarted = () => [...waiting, ...backlog.toArray().filter(({ id }) => id === 0)];
 
   return {
     open,
@@ -237,7 +237,7 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
       leaveBacklog(stream);
       stream.outgoing.length = 0;
     },
-    leave(stream) {
+    remove(stream) {
       blocked.delete(stream);
       leaveBacklog(stream);
       open.delete(stream.id);
@@ -247,7 +247,7 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
       }
       sendBacklog();
     },
-    widen(stream, increment) {
+    increaseWindow(stream, increment) {
       if (stream) {
         if (stream.window + increment > maxWindow) {
           throw new StreamError(ErrorCode.flowControlError, "flow-control window exceeds 2^31-1");
@@ -261,11 +261,11 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
         throw new ConnectionError(ErrorCode.flowControlError, "flow-control window exceeds 2^31-1");
       }
       window += increment;
-      widest = Math.max(widest, window);
+      peakWindow = Math.max(peakWindow, window);
       pumpBlocked();
     },
-    adjust(windowChange) {
-      for (const stream of open.all()) {
+    applySettings(windowChange) {
+      for (const stream of open.toArray()) {
         stream.window += windowChange;
         if (stream.window > maxWindow) {
           throw new ConnectionError(ErrorCode.flowControlError, "flow-control window exceeds 2^31-1");
@@ -275,23 +275,23 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
       startWaiting();
       sendBacklog();
     },
-    hold(on) {
-      held = on;
-      if (!on) {
+    setPaused(paused) {
+      isPaused = paused;
+      if (!paused) {
         pumpBlocked();
       }
     },
     clear() {
-      const streams = { waiting: unstarted(), open: open.all() };
-      backlog.all().forEach(leaveBacklog);
+      const streams = { waiting: unstarted(), open: open.toArray() };
+      backlog.toArray().forEach(leaveBacklog);
       waiting.clear();
       open.clear();
       blocked.clear();
       return streams;
     },
-    untaken: () => widest - window,
+    unreadBytes: () => peakWindow - window,
     nextId: () => nextId,
   };
 }
 
-const nothing = new Uint8Array(0);
+const emptyBytes = new Uint8Array(0);

@@ -4,12 +4,12 @@
 // fewer than half of the first 500 streams to be reset.
 
 /** Maximum number of reset streams that the peer may not have accepted yet. */
-const mostUntaken = 16;
+const maxUnaccepted = 16;
 /** Rate limit for resets. After an initial burst, `perSecond` resets are allowed per second. */
 const burst = 200;
 const perSecond = 30;
 /** Maximum number of pending resets. A larger backlog means that the peer is unresponsive, so pacing is pointless. */
-const mostWaiting = 10_000;
+const maxPending = 10_000;
 /**
  * Milliseconds after which a stream that the peer has read is assumed to be accepted. This is also the retry interval
  * for pending resets.
@@ -20,15 +20,15 @@ const settleMs = 1_000;
  * Rate-limits the RST_STREAM frames of canceled streams. If a stream's response completes while its reset is pending,
  * no reset is sent.
  */
-export interface Resets<S> {
+export interface ResetLimiter<S> {
   /** Resets a stream as soon as the limits allow. */
   add(stream: S): void;
   /** Records a response. Servers accept streams in order, so all earlier streams have been accepted. */
-  onAnswer(stream: { readonly id: number }): void;
+  onResponse(stream: { readonly id: number }): void;
   /** Records that the peer has read our SETTINGS frame and all earlier frames (§6.5.3). */
   onSettingsAck(): void;
   /** Sends the pending resets that the limits now allow. */
-  next(): void;
+  flush(): void;
   /** Removes a closed stream. */
   delete(stream: S): void;
   /** Number of pending resets. */
@@ -37,71 +37,73 @@ export interface Resets<S> {
   clear(): void;
 }
 
-export interface ResetsOptions<S> {
+export interface ResetLimiterOptions<S> {
   reset(stream: S): void;
   /** Sends an empty SETTINGS frame, whose acknowledgement shows that the peer has read all earlier frames. */
-  ask(): void;
+  sendProbe(): void;
   /** Returns the time in milliseconds since an arbitrary origin. */
   now(): number;
   /**
-   * Runs `work` after `ms` milliseconds without keeping the process alive. Returns a function that cancels the timer.
+   * Runs `callback` after `ms` milliseconds without keeping the process alive. Returns a function that cancels the timer.
    */
-  delay(work: () => void, ms: number): () => void;
+  delay(callback: () => void, ms: number): () => void;
 }
 
-export function createResets<S extends { readonly id: number }>(options: ResetsOptions<S>): Resets<S> {
-  const { reset, ask, now, delay } = options;
+export function createResetLimiter<S extends { readonly id: number }>(
+  options: ResetLimiterOptions<S>,
+): ResetLimiter<S> {
+  const { reset, sendProbe, now, delay } = options;
   const waiting = new Set<S>();
-  let allowed = burst;
-  let since = now();
-  let lastAnswered = 0;
+  let tokens = burst;
+  let refilledAt = now();
+  let lastRespondedId = 0;
   // Reset streams that the peer may not have accepted yet.
-  let untaken: number[] = [];
-  // `asked` holds the streams that were reset before the pending SETTINGS probe was sent. `read` holds the streams that
+  let unacceptedIds: number[] = [];
+  // `probedIds` holds the streams that were reset before the pending SETTINGS probe was sent. `readIds` holds the streams that
   // the last probe confirmed as read, and `readAt` is the time of that confirmation.
-  let asked: number[] | undefined;
-  let read: number[] = [];
+  let probedIds: number[] | undefined;
+  let readIds: number[] = [];
   let readAt = 0;
   // The first acknowledgement is for the initial SETTINGS of the connection.
-  let begun = false;
-  let stopLooking: (() => void) | undefined;
+  let hasInitialAck = false;
+  let cancelRetry: (() => void) | undefined;
 
   function mayReset({ id }: S): boolean {
-    const at = now();
-    allowed = Math.min(burst, allowed + ((at - since) / 1_000) * perSecond);
-    since = at;
-    return allowed >= 1 && (id <= lastAnswered || hasRoom(at));
+    const currentTime = now();
+    tokens = Math.min(burst, tokens + ((currentTime - refilledAt) / 1_000) * perSecond);
+    refilledAt = currentTime;
+    return tokens >= 1 && (id <= lastRespondedId || hasCapacity(currentTime));
   }
 
-  function hasRoom(at: number): boolean {
-    if (untaken.length >= mostUntaken) {
-      const settled = at - readAt >= settleMs ? read : [];
-      untaken = untaken.filter((id) => id > lastAnswered && !settled.includes(id));
+  function hasCapacity(currentTime: number): boolean {
+    if (unacceptedIds.length >= maxUnaccepted) {
+      const settled = currentTime - readAt >= settleMs ? readIds : [];
+      unacceptedIds = unacceptedIds.filter((id) => id > lastRespondedId && !settled.includes(id));
     }
-    if (untaken.length < mostUntaken) {
+    if (unacceptedIds.length < maxUnaccepted) {
       return true;
     }
-    if (!asked && untaken.some((id) => !read.includes(id))) {
+    if (!probedIds && unacceptedIds.some((id) => !readIds.includes(id))) {
       // Probe with SETTINGS instead of PING, because some servers, such as grpc-go, close the connection after a few
       // pings.
-      asked = [...untaken];
-      ask();
+      probedIds = [...unacceptedIds];
+      sendProbe();
     }
     return false;
   }
 
-  function next(): void {
+  function flush(): void {
     if (waiting.size === 0) {
       return;
     }
     for (const stream of waiting) {
-      if (waiting.size <= mostWaiting && !mayReset(stream)) {
-        lookAgain();
+      if (waiting.size <= maxPending && !mayReset(stream)) {
+        scheduleRetry();
         return;
       }
-      allowed = Math.max(0, allowed - 1);
-      if (stream.id > lastAnswered && untaken.length < mostUntaken) {
-        untaken.push(stream.id);
+      tokens = Math.max(0, tokens - 1);
+      if (stream.id > lastRespondedId && unacceptedIds.length < maxUnaccepted) {
+        unacceptedIds.push(stream.id);
       }
       waiting.delete(stream);
       reset(stream);
@@ -109,32 +111,32 @@ export function createResets<S extends { readonly id: number }>(options: ResetsO
   }
 
   /** Schedules a retry of the pending resets. Incoming frames also trigger a retry, but none may arrive. */
-  function lookAgain(): void {
-    stopLooking ??= delay(() => {
-      stopLooking = undefined;
-      next();
+  function scheduleRetry(): void {
+    cancelRetry ??= delay(() => {
+      cancelRetry = undefined;
+      flush();
     }, settleMs);
   }
 
   return {
     add(stream) {
       waiting.add(stream);
-      next();
+      flush();
     },
-    onAnswer({ id }) {
-      if (id > lastAnswered) {
-        lastAnswered = id;
+    onResponse({ id }) {
+      if (id > lastRespondedId) {
+        lastRespondedId = id;
       }
     },
     onSettingsAck() {
-      if (begun && asked) {
-        read = asked;
+      if (hasInitialAck && probedIds) {
+        readIds = probedIds;
         readAt = now();
-        asked = undefined;
+        probedIds = undefined;
       }
-      begun = true;
+      hasInitialAck = true;
     },
-    next,
+    flush,
     delete(stream) {
       if (waiting.size > 0) {
         waiting.delete(stream);
@@ -143,7 +145,7 @@ export function createResets<S extends { readonly id: number }>(options: ResetsO
     size: () => waiting.size,
     clear() {
       waiting.clear();
-      stopLooking?.();
+      cancelRetry?.();
     },
   };
 }

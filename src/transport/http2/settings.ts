@@ -25,7 +25,7 @@ export function initialSettings(): PeerSettings {
 }
 
 /** Maximum payload size of an outgoing frame. Larger frames have no benefit and would let one stream block others. */
-const largestFrame = 65_536;
+const maxOutgoingFrameSize = 65_536;
 
 /**
  * Applies the values of a SETTINGS frame in order. Every HEADER_TABLE_SIZE value is passed to the encoder, which must
@@ -38,30 +38,30 @@ export function applySettings(
   length: number,
   onHeaderTableSize: (bytes: number) => void,
 ): void {
-  for (let at = start; at < start + length; at += 6) {
-    const value = readUint32(bytes, at + 2);
-    switch (readUint32(bytes, at) >>> 16) {
+  for (let offset = start; offset < start + length; offset += 6) {
+    const value = readUint32(bytes, offset + 2);
+    switch (readUint32(bytes, offset) >>> 16) {
       case Setting.headerTableSize:
         onHeaderTableSize(value);
         break;
       case Setting.enablePush:
         // Only a client may set ENABLE_PUSH to 1.
-        refuse(value > (settings.isClient ? 1 : 0), ErrorCode.protocolError, `invalid ENABLE_PUSH setting ${value}`);
+        throwIf(value > (settings.isClient ? 1 : 0), ErrorCode.protocolError, `invalid ENABLE_PUSH setting ${value}`);
         break;
       case Setting.maxConcurrentStreams:
         settings.maxConcurrentStreams = value;
         break;
       case Setting.initialWindowSize:
-        refuse(value > maxWindow, ErrorCode.flowControlError, `invalid INITIAL_WINDOW_SIZE setting ${value}`);
+        throwIf(value > maxWindow, ErrorCode.flowControlError, `invalid INITIAL_WINDOW_SIZE setting ${value}`);
         settings.initialWindowSize = value;
         break;
       case Setting.maxFrameSize:
-        refuse(
+        throwIf(
           value < 16_384 || value > 16_777_215,
           ErrorCode.protocolError,
           `invalid MAX_FRAME_SIZE setting ${value}`,
         );
-        settings.maxFrameSize = Math.min(value, largestFrame);
+        settings.maxFrameSize = Math.min(value, maxOutgoingFrameSize);
         break;
       default:
       // §6.5.2: unknown settings are ignored. MAX_HEADER_LIST_SIZE is advisory, and our lists are short.
@@ -69,8 +69,8 @@ export function applySettings(
   }
 }
 
-function refuse(wrong: boolean, code: number, what: string): void {
-  if (wrong) {
-    throw new ConnectionError(code, what);
+function throwIf(isInvalid: boolean, code: number, message: string): void {
+  if (isInvalid) {
+    throw new ConnectionError(code, message);
   }
 }

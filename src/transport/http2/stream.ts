@@ -73,4 +73,4 @@ export function newStream<Head>(head: Head, outgoing: Uint8Array[], listener: Ht
 }
 
 /** A no-op listener for canceled streams. */
-export const ignored: Http2StreamListener = { onHeaders() {}, onData() {}, onFailure() {} };
+export const noopListener: Http2StreamListener = { onHeaders() {}, onData() {}, onFailure() {} };

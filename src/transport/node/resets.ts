@@ -1,12 +1,12 @@
 import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import { now } from "../../lib/time.ts";
 import { delay } from "../../lib/timers.ts";
-import { createResets } from "../http2/resets.ts";
+import { createResetLimiter } from "../http2/resets.ts";
 
 /** Number of unsent bytes above which a canceled stream is reset immediately, to free the buffered data. */
-const mostUnsentBytes = 16_384;
+const maxUnsentBytes = 16_384;
 
-interface ResetBudget {
+interface PendingReset {
   readonly id: number;
   reset(): void;
 }
@@ -16,37 +16,40 @@ interface ResetBudget {
  * a burst. Pass each new stream to the returned function, which returns a callback that schedules the reset of that
  * stream.
  */
-export function spaceResets(session: ClientHttp2Session): (stream: ClientHttp2Stream) => (reset: () => void) => void {
-  const resets = createResets<ResetBudget>({
+export function createResetScheduler(
+  session: ClientHttp2Session,
+): (stream: ClientHttp2Stream) => (reset: () => void) => void {
+  const resets = createResetLimiter<PendingReset>({
     reset: (stream) => stream.reset(),
-    ask: () => session.destroyed || session.settings({}),
+    sendProbe: () => session.destroyed || session.settings({}),
     now,
     delay,
   });
-  let begun = 0;
-  let ended = 0;
+  let createdCount = 0;
+  let closedCount = 0;
   session.on("localSettings", resets.onSettingsAck);
   session.once("close", resets.clear);
 
   return (stream) => {
-    const place = ++begun;
+    const position = ++createdCount;
     stream.once("response", () => {
-      resets.onAnswer({ id: stream.id as number });
-      resets.next();
+      resets.onResponse({ id: stream.id as number });
+      resets.flush();
     });
-    stream.once("close", () => ended++);
+    stream.once("close", () => closedCount++);
     return (reset) => {
       // Streams start in order, up to the peer's concurrency limit. A canceled stream that is still queued must not
       // start.
       // Bun before 1.4 has no remoteSettings until the peer has sent them.
-      const left = place <= ended + (session.remoteSettings?.maxConcurrentStreams ?? Number.POSITIVE_INFINITY);
-      if (!left || stream.closed || stream.writableLength > mostUnsentBytes) {
+      const hasStarted =
+        position <= closedCount + (session.remoteSettings?.maxConcurrentStreams ?? Number.POSITIVE_INFINITY);
+      if (!hasStarted || stream.closed || stream.writableLength > maxUnsentBytes) {
         reset();
         return;
       }
-      const givenUp: ResetBudget = { id: stream.id as number, reset };
-      stream.once("close", () => resets.delete(givenUp));
-      resets.add(givenUp);
+      const pendingReset: PendingReset = { id: stream.id as number, reset };
+      stream.once("close", () => resets.delete(pendingReset));
+      resets.add(pendingReset);
     };
   };
 }

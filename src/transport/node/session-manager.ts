@@ -17,8 +17,8 @@ export function createSessionManager(
   url: string,
   callerSignal: AbortSignal | undefined,
 ): SessionManager & { readonly signal: AbortSignal } {
-  const paced = new AbortController();
-  const abort = () => paced.abort(callerSignal?.reason);
+  const controller = new AbortController();
+  const abort = () => controller.abort(callerSignal?.reason);
   let current: NodeRequest | undefined;
 
   function onCallerAbort(): void {
@@ -35,13 +35,13 @@ export function createSessionManager(
   callerSignal?.addEventListener("abort", onCallerAbort, { once: true });
 
   return {
-    signal: paced.signal,
+    signal: controller.signal,
     authority: new URL(url).origin,
     async request(_method, path, headers) {
       current = await session.request(path, headers, callerSignal).catch((failure: CallFailure) => {
         throw toConnectError(failure);
       });
-      failIfUnanswered(current.stream);
+      failIfNoResponse(current.stream);
       readEarly(current.stream);
       return current.stream;
     },
@@ -54,7 +54,7 @@ export function createSessionManager(
  * Fails a stream that closes without a response. If the stream closes without an error code, connect-node would
  * otherwise wait until the call times out.
  */
-function failIfUnanswered(stream: NodeRequest["stream"]): void {
+function failIfNoResponse(stream: NodeRequest["stream"]): void {
   let hasResponse = false;
   stream.once("response", () => {
     hasResponse = true;

@@ -4,9 +4,9 @@ import { unlessAborted } from "../../lib/abort.ts";
 import { CallFailure } from "../call-failure.ts";
 import { dialFailure } from "../dial/failure.ts";
 import { openSocket } from "../dial/node-socket.ts";
-import { notHttp2Hint, plainWords } from "../error-causes.ts";
+import { formatCauses, notHttp2Hint } from "../error-causes.ts";
 import type { DialOptions } from "../transport-options.ts";
-import { spaceResets } from "./resets.ts";
+import { createResetScheduler } from "./resets.ts";
 
 /** A request that was sent or is queued. */
 export interface NodeRequest {
@@ -26,19 +26,19 @@ export interface NodeSession {
   /** Starts a POST request. Rejects with a {@link CallFailure} if the request was not sent. */
   request(path: string, header: OutgoingHttpHeaders, signal?: AbortSignal): Promise<NodeRequest>;
   /** Whether the server has ever sent HTTP/2 data. */
-  spokeHttp2(): boolean;
+  hasReceivedHttp2(): boolean;
   /** Whether the latest connection is open and accepts calls. */
   connected(): boolean;
   /** Closes the connection and fails all calls on it. */
   close(): void;
 }
 
-interface Dialled {
+interface NodeConnection {
   /** Resolves when the connection is open. Rejects with a {@link CallFailure} if it cannot be established. */
-  readonly ready: Promise<Connected>;
+  readonly ready: Promise<ConnectedSession>;
   session: ClientHttp2Session | undefined;
   /** Whether the connection is draining or has failed. Calls in flight continue. */
-  leaving: boolean;
+  isClosing: boolean;
   /**
    * Keeps the process alive until the returned function is called. By itself, an idle or connecting socket does not
    * keep the process alive.
@@ -48,52 +48,58 @@ interface Dialled {
   destroy(): void;
 }
 
-interface Connected {
+interface ConnectedSession {
   readonly session: ClientHttp2Session;
-  readonly spaceReset: ReturnType<typeof spaceResets>;
+  readonly registerStream: ReturnType<typeof createResetScheduler>;
 }
 
 export function createNodeSession(url: string, options: DialOptions = {}): NodeSession {
   const { host } = new URL(url);
-  const all = new Set<Dialled>();
-  let current: Dialled | undefined;
-  let spoke = false;
+  const connections = new Set<NodeConnection>();
+  let current: NodeConnection | undefined;
+  let hasReceivedHttp2 = false;
   let closed = false;
 
-  function dial(): Dialled {
-    const abandoned = new AbortController();
-    const { signal } = abandoned;
-    let resolve: (connected: Connected) => void = () => {};
+  function dial(): NodeConnection {
+    const controller = new AbortController();
+    const { signal } = controller;
+    let resolve: (connected: ConnectedSession) => void = () => {};
     let reject: (failure: CallFailure) => void = () => {};
-    const ready = new Promise<Connected>((onConnected, onFailure) => {
+    const ready = new Promise<ConnectedSession>((onConnected, onFailure) => {
       resolve = onConnected;
       reject = onFailure;
     });
     const sockets: Socket[] = [];
-    let retained = 0;
-    const dialled: Dialled = { ready, session: undefined, leaving: false, retain, destroy: () => abandoned.abort() };
+    let refCount = 0;
+    const connection: NodeConnection = {
+      ready,
+      session: undefined,
+      isClosing: false,
+      retain,
+      destroy: () => controller.abort(),
+    };
     const end = () => {
-      all.delete(dialled);
-      dialled.leaving = true;
+      connections.delete(connection);
+      connection.isClosing = true;
     };
 
     function updateRef(): void {
       // Once the session is connected, some runtimes ignore the ref state of its socket.
-      const { session } = dialled;
+      const { session } = connection;
       for (const handle of session && !session.connecting ? [session, ...sockets] : sockets) {
         if (!handle.destroyed) {
-          retained > 0 ? handle.ref() : handle.unref();
+          refCount > 0 ? handle.ref() : handle.unref();
         }
       }
     }
 
     function retain(): () => void {
       let isHeld = true;
-      if (++retained === 1) {
+      if (++refCount === 1) {
         updateRef();
       }
       return () => {
-        if (isHeld && --retained === 0) {
+        if (isHeld && --refCount === 0) {
           updateRef();
         }
         isHeld = false;
@@ -105,12 +111,12 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
       updateRef();
     }
 
-    function take(socket: Socket): void {
+    function attach(socket: Socket): void {
       // maxSessionMemory is in MB. With the default of 10, Node rejects large messages that are sent concurrently.
       const session = connect(url, { createConnection: () => socket, maxSessionMemory: 1_000 });
-      const connected: Connected = { session, spaceReset: spaceResets(session) };
+      const connected: ConnectedSession = { session, registerStream: createResetScheduler(session) };
       let failure: unknown;
-      dialled.session = session;
+      connection.session = session;
       socket.on("error", () => {});
       session.once("connect", () => {
         updateRef();
@@ -126,11 +132,11 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
         reject(dialFailure(url, failure ?? new Error("the connection was closed")));
       });
       session.on("remoteSettings", ({ maxConcurrentStreams = Number.POSITIVE_INFINITY }) => {
-        spoke = true;
+        hasReceivedHttp2 = true;
         options.onMaxStreams?.(maxConcurrentStreams);
       });
       session.once("goaway", () => {
-        dialled.leaving = true;
+        connection.isClosing = true;
       });
       signal.addEventListener("abort", () => {
         session.destroy();
@@ -139,20 +145,20 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
       });
     }
 
-    all.add(dialled);
-    openSocket(url, options, { signal, onSocket, take }).catch(reject);
+    connections.add(connection);
+    openSocket(url, options, { signal, onSocket, attach }).catch(reject);
     ready.catch(end);
-    return dialled;
+    return connection;
   }
 
-  function usable({ leaving, session }: Dialled): boolean {
-    return !leaving && !session?.closed && !session?.destroyed;
+  function isUsable({ isClosing, session }: NodeConnection): boolean {
+    return !isClosing && !session?.closed && !session?.destroyed;
   }
 
-  function track(stream: ClientHttp2Stream, { spaceReset }: Connected, release: () => void): NodeRequest {
-    const scheduleReset = spaceReset(stream);
+  function track(stream: ClientHttp2Stream, { registerStream }: ConnectedSession, release: () => void): NodeRequest {
+    const scheduleReset = registerStream(stream);
     stream.once("response", () => {
-      spoke = true;
+      hasReceivedHttp2 = true;
     });
     stream.once("close", release);
     return {
@@ -170,37 +176,41 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
         if (closed) {
           throw new CallFailure("aborted", `the connection to ${url} was closed`);
         }
-        if (!current || !usable(current)) {
+        if (!current || !isUsable(current)) {
           current = dial();
         }
-        const dialled = current;
-        const release = dialled.retain();
-        const connected = await unlessAborted(dialled.ready, signal).catch((reason) => {
+        const connection = current;
+        const release = connection.retain();
+        const connected = await unlessAborted(connection.ready, signal).catch((reason) => {
           release();
           throw signal?.aborted ? new CallFailure("aborted", "the call was aborted before it was sent") : reason;
         });
         try {
           // Node 24 omits the brackets of an IPv6 address from the default :authority.
-          const own = { ":authority": host, ":method": "POST", ":path": path };
-          return track(connected.session.request({ ...header, ...own }), connected, release);
+          const pseudoHeaders = { ":authority": host, ":method": "POST", ":path": path };
+          return track(connected.session.request({ ...header, ...pseudoHeaders }), connected, release);
         } catch (reason) {
           release();
           // The session ended between two turns of the event loop, so the request was not sent.
-          if (usable(dialled) || attempt === 3) {
-            const kind = spoke ? "refused" : "silent";
-            throw new CallFailure(kind, `${url} closed the connection (${plainWords(reason)}); ${notHttp2Hint(url)}`, {
-              cause: reason,
-            });
+          if (isUsable(connection) || attempt === 3) {
+            const kind = hasReceivedHttp2 ? "refused" : "silent";
+            throw new CallFailure(
+              kind,
+              `${url} closed the connection (${formatCauses(reason)}); ${notHttp2Hint(url)}`,
+              {
+                cause: reason,
+              },
+            );
           }
         }
       }
     },
-    spokeHttp2: () => spoke,
-    connected: () => current?.session !== undefined && !current.session.connecting && usable(current),
+    hasReceivedHttp2: () => hasReceivedHttp2,
+    connected: () => current?.session !== undefined && !current.session.connecting && isUsable(current),
     close() {
       closed = true;
-      for (const dialled of all) {
-        dialled.destroy();
+      for (const connection of connections) {
+        connection.destroy();
       }
     },
   };

@@ -1,15 +1,15 @@
 import type { Transport } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { type CreateStreamingTransport, maxReceiveBytes } from "../broker-transport.ts";
-import { type ConnectTransport, overConnect } from "../connect/adapter.ts";
-import { inTurns } from "../connect/stream-limiter.ts";
+import { type ConnectTransport, fromConnectTransport } from "../connect/adapter.ts";
+import { withStreamLimit } from "../connect/stream-limiter.ts";
 import { withCallFailures } from "../connect/translate.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";
 import { createNodeSession } from "./session.ts";
 import { createSessionManager } from "./session-manager.ts";
 
 /** Creates a connect-node gRPC transport that uses our session management. The first call opens the connection. */
-export function nodeConnect(url: string, options: BrokerTransportOptions): ConnectTransport {
+export function createNodeConnectTransport(url: string, options: BrokerTransportOptions): ConnectTransport {
   const { interceptors = [] } = options;
   const session = createNodeSession(url, options);
 
@@ -39,6 +39,6 @@ export function nodeConnect(url: string, options: BrokerTransportOptions): Conne
   return withCallFailures(perCall, url, session);
 }
 
-export const createNodeTransport: CreateStreamingTransport = inTurns((url, options) =>
-  overConnect(nodeConnect(url, options), url),
+export const createNodeTransport: CreateStreamingTransport = withStreamLimit((url, options) =>
+  fromConnectTransport(createNodeConnectTransport(url, options), url),
 );

@@ -15,7 +15,7 @@ export interface RequestHead {
 }
 
 /** Returns a function that builds request headers, reusing the same object for consecutive identical calls. */
-export function requestHeads(
+export function createHeadBuilder(
   url: string,
 ): (path: string, header: Metadata, timeoutMs: number | undefined) => RequestHead {
   let last: [path?: string, header?: Metadata, timeoutMs?: number | undefined] = [];
@@ -37,7 +37,7 @@ export interface Peer {
    * Number of open response streams. These streams may stay idle indefinitely, so they do not count as waiting for a
    * response.
    */
-  resting: number;
+  idleStreams: number;
   /**
    * Updates whether the connection keeps the process alive, which it does only while it has calls. Must be invoked
    * whenever the number of calls changes.
@@ -46,13 +46,13 @@ export interface Peer {
   /** Returns how many milliseconds pending calls have waited since data last arrived on this connection. */
   silentMs(): number;
   /** Converts a stream failure to the {@link CallFailure} that is reported to the caller. */
-  told(failure: StreamFailure): CallFailure;
+  toCallFailure(failure: StreamFailure): CallFailure;
 }
 
 /** The connection to one broker. It is opened by the first call, and reopened after a disconnect or GOAWAY. */
 export interface SocketSession {
   /** Returns a connection that accepts calls, or a failure if the session is closed. */
-  take(): Peer | CallFailure;
+  acquire(): Peer | CallFailure;
   /** Returns how many milliseconds pending calls have waited since data last arrived on the current connection. */
   silentMs(): number;
   /** Returns the current connection without opening one. */
@@ -79,7 +79,7 @@ export abstract class SocketCall implements Http2StreamListener {
   #body: Uint8Array | undefined;
   readonly #flow: object | undefined;
   #attempts = 0;
-  #isOver = false;
+  #isEnded = false;
 
   /** Creates a call without starting it. `body` is `undefined` for a streamed body. */
   constructor(session: SocketSession, head: RequestHead, body: Uint8Array | undefined, flow?: object) {
@@ -89,14 +89,14 @@ export abstract class SocketCall implements Http2StreamListener {
     this.#body = body;
   }
 
-  protected abstract gotHeaders(fields: HeaderFields, end: boolean): void;
-  protected abstract gotData(bytes: Uint8Array, end: boolean): void;
-  protected abstract failed(failure: CallFailure): void;
+  protected abstract handleHeaders(fields: HeaderFields, end: boolean): void;
+  protected abstract handleData(bytes: Uint8Array, end: boolean): void;
+  protected abstract handleFailure(failure: CallFailure): void;
 
   begin(): this {
-    const peer = this.#session.take();
+    const peer = this.#session.acquire();
     if (peer instanceof CallFailure) {
-      this.failed(peer);
+      this.handleFailure(peer);
     } else {
       this.peer = peer;
       this.stream = peer.connection.request(this.#head, this.#body, !this.#body, this, this.#flow);
@@ -107,8 +107,8 @@ export abstract class SocketCall implements Http2StreamListener {
 
   onHeaders(fields: HeaderFields, end: boolean): void {
     this.#body = undefined;
-    this.#isOver = end;
-    this.gotHeaders(fields, end);
+    this.#isEnded = end;
+    this.handleHeaders(fields, end);
     // Update the ref state after notifying the listener, because the listener may start the next call.
     if (end) {
       this.peer?.updateRef();
@@ -116,24 +116,24 @@ export abstract class SocketCall implements Http2StreamListener {
   }
 
   onData(bytes: Uint8Array, end: boolean): void {
-    this.#isOver = end;
-    this.gotData(bytes, end);
+    this.#isEnded = end;
+    this.handleData(bytes, end);
     if (end) {
       this.peer?.updateRef();
     }
   }
 
   onFailure(failure: StreamFailure): void {
-    const told = (this.peer as Peer).told(failure);
+    const callFailure = (this.peer as Peer).toCallFailure(failure);
     this.peer?.updateRef();
-    if (this.#isOver) {
+    if (this.#isEnded) {
       return;
     }
-    if (told.kind === "refused" && this.#body && ++this.#attempts < maxAttempts) {
+    if (callFailure.kind === "refused" && this.#body && ++this.#attempts < maxAttempts) {
       this.begin();
     } else {
-      this.#isOver = true;
-      this.failed(told);
+      this.#isEnded = true;
+      this.handleFailure(callFailure);
     }
   }
 
@@ -146,7 +146,7 @@ export abstract class SocketCall implements Http2StreamListener {
 
   /** Cancels the call. No further events are reported. */
   cancel(): void {
-    this.#isOver = true;
+    this.#isEnded = true;
     if (this.stream) {
       this.peer?.connection.cancel(this.stream);
       this.peer?.updateRef();

@@ -6,19 +6,19 @@ import {
 import { toConnectError } from "../connect/connect-errors.ts";
 import { copyInto, requestFields, toFields, toHeaders } from "../grpc/header-fields.ts";
 import { prepareFields } from "../http2/hpack/encoder.ts";
-import { createIncomingAnswer } from "./incoming-response.ts";
+import { createIncomingResponse } from "./incoming-response.ts";
 import { type SocketRequest, startRequest } from "./request.ts";
 import type { SocketSession } from "./session.ts";
 
 /** Creates an HTTP client for Connect that sends requests over our HTTP/2 connection. */
 export function createHttpClient(session: SocketSession, url: string): UniversalClientFn {
   const { host, protocol } = new URL(url);
-  return async ({ url: to, header, body, signal }) => {
-    const fields = requestFields(protocol, host, new URL(to).pathname, header.get("grpc-timeout"));
+  return async ({ url: requestUrl, header, body, signal }) => {
+    const fields = requestFields(protocol, host, new URL(requestUrl).pathname, header.get("grpc-timeout"));
     const head = { prepared: prepareFields(fields), rest: toFields(header) };
     return new Promise<UniversalClientResponse>((resolve, reject) => {
-      const incoming = createIncomingAnswer(url, () => running.cancel());
-      let answered = false;
+      const incoming = createIncomingResponse(url, () => request.cancel());
+      let hasResponded = false;
       const fail = (failure: unknown) => {
         signal?.removeEventListener("abort", abort);
         incoming.fail(failure);
@@ -29,19 +29,19 @@ export function createHttpClient(session: SocketSession, url: string): Universal
         incoming.end();
       };
       const abort = () => {
-        running.cancel();
+        request.cancel();
         fail(getAbortSignalReason(signal as AbortSignal));
       };
-      const running = startRequest(session, {
+      const request = startRequest(session, {
         head,
         body: undefined,
         onHeaders(fields, end) {
-          if (answered) {
+          if (hasResponded) {
             copyInto(incoming.trailer, fields);
           } else {
-            answered = true;
+            hasResponded = true;
             const [, status] = fields;
-            resolve(incoming.begin(Number(status), toHeaders(fields), (bytes) => running.consume(bytes)));
+            resolve(incoming.begin(Number(status), toHeaders(fields), (bytes) => request.consume(bytes)));
           }
           if (end) {
             finish();
@@ -53,11 +53,11 @@ export function createHttpClient(session: SocketSession, url: string): Universal
             finish();
           }
         },
-        onDrain: () => outgoing.drained(),
+        onDrain: () => outgoing.onDrain(),
         onFailure: (failure) => fail(toConnectError(failure)),
       });
-      const outgoing = sendBody(body, running, (reason) => {
-        running.cancel();
+      const outgoing = sendBody(body, request, (reason) => {
+        request.cancel();
         fail(reason);
       });
       if (signal?.aborted) {
@@ -72,23 +72,23 @@ export function createHttpClient(session: SocketSession, url: string): Universal
 /** Sends a body, respecting backpressure. */
 function sendBody(
   body: AsyncIterable<Uint8Array> | undefined,
-  running: SocketRequest,
+  request: SocketRequest,
   onError: (reason: unknown) => void,
-): { drained(): void } {
+): { onDrain(): void } {
   let resume: (() => void) | undefined;
   async function send(): Promise<void> {
     for await (const chunk of body ?? []) {
       const drained = new Promise<void>((resolve) => {
         resume = resolve;
       });
-      running.write(chunk, false);
+      request.write(chunk, false);
       await drained;
     }
-    running.write(undefined, true);
+    request.write(undefined, true);
   }
   void send().catch(onError);
   return {
-    drained() {
+    onDrain() {
       resume?.();
     },
   };

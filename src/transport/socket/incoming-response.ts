@@ -3,21 +3,21 @@ import { validateTrailer } from "@connectrpc/connect/protocol-grpc";
 import { CallFailure } from "../call-failure.ts";
 import { toConnectError } from "../connect/connect-errors.ts";
 import { createMessageSplitter } from "../grpc/messages.ts";
-import { unknownCoding } from "../grpc/status.ts";
-import { contentType } from "./unary-response.ts";
+import { detectUnknownEncoding } from "../grpc/status.ts";
+import { grpcContentTypePattern } from "./unary-response.ts";
 
 /** Buffers an HTTP/2 response, which Connect reads at its own pace. */
-export interface IncomingAnswer {
+export interface IncomingResponse {
   readonly trailer: Headers;
-  /** Creates the response for Connect once the headers arrive. `onTaken` reports how many bytes Connect has read. */
-  begin(status: number, header: Headers, onTaken: (bytes: number) => void): UniversalClientResponse;
+  /** Creates the response for Connect once the headers arrive. `onConsumed` reports how many bytes Connect has read. */
+  begin(status: number, header: Headers, onConsumed: (bytes: number) => void): UniversalClientResponse;
   push(bytes: Uint8Array): void;
   end(): void;
   fail(reason: unknown): void;
 }
 
 /** Creates a response buffer. `cancel` is called if Connect stops reading early. */
-export function createIncomingAnswer(url: string, cancel: () => void): IncomingAnswer {
+export function createIncomingResponse(url: string, cancel: () => void): IncomingResponse {
   const chunks: Uint8Array[] = [];
   const messages = createMessageSplitter({});
   const trailer = new Headers();
@@ -25,17 +25,17 @@ export function createIncomingAnswer(url: string, cancel: () => void): IncomingA
   let failure: { reason: unknown } | undefined;
   let wake = () => {};
 
-  async function* body(header: Headers, onTaken: (bytes: number) => void): AsyncGenerator<Uint8Array> {
+  async function* readBody(header: Headers, onConsumed: (bytes: number) => void): AsyncGenerator<Uint8Array> {
     try {
       for (;;) {
         const chunk = chunks.shift();
         if (chunk) {
           yield chunk;
-          onTaken(chunk.length);
+          onConsumed(chunk.length);
         } else if (failure) {
           throw failure.reason;
         } else if (ended) {
-          if (!messages.isWhole()) {
+          if (!messages.isAtBoundary()) {
             // An error status from the broker takes precedence over the truncation error. Connect would report a
             // truncated message as INVALID_ARGUMENT, which wrongly blames the caller.
             validateTrailer(trailer, header);
@@ -57,16 +57,16 @@ export function createIncomingAnswer(url: string, cancel: () => void): IncomingA
 
   return {
     trailer,
-    begin(status, header, onTaken) {
+    begin(status, header, onConsumed) {
       // Remove a known `grpc-encoding`, because Connect is stricter about this header than gRPC requires. Connect still
       // rejects compressed messages.
-      if (!unknownCoding(url, header.get("grpc-encoding"))) {
+      if (!detectUnknownEncoding(url, header.get("grpc-encoding"))) {
         header.delete("grpc-encoding");
       }
-      if (contentType.test(header.get("content-type") ?? "")) {
+      if (grpcContentTypePattern.test(header.get("content-type") ?? "")) {
         header.set("content-type", "application/grpc");
       }
-      return { status, header, body: body(header, onTaken), trailer };
+      return { status, header, body: readBody(header, onConsumed), trailer };
     },
     push(bytes) {
       messages.push(bytes);

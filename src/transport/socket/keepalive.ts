@@ -8,32 +8,35 @@ const tickMs = 500;
 /**
  * Milliseconds that a call waits without incoming data before a PING (RFC 9113 §6.7) is sent. Rounded to whole ticks.
  */
-const doubtMs = 1_000;
+const earlyPingMs = 1_000;
 
 /**
  * Default ping interval in milliseconds. It applies if only idle streams are open, or if the peer has responded to a
  * ping but calls are still waiting.
  */
-const quietMs = 20_000;
+const defaultPingIntervalMs = 20_000;
 
 /**
  * Maximum ping interval. It exceeds the five-minute minimum that the strictest servers, such as grpc-go, enforce by
  * default.
  */
-const longestMs = 320_000;
+const maxPingIntervalMs = 320_000;
 
 /** The ping interval of a broker, which persists across connections. */
-export interface Quiet {
+export interface PingInterval {
   ms(): number;
   /** Doubles the interval after the broker reports too many pings, as gRPC clients do (gRFC A8). */
   double(): void;
 }
 
 /** Creates a store of ping intervals by URL. It holds entries only for brokers that reported too many pings. */
-export function createQuiets(): (url: string) => Quiet {
-  const longer = new Map<string, number>();
-  const ms = (url: string) => longer.get(url) ?? quietMs;
-  return (url) => ({ ms: () => ms(url), double: () => void longer.set(url, Math.min(longestMs, 2 * ms(url))) });
+export function createPingIntervals(): (url: string) => PingInterval {
+  const intervalsByUrl = new Map<string, number>();
+  const getIntervalMs = (url: string) => intervalsByUrl.get(url) ?? defaultPingIntervalMs;
+  return (url) => ({
+    ms: () => getIntervalMs(url),
+    double: () => void intervalsByUrl.set(url, Math.min(maxPingIntervalMs, 2 * getIntervalMs(url))),
+  });
 }
 
 /** The GOAWAY debug data that gRPC servers send when a client pings too often. */
@@ -43,16 +46,16 @@ export const tooManyPings = "too_many_pings";
  * Assumed throughput of a slow link, in bytes per tick. Used to estimate how long a PING may be queued behind request
  * data that the peer has not acknowledged. Brokers read 1 MiB of data before they acknowledge any of it.
  */
-const bytesATick = 65_536;
+const bytesPerTick = 65_536;
 
 /**
  * Milliseconds to wait for data, in addition to the ping interval, before the connection is closed. Like all durations
  * in this module, it is counted in ticks instead of wall-clock time. A busy or suspended process therefore does not
  * cause a false timeout: pending data is read before the next tick.
  */
-const patienceMs = 10_000;
+const pingTimeoutMs = 10_000;
 
-export interface Watch {
+export interface Keepalive {
   /** Resumes monitoring when the connection has calls again. */
   begin(): void;
   /**
@@ -63,23 +66,26 @@ export interface Watch {
   stop(): void;
 }
 
-export interface Watched
-  extends Pick<Http2Connection<never>, "load" | "ping" | "received" | "sent" | "untaken" | "untilConfirmation"> {
+export interface KeepaliveTarget
+  extends Pick<
+    Http2Connection<never>,
+    "streamCount" | "ping" | "chunksReceived" | "bytesSent" | "unreadBytes" | "bytesUntilConfirmation"
+  > {
   /** Number of calls waiting for a response, excluding open streams and queued calls. */
-  waiting(): number;
+  pendingCalls(): number;
   /** Called repeatedly while a ping is unanswered, until data arrives. */
-  onDoubt(): void;
+  onUnresponsive(): void;
   /** Called when data has arrived from the peer. */
-  onHeard(): void;
+  onActivity(): void;
   /** Called when the peer is considered dead. */
-  onGone(): void;
+  onDead(): void;
 }
 
 /** Detects a dead peer, or a connection that a middlebox has silently dropped. */
-export function watchOver(peer: Watched, quiet: Pick<Quiet, "ms">): Watch {
+export function startKeepalive(peer: KeepaliveTarget, pingInterval: Pick<PingInterval, "ms">): Keepalive {
   let timer: ReturnType<typeof setInterval> | undefined;
-  let heard = peer.received();
-  // `sent` is the total number of bytes sent as of the last tick. `sentBefore` is the total as of the tick before data
+  let chunksReceived = peer.chunksReceived();
+  // `bytesSent` is the total number of bytes sent as of the last tick. `sentBefore` is the total as of the tick before data
   // last arrived.
   let sent = 0;
   let sentBefore = 0;
@@ -87,50 +93,50 @@ export function watchOver(peer: Watched, quiet: Pick<Quiet, "ms">): Watch {
   // a response (`waitedTicks`). Canceling a call does not reset these counters.
   let silentTicks = 0;
   let waitedTicks = 0;
-  let askedAt: number | undefined;
-  let slow = false;
+  let pingedAtTick: number | undefined;
+  let isPeerSlow = false;
 
-  function look(): void {
-    if (peer.received() !== heard) {
-      heard = peer.received();
+  function tick(): void {
+    if (peer.chunksReceived() !== chunksReceived) {
+      chunksReceived = peer.chunksReceived();
       sentBefore = sent;
       silentTicks = waitedTicks = 0;
-      slow = askedAt !== undefined;
-      askedAt = undefined;
-      peer.onHeard();
+      isPeerSlow = pingedAtTick !== undefined;
+      pingedAtTick = undefined;
+      peer.onActivity();
     }
-    sent = peer.sent();
-    if (peer.load() === 0) {
+    sent = peer.bytesSent();
+    if (peer.streamCount() === 0) {
       stop();
       return;
     }
     silentTicks++;
-    if (peer.waiting()) {
+    if (peer.pendingCalls()) {
       waitedTicks++;
     } else {
-      slow = false;
+      isPeerSlow = false;
     }
-    const longMs = quiet.ms();
+    const intervalMs = pingInterval.ms();
     // Do not ping early if the peer has reported too many pings.
-    const askMs = slow || longMs > quietMs ? longMs : doubtMs;
-    if (askedAt === undefined) {
-      if (waitedTicks * tickMs >= askMs || silentTicks * tickMs >= longMs) {
-        askedAt = silentTicks;
+    const pingDelayMs = isPeerSlow || intervalMs > defaultPingIntervalMs ? intervalMs : earlyPingMs;
+    if (pingedAtTick === undefined) {
+      if (waitedTicks * tickMs >= pingDelayMs || silentTicks * tickMs >= intervalMs) {
+        pingedAtTick = silentTicks;
         peer.ping();
       }
-    } else if (silentTicks * tickMs >= longMs + patienceMs) {
+    } else if (silentTicks * tickMs >= intervalMs + pingTimeoutMs) {
       stop();
-      peer.onGone();
-    } else if (silentTicks - askedAt > transferTicks()) {
-      peer.onDoubt();
+      peer.onDead();
+    } else if (silentTicks - pingedAtTick > transferTicks()) {
+      peer.onUnresponsive();
     }
   }
 
   /** Estimates for how many ticks the client's own data may keep the peer from responding. */
   function transferTicks(): number {
-    const recent = Math.min(sent - sentBefore, peer.untaken());
+    const recentBytes = Math.min(sent - sentBefore, peer.unreadBytes());
     // Paced data may have been sent long ago, if a fast link has become slow.
-    return Math.max(recent, 2 * peer.untilConfirmation()) / bytesATick;
+    return Math.max(recentBytes, 2 * peer.bytesUntilConfirmation()) / bytesPerTick;
   }
 
   function stop(): void {
@@ -140,8 +146,8 @@ export function watchOver(peer: Watched, quiet: Pick<Quiet, "ms">): Watch {
 
   function begin(): void {
     if (timer === undefined) {
-      slow = false;
-      timer = setInterval(look, tickMs);
+      isPeerSlow = false;
+      timer = setInterval(tick, tickMs);
       unrefTimer(timer);
     }
   }

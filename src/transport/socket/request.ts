@@ -37,23 +37,23 @@ export class SocketRequest extends SocketCall {
    * Adjusts the number of streams that are open but not waiting for a response. Pass 1 when this call stops waiting,
    * and -1 when it waits again.
    */
-  rest(by: number): void {
-    (this.peer as Peer).resting += by;
+  adjustIdleStreams(delta: number): void {
+    (this.peer as Peer).idleStreams += delta;
   }
 
   onDrain(): void {
     this.#listener.onDrain?.();
   }
 
-  protected gotHeaders(fields: HeaderFields, end: boolean): void {
+  protected handleHeaders(fields: HeaderFields, end: boolean): void {
     this.#listener.onHeaders(fields, end);
   }
 
-  protected gotData(bytes: Uint8Array, end: boolean): void {
+  protected handleData(bytes: Uint8Array, end: boolean): void {
     this.#listener.onData(bytes, end);
   }
 
-  protected failed(failure: CallFailure): void {
+  protected handleFailure(failure: CallFailure): void {
     this.#listener.onFailure(failure);
   }
 }

@@ -12,7 +12,7 @@ import { createFieldsDecoder } from "../http2/fields-decoder.ts";
 import { createEncoder } from "../http2/hpack/encoder.ts";
 import type { DialOptions } from "../transport-options.ts";
 import type { Peer, RequestHead, SocketSession } from "./call.ts";
-import { type Quiet, tooManyPings, watchOver } from "./keepalive.ts";
+import { type PingInterval, startKeepalive, tooManyPings } from "./keepalive.ts";
 
 export type { SocketSession };
 
@@ -20,12 +20,12 @@ export interface SocketSessionOptions {
   url: string;
   options: DialOptions | undefined;
   dial: Dial;
-  quiet: Quiet;
+  pingInterval: PingInterval;
 }
 
 /** Closes a connection without notifying the peer, which may be unreachable. */
-function drop({ connection, socket }: Peer, why = new Error("the connection was closed")): void {
-  connection.ended(why);
+function drop({ connection, socket }: Peer, reason = new Error("the connection was closed")): void {
+  connection.handleClose(reason);
   socket.destroy();
 }
 
@@ -38,12 +38,12 @@ const lingerMs = 1_000;
  */
 const settleMs = 100;
 
-export function createSocketSession({ url, options, dial, quiet }: SocketSessionOptions): SocketSession {
+export function createSocketSession({ url, options, dial, pingInterval }: SocketSessionOptions): SocketSession {
   // Includes ended connections until their sockets close.
   const peers = new Set<Peer>();
   let current: Peer | undefined;
   let closed = false;
-  let spoke = false;
+  let hasReceivedHttp2 = false;
 
   /**
    * Opens a connection. If `onAlive` is set, the connection is a probe, and `onAlive` is called when the peer responds
@@ -53,25 +53,25 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
     const encoder = createEncoder();
     let opened = false;
     // A probe connection, which checks whether the peer is still reachable while this connection is unresponsive.
-    let trial: Peer | undefined;
-    let why: CallFailure | undefined;
+    let probe: Peer | undefined;
+    let closeFailure: CallFailure | undefined;
     let stopLingering: (() => void) | undefined;
     const socket = dial(url, options, {
       onOpen() {
         opened = true;
       },
       onBytes: (chunk) => connection.receive(chunk),
-      onDrain: () => connection.drained(),
+      onDrain: () => connection.handleDrain(),
       onClose(failure) {
-        why = failure;
+        closeFailure = failure;
         peers.delete(peer);
         stopLingering?.();
-        connection.ended(failure);
+        connection.handleClose(failure);
       },
     });
     const connection = createConnection<RequestHead>({
       write: socket.write,
-      isTaken: socket.isTaken,
+      isFlushed: socket.isFlushed,
       end() {
         if (!opened) {
           socket.destroy();
@@ -87,16 +87,16 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
       onHeaderTableSize: encoder.setMaxTableSize,
       decodeFields: createFieldsDecoder(),
       onSettings(maxStreams) {
-        spoke = true;
+        hasReceivedHttp2 = true;
         options?.onMaxStreams?.(maxStreams);
         if (onAlive) {
           delay(connection.ping, settleMs);
         }
       },
       onPingAck: onAlive,
-      onDraining(code, words) {
-        if (code === ErrorCode.enhanceYourCalm && words === tooManyPings) {
-          quiet.double();
+      onDraining(code, debugData) {
+        if (code === ErrorCode.enhanceYourCalm && debugData === tooManyPings) {
+          pingInterval.double();
         }
         if (current === peer) {
           current = undefined;
@@ -106,94 +106,94 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
         if (current === peer) {
           current = undefined;
         }
-        watch.stop();
-        endTrial();
+        keepalive.stop();
+        closeProbe();
       },
     });
-    const hold = createEventLoopRef((on) => {
-      socket.ref(on);
-      if (on) {
-        watch.begin();
+    const setRef = createEventLoopRef((shouldRef) => {
+      socket.ref(shouldRef);
+      if (shouldRef) {
+        keepalive.begin();
       }
     });
-    function endTrial(): void {
-      if (trial) {
-        drop(trial);
-        trial = undefined;
+    function closeProbe(): void {
+      if (probe) {
+        drop(probe);
+        probe = undefined;
       }
     }
-    const watch = watchOver(
+    const keepalive = startKeepalive(
       {
         ...connection,
-        waiting: () => connection.load() - connection.queued() - peer.resting,
-        onDoubt() {
-          options?.onDoubt?.();
-          const heard = connection.received();
+        pendingCalls: () => connection.streamCount() - connection.queuedCount() - peer.idleStreams,
+        onUnresponsive() {
+          options?.onUnresponsive?.();
+          const chunksReceived = connection.chunksReceived();
           // A peer that has never sent data would not respond on a new connection either.
-          if (heard > 0 && !(trial && peers.has(trial))) {
-            const decide = () => {
-              if (connection.received() === heard) {
+          if (chunksReceived > 0 && !(probe && peers.has(probe))) {
+            const dropIfUnresponsive = () => {
+              if (connection.chunksReceived() === chunksReceived) {
                 drop(peer, new Error("the peer stopped responding on this connection, but responds on a new one"));
               }
             };
             // Use a timer, so that pending data on both connections is read first.
-            trial = open(() => delay(decide, 0));
+            probe = open(() => delay(dropIfUnresponsive, 0));
           }
         },
-        onHeard: endTrial,
-        onGone: () => drop(peer, new Error("the peer did not respond to a keepalive ping")),
+        onActivity: closeProbe,
+        onDead: () => drop(peer, new Error("the peer did not respond to a keepalive ping")),
       },
-      quiet,
+      pingInterval,
     );
     const peer: Peer = {
       connection,
       socket,
-      resting: 0,
-      updateRef: () => hold(connection.load() > 0),
-      silentMs: watch.silentMs,
-      told(failure) {
+      idleStreams: 0,
+      updateRef: () => setRef(connection.streamCount() > 0),
+      silentMs: keepalive.silentMs,
+      toCallFailure(failure) {
         // A queued call was never sent, regardless of how the connection was lost.
-        const unsent = failure.kind === "refused" && why?.kind === "lost";
+        const unsent = failure.kind === "refused" && closeFailure?.kind === "lost";
         // Before any HTTP/2 data arrives, a TCP reset is treated like a normal close, because timing determines which
         // of the two the client observes.
-        const silent = why?.kind === "lost" && !spoke;
-        return unsent || silent ? understood(failure, opened) : (why ?? understood(failure, opened));
+        const silent = closeFailure?.kind === "lost" && !hasReceivedHttp2;
+        return unsent || silent ? classifyFailure(failure, opened) : (closeFailure ?? classifyFailure(failure, opened));
       },
     };
     peers.add(peer);
     return peer;
   }
 
-  function understood(failure: StreamFailure, opened: boolean): CallFailure {
+  function classifyFailure(failure: StreamFailure, opened: boolean): CallFailure {
     const { kind, code, message } = failure;
-    const named = code === undefined || kind === "malformed" ? message : `${message} (${errorCodeName(code)})`;
+    const detail = code === undefined || kind === "malformed" ? message : `${message} (${errorCodeName(code)})`;
     if (closed) {
       return new CallFailure("lost", `the connection to ${url} was closed by the client`, { cause: failure });
     }
     if (!opened) {
-      return new CallFailure("unreachable", `cannot connect to ${url}: ${named}`, { cause: failure });
+      return new CallFailure("unreachable", `cannot connect to ${url}: ${detail}`, { cause: failure });
     }
     if (kind === "refused") {
-      return new CallFailure("refused", `${url} refused the call: ${named}`, { cause: failure });
+      return new CallFailure("refused", `${url} refused the call: ${detail}`, { cause: failure });
     }
-    if (!spoke) {
-      const how = failure.cause instanceof ConnectionError || kind === "malformed" ? "garbled" : "silent";
-      const hint = `${url} did not respond with HTTP/2 (${named}); ${notHttp2Hint(url)}`;
-      return new CallFailure(how, hint, { cause: failure });
+    if (!hasReceivedHttp2) {
+      const failureKind = failure.cause instanceof ConnectionError || kind === "malformed" ? "garbled" : "silent";
+      const hint = `${url} did not respond with HTTP/2 (${detail}); ${notHttp2Hint(url)}`;
+      return new CallFailure(failureKind, hint, { cause: failure });
     }
     return kind === "reset"
-      ? withDetails(new CallFailure("reset", `${url} reset the call: ${named}`, { cause: failure }), {
+      ? withDetails(new CallFailure("reset", `${url} reset the call: ${detail}`, { cause: failure }), {
           resetCode: failure.code,
         })
-      : new CallFailure("lost", `the connection to ${url} was lost: ${named}`, { cause: failure });
+      : new CallFailure("lost", `the connection to ${url} was lost: ${detail}`, { cause: failure });
   }
 
   return {
-    take() {
+    acquire() {
       if (closed) {
         return new CallFailure("aborted", `the connection to ${url} was closed`);
       }
-      if (!current?.connection.takesRequests()) {
+      if (!current?.connection.acceptsRequests()) {
         current = open();
       }
       return current;

@@ -10,17 +10,17 @@ import { CallFailure } from "../call-failure.ts";
 import type { Dial } from "../dial/byte-stream.ts";
 import { createMessageSplitter, type MessageListener, type MessageSplitter } from "../grpc/messages.ts";
 import type { HeaderFields } from "../http2/fields.ts";
-import { type Peer, type RequestHead, requestHeads, SocketCall } from "./call.ts";
+import { createHeadBuilder, type Peer, type RequestHead, SocketCall } from "./call.ts";
 import type { SocketSession } from "./session.ts";
-import { socketSessions } from "./transport.ts";
+import { createSessionFactory } from "./transport.ts";
 import { createSocketUnary } from "./unary.ts";
-import { failureByFields, isCompressed, notGrpc } from "./unary-response.ts";
+import { detectNonGrpc, failureFromFields, isCompressed } from "./unary-response.ts";
 
 /** Returns a factory for streaming gRPC transports that use our HTTP/2 implementation over sockets from `dial`. */
 export function streamingSocketTransport(dial: Dial): CreateStreamingTransport {
-  const sessions = socketSessions(dial);
+  const createSession = createSessionFactory(dial);
   return (url, options) => {
-    const session = sessions(url, options);
+    const session = createSession(url, options);
     return {
       ...createSocketUnary(session, url, maxReceiveBytes),
       stream: createSocketStreams(session, url, maxReceiveBytes),
@@ -34,18 +34,18 @@ export function createSocketStreams(
   url: string,
   maxBytes: number,
 ): StreamingTransport["stream"] {
-  const shared: StreamsInCommon = { session, url, maxBytes };
-  const headOf = requestHeads(url);
+  const shared: SharedStreamState = { session, url, maxBytes };
+  const buildHead = createHeadBuilder(url);
 
   return ({ rpc, request, header, timeoutMs }, listener) => {
-    const stream = new SocketStream(shared, headOf(rpc.path, header, timeoutMs), request, listener);
+    const stream = new SocketStream(shared, buildHead(rpc.path, header, timeoutMs), request, listener);
     stream.start(timeoutMs);
     return stream;
   };
 }
 
 /** State shared by the streams of a connection. */
-interface StreamsInCommon {
+interface SharedStreamState {
   readonly session: SocketSession;
   readonly url: string;
   readonly maxBytes: number;
@@ -53,22 +53,22 @@ interface StreamsInCommon {
 
 /** A server-streaming call. Implemented as a class, so that thousands of open streams share one set of methods. */
 class SocketStream extends SocketCall implements MessageStream, MessageListener {
-  readonly #shared: StreamsInCommon;
+  readonly #shared: SharedStreamState;
   readonly #listener: StreamListener;
   #header: HeaderFields | undefined;
   // Created lazily, because most streams stay idle for a long time.
   #splitter: MessageSplitter | undefined;
-  #stopWaiting: (() => void) | undefined;
-  #isResting = false;
-  #isOver = false;
+  #cancelTimeout: (() => void) | undefined;
+  #isIdle = false;
+  #isEnded = false;
   // Total number of bytes received, delivered as complete messages, consumed by the reader, and released as
   // flow-control credit.
-  #received = 0;
-  #delivered = 0;
-  #taken = 0;
-  #returned = 0;
+  #bytesReceived = 0;
+  #bytesDelivered = 0;
+  #bytesConsumed = 0;
+  #bytesReleased = 0;
 
-  constructor(shared: StreamsInCommon, head: RequestHead, body: Uint8Array, listener: StreamListener) {
+  constructor(shared: SharedStreamState, head: RequestHead, body: Uint8Array, listener: StreamListener) {
     super(shared.session, head, body);
     this.#shared = shared;
     this.#listener = listener;
@@ -77,18 +77,18 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
   start(timeoutMs: number | undefined): void {
     if (timeoutMs !== undefined) {
       const { url } = this.#shared;
-      this.#stopWaiting = expireAfter(
-        () => this.#giveUp(new CallFailure("deadline", `the stream from ${url} timed out`)),
+      this.#cancelTimeout = expireAfter(
+        () => this.#abort(new CallFailure("deadline", `the stream from ${url} timed out`)),
         timeoutMs,
       );
     }
     this.begin();
   }
 
-  taken(bytes: number): void {
-    this.#taken += bytes;
-    if (!this.#isOver) {
-      this.#widen();
+  release(bytes: number): void {
+    this.#bytesConsumed += bytes;
+    if (!this.#isEnded) {
+      this.#releaseCredit();
     }
   }
 
@@ -98,8 +98,8 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
     }
   }
 
-  protected gotHeaders(fields: HeaderFields, isEnd: boolean): void {
-    if (this.#isOver) {
+  protected handleHeaders(fields: HeaderFields, isEnd: boolean): void {
+    if (this.#isEnded) {
       return;
     }
     if (this.#header) {
@@ -109,19 +109,19 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
     }
   }
 
-  protected gotData(bytes: Uint8Array, isEnd: boolean): void {
-    this.#received += bytes.length;
+  protected handleData(bytes: Uint8Array, isEnd: boolean): void {
+    this.#bytesReceived += bytes.length;
     this.#splitter ??= createMessageSplitter(this);
     this.#splitter.push(bytes);
     if (isEnd) {
       // The status may be in the headers, but only if the response has no body.
-      this.#end(this.#received === 0 ? (this.#header as HeaderFields) : []);
-    } else if (!this.#isOver) {
-      this.#widen();
+      this.#end(this.#bytesReceived === 0 ? (this.#header as HeaderFields) : []);
+    } else if (!this.#isEnded) {
+      this.#releaseCredit();
     }
   }
 
-  protected failed(failure: CallFailure): void {
+  protected handleFailure(failure: CallFailure): void {
     if (this.#finish()) {
       this.#listener.onFailure(failure);
     }
@@ -130,22 +130,22 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
   onPrefix(flag: number, length: number): void {
     const { url, maxBytes } = this.#shared;
     if (isCompressed(flag)) {
-      this.#giveUp(
+      this.#abort(
         new CallFailure(
           "garbled",
           `the stream from ${url} has a compressed message, but compression was not requested`,
         ),
       );
     } else if (length > maxBytes) {
-      const words = `the stream from ${url} has a message of ${length} bytes, which exceeds the limit of ${maxBytes} bytes`;
-      this.#giveUp(new CallFailure("garbled", words));
+      const message = `the stream from ${url} has a message of ${length} bytes, which exceeds the limit of ${maxBytes} bytes`;
+      this.#abort(new CallFailure("garbled", message));
     }
   }
 
   onMessage(message: Uint8Array): void {
     // The listener may have canceled the stream while it handled the previous message.
-    if (!this.#isOver) {
-      this.#delivered += message.length;
+    if (!this.#isEnded) {
+      this.#bytesDelivered += message.length;
       this.#listener.onMessage(message);
     }
   }
@@ -154,43 +154,43 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
    * Releases flow-control credit for the bytes that the reader has consumed. If the reader has caught up, also releases
    * credit for a partially received message, because that message may be larger than the window.
    */
-  #widen(): void {
-    const free = this.#taken === this.#delivered ? this.#received : this.#taken;
-    if (free > this.#returned) {
-      this.consume(free - this.#returned);
-      this.#returned = free;
+  #releaseCredit(): void {
+    const releasable = this.#bytesConsumed === this.#bytesDelivered ? this.#bytesReceived : this.#bytesConsumed;
+    if (releasable > this.#bytesReleased) {
+      this.consume(releasable - this.#bytesReleased);
+      this.#bytesReleased = releasable;
     }
   }
 
   /** Marks the stream as finished and returns whether it was still open. */
   #finish(): boolean {
-    const first = !this.#isOver;
-    this.#isOver = true;
-    this.#stopWaiting?.();
-    if (this.#isResting) {
-      this.#isResting = false;
-      (this.peer as Peer).resting--;
+    const wasOpen = !this.#isEnded;
+    this.#isEnded = true;
+    this.#cancelTimeout?.();
+    if (this.#isIdle) {
+      this.#isIdle = false;
+      (this.peer as Peer).idleStreams--;
     }
-    return first;
+    return wasOpen;
   }
 
-  #giveUp(failure: CallFailure): void {
-    if (!this.#isOver) {
+  #abort(failure: CallFailure): void {
+    if (!this.#isEnded) {
       this.cancel();
       this.#listener.onFailure(failure);
     }
   }
 
-  /** Handles the end of the response. `last` is the header block that holds the status. */
-  #end(last: HeaderFields): void {
+  /** Handles the end of the response. `trailer` is the header block that holds the status. */
+  #end(trailer: HeaderFields): void {
     if (!this.#finish()) {
       return;
     }
     const { url } = this.#shared;
-    const isWhole = this.#splitter?.isWhole() ?? true;
+    const isComplete = this.#splitter?.isAtBoundary() ?? true;
     const failure =
-      failureByFields(url, this.#header as HeaderFields, last) ??
-      (isWhole ? undefined : new CallFailure("garbled", `the stream from ${url} has a truncated message`));
+      failureFromFields(url, this.#header as HeaderFields, trailer) ??
+      (isComplete ? undefined : new CallFailure("garbled", `the stream from ${url} has a truncated message`));
     if (failure) {
       this.#listener.onFailure(failure);
     } else {
@@ -198,16 +198,16 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
     }
   }
 
-  #begin(fields: HeaderFields, isAll: boolean): void {
+  #begin(fields: HeaderFields, isTrailersOnly: boolean): void {
     this.#header = fields;
-    const failure = notGrpc(this.#shared.url, fields);
+    const failure = detectNonGrpc(this.#shared.url, fields);
     if (failure) {
-      this.#giveUp(failure);
-    } else if (isAll) {
+      this.#abort(failure);
+    } else if (isTrailersOnly) {
       this.#end(fields);
     } else {
-      this.#isResting = true;
-      (this.peer as Peer).resting++;
+      this.#isIdle = true;
+      (this.peer as Peer).idleStreams++;
       this.#listener.onOpen();
     }
   }

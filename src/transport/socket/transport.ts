@@ -1,19 +1,19 @@
 import { type CreateTransport, maxReceiveBytes } from "../broker-transport.ts";
 import type { Dial } from "../dial/byte-stream.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";
-import { createQuiets } from "./keepalive.ts";
+import { createPingIntervals } from "./keepalive.ts";
 import { createSocketSession, type SocketSession } from "./session.ts";
 import { createSocketUnary } from "./unary.ts";
 
 /** Returns a factory for sessions that connect with `dial`. Each session connects on its first call. */
-export function socketSessions(dial: Dial): (url: string, options: BrokerTransportOptions) => SocketSession {
+export function createSessionFactory(dial: Dial): (url: string, options: BrokerTransportOptions) => SocketSession {
   // The ping intervals are shared, so that a new transport to the same broker inherits that broker's interval.
-  const quiets = createQuiets();
-  return (url, options) => createSocketSession({ url, options, dial, quiet: quiets(url) });
+  const getPingInterval = createPingIntervals();
+  return (url, options) => createSocketSession({ url, options, dial, pingInterval: getPingInterval(url) });
 }
 
 /** Returns a factory for unary gRPC transports that use our HTTP/2 implementation over sockets from `dial`. */
 export function socketTransport(dial: Dial): CreateTransport {
-  const sessions = socketSessions(dial);
-  return (url, options) => createSocketUnary(sessions(url, options), url, maxReceiveBytes);
+  const createSession = createSessionFactory(dial);
+  return (url, options) => createSocketUnary(createSession(url, options), url, maxReceiveBytes);
 }

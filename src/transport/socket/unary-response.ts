@@ -3,35 +3,35 @@ import { prefixBytes } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import { toHeaders } from "../grpc/header-fields.ts";
 import {
-  byHttpStatus,
-  failureByStatus,
+  describeRedirect,
+  detectUnknownEncoding,
+  failureFromGrpcStatus,
+  failureFromHttpStatus,
   isCustomField,
   parseStatus,
-  redirectTo,
-  unknownCoding,
 } from "../grpc/status.ts";
 import type { HeaderFields } from "../http2/fields.ts";
 
 /** Returns the failure for a unary response, or `undefined` on success. */
 export function failureOf(
   url: string,
-  isGood: AnswerCheck,
+  isSuccess: SuccessCheck,
   header: HeaderFields,
   trailer: HeaderFields | undefined,
   body: Uint8Array,
 ): CallFailure | undefined {
-  if (trailer && isGood(header, trailer) && isMessage(body)) {
+  if (trailer && isSuccess(header, trailer) && isSingleMessage(body)) {
     return undefined;
   }
-  const other = notGrpc(url, header);
-  if (other) {
-    return other;
+  const nonGrpcFailure = detectNonGrpc(url, header);
+  if (nonGrpcFailure) {
+    return nonGrpcFailure;
   }
-  const end = endOfFirst(body);
+  const end = firstMessageEnd(body);
   // The status may be in the headers, but only if the response has no body.
-  const last = trailer ?? (body.length === 0 ? header : []);
-  const failure = body.length > end ? undefined : failureByFields(url, header, last);
-  if (failure || isMessage(body)) {
+  const statusFields = trailer ?? (body.length === 0 ? header : []);
+  const failure = body.length > end ? undefined : failureFromFields(url, header, statusFields);
+  if (failure || isSingleMessage(body)) {
     return failure;
   }
   // The broker may or may not have processed the call.
@@ -43,16 +43,20 @@ export function failureOf(
       );
 }
 
-/** Returns the failure for the gRPC status in the final header block (`last`), or `undefined` on success. */
-export function failureByFields(url: string, header: HeaderFields, last: HeaderFields): CallFailure | undefined {
-  const status = fieldOf(last, "grpc-status");
+/** Returns the failure for the gRPC status in the final header block (`statusFields`), or `undefined` on success. */
+export function failureFromFields(
+  url: string,
+  header: HeaderFields,
+  statusFields: HeaderFields,
+): CallFailure | undefined {
+  const status = fieldOf(statusFields, "grpc-status");
   // Avoid the `Headers` class, whose first use makes Node load the entire `fetch` implementation. Every client receives
   // error statuses during startup.
-  if (status !== null && status !== "0" && !hasCustomMetadata(header) && !hasCustomMetadata(last)) {
-    return parseStatus(status, fieldOf(last, "grpc-message"));
+  if (status !== null && status !== "0" && !hasCustomMetadata(header) && !hasCustomMetadata(statusFields)) {
+    return parseStatus(status, fieldOf(statusFields, "grpc-message"));
   }
-  const all = toHeaders(header);
-  return failureByStatus(url, all, last === header ? all : toHeaders(last));
+  const headers = toHeaders(header);
+  return failureFromGrpcStatus(url, headers, statusFields === header ? headers : toHeaders(statusFields));
 }
 
 function hasCustomMetadata(fields: HeaderFields): boolean {
@@ -60,23 +64,23 @@ function hasCustomMetadata(fields: HeaderFields): boolean {
 }
 
 /** Returns a failure if the response headers are not valid for gRPC. */
-export function notGrpc(url: string, header: HeaderFields): CallFailure | undefined {
+export function detectNonGrpc(url: string, header: HeaderFields): CallFailure | undefined {
   const [, status] = header;
   if (status !== "200") {
     // A gRPC status takes precedence over the HTTP status.
     return (
-      (fieldOf(header, "grpc-status") !== null && failureByFields(url, header, header)) ||
-      byHttpStatus(url, Number(status), { said: redirectTo(fieldOf(header, "location")) })
+      (fieldOf(header, "grpc-status") !== null && failureFromFields(url, header, header)) ||
+      failureFromHttpStatus(url, Number(status), { detail: describeRedirect(fieldOf(header, "location")) })
     );
   }
   const type = fieldOf(header, "content-type");
-  return contentType.test(type ?? "")
-    ? unknownCoding(url, fieldOf(header, "grpc-encoding"))
+  return grpcContentTypePattern.test(type ?? "")
+    ? detectUnknownEncoding(url, fieldOf(header, "grpc-encoding"))
     : new CallFailure("garbled", `${url} is not a gRPC server: unsupported content type ${type}`);
 }
 
 /** Matches the content types of gRPC over HTTP/2 with Protobuf messages. */
-export const contentType: RegExp = /^application\/grpc(\+proto(buf)?)? *(;|$)/i;
+export const grpcContentTypePattern: RegExp = /^application\/grpc(\+proto(buf)?)? *(;|$)/i;
 
 /** Returns the value of a field. Like `Headers`, it joins repeated values. */
 function fieldOf(fields: HeaderFields, name: string): string | null {
@@ -90,35 +94,35 @@ function fieldOf(fields: HeaderFields, name: string): string | null {
 }
 
 /** Whether the headers and trailers indicate a successful gRPC response. */
-export type AnswerCheck = (header: HeaderFields, trailer: HeaderFields) => boolean;
+export type SuccessCheck = (header: HeaderFields, trailer: HeaderFields) => boolean;
 
 /**
- * Creates an {@link AnswerCheck} that caches its last successful result. Identical header blocks decode to the same
+ * Creates an {@link SuccessCheck} that caches its last successful result. Identical header blocks decode to the same
  * array, and most responses repeat the previous headers and trailers.
  */
-export function createAnswerCheck(url: string): AnswerCheck {
+export function createSuccessCheck(url: string): SuccessCheck {
   let lastHeader: HeaderFields | undefined;
   let lastTrailer: HeaderFields | undefined;
   return (header, trailer) => {
     if (header === lastHeader && trailer === lastTrailer) {
       return true;
     }
-    const isGood = !notGrpc(url, header) && fieldOf(trailer, "grpc-status") === "0";
-    if (isGood) {
+    const isSuccess = !detectNonGrpc(url, header) && fieldOf(trailer, "grpc-status") === "0";
+    if (isSuccess) {
       lastHeader = header;
       lastTrailer = trailer;
     }
-    return isGood;
+    return isSuccess;
   };
 }
 
 /** Whether a body consists of exactly one uncompressed message. */
-function isMessage(body: Uint8Array): boolean {
-  return body.length === endOfFirst(body) && !isCompressed(body[0] as number);
+function isSingleMessage(body: Uint8Array): boolean {
+  return body.length === firstMessageEnd(body) && !isCompressed(body[0] as number);
 }
 
 /** Returns the end offset of the first message, which may exceed the length of the body. */
-function endOfFirst(body: Uint8Array): number {
+function firstMessageEnd(body: Uint8Array): number {
   return prefixBytes + (body.length < prefixBytes ? 0 : readUint32(body, 1));
 }
 

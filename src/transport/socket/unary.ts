@@ -1,5 +1,5 @@
 import { concat } from "../../lib/bytes.ts";
-import { createDeadlines, type Due } from "../../lib/deadlines.ts";
+import { createDeadlines, type DeadlineItem } from "../../lib/deadlines.ts";
 import type { LinkedList } from "../../lib/linked-list.ts";
 import { now } from "../../lib/time.ts";
 import { delay } from "../../lib/timers.ts";
@@ -13,9 +13,9 @@ import {
 import { CallFailure } from "../call-failure.ts";
 import type { HeaderFields } from "../http2/fields.ts";
 import type { Marker } from "../http2/markers.ts";
-import { type Peer, type RequestHead, requestHeads, SocketCall } from "./call.ts";
+import { createHeadBuilder, type Peer, type RequestHead, SocketCall } from "./call.ts";
 import type { SocketSession } from "./session.ts";
-import { type AnswerCheck, createAnswerCheck, failureOf } from "./unary-response.ts";
+import { createSuccessCheck, failureOf, type SuccessCheck } from "./unary-response.ts";
 
 // Unary calls that bypass Connect. Every message requires a call, and Connect's overhead exceeds the cost of the call
 // itself. Interceptors and compression are not supported.
@@ -32,22 +32,28 @@ const progressMs = 2_000;
 /** Creates a transport for unary calls on one session. Responses larger than `maxBytes` are rejected. */
 export function createSocketUnary(session: SocketSession, url: string, maxBytes: number): BrokerTransport {
   const deadlines = createDeadlines<UnaryCall>((call) => call.expire());
-  const shared: CallsInCommon = { session, url, maxBytes, open: deadlines.group(), isGood: createAnswerCheck(url) };
-  const headOf = requestHeads(url);
-  const largeHeadOf = requestHeads(url);
+  const shared: SharedCallState = {
+    session,
+    url,
+    maxBytes,
+    activeCalls: deadlines.createGroup(),
+    isSuccess: createSuccessCheck(url),
+  };
+  const buildHead = createHeadBuilder(url);
+  const buildLargeHead = createHeadBuilder(url);
 
   return {
     unary(call, listener) {
       const { rpc, request, header, timeoutMs, limitMs = timeoutMs } = call;
       const head =
         request.length > singleFrameBytes
-          ? largeHeadOf(rpc.path, header, Math.min(maxTimeoutMs, Math.max(timeoutMs, Math.ceil(limitMs))))
-          : headOf(rpc.path, header, timeoutMs);
+          ? buildLargeHead(rpc.path, header, Math.min(maxTimeoutMs, Math.max(timeoutMs, Math.ceil(limitMs))))
+          : buildHead(rpc.path, header, timeoutMs);
       return new UnaryCall(shared, head, call, listener).begin();
     },
     silentMs: session.silentMs,
     isTransferring: () => isRecent(session.current()?.connection.progressAt()),
-    afterIncoming: (timeoutMs, work) => afterIncoming(session.current(), timeoutMs, work),
+    afterIncoming: (timeoutMs, callback) => afterIncoming(session.current(), timeoutMs, callback),
     close() {
       session.close();
       deadlines.close();
@@ -55,45 +61,45 @@ export function createSocketUnary(session: SocketSession, url: string, maxBytes:
   };
 }
 
-function isRecent(at: number | undefined): boolean {
-  return at !== undefined && now() - at < progressMs;
+function isRecent(time: number | undefined): boolean {
+  return time !== undefined && now() - time < progressMs;
 }
 
-const none: HeaderFields = [];
+const noFields: HeaderFields = [];
 const empty = new Uint8Array(0);
 
 /** State shared by the calls of a connection. */
-interface CallsInCommon {
+interface SharedCallState {
   readonly session: SocketSession;
   readonly url: string;
   readonly maxBytes: number;
   /** Calls in flight, tracked for their deadlines. */
-  readonly open: LinkedList<UnaryCall>;
-  readonly isGood: AnswerCheck;
+  readonly activeCalls: LinkedList<UnaryCall>;
+  readonly isSuccess: SuccessCheck;
 }
 
 /**
  * A unary call. Implemented as a class, because an instance is created for every message and instances share their
  * methods.
  */
-class UnaryCall extends SocketCall implements UnaryCallHandle, Due<UnaryCall> {
+class UnaryCall extends SocketCall implements UnaryCallHandle, DeadlineItem<UnaryCall> {
   deadline = 0;
   older: UnaryCall | undefined;
   newer: UnaryCall | undefined;
-  readonly #shared: CallsInCommon;
+  readonly #shared: SharedCallState;
   readonly #timeoutMs: number;
   readonly #listener: UnaryListener;
-  #header: HeaderFields = none;
+  #header: HeaderFields = noFields;
   #trailer: HeaderFields | undefined;
   // Most responses arrive in one chunk.
-  #answer: Uint8Array = empty;
-  #more: Uint8Array[] | undefined;
+  #firstChunk: Uint8Array = empty;
+  #chunks: Uint8Array[] | undefined;
   #length = 0;
   // Set while the call has expired, but its response may be queued behind other incoming data.
   #stopWaiting: (() => void) | undefined;
 
   constructor(
-    shared: CallsInCommon,
+    shared: SharedCallState,
     head: RequestHead,
     { request, timeoutMs, producer }: UnaryRequest,
     listener: UnaryListener,
@@ -118,8 +124,8 @@ class UnaryCall extends SocketCall implements UnaryCallHandle, Due<UnaryCall> {
     return this.#stopWaiting !== undefined || isRecent(this.#delayedAt());
   }
 
-  protected gotHeaders(fields: HeaderFields, end: boolean): void {
-    if (this.#header === none) {
+  protected handleHeaders(fields: HeaderFields, end: boolean): void {
+    if (this.#header === noFields) {
       this.#header = fields;
     } else {
       this.#trailer = fields;
@@ -129,18 +135,18 @@ class UnaryCall extends SocketCall implements UnaryCallHandle, Due<UnaryCall> {
     }
   }
 
-  protected gotData(bytes: Uint8Array, end: boolean): void {
+  protected handleData(bytes: Uint8Array, end: boolean): void {
     this.#length += bytes.length;
     const { url, maxBytes } = this.#shared;
     if (this.#length > maxBytes) {
-      this.#giveUp(new CallFailure("garbled", `the response from ${url} exceeds the limit of ${maxBytes} bytes`));
+      this.#abort(new CallFailure("garbled", `the response from ${url} exceeds the limit of ${maxBytes} bytes`));
       return;
     }
-    if (this.#answer.length === 0) {
-      this.#answer = bytes;
+    if (this.#firstChunk.length === 0) {
+      this.#firstChunk = bytes;
     } else {
-      this.#more ??= [this.#answer];
-      this.#more.push(bytes);
+      this.#chunks ??= [this.#firstChunk];
+      this.#chunks.push(bytes);
     }
     this.consume(bytes.length);
     if (end) {
@@ -148,7 +154,7 @@ class UnaryCall extends SocketCall implements UnaryCallHandle, Due<UnaryCall> {
     }
   }
 
-  protected failed(failure: CallFailure): void {
+  protected handleFailure(failure: CallFailure): void {
     this.#stopTimer();
     this.#listener.onFailure(failure);
   }
@@ -172,37 +178,37 @@ class UnaryCall extends SocketCall implements UnaryCallHandle, Due<UnaryCall> {
     return this.stream && this.peer?.connection.delayedAt(this.stream);
   }
 
-  #startTimer(from: number): void {
+  #startTimer(startedAt: number): void {
     this.#stopTimer();
-    this.deadline = from + this.#timeoutMs;
-    this.#shared.open.add(this);
+    this.deadline = startedAt + this.#timeoutMs;
+    this.#shared.activeCalls.add(this);
   }
 
   #stopTimer(): void {
-    this.#shared.open.delete(this);
+    this.#shared.activeCalls.delete(this);
     this.#stopWaiting?.();
     this.#stopWaiting = undefined;
   }
 
   #timeOut(): void {
-    const [kind, did] =
+    const [kind, action] =
       this.stream?.id === 0 ? (["refused", "accept the call"] as const) : (["deadline", "respond"] as const);
-    this.#giveUp(new CallFailure(kind, `${this.#shared.url} did not ${did} in time`));
+    this.#abort(new CallFailure(kind, `${this.#shared.url} did not ${action} in time`));
   }
 
-  #giveUp(failure: CallFailure): void {
+  #abort(failure: CallFailure): void {
     this.cancel();
     this.#listener.onFailure(failure);
   }
 
   #end(): void {
     this.#stopTimer();
-    const body = this.#more ? concat(this.#more) : this.#answer;
-    const failure = failureOf(this.#shared.url, this.#shared.isGood, this.#header, this.#trailer, body);
+    const body = this.#chunks ? concat(this.#chunks) : this.#firstChunk;
+    const failure = failureOf(this.#shared.url, this.#shared.isSuccess, this.#header, this.#trailer, body);
     if (failure) {
       this.#listener.onFailure(failure);
     } else {
-      this.#listener.onAnswer(body);
+      this.#listener.onResponse(body);
     }
   }
 }
@@ -215,20 +221,21 @@ const pollMs = 20;
 const roundTrips = 3;
 
 /** Implements `BrokerTransport.afterIncoming` for one connection. */
-function afterIncoming(peer: Peer | undefined, timeoutMs: number, work: () => void): () => void {
+function afterIncoming(peer: Peer | undefined, timeoutMs: number, callback: () => void): () => void {
   const startedAt = now();
   let marker: Marker | undefined;
   let stop: (() => void) | undefined;
 
   function check(): void {
-    const at = now();
-    const hasWaited = marker?.readAt !== undefined && at - startedAt >= roundTrips * (marker.readAt - startedAt);
+    const currentTime = now();
+    const hasWaited =
+      marker?.readAt !== undefined && currentTime - startedAt >= roundTrips * (marker.readAt - startedAt);
     // Half of the timeout tolerates TCP retransmissions. A dead link has been silent for longer when a call expires.
-    if (peer && !hasWaited && at - peer.connection.progressAt() < timeoutMs / 2) {
+    if (peer && !hasWaited && currentTime - peer.connection.progressAt() < timeoutMs / 2) {
       marker ??= peer.connection.mark();
       stop = delay(check, pollMs);
     } else {
-      work();
+      callback();
     }
   }
 

@@ -1,15 +1,15 @@
 import { isRuntimeBefore, runtimeVersion } from "../../lib/runtime-version.ts";
 import { dialOldDeno, isOldDeno } from "../dial/legacy-deno.ts";
 import { dialNode } from "../dial/node.ts";
-import { checkDialOptions as dials } from "../dial/node-socket.ts";
-import { lazily } from "../lazy-transport.ts";
+import { checkDialOptions } from "../dial/node-socket.ts";
+import { lazyTransport } from "../lazy-transport.ts";
 import type { BuiltInTransport, TransportTable } from "../select-transport.ts";
 import { adaptLazily, fetchWithConnect, socketWithConnect } from "./with-connect.ts";
 
-const node = lazily(async () => (await import("../node/transport.ts")).createNodeTransport);
-const socket: BuiltInTransport = socketWithConnect({ dials }, isOldDeno ? dialOldDeno : dialNode);
+const node = lazyTransport(async () => (await import("../node/transport.ts")).createNodeTransport);
+const socket: BuiltInTransport = socketWithConnect({ checkDialOptions }, isOldDeno ? dialOldDeno : dialNode);
 
-function whyNodeIsUnavailable(): string | undefined {
+function nodeUnavailableReason(): string | undefined {
   // Older versions of Deno throw uncaught exceptions from node:http2, or never connect.
   if (isRuntimeBefore("Deno", "2.7.14")) {
     return `it requires Deno 2.7.14 or later, found ${runtimeVersion.Deno}; use the default transport`;
@@ -24,7 +24,7 @@ function whyNodeIsUnavailable(): string | undefined {
 /** Transports for Node, Deno and Bun. */
 export const nodeTransports: TransportTable = {
   auto: socket,
-  node: whyNodeIsUnavailable() ?? { create: node, intercepted: node, dials },
+  node: nodeUnavailableReason() ?? { create: node, createIntercepted: node, checkDialOptions },
   socket,
   fetch: fetchWithConnect,
   adapt: adaptLazily,

@@ -1,9 +1,9 @@
 import type { Dial } from "../dial/byte-stream.ts";
 import { checkTls } from "../dial/check-tls.ts";
-import { currentTls } from "../dial/current-tls.ts";
+import { resolveTls } from "../dial/current-tls.ts";
 import { streamingFetchTransport } from "../fetch/stream.ts";
 import { builtInFetch } from "../fetch/transport.ts";
-import { lazily } from "../lazy-transport.ts";
+import { lazyTransport } from "../lazy-transport.ts";
 import type { BuiltInTransport, TransportTable } from "../select-transport.ts";
 import { streamingSocketTransport } from "../socket/stream.ts";
 
@@ -14,15 +14,18 @@ import { streamingSocketTransport } from "../socket/stream.ts";
 export const fetchWithConnect: BuiltInTransport = {
   ...builtInFetch,
   create: streamingFetchTransport,
-  intercepted: lazily(async () => (await import("../fetch/intercepted.ts")).interceptedFetch),
+  createIntercepted: lazyTransport(async () => (await import("../fetch/intercepted.ts")).interceptedFetch),
 };
 
 /** The `"socket"` transport over `dial`, with streaming and interceptors. */
-export function socketWithConnect({ dials }: Pick<BuiltInTransport, "dials">, dial: Dial): BuiltInTransport {
+export function socketWithConnect(
+  { checkDialOptions }: Pick<BuiltInTransport, "checkDialOptions">,
+  dial: Dial,
+): BuiltInTransport {
   return {
     create: streamingSocketTransport(dial),
-    intercepted: lazily(async () => (await import("../socket/intercepted.ts")).interceptedSocket(dial)),
-    dials,
+    createIntercepted: lazyTransport(async () => (await import("../socket/intercepted.ts")).interceptedSocket(dial)),
+    checkDialOptions,
   };
 }
 
@@ -34,8 +37,11 @@ export const adaptLazily: TransportTable["adapt"] = (create, { tls }) => {
   if (tls && typeof tls !== "function") {
     checkTls(tls);
   }
-  return lazily(async (url, options) => {
-    const [{ adapted }, current] = await Promise.all([import("../connect/translate.ts"), currentTls(url, options)]);
-    return () => adapted(create)(url, { tls: current, interceptors: options.interceptors });
+  return lazyTransport(async (url, options) => {
+    const [{ adaptCustomTransport }, current] = await Promise.all([
+      import("../connect/translate.ts"),
+      resolveTls(url, options),
+    ]);
+    return () => adaptCustomTransport(create)(url, { tls: current, interceptors: options.interceptors });
   });
 };

@@ -4,7 +4,7 @@ import { socketTransport } from "../socket/transport.ts";
 
 export const workerdSocket: BuiltInTransport = {
   create: socketTransport(dialWorkerd),
-  dials:
+  checkDialOptions:
     "Cloudflare Workers trust only the CAs that browsers trust, and support neither client certificates nor proxies",
 };
 

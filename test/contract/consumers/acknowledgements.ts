@@ -1,6 +1,6 @@
 import { equal, ok } from "../assert.ts";
 import type { Case } from "../fixture.ts";
-import { leave, numbered, take, textsOf } from "./collect.ts";
+import { numberedTexts, take, takeUnacked, textsOf } from "./collect.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 const types = ["exclusive", "shared"] as const;
@@ -38,12 +38,12 @@ export const acknowledgementCases: Case[] = [
       const options = { topic, subscription: context.subscription("once"), type: "exclusive" } as const;
       const handled: string[] = [];
       const ids = new Set<string>();
-      const texts = numbered(20);
-      const [begun, all] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+      const texts = numberedTexts(20);
+      const [started, all] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
       const consume = async () => {
         const consumer = await context.connect().subscribe(options);
         void consumer.run(async ({ id, attributes, text }) => {
-          begun.resolve();
+          started.resolve();
           await new Promise((resolve) => setTimeout(resolve, 100));
           equal(attributes, { of: "it" });
           handled.push(text());
@@ -60,7 +60,7 @@ export const acknowledgementCases: Case[] = [
         const { session, sequence } = await producer.send(text, { attributes: { of: "it" } });
         sent.push(`${session}-${sequence}`);
       }
-      await begun.promise;
+      await started.promise;
       const after = await consume();
       await all.promise;
       await Promise.all([before.close(), after.close()]);
@@ -73,11 +73,11 @@ export const acknowledgementCases: Case[] = [
     needs: ["redelivery"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "back");
-      const texts = numbered(10);
+      const texts = numberedTexts(10);
       const before = await subscribe("exclusive");
       await sendAll(texts);
       equal(textsOf(await take(before, 3)), texts.slice(0, 3));
-      equal((await leave(before)).text(), texts[3]);
+      equal((await takeUnacked(before)).text(), texts[3]);
       await before.close();
       const messages = await take(await subscribe("exclusive"), 7);
       equal(textsOf(messages), texts.slice(3));
@@ -88,15 +88,15 @@ export const acknowledgementCases: Case[] = [
     needs: ["redelivery"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "again");
-      const texts = numbered(5);
+      const texts = numberedTexts(5);
       const first = await subscribe("exclusive");
       await sendAll(texts);
       await take(first, 1);
-      const ids = [(await leave(first)).id];
+      const ids = [(await takeUnacked(first)).id];
       await first.close();
       for (let i = 0; i < 2; i++) {
         const next = await subscribe("exclusive");
-        const message = await leave(next);
+        const message = await takeUnacked(next);
         equal(message.text(), texts[1]);
         ids.push(message.id);
         await next.close();
@@ -110,27 +110,27 @@ export const acknowledgementCases: Case[] = [
     needs: ["sharedBacklog"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "failover");
-      const leaving = await subscribe("shared");
+      const departing = await subscribe("shared");
       const staying = await subscribe("shared");
-      const texts = numbered(10);
+      const texts = numberedTexts(10);
       await sendAll(texts);
-      const [handled] = textsOf(await take(leaving, 1));
-      const left = (await leave(leaving)).text();
-      await leaving.close();
-      const got: string[] = [];
-      const over = new AbortController();
-      const running = staying.run(({ text }) => got.push(text()), { signal: over.signal, forMs: 20_000 });
+      const [handled] = textsOf(await take(departing, 1));
+      const unackedText = (await takeUnacked(departing)).text();
+      await departing.close();
+      const received: string[] = [];
+      const controller = new AbortController();
+      const running = staying.run(({ text }) => received.push(text()), { signal: controller.signal, forMs: 20_000 });
       // Brokers may not redeliver until the next message is published.
-      for (let i = 0; !over.signal.aborted; i++) {
+      for (let i = 0; !controller.signal.aborted; i++) {
         await sendAll([`later ${i}`]);
         await new Promise((resolve) => setTimeout(resolve, 200));
-        if (i === 80 || texts.every((text) => text === handled || got.includes(text))) {
-          over.abort();
+        if (i === 80 || texts.every((text) => text === handled || received.includes(text))) {
+          controller.abort();
         }
       }
       await running;
-      ok(got.includes(left), `${left} to be among ${got}`);
-      equal([handled, ...got.filter((text) => texts.includes(text))].sort(), texts);
+      ok(received.includes(unackedText), `${unackedText} to be among ${received}`);
+      equal([handled, ...received.filter((text) => texts.includes(text))].sort(), texts);
     },
   },
   {
@@ -176,10 +176,10 @@ export const acknowledgementCases: Case[] = [
       const second = await subscribe("exclusive");
       await sendAll(["2"]);
       equal(textsOf(await take(second, 1)), ["2"]);
-      const later = take(first, 1);
+      const laterMessages = take(first, 1);
       await second.close();
       await sendAll(["3"]);
-      equal(textsOf(await later), ["3"]);
+      equal(textsOf(await laterMessages), ["3"]);
     },
   },
 ];

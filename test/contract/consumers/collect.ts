@@ -1,7 +1,7 @@
 import type { Message, Subscription } from "@danube-messaging/client";
 
 /** Collects messages from several consumers concurrently, and acknowledges each on arrival. */
-export interface Gathering {
+export interface Collector {
   /** Starts consuming from another subscription. */
   add(subscription: Subscription): void;
   /** Waits until the consumers have received `count` messages in total. */
@@ -15,16 +15,16 @@ export interface Gathering {
  */
 const timeoutMs = 20_000;
 
-export function gather(subscriptions: readonly Subscription[]): Gathering {
+export function collect(subscriptions: readonly Subscription[]): Collector {
   const texts: string[][] = [];
   let failure: unknown;
   let changed = () => {};
 
   function add(subscription: Subscription): void {
-    const own: string[] = [];
-    texts.push(own);
+    const consumerTexts: string[] = [];
+    texts.push(consumerTexts);
     const handler = (message: Message) => {
-      own.push(message.text());
+      consumerTexts.push(message.text());
       changed();
     };
     subscription.run(handler).catch((reason) => {
@@ -79,7 +79,7 @@ export async function take<T>(subscription: Subscription<T>, count: number): Pro
 }
 
 /** Receives the next message and exits the loop, which leaves the message unacknowledged. */
-export async function leave<T>(subscription: Subscription<T>): Promise<Message<T>> {
+export async function takeUnacked<T>(subscription: Subscription<T>): Promise<Message<T>> {
   for await (const message of subscription.messages({ forMs: timeoutMs })) {
     return message;
   }
@@ -87,7 +87,7 @@ export async function leave<T>(subscription: Subscription<T>): Promise<Message<T
 }
 
 /** Returns `count` distinct texts. */
-export function numbered(count: number, from = 0): string[] {
+export function numberedTexts(count: number, from = 0): string[] {
   return Array.from({ length: count }, (_, i) => `message ${from + i}`);
 }
 

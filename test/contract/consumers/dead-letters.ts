@@ -1,6 +1,6 @@
 import { equal } from "../assert.ts";
 import type { Case } from "../fixture.ts";
-import { numbered, take, textsOf } from "./collect.ts";
+import { numberedTexts, take, textsOf } from "./collect.ts";
 
 export const deadLetterCases: Case[] = [
   {
@@ -9,7 +9,7 @@ export const deadLetterCases: Case[] = [
     async run({ connect, topic, subscription }) {
       const [orders, dead] = [topic("orders"), topic("dead")];
       const { send } = await connect().createProducer({ topic: orders, dispatch: "reliable" });
-      const texts = numbered(6);
+      const texts = numberedTexts(6);
       for (const part of [texts.slice(0, 3), texts.slice(3)]) {
         const process = connect();
         const consumer = await process.subscribe({

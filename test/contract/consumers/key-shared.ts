@@ -1,11 +1,11 @@
 import type { Message, SubscribeOptions, Subscription } from "@danube-messaging/client";
 import { codeOf, equal, ok } from "../assert.ts";
-import { type Case, type CaseContext, needing } from "../fixture.ts";
-import { gather, numbered, take, textsOf } from "./collect.ts";
+import { type Case, type CaseContext, withRequiredFeatures } from "../fixture.ts";
+import { collect, numberedTexts, take, textsOf } from "./collect.ts";
 
 type Dispatch = "reliable" | "non-reliable";
 
-interface Keyed {
+interface KeySharedFixture {
   subscribe(options?: Partial<SubscribeOptions>): Promise<Subscription>;
   /** Sends one message per key, sequentially. The text of each is its key and its index. */
   sendAll(keys: readonly string[]): Promise<string[]>;
@@ -13,14 +13,14 @@ interface Keyed {
    * Sends filler messages until `done` settles, because real brokers hold back the last messages of an idle topic until
    * the next one is published.
    */
-  goOn(done: Promise<unknown>): Promise<void>;
+  publishUntil(done: Promise<unknown>): Promise<void>;
 }
 
 async function keyed(
   { connect, topic, subscription }: CaseContext,
   dispatch: Dispatch,
   partitions?: number,
-): Promise<Keyed> {
+): Promise<KeySharedFixture> {
   const danube = connect();
   const name = topic(`${dispatch}${partitions ?? ""}`);
   const { send } = await danube.createProducer({ topic: name, dispatch, partitions });
@@ -34,7 +34,7 @@ async function keyed(
       }
       return texts;
     },
-    async goOn(done) {
+    async publishUntil(done) {
       let isDone = false;
       const settled = done.finally(() => {
         isDone = true;
@@ -65,47 +65,51 @@ async function until(sent: Promise<unknown>, isDone: () => boolean): Promise<voi
 /**
  * Consumes concurrently until all `texts` have arrived. Returns the texts of each consumer, without filler messages.
  */
-async function shares(consumers: readonly Subscription[], texts: readonly string[], goOn: Keyed["goOn"]) {
-  const got: string[][] = consumers.map(() => []);
+async function shares(
+  consumers: readonly Subscription[],
+  texts: readonly string[],
+  publishUntil: KeySharedFixture["publishUntil"],
+) {
+  const received: string[][] = consumers.map(() => []);
   let arrived = () => {};
   const all = new Promise<void>((resolve) => (arrived = resolve));
   const runs = consumers.map((consumer, i) =>
     consumer.run(
       ({ text }) => {
         if (text() !== "") {
-          got[i]?.push(text());
+          received[i]?.push(text());
         }
-        if (new Set(got.flat()).size === texts.length) {
+        if (new Set(received.flat()).size === texts.length) {
           arrived();
         }
       },
       { forMs: 20_000 },
     ),
   );
-  await goOn(Promise.race([all, Promise.all(runs)]));
-  equal(got.flat().sort(), [...texts].sort(), "all messages, each once");
-  return got;
+  await publishUntil(Promise.race([all, Promise.all(runs)]));
+  equal(received.flat().sort(), [...texts].sort(), "all messages, each once");
+  return received;
 }
 
 /** Message distribution in key-shared and failover subscriptions. */
 export const keySharedCases: Case[] = [
-  ...needing(
+  ...withRequiredFeatures(
     ["keyShared"],
     [
       ...(["non-reliable", "reliable"] as const).map((dispatch) => ({
         name: `key-shared, ${dispatch}: delivers the messages of a key to one consumer, in order`,
         async run(context: CaseContext) {
-          const { subscribe, sendAll, goOn } = await keyed(context, dispatch);
+          const { subscribe, sendAll, publishUntil } = await keyed(context, dispatch);
           const consumers = [await subscribe(), await subscribe(), await subscribe()];
           const sending = sendAll(repeated(users, 5));
           const texts = repeated(users, 5).map((key, i) => `${key} ${i}`);
-          const got = await shares(consumers, texts, (done) => goOn(Promise.all([done, sending])));
+          const received = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
           for (const user of users) {
-            const owners = got.filter((own) => own.some((text) => keyOf(text) === user));
-            const wanted = texts.filter((text) => keyOf(text) === user);
+            const owners = received.filter((consumerTexts) => consumerTexts.some((text) => keyOf(text) === user));
+            const expected = texts.filter((text) => keyOf(text) === user);
             equal(
-              owners.map((own) => own.filter((text) => keyOf(text) === user)),
-              [wanted],
+              owners.map((consumerTexts) => consumerTexts.filter((text) => keyOf(text) === user)),
+              [expected],
               user,
             );
           }
@@ -114,16 +118,16 @@ export const keySharedCases: Case[] = [
       ...(["non-reliable", "reliable"] as const).map((dispatch) => ({
         name: `key-shared, ${dispatch}: the "keys" option filters messages by glob pattern`,
         async run(context: CaseContext) {
-          const { subscribe, sendAll, goOn } = await keyed(context, dispatch);
+          const { subscribe, sendAll, publishUntil } = await keyed(context, dispatch);
           const others = await subscribe({ keys: ["order-?", "bill", "caf??"] });
           const consumers = [await subscribe({ keys: ["user-*"] }), others];
           // "é" is two bytes in UTF-8.
           const keys = ["user-1", "order-1", "user-22", "order-22", "bill", "bills", "order-é", "café", "order-2"];
-          const wanted = ["user-1 0", "order-1 1", "user-22 2", "bill 4", "café 7", "order-2 8"];
+          const expected = ["user-1 0", "order-1 1", "user-22 2", "bill 4", "café 7", "order-2 8"];
           const sending = sendAll(keys);
-          const got = await shares(consumers, wanted, (done) => goOn(Promise.all([done, sending])));
+          const received = await shares(consumers, expected, (done) => publishUntil(Promise.all([done, sending])));
           equal(
-            got.map((own) => own.sort()),
+            received.map((consumerTexts) => consumerTexts.sort()),
             [
               ["user-1 0", "user-22 2"],
               ["bill 4", "café 7", "order-1 1", "order-2 8"],
@@ -134,29 +138,29 @@ export const keySharedCases: Case[] = [
       {
         name: "key-shared: an unfiltered consumer receives the messages that match no key filter",
         async run(context) {
-          const { subscribe, sendAll, goOn } = await keyed(context, "non-reliable");
+          const { subscribe, sendAll, publishUntil } = await keyed(context, "non-reliable");
           const consumers = [await subscribe({ keys: ["user-*"] }), await subscribe()];
           const keys = ["order-1", "order-2", ...users];
           const sending = sendAll(keys);
           const texts = keys.map((key, i) => `${key} ${i}`);
-          const [ofUsers = []] = await shares(consumers, texts, (done) => goOn(Promise.all([done, sending])));
-          ok(!ofUsers.some((text) => text.startsWith("order")), `users only, got ${ofUsers}`);
+          const [userTexts = []] = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
+          ok(!userTexts.some((text) => text.startsWith("order")), `users only, got ${userTexts}`);
         },
       },
       {
         name: "key-shared, partitioned: delivers the messages of a key to one consumer, in order",
         async run(context) {
-          const { subscribe, sendAll, goOn } = await keyed(context, "reliable", 3);
+          const { subscribe, sendAll, publishUntil } = await keyed(context, "reliable", 3);
           const consumers = [await subscribe(), await subscribe()];
           const sending = sendAll(repeated(users, 3));
           const texts = repeated(users, 3).map((key, i) => `${key} ${i}`);
-          const got = await shares(consumers, texts, (done) => goOn(Promise.all([done, sending])));
+          const received = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
           for (const user of users) {
-            const owners = got.filter((own) => own.some((text) => keyOf(text) === user));
-            const wanted = texts.filter((text) => keyOf(text) === user);
+            const owners = received.filter((consumerTexts) => consumerTexts.some((text) => keyOf(text) === user));
+            const expected = texts.filter((text) => keyOf(text) === user);
             equal(
-              owners.map((own) => own.filter((text) => keyOf(text) === user)),
-              [wanted],
+              owners.map((consumerTexts) => consumerTexts.filter((text) => keyOf(text) === user)),
+              [expected],
               user,
             );
           }
@@ -165,23 +169,23 @@ export const keySharedCases: Case[] = [
       {
         name: "key-shared: assigns keys to a joining consumer without losing messages",
         async run(context) {
-          const { subscribe, sendAll, goOn } = await keyed(context, "reliable");
+          const { subscribe, sendAll, publishUntil } = await keyed(context, "reliable");
           const handled: string[] = [];
           const first = await subscribe();
           const runs = [first.run(({ text }) => void handled.push(text()), { forMs: 120_000 })];
           const before = sendAll(users);
-          await goOn(until(before, () => users.every((user, i) => handled.includes(`${user} ${i}`))));
+          await publishUntil(until(before, () => users.every((user, i) => handled.includes(`${user} ${i}`))));
           const second = await subscribe();
-          let ofSecond = 0;
+          let secondCount = 0;
           const handle = ({ text }: Message) => {
-            ofSecond++;
+            secondCount++;
             handled.push(text());
           };
           runs.push(second.run(handle, { forMs: 120_000 }));
           const keys = Array.from({ length: 30 }, (_, i) => `order-${i}`);
           const after = sendAll(keys);
-          await goOn(until(after, () => keys.every((key, i) => handled.includes(`${key} ${i}`))));
-          ok(ofSecond > 0, "the second consumer to receive messages");
+          await publishUntil(until(after, () => keys.every((key, i) => handled.includes(`${key} ${i}`))));
+          ok(secondCount > 0, "the second consumer to receive messages");
           first.stop();
           second.stop();
           await Promise.all(runs);
@@ -192,7 +196,7 @@ export const keySharedCases: Case[] = [
       {
         name: "key-shared: redelivers a nacked message before later messages with the same key",
         async run(context) {
-          const { subscribe, sendAll, goOn } = await keyed(context, "reliable");
+          const { subscribe, sendAll, publishUntil } = await keyed(context, "reliable");
           const consumer = await subscribe();
           const handled: string[] = [];
           const done = consumer.run(
@@ -209,7 +213,7 @@ export const keySharedCases: Case[] = [
             { concurrency: 4, forMs: 20_000 },
           );
           const sending = sendAll(["bad", "good", "bad", "good", "fine"]);
-          await goOn(Promise.all([done, sending]));
+          await publishUntil(Promise.all([done, sending]));
           equal(
             handled.filter((text) => keyOf(text) === "bad"),
             ["bad 0", "bad 2"],
@@ -227,18 +231,18 @@ export const keySharedCases: Case[] = [
       const { send } = await connect().createProducer({ topic: topic(), dispatch: "reliable" });
       const first = await connect().subscribe(options);
       const second = await connect().subscribe(options);
-      const texts = numbered(6);
+      const texts = numberedTexts(6);
       for (const text of texts.slice(0, 3)) {
         await send(text);
       }
       equal(textsOf(await take(second, 3)), texts.slice(0, 3));
       await second.close();
-      const gathering = gather([first]);
+      const collector = collect([first]);
       for (const text of texts.slice(3)) {
         await send(text);
       }
-      await gathering.until(3);
-      equal(gathering.texts(), [texts.slice(3)]);
+      await collector.until(3);
+      equal(collector.texts(), [texts.slice(3)]);
       equal(await codeOf(connect().subscribe({ ...options, name: "another" })), "EXCLUSIVE_CONSUMER");
     },
   },

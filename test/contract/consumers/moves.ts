@@ -1,6 +1,6 @@
 import { equal } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
-import { leave, numbered, take, textsOf } from "./collect.ts";
+import { numberedTexts, take, takeUnacked, textsOf } from "./collect.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -24,15 +24,15 @@ async function move({ admin, brokerUrls }: CaseContext, topic: string): Promise<
 export const moveCases: Case[] = [
   {
     name: "resumes at the first unacknowledged message after a topic moves",
-    administers: true,
+    needsAdmin: true,
     needs: ["nack"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "moved");
-      const texts = numbered(18);
+      const texts = numberedTexts(18);
       const before = await subscribe("exclusive");
       await sendAll(texts.slice(0, 10));
       await take(before, 3);
-      equal((await leave(before)).offset, 3);
+      equal((await takeUnacked(before)).offset, 3);
       await before.close();
       await move(context, context.topic("moved"));
       await sendAll(texts.slice(10));
@@ -46,7 +46,7 @@ export const moveCases: Case[] = [
   },
   {
     name: "a consumer reattaches each time its topic moves to another broker",
-    administers: true,
+    needsAdmin: true,
     needs: ["nack"],
     async run(context) {
       const topic = context.topic("followed");
@@ -59,7 +59,7 @@ export const moveCases: Case[] = [
       });
       const consumer = await danube.subscribe({ topic, subscription: context.subscription(), type: "exclusive" });
       for (let round = 1; round <= 3; round++) {
-        const texts = numbered(5, 5 * round);
+        const texts = numberedTexts(5, 5 * round);
         await sendAll(texts);
         equal(textsOf(await take(consumer, 5)), texts);
         await consumer.flush();

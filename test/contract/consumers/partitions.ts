@@ -1,7 +1,7 @@
 import type { SubscribeOptions } from "@danube-messaging/client";
 import { codeOf, equal } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
-import { gather, numbered, take } from "./collect.ts";
+import { collect, numberedTexts, take } from "./collect.ts";
 
 const partitions = 3;
 
@@ -20,7 +20,7 @@ async function partitioned({ connect, topic, subscription }: CaseContext, label:
 }
 
 /** Returns the texts that round-robin routing assigns to a partition. */
-const ofPartition = (texts: readonly string[], index: number) => texts.filter((_, i) => i % partitions === index);
+const partitionTexts = (texts: readonly string[], index: number) => texts.filter((_, i) => i % partitions === index);
 
 /** A subscription spans all partitions of a topic. */
 export const subscribedPartitionCases: Case[] = [
@@ -30,14 +30,14 @@ export const subscribedPartitionCases: Case[] = [
       for (const type of ["exclusive", "shared"] as const) {
         const { subscribe, sendAll } = await partitioned(context, type);
         const consumer = await subscribe("all", { type });
-        const texts = numbered(9);
+        const texts = numberedTexts(9);
         await sendAll(texts);
         const messages = await take(consumer, texts.length);
         for (let index = 0; index < partitions; index++) {
-          const own = messages.filter(({ partition }) => partition === index);
+          const partitionMessages = messages.filter(({ partition }) => partition === index);
           equal(
-            own.map(({ text }) => text()),
-            ofPartition(texts, index),
+            partitionMessages.map(({ text }) => text()),
+            partitionTexts(texts, index),
             `partition ${index}`,
           );
         }
@@ -49,19 +49,19 @@ export const subscribedPartitionCases: Case[] = [
     name: "a shared subscription distributes a partitioned topic evenly among its consumers",
     async run(context) {
       const { subscribe, sendAll } = await partitioned(context, "queue");
-      const gathering = gather([
+      const collector = collect([
         await subscribe("queue", {}),
         await subscribe("queue", {}),
         await subscribe("queue", {}),
       ]);
-      const texts = numbered(45);
+      const texts = numberedTexts(45);
       await sendAll(texts);
-      await gathering.until(texts.length);
+      await collector.until(texts.length);
       equal(
-        gathering.texts().map(({ length }) => length),
+        collector.texts().map(({ length }) => length),
         [15, 15, 15],
       );
-      equal(gathering.texts().flat().sort(), [...texts].sort());
+      equal(collector.texts().flat().sort(), [...texts].sort());
     },
   },
   {
@@ -69,12 +69,12 @@ export const subscribedPartitionCases: Case[] = [
     async run(context) {
       const { subscribe, sendAll } = await partitioned(context, "fan-out");
       const names = ["one", "two", "three"];
-      const gathering = gather(await Promise.all(names.map((name) => subscribe(name, { type: "exclusive" }))));
-      const texts = numbered(45);
+      const collector = collect(await Promise.all(names.map((name) => subscribe(name, { type: "exclusive" }))));
+      const texts = numberedTexts(45);
       await sendAll(texts);
-      await gathering.until(3 * texts.length);
-      for (const own of gathering.texts()) {
-        equal([...own].sort(), [...texts].sort());
+      await collector.until(3 * texts.length);
+      for (const consumerTexts of collector.texts()) {
+        equal([...consumerTexts].sort(), [...texts].sort());
       }
     },
   },
@@ -88,13 +88,13 @@ export const subscribedPartitionCases: Case[] = [
         await subscribe("shares", { type, name: "b", partitions: { share: 1, of: 2 } }),
         await subscribe("numbers", { type, partitions: [2] }),
       ];
-      const gathering = gather(consumers);
-      const texts = numbered(9);
+      const collector = collect(consumers);
+      const texts = numberedTexts(9);
       await sendAll(texts);
-      await gathering.until(9 + 3);
-      const [even = [], odd, last] = gathering.texts();
-      equal([...even].sort(), [...ofPartition(texts, 0), ...ofPartition(texts, 2)].sort());
-      equal([odd, last], [ofPartition(texts, 1), ofPartition(texts, 2)]);
+      await collector.until(9 + 3);
+      const [even = [], odd, last] = collector.texts();
+      equal([...even].sort(), [...partitionTexts(texts, 0), ...partitionTexts(texts, 2)].sort());
+      equal([odd, last], [partitionTexts(texts, 1), partitionTexts(texts, 2)]);
       equal(await codeOf(subscribe("numbers", { partitions: [3] })), "TOPIC_CONFLICT");
     },
   },

@@ -1,11 +1,11 @@
 import { equal } from "../assert.ts";
-import { type Case, needing } from "../fixture.ts";
-import { gather, numbered, take, textsOf } from "./collect.ts";
+import { type Case, withRequiredFeatures } from "../fixture.ts";
+import { collect, numberedTexts, take, textsOf } from "./collect.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-export const positionCases: Case[] = needing(
+export const positionCases: Case[] = withRequiredFeatures(
   ["adminWithClients"],
   [
     {
@@ -16,7 +16,7 @@ export const positionCases: Case[] = needing(
           partitions: 2,
           create: { intent: "audit_log" },
         });
-        await Promise.all(numbered(30).map((text) => send(text)));
+        await Promise.all(numberedTexts(30).map((text) => send(text)));
         const options = { topic: topic(), subscription: "late", type: "exclusive", from: "beginning" } as const;
         const first = await connect().subscribe(options);
         const before = await take(first, 5);
@@ -25,7 +25,7 @@ export const positionCases: Case[] = needing(
         const all = [...before, ...(await take(await danube.subscribe(options), 25))];
         for (const partition of [0, 1]) {
           equal(
-            all.filter((one) => one.partition === partition).map(({ offset }) => offset),
+            all.filter((message) => message.partition === partition).map(({ offset }) => offset),
             [...Array(15).keys()],
           );
         }
@@ -59,13 +59,13 @@ export const positionCases: Case[] = needing(
       name: "two consumers that subscribe concurrently from the beginning miss no messages",
       async run(context) {
         const { sendAll } = await reliableTopic(context, "replicas");
-        await sendAll(numbered(30));
+        await sendAll(numberedTexts(30));
         const options = { topic: context.topic("replicas"), subscription: "late", from: "beginning" } as const;
-        const got = gather(await Promise.all([0, 1].map(() => context.connect().subscribe(options))));
-        while (new Set(got.texts().flat()).size < 30) {
-          await got.until(got.texts().flat().length + 1);
+        const collector = collect(await Promise.all([0, 1].map(() => context.connect().subscribe(options))));
+        while (new Set(collector.texts().flat()).size < 30) {
+          await collector.until(collector.texts().flat().length + 1);
         }
-        equal([...new Set(got.texts().flat())].sort(), numbered(30).sort());
+        equal([...new Set(collector.texts().flat())].sort(), numberedTexts(30).sort());
       },
     },
   ],

@@ -1,10 +1,10 @@
 import { equal, ok } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
-import { gather, numbered, take, textsOf } from "./collect.ts";
+import { collect, numberedTexts, take, textsOf } from "./collect.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 /** Creates a reliable topic whose subscription has an ack timeout of 500 ms instead of 30 s. */
-async function impatientTopic(context: CaseContext, label: string) {
+async function shortTimeoutTopic(context: CaseContext, label: string) {
   const reliable = await reliableTopic(context, label);
   const policy = { ackTimeoutMs: 500, baseRedeliveryDelayMs: 50, backoffStrategy: "fixed" } as const;
   const { subscriptions } = context.admin();
@@ -21,8 +21,8 @@ export const redeliveryCases: Case[] = [
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "bursts");
       const consumer = await subscribe("exclusive");
-      const texts = numbered(130);
-      const taking = take(consumer, texts.length);
+      const texts = numberedTexts(130);
+      const received = take(consumer, texts.length);
       for (const [from, to] of [
         [0, 100],
         [100, 110],
@@ -31,7 +31,7 @@ export const redeliveryCases: Case[] = [
         await sendAll(texts.slice(from, to));
         await sleep(800);
       }
-      equal(textsOf(await taking), texts);
+      equal(textsOf(await received), texts);
     },
   },
   {
@@ -60,7 +60,7 @@ export const redeliveryCases: Case[] = [
     name: "a consumer that subscribes during publishing receives every subsequent message",
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "race");
-      const texts = numbered(200);
+      const texts = numberedTexts(200);
       let sent = 0;
       const sending = (async () => {
         for (const text of texts) {
@@ -74,25 +74,28 @@ export const redeliveryCases: Case[] = [
       const before = Math.min(sent, texts.length - 1);
       await sending;
       await sendAll(["the last"]);
-      const got: string[] = [];
+      const received: string[] = [];
       for await (const message of consumer.messages({ forMs: 20_000 })) {
-        got.push(message.text());
+        received.push(message.text());
         if (message.text() === "the last") {
           message.ack();
           break;
         }
       }
-      equal(got, [...texts, "the last"].slice(-got.length));
-      ok(got.length > texts.length - before, `all ${texts.length - before} subsequent messages, got ${got.length}`);
+      equal(received, [...texts, "the last"].slice(-received.length));
+      ok(
+        received.length > texts.length - before,
+        `all ${texts.length - before} subsequent messages, got ${received.length}`,
+      );
     },
   },
   {
     name: "handles a message once even if the handler exceeds the ack timeout",
-    administers: true,
+    needsAdmin: true,
     // Failure policies were added in the same release as nack.
     needs: ["nack"],
     async run(context) {
-      const { subscribe, sendAll } = await impatientTopic(context, "slow");
+      const { subscribe, sendAll } = await shortTimeoutTopic(context, "slow");
       const consumer = await subscribe("exclusive");
       await sendAll(["slow", "next"]);
       const texts: string[] = [];
@@ -108,24 +111,24 @@ export const redeliveryCases: Case[] = [
   },
   {
     name: "a shared subscription redelivers a message to another consumer after the ack timeout",
-    administers: true,
+    needsAdmin: true,
     needs: ["nack"],
     async run(context) {
-      const { subscribe, sendAll } = await impatientTopic(context, "stuck");
+      const { subscribe, sendAll } = await shortTimeoutTopic(context, "stuck");
       const stuck = await subscribe("shared");
       await sendAll(["message"]);
       let finish = () => {};
       const running = stuck.run(() => new Promise<void>((resolve) => (finish = resolve)), { limit: 1 });
-      const gathering = gather([await subscribe("shared")]);
-      await gathering.until(1);
-      equal(gathering.texts(), [["message"]]);
+      const collector = collect([await subscribe("shared")]);
+      await collector.until(1);
+      equal(collector.texts(), [["message"]]);
       finish();
       await running;
     },
   },
   {
     name: "drops or dead-letters a poison message according to the subscription's failure policy",
-    administers: true,
+    needsAdmin: true,
     needs: ["nack"],
     async run(context) {
       const [dead, { subscriptions }] = [context.topic("dead"), context.admin()];

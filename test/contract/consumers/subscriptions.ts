@@ -1,7 +1,7 @@
 import { int64, json, type Schema, type SubscribeOptions, text } from "@danube-messaging/client";
 import { codeOf, equal, ok } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
-import { gather, numbered, take, textsOf } from "./collect.ts";
+import { collect, numberedTexts, take, textsOf } from "./collect.ts";
 
 const types = ["shared", "exclusive"] as const;
 
@@ -58,26 +58,26 @@ export const subscriptionCases: Case[] = [
     async run(context) {
       const { subscribe, sendAll } = await started(context);
       const all = await Promise.all(["one", "two", "three"].map((label) => subscribe(label, { type: "exclusive" })));
-      const gathering = gather(all);
-      const texts = numbered(24);
+      const collector = collect(all);
+      const texts = numberedTexts(24);
       await sendAll(texts);
-      await gathering.until(3 * texts.length);
-      equal(gathering.texts(), [texts, texts, texts]);
+      await collector.until(3 * texts.length);
+      equal(collector.texts(), [texts, texts, texts]);
     },
   },
   {
     name: "a shared subscription distributes messages evenly among its consumers",
     async run(context) {
       const { subscribe, sendAll } = await started(context);
-      const gathering = gather([await subscribe("queue"), await subscribe("queue"), await subscribe("queue")]);
-      const texts = numbered(36);
+      const collector = collect([await subscribe("queue"), await subscribe("queue"), await subscribe("queue")]);
+      const texts = numberedTexts(36);
       await sendAll(texts);
-      await gathering.until(texts.length);
+      await collector.until(texts.length);
       equal(
-        gathering.texts().map(({ length }) => length),
+        collector.texts().map(({ length }) => length),
         [12, 12, 12],
       );
-      equal(gathering.texts().flat().sort(), [...texts].sort());
+      equal(collector.texts().flat().sort(), [...texts].sort());
     },
   },
   {
@@ -109,20 +109,20 @@ export const subscriptionCases: Case[] = [
     async run(context) {
       const { subscribe, sendAll } = await started(context, "reliable");
       const first = await subscribe("queue");
-      const gathering = gather([first, await subscribe("queue")]);
-      await sendAll(numbered(15));
-      gathering.add(await subscribe("queue"));
-      await sendAll(numbered(15, 15));
-      await gathering.until(30);
-      const left = gathering.texts()[0]?.length;
+      const collector = collect([first, await subscribe("queue")]);
+      await sendAll(numberedTexts(15));
+      collector.add(await subscribe("queue"));
+      await sendAll(numberedTexts(15, 15));
+      await collector.until(30);
+      const countAtExit = collector.texts()[0]?.length;
       await first.close();
-      await sendAll(numbered(15, 30));
-      await gathering.until(45);
-      equal(gathering.texts().flat().sort(), numbered(45).sort());
-      equal(gathering.texts()[0]?.length, left, "messages of the closed consumer");
+      await sendAll(numberedTexts(15, 30));
+      await collector.until(45);
+      equal(collector.texts().flat().sort(), numberedTexts(45).sort());
+      equal(collector.texts()[0]?.length, countAtExit, "messages of the closed consumer");
       ok(
-        gathering.texts().every(({ length }) => length > 0),
-        `messages for all three, got ${gathering.texts().map(({ length }) => length)}`,
+        collector.texts().every(({ length }) => length > 0),
+        `messages for all three, got ${collector.texts().map(({ length }) => length)}`,
       );
     },
   },
@@ -131,16 +131,16 @@ export const subscriptionCases: Case[] = [
     async run(context) {
       const { subscribe, sendAll } = await started(context);
       const type = "exclusive";
-      const leaving = await subscribe("leaves", { type });
-      const gathering = gather([leaving, await subscribe("stays", { type })]);
-      await sendAll(numbered(15));
-      gathering.add(await subscribe("comes later", { type }));
-      await sendAll(numbered(15, 15));
-      await gathering.until(30 + 30 + 15);
-      await leaving.close();
-      await sendAll(numbered(15, 30));
-      await gathering.until(30 + 45 + 30);
-      equal(gathering.texts(), [numbered(30), numbered(45), numbered(30, 15)]);
+      const departing = await subscribe("leaves", { type });
+      const collector = collect([departing, await subscribe("stays", { type })]);
+      await sendAll(numberedTexts(15));
+      collector.add(await subscribe("comes later", { type }));
+      await sendAll(numberedTexts(15, 15));
+      await collector.until(30 + 30 + 15);
+      await departing.close();
+      await sendAll(numberedTexts(15, 30));
+      await collector.until(30 + 45 + 30);
+      equal(collector.texts(), [numberedTexts(30), numberedTexts(45), numberedTexts(30, 15)]);
     },
   },
   {

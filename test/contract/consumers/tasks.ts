@@ -48,8 +48,8 @@ export const taskCases: Case[] = [
         retries: 0,
       });
       await first.close();
-      const [again] = await take(await subscribe("exclusive"), 1);
-      equal([again?.checkpoint?.json(), again?.attributes], [{ step: 3 }, {}]);
+      const [redelivered] = await take(await subscribe("exclusive"), 1);
+      equal([redelivered?.checkpoint?.json(), redelivered?.attributes], [{ step: 3 }, {}]);
     },
   },
   {

@@ -8,7 +8,7 @@ import { changed, once } from "../wire.ts";
 
 type MessageIdPart = NonNullable<AckRequest["msgId"]>;
 
-const acknowledgingAs = (change: (request: AckRequest, id: MessageIdPart) => void): Provoke => {
+const ackWithChanges = (change: (request: AckRequest, id: MessageIdPart) => void): Provoke => {
   const tamper = changed<AckRequest>("Ack", (request) => change(request, request.msgId as MessageIdPart));
   return (context) => acknowledging(context, [tamper]);
 };
@@ -19,27 +19,27 @@ export const ackRows: ErrorRow[] = [
     rpcs: ["Ack"],
     when: "the broker no longer serves the topic; the message is redelivered",
     status: Code.Internal,
-    words: "Error acknowledging message: Topic … not found in registry",
+    message: "Error acknowledging message: Topic … not found in registry",
     recovery: "none",
-    provoke: acknowledgingAs((_, id) => (id.topicName += "-moved")),
+    provoke: ackWithChanges((_, id) => (id.topicName += "-moved")),
   },
   {
     id: "ack-subscription",
     rpcs: ["Ack"],
     when: "the topic was reloaded and no consumer has subscribed since; the message is redelivered",
     status: Code.Internal,
-    words: "Error acknowledging message: Subscription not found",
+    message: "Error acknowledging message: Subscription not found",
     recovery: "none",
-    provoke: acknowledgingAs((request) => (request.subscriptionName = "another")),
+    provoke: ackWithChanges((request) => (request.subscriptionName = "another")),
   },
   {
     id: "ack-closed",
     rpcs: ["Ack"],
     when: "the topic is being unloaded; the message is redelivered",
     status: Code.Internal,
-    words: "Error acknowledging message: Failed to send ack command",
+    message: "Error acknowledging message: Failed to send ack command",
     recovery: "none",
-    unreal: "the subscription closes only microseconds before its topic",
+    embeddedOnlyReason: "the subscription closes only microseconds before its topic",
     onDemand: "topics are unloaded atomically",
   },
   {
@@ -47,16 +47,16 @@ export const ackRows: ErrorRow[] = [
     rpcs: ["Ack"],
     when: "the message is already acknowledged or awaiting redelivery; the broker ignores the Ack",
     status: 0,
-    words: "",
+    message: "",
     recovery: "none",
-    provoke: acknowledgingAs((_, id) => (id.topicOffset += 100n)),
+    provoke: ackWithChanges((_, id) => (id.topicOffset += 100n)),
   },
   {
     id: "ack-no-id",
     rpcs: ["Ack"],
     when: "a request without a message ID crashes the broker's handler (the client always sends an ID); the client retries",
     status: Code.Canceled,
-    words: "…",
+    message: "…",
     recovery: "few",
     provoke: (context) =>
       acknowledging(context, [once(changed<AckRequest>("Ack", (request) => (request.msgId = undefined)))], true),

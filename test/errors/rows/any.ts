@@ -1,5 +1,5 @@
 import { Code } from "@connectrpc/connect";
-import { calling } from "../calls.ts";
+import { prepareCall } from "../calls.ts";
 import { allRpcs, type ErrorRow, type Provoke, type RowContext, type Rpc } from "../row.ts";
 import { changed, type Tamper } from "../wire.ts";
 
@@ -7,7 +7,7 @@ import { changed, type Tamper } from "../wire.ts";
 
 /** Modifies only the call under test. */
 function tampered(tamper: (rpc: Rpc, context: RowContext) => Tamper): Provoke {
-  return (context, rpc) => calling(context, rpc, [tamper(rpc, context)]);
+  return (context, rpc) => prepareCall(context, rpc, [tamper(rpc, context)]);
 }
 
 const header = (set: (headers: Headers, context: RowContext) => void): Provoke =>
@@ -43,7 +43,7 @@ export const anyRows: ErrorRow[] = [
     rpcs: allRpcs,
     when: "the broker requires a token, but none was sent",
     status: Code.Unauthenticated,
-    words: "Authentication credentials are missing",
+    message: "Authentication credentials are missing",
     error: { code: "UNAUTHENTICATED", outcome: rejected },
     recovery: "none",
     setups: ["secure"],
@@ -54,7 +54,7 @@ export const anyRows: ErrorRow[] = [
     rpcs: allRpcs,
     when: "the token is invalid or has expired",
     status: Code.Unauthenticated,
-    words: "Invalid token",
+    message: "Invalid token",
     error: { code: "UNAUTHENTICATED", outcome: rejected },
     recovery: "none",
     setups: ["secure"],
@@ -65,7 +65,7 @@ export const anyRows: ErrorRow[] = [
     rpcs: allRpcs,
     when: "the token is not ASCII",
     status: Code.Unauthenticated,
-    words: "Authentication metadata is invalid",
+    message: "Authentication metadata is invalid",
     error: { code: "UNAUTHENTICATED", outcome: rejected },
     recovery: "none",
     setups: ["secure"],
@@ -77,10 +77,10 @@ export const anyRows: ErrorRow[] = [
     rpcs: allRpcs,
     when: "the call was not authenticated",
     status: Code.Unauthenticated,
-    words: "Security context missing",
+    message: "Security context missing",
     error: { code: "UNAUTHENTICATED", outcome: rejected },
     recovery: "none",
-    unreal: "every call is authenticated",
+    embeddedOnlyReason: "every call is authenticated",
     onDemand: "every call is authenticated",
   },
   {
@@ -88,7 +88,7 @@ export const anyRows: ErrorRow[] = [
     rpcs: allRpcs,
     when: "a token was sent, but the broker's configuration has no `jwt` section",
     status: Code.FailedPrecondition,
-    words: "JWT support is not enabled",
+    message: "JWT support is not enabled",
     error: { code: "UNAUTHENTICATED", outcome: rejected },
     recovery: "none",
     setups: ["no-jwt"],
@@ -101,7 +101,7 @@ export const anyRows: ErrorRow[] = [
     rpcs: allRpcs.filter((rpc) => rpc !== "HealthCheck"),
     when: "the token's roles do not permit the call",
     status: Code.PermissionDenied,
-    words: "no binding grants … on … for service_account:…",
+    message: "no binding grants … on … for service_account:…",
     error: { code: "PERMISSION_DENIED", outcome: rejected },
     recovery: "none",
     setups: ["secure"],
@@ -113,10 +113,10 @@ export const anyRows: ErrorRow[] = [
     rpcs: allRpcs.filter((rpc) => rpc !== "HealthCheck"),
     when: "the broker cannot read the role definitions",
     status: Code.PermissionDenied,
-    words: "authorization check failed: …",
+    message: "authorization check failed: …",
     error: { code: "PERMISSION_DENIED", outcome: rejected },
     recovery: "none",
-    unreal: "roles are read from memory",
+    embeddedOnlyReason: "roles are read from memory",
     onDemand: noRoles,
   },
   {
@@ -124,7 +124,7 @@ export const anyRows: ErrorRow[] = [
     rpcs: allRpcs,
     when: "the request exceeds 4 MiB",
     status: Code.OutOfRange,
-    words: "Error, decoded message length too large: found … bytes, the limit is: 4194304 bytes",
+    message: "Error, decoded message length too large: found … bytes, the limit is: 4194304 bytes",
     error: { code: "MESSAGE_TOO_LARGE", outcome: rejected },
     recovery: "none",
     provoke: withField(1_000, 2, () => lengthDelimited(5_000_000)),
@@ -135,7 +135,7 @@ export const anyRows: ErrorRow[] = [
     rpcs: allRpcs,
     when: "the broker cannot decode the request (version mismatch)",
     status: Code.Internal,
-    words: "failed to decode Protobuf message: …",
+    message: "failed to decode Protobuf message: …",
     error: { code: "PROTOCOL", outcome: rejected },
     recovery: "none",
     provoke: withField(0, 0, () => new Uint8Array([0])),
@@ -146,7 +146,7 @@ export const anyRows: ErrorRow[] = [
     rpcs: allRpcs,
     when: "the broker does not implement the RPC (version mismatch)",
     status: Code.Unimplemented,
-    words: "…",
+    message: "…",
     error: { code: "UNSUPPORTED", outcome: rejected },
     recovery: "none",
     provoke: tampered((rpc) => ({ rpc, method: "NoSuchMethod" })),

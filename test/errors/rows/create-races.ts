@@ -6,8 +6,8 @@ import { creating } from "./create.ts";
 
 const racers = 8;
 
-/** Has eight clients create the same new topic concurrently, until a response starts with `words`. */
-function racing(words: string, judged: (creates: Promise<unknown>[]) => Promise<Attempt>): Provoke {
+/** Has eight clients create the same new topic concurrently, until a response starts with `message`. */
+function racing(message: string, toAttempt: (creates: Promise<unknown>[]) => Promise<Attempt>): Provoke {
   return async (context) => {
     const clients = Array.from({ length: racers }, (_, i) => {
       const { urls } = context;
@@ -18,20 +18,20 @@ function racing(words: string, judged: (creates: Promise<unknown>[]) => Promise<
       const topic = context.topic(`race-${round}`);
       const creates = clients.map((danube, i) => danube.createProducer({ topic, name: `racer-${i}` }));
       await Promise.allSettled(creates);
-      if (round === 2_000 || context.wire.calls("CreateProducer").some((call) => call.words.startsWith(words))) {
-        return { ...(await judged(creates)), calls: round * racers };
+      if (round === 2_000 || context.wire.calls("CreateProducer").some((call) => call.message.startsWith(message))) {
+        return { ...(await toAttempt(creates)), calls: round * racers };
       }
     }
   };
 }
 
-export const createLuckRows: ErrorRow[] = [
+export const createRaceRows: ErrorRow[] = [
   {
     id: "create-race",
     rpcs: ["CreateProducer"],
     when: "another client created the topic concurrently",
     status: Code.AlreadyExists,
-    words: "Topic '…' already exists",
+    message: "Topic '…' already exists",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     setups: ["cluster"],
@@ -43,7 +43,7 @@ export const createLuckRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the broker mistakes a concurrently created topic for a partition; the client uses the topic",
     status: Code.AlreadyExists,
-    words:
+    message:
       "Cannot create topic '…': partitioned topics with this base name already exist (found 1 partitions). Delete the partitioned topics first.",
     recovery: "few",
     setups: ["cluster"],
@@ -55,13 +55,13 @@ export const createLuckRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "`max_producers_per_topic` is reached while the producer is being created",
     status: Code.PermissionDenied,
-    words: "Not able to create the Producer: Producer limit reached for topic …. Current: …, Limit: …",
+    message: "Not able to create the Producer: Producer limit reached for topic …. Current: …, Limit: …",
     error: { code: "PRODUCER_LIMIT" },
     recovery: "none",
     setups: ["policies"],
     provoke: racing("Not able to create the Producer", async (creates) => {
       const results = await Promise.allSettled(creates);
-      const failed = results.flatMap((one) => (one.status === "rejected" ? [one.reason as Error] : []));
+      const failed = results.flatMap((result) => (result.status === "rejected" ? [result.reason as Error] : []));
       return { result: Promise.reject(failed.find(({ message }) => message.includes("Not able"))), passes: false };
     }),
     onDemand: "calls are handled sequentially",
@@ -71,10 +71,10 @@ export const createLuckRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the topic is unloaded while the producer is being created",
     status: Code.PermissionDenied,
-    words: "Not able to create the Producer: Unable to find the topic: …",
+    message: "Not able to create the Producer: Unable to find the topic: …",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
-    unreal: "the two steps are microseconds apart",
+    embeddedOnlyReason: "the two steps are microseconds apart",
     onDemand: "the operation is atomic",
   },
   {
@@ -82,10 +82,10 @@ export const createLuckRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the random producer ID is already in use",
     status: Code.PermissionDenied,
-    words: "Not able to create the Producer:  the producer already exist",
+    message: "Not able to create the Producer:  the producer already exist",
     error: { code: "UNAVAILABLE" },
     recovery: "few",
-    unreal: "there are 2^64 IDs",
+    embeddedOnlyReason: "there are 2^64 IDs",
     onDemand: "there are 2^64 IDs",
   },
   {
@@ -93,12 +93,12 @@ export const createLuckRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the broker cannot persist a new producer, but returns that producer on the next call",
     status: Code.PermissionDenied,
-    words: "Not able to create the Producer: …",
+    message: "Not able to create the Producer: …",
     error: { code: "UNAVAILABLE" },
     recovery: "few",
     setups: ["no-quorum"],
     provoke: async (context) =>
-      creating(context.connect().createProducer({ topic: context.kept.topic, name: context.subject() })),
+      creating(context.connect().createProducer({ topic: context.persistent.topic, name: context.subject() })),
     onDemand: "metadata writes cannot fail",
   },
   {
@@ -106,7 +106,7 @@ export const createLuckRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "a new topic cannot be written to the metadata store because the cluster has no leader",
     status: Code.Internal,
-    words: "The broker unable to post the topic to metadata store, due to error: …",
+    message: "The broker unable to post the topic to metadata store, due to error: …",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     setups: ["no-quorum"],
@@ -121,7 +121,7 @@ export const createLuckRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "a new topic cannot be loaded and is left without an owner",
     status: Code.Internal,
-    words: "failed to load topic locally: …",
+    message: "failed to load topic locally: …",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     setups: ["no-wal"],

@@ -8,9 +8,9 @@ import {
   type TopicLookupResponse,
   type TopicPartitionsResponse,
 } from "../../../gen/danube/danube_api_pb.ts";
-import { calling } from "../calls.ts";
+import { prepareCall } from "../calls.ts";
 import type { Attempt, ErrorRow } from "../row.ts";
-import { answered, changed, once } from "../wire.ts";
+import { changed, once, tamperResponse } from "../wire.ts";
 import { badName } from "./lookup.ts";
 
 // CreateProducer. Errors from `createProducer` have no outcome.
@@ -26,23 +26,23 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the topic name is invalid (`createProducer` normally throws a TypeError first)",
     status: Code.InvalidArgument,
-    words: badName,
+    message: badName,
     error: { code: "INVALID_TOPIC" },
     recovery: "none",
     provoke: (context, rpc) =>
-      calling(context, rpc, [changed<ProducerRequest>(rpc, (request) => (request.topicName = "/default/no name"))]),
+      prepareCall(context, rpc, [changed<ProducerRequest>(rpc, (request) => (request.topicName = "/default/no name"))]),
   },
   {
     id: "create-dispatch-unknown",
     rpcs: ["CreateProducer"],
     when: "the dispatch strategy of a new topic is unknown",
     status: Code.InvalidArgument,
-    words: "Dispatch strategy is missing",
+    message: "Dispatch strategy is missing",
     error: { code: "PROTOCOL" },
     recovery: "none",
     async provoke(context, rpc) {
-      const spoil = changed<ProducerRequest>(rpc, (request) => (request.dispatchStrategy = 7 as DispatchStrategy));
-      return { result: context.connect([spoil]).createProducer({ topic: context.topic() }), passes: false };
+      const tamper = changed<ProducerRequest>(rpc, (request) => (request.dispatchStrategy = 7 as DispatchStrategy));
+      return { result: context.connect([tamper]).createProducer({ topic: context.topic() }), passes: false };
     },
   },
   {
@@ -50,7 +50,7 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "another broker serves the topic, or the owner has not loaded it yet",
     status: Code.Unavailable,
-    words: "The topic exists but is served by another broker, redo the Lookup request",
+    message: "The topic exists but is served by another broker, redo the Lookup request",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     setups: ["cluster"],
@@ -60,12 +60,12 @@ export const createRows: ErrorRow[] = [
       await other.createProducer({ topic });
       const owner = other.status().owners[0]?.url;
       // Make the first queried broker claim ownership.
-      const boast = answered<TopicLookupResponse>(
+      const tamper = tamperResponse<TopicLookupResponse>(
         "TopicLookup",
-        (answer) => (answer.responseType = LookupType.Connect),
+        (response) => (response.responseType = LookupType.Connect),
       );
       const seed = context.urls.find((url) => url !== owner) as string;
-      const danube = context.connect([once(boast)], { brokers: [seed, ...context.urls] });
+      const danube = context.connect([once(tamper)], { brokers: [seed, ...context.urls] });
       return creating(danube.createProducer({ topic }));
     },
   },
@@ -74,7 +74,7 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "a newly created topic is still being assigned to a broker",
     status: Code.Unavailable,
-    words: "The topic metadata was created, need to redo the lookup to find the correct broker",
+    message: "The topic metadata was created, need to redo the lookup to find the correct broker",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     setups: ["cluster"],
@@ -85,7 +85,7 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the namespace does not exist",
     status: Code.Unavailable,
-    words: "Unable to find the namespace …, the topic can be created only for an exisiting namespace",
+    message: "Unable to find the namespace …, the topic can be created only for an exisiting namespace",
     error: { code: "NAMESPACE_NOT_FOUND" },
     recovery: "none",
     provoke: async (context) => ({
@@ -98,7 +98,7 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the topic does not exist, and `auto_create_topics` is false",
     status: Code.NotFound,
-    words: "Unable to find the topic: …",
+    message: "Unable to find the topic: …",
     error: { code: "TOPIC_NOT_FOUND" },
     recovery: "none",
     setups: ["no-auto-create"],
@@ -112,7 +112,7 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the name of a new non-partitioned topic is a prefix of an existing topic's name",
     status: Code.AlreadyExists,
-    words:
+    message:
       "Cannot create topic '…': partitioned topics with this base name already exist (found … partitions). Delete the partitioned topics first.",
     error: { code: "TOPIC_CONFLICT" },
     recovery: "none",
@@ -127,22 +127,22 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "a non-partitioned topic is requested, but the topic is partitioned; the client uses the existing partitions",
     status: Code.AlreadyExists,
-    words:
+    message:
       "Cannot create topic '…': partitioned topics with this base name already exist (found 2 partitions). Delete the partitioned topics first.",
     recovery: "few",
     async provoke(context) {
       const topic = context.topic();
       await context.other().createProducer({ topic, partitions: 2 });
       // The client queries this exact name twice before creating the topic. Hide the partitions from both queries.
-      let asked = 0;
+      let lookupCount = 0;
       const count = changed<TopicLookupRequest>(
         "TopicPartitions",
-        (request) => (asked += request.topic === topic ? 1 : 0),
+        (request) => (lookupCount += request.topic === topic ? 1 : 0),
       );
-      const none = answered<TopicPartitionsResponse>("TopicPartitions", (answer) => {
-        answer.partitions = asked <= 2 ? [] : answer.partitions;
+      const noPartitions = tamperResponse<TopicPartitionsResponse>("TopicPartitions", (response) => {
+        response.partitions = lookupCount <= 2 ? [] : response.partitions;
       });
-      return creating(context.connect([{ ...count, ...none }]).createProducer({ topic }));
+      return creating(context.connect([{ ...count, ...noPartitions }]).createProducer({ topic }));
     },
   },
   {
@@ -150,15 +150,18 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "a partition is requested, but the topic is not partitioned (`createProducer` normally detects this first)",
     status: Code.AlreadyExists,
-    words:
+    message:
       "Cannot create partitioned topic '…': a non-partitioned topic '…' already exists. Delete the non-partitioned topic first.",
     error: { code: "TOPIC_CONFLICT" },
     recovery: "none",
     async provoke(context) {
       const topic = context.topic();
       await context.other().createProducer({ topic });
-      const none = answered<TopicPartitionsResponse>("TopicPartitions", (answer) => (answer.partitions = []));
-      return { result: context.connect([none]).createProducer({ topic, partitions: 1 }), passes: false };
+      const noPartitions = tamperResponse<TopicPartitionsResponse>(
+        "TopicPartitions",
+        (response) => (response.partitions = []),
+      );
+      return { result: context.connect([noPartitions]).createProducer({ topic, partitions: 1 }), passes: false };
     },
   },
   {
@@ -166,7 +169,7 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the `dispatch` option does not match the topic's dispatch mode",
     status: Code.FailedPrecondition,
-    words: "Producer requested dispatch strategy does not match topic strategy",
+    message: "Producer requested dispatch strategy does not match topic strategy",
     error: { code: "DISPATCH_MISMATCH" },
     recovery: "none",
     async provoke(context) {
@@ -180,7 +183,7 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the topic has a different dispatch mode and `dispatch` is not set; the client uses the topic's mode",
     status: Code.FailedPrecondition,
-    words: "Producer requested dispatch strategy does not match topic strategy",
+    message: "Producer requested dispatch strategy does not match topic strategy",
     recovery: "none",
     async provoke(context) {
       const topic = context.topic();
@@ -193,7 +196,7 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the topic uses a different schema subject",
     status: Code.FailedPrecondition,
-    words: "Topic '…' uses schema subject '…', cannot use '…'. Only admin can change topic schema.",
+    message: "Topic '…' uses schema subject '…', cannot use '…'. Only admin can change topic schema.",
     error: { code: "SCHEMA_MISMATCH" },
     recovery: "none",
     async provoke(context) {
@@ -208,7 +211,7 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the subject is not registered, or has not reached this broker yet",
     status: Code.FailedPrecondition,
-    words:
+    message:
       "Failed to assign schema '…' to topic '…': Schema subject '…' not found in registry. Please register schema first.. Ensure schema is registered first.",
     error: { code: "SCHEMA_NOT_FOUND" },
     recovery: "few",
@@ -216,11 +219,11 @@ export const createRows: ErrorRow[] = [
       const topic = context.topic();
       await context.other().createProducer({ topic });
       const unknown = context.subject("unknown");
-      const lie = changed<ProducerRequest>("CreateProducer", ({ schemaRef }) => {
+      const tamper = changed<ProducerRequest>("CreateProducer", ({ schemaRef }) => {
         Object.assign(schemaRef ?? {}, { subject: unknown });
       });
       return {
-        result: context.connect([lie]).createProducer({ topic, schema: text(context.subject()) }),
+        result: context.connect([tamper]).createProducer({ topic, schema: text(context.subject()) }),
         passes: false,
       };
     },
@@ -230,7 +233,7 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the namespace's `max_producers_per_topic` is reached; closed producers count toward the limit",
     status: Code.ResourceExhausted,
-    words: "Producer limit reached for topic …. Current: 1, Limit: 1",
+    message: "Producer limit reached for topic …. Current: 1, Limit: 1",
     error: { code: "PRODUCER_LIMIT" },
     recovery: "none",
     setups: ["policies"],
@@ -245,10 +248,10 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "another producer has exclusive access",
     status: Code.PermissionDenied,
-    words: "Not able to create the Producer: the topic … has an exclusive producer",
+    message: "Not able to create the Producer: the topic … has an exclusive producer",
     error: { code: "EXCLUSIVE_PRODUCER" },
     recovery: "none",
-    unreal: "Danube 0.15.1 and earlier do not enforce it; the message is the embedded broker's",
+    embeddedOnlyReason: "Danube 0.15.1 and earlier do not enforce it; the message is the embedded broker's",
     onDemand: "returned natively only with `enforceExclusive`",
   },
 ];

@@ -5,9 +5,9 @@ import type {
   TopicLookupRequest,
   TopicPartitionsResponse,
 } from "../../../gen/danube/danube_api_pb.ts";
-import { calling, sendUntilRefused } from "../calls.ts";
+import { prepareCall, sendUntilRejected } from "../calls.ts";
 import type { ErrorRow } from "../row.ts";
-import { answered, changed } from "../wire.ts";
+import { changed, tamperResponse } from "../wire.ts";
 
 export const badName = "The topic: … has an invalid format, should be: /namespace_name/topic_name";
 
@@ -17,18 +17,18 @@ export const lookupRows: ErrorRow[] = [
     rpcs: ["TopicLookup", "TopicPartitions"],
     when: "the topic name is invalid (`createProducer` normally throws a TypeError first)",
     status: Code.InvalidArgument,
-    words: badName,
+    message: badName,
     error: { code: "INVALID_TOPIC" },
     recovery: "none",
     provoke: (context, rpc) =>
-      calling(context, rpc, [changed<TopicLookupRequest>(rpc, (request) => (request.topic = "/default/no name"))]),
+      prepareCall(context, rpc, [changed<TopicLookupRequest>(rpc, (request) => (request.topic = "/default/no name"))]),
   },
   {
     id: "lookup-unknown",
     rpcs: ["TopicLookup"],
     when: "the topic does not exist, so the client creates the topic",
     status: Code.NotFound,
-    words: "Unable to find the requested topic: …",
+    message: "Unable to find the requested topic: …",
     recovery: "none",
     provoke: async (context) => {
       const danube = context.connect();
@@ -41,7 +41,7 @@ export const lookupRows: ErrorRow[] = [
     rpcs: ["TopicLookup"],
     when: "a non-reliable topic has no owner after being unloaded",
     status: Code.NotFound,
-    words: "Unable to find the requested topic: …",
+    message: "Unable to find the requested topic: …",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
     setups: ["cluster"],
@@ -49,7 +49,7 @@ export const lookupRows: ErrorRow[] = [
       const topic = context.topic();
       const { send } = await context.connect().createProducer({ topic, dispatch: "non-reliable" });
       await context.admin.unload(topic);
-      return { ...(await sendUntilRefused(context, send)), passes: false };
+      return { ...(await sendUntilRejected(context, send)), passes: false };
     },
   },
   {
@@ -57,7 +57,7 @@ export const lookupRows: ErrorRow[] = [
     rpcs: ["TopicPartitions"],
     when: "the topic does not exist; the partition list is empty, and `schemas.topicConfig` fails",
     status: 0,
-    words: "",
+    message: "",
     error: { code: "TOPIC_NOT_FOUND" },
     recovery: "none",
     provoke: async (context) => ({
@@ -70,16 +70,18 @@ export const lookupRows: ErrorRow[] = [
     rpcs: ["TopicPartitions"],
     when: "a missing topic's name is a prefix of other topic names; the client ignores the other topics",
     status: 0,
-    words: "",
+    message: "",
     error: { code: "TOPIC_NOT_FOUND" },
     recovery: "none",
     provoke: async (context) => {
       const topic = context.topic();
       await context.other().createProducer({ topic: `${topic}-longer` });
       const listed: string[] = [];
-      const look = answered<TopicPartitionsResponse>("TopicPartitions", ({ partitions }) => listed.push(...partitions));
-      const asking = context.connect([look]).schemas.topicConfig(topic);
-      const result = asking.finally(() => {
+      const spy = tamperResponse<TopicPartitionsResponse>("TopicPartitions", ({ partitions }) =>
+        listed.push(...partitions),
+      );
+      const pending = context.connect([spy]).schemas.topicConfig(topic);
+      const result = pending.finally(() => {
         if (!listed.includes(`${topic}-longer`)) {
           throw new Error(`expected ${topic}-longer in the list, received ${listed.join() || "nothing"}`);
         }
@@ -92,19 +94,19 @@ export const lookupRows: ErrorRow[] = [
     rpcs: ["HealthCheck"],
     when: "the client type is invalid (the client always sends a valid one)",
     status: Code.InvalidArgument,
-    words: "Invalid client type",
+    message: "Invalid client type",
     error: { code: "PROTOCOL" },
     recovery: "none",
     provoke: (context, rpc) =>
-      calling(context, rpc, [changed<HealthCheckRequest>(rpc, (request) => (request.client = 7 as ClientType))]),
+      prepareCall(context, rpc, [changed<HealthCheckRequest>(rpc, (request) => (request.client = 7 as ClientType))]),
   },
   {
     id: "health-unknown",
     rpcs: ["HealthCheck"],
     when: "the health check in `ready()` returns CLOSE for a producer that does not exist",
     status: 0,
-    words: "",
+    message: "",
     recovery: "none",
-    provoke: (context, rpc) => calling(context, rpc),
+    provoke: (context, rpc) => prepareCall(context, rpc),
   },
 ];

@@ -1,6 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import type { ReceiveRequest } from "../../../gen/danube/danube_api_pb.ts";
-import { calling } from "../calls.ts";
+import { prepareCall } from "../calls.ts";
 import type { ErrorRow } from "../row.ts";
 import { changed } from "../wire.ts";
 
@@ -12,20 +12,20 @@ export const receiveRows: ErrorRow[] = [
     rpcs: ["ReceiveMessages"],
     when: "the client checks its permission to consume by requesting a stream for consumer ID 0",
     status: Code.NotFound,
-    words: "The consumer with the id 0 does not exist",
+    message: "The consumer with the id 0 does not exist",
     recovery: "none",
-    provoke: async (context, rpc) => ({ ...(await calling(context, rpc)), passes: true }),
+    provoke: async (context, rpc) => ({ ...(await prepareCall(context, rpc)), passes: true }),
   },
   {
     id: "receive-unknown",
     rpcs: ["ReceiveMessages"],
     when: "the consumer is unknown after a broker restart, topic move or topic deletion; the client resubscribes",
     status: Code.NotFound,
-    words: "The consumer with the id 99 does not exist",
+    message: "The consumer with the id 99 does not exist",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     provoke: (context, rpc) =>
-      calling(context, rpc, [
+      prepareCall(context, rpc, [
         changed<ReceiveRequest>(rpc, (request) => (request.consumerId = request.consumerId === 0n ? 0n : 99n)),
       ]),
   },
@@ -34,7 +34,7 @@ export const receiveRows: ErrorRow[] = [
     rpcs: ["ReceiveMessages"],
     when: "another consumer subscribes with the same name, so the first consumer goes on standby",
     status: 0,
-    words: "",
+    message: "",
     recovery: "none",
     async provoke(context) {
       const topic = context.topic();
@@ -53,7 +53,7 @@ export const receiveRows: ErrorRow[] = [
     rpcs: ["ReceiveMessages"],
     when: "the topic is unloaded, so the client resubscribes on the new owner",
     status: 0,
-    words: "",
+    message: "",
     recovery: "time",
     setups: ["cluster"],
     async provoke(context) {

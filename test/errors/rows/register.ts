@@ -1,10 +1,10 @@
 import { Code } from "@connectrpc/connect";
 import type { RegisterOptions } from "@danube-messaging/client";
 import type { RegisterSchemaRequest } from "../../../gen/danube_schema/schema_registry_pb.ts";
-import { calling } from "../calls.ts";
+import { prepareCall } from "../calls.ts";
 import type { ErrorRow, Provoke, Rpc } from "../row.ts";
 import { changed } from "../wire.ts";
-import { incompatible, json, passing, rejected } from "./shared.ts";
+import { incompatible, json, rejected, transient } from "./shared.ts";
 
 // RegisterSchema. Every failure inside the registry is INTERNAL "Failed to …: …".
 
@@ -26,7 +26,7 @@ export const registerRows: ErrorRow[] = [
     rpcs: register,
     when: "the new version is incompatible with the latest version",
     status: Code.Internal,
-    words: "Failed to register schema: Schema is not compatible with subject '…' (mode: Backward): …",
+    message: "Failed to register schema: Schema is not compatible with subject '…' (mode: Backward): …",
     ...incompatible,
     provoke: registering(
       json('{"properties":{"a":{"type":"number"}}}'),
@@ -38,7 +38,7 @@ export const registerRows: ErrorRow[] = [
     rpcs: register,
     when: "the new version has a different schema type",
     status: Code.Internal,
-    words:
+    message:
       "Failed to register schema: Schema is not compatible with subject '…' (mode: Backward): Schema types must match …",
     ...incompatible,
     provoke: registering({ type: "string" }, json("{}")),
@@ -48,17 +48,17 @@ export const registerRows: ErrorRow[] = [
     rpcs: ["RegisterSchema", "CheckCompatibility"],
     when: "the schema type is unknown (`register` and `check` normally throw a TypeError first)",
     status: Code.Internal,
-    words: "Failed to …: Unknown schema type: xml",
+    message: "Failed to …: Unknown schema type: xml",
     ...rejected,
     provoke: (context, rpc) =>
-      calling(context, rpc, [changed<RegisterSchemaRequest>(rpc, (request) => (request.schemaType = "xml"))]),
+      prepareCall(context, rpc, [changed<RegisterSchemaRequest>(rpc, (request) => (request.schemaType = "xml"))]),
   },
   {
     id: "register-avro",
     rpcs: register,
     when: "the Avro definition is invalid",
     status: Code.Internal,
-    words: "Failed to register schema: Invalid Avro schema: …",
+    message: "Failed to register schema: Invalid Avro schema: …",
     ...rejected,
     provoke: registering({ type: "avro", definition: "{}" }),
   },
@@ -67,7 +67,7 @@ export const registerRows: ErrorRow[] = [
     rpcs: register,
     when: "the Avro definition has an invalid name, and the broker's handler crashes",
     status: Code.Canceled,
-    words: "…",
+    message: "…",
     error: { code: "UNAVAILABLE" },
     recovery: "few",
     provoke: async (context, rpc) => ({
@@ -82,7 +82,7 @@ export const registerRows: ErrorRow[] = [
     rpcs: register,
     when: "the JSON Schema is not valid JSON",
     status: Code.Internal,
-    words: "Failed to register schema: Invalid JSON in schema: …",
+    message: "Failed to register schema: Invalid JSON in schema: …",
     ...rejected,
     provoke: registering(json("{")),
   },
@@ -91,7 +91,7 @@ export const registerRows: ErrorRow[] = [
     rpcs: register,
     when: "the definition is valid JSON but not a valid JSON Schema",
     status: Code.Internal,
-    words: "Failed to register schema: Invalid JSON Schema: …",
+    message: "Failed to register schema: Invalid JSON Schema: …",
     ...rejected,
     provoke: registering(json('{"type":7}')),
   },
@@ -100,12 +100,12 @@ export const registerRows: ErrorRow[] = [
     rpcs: register,
     when: "the definition is not valid UTF-8 (`register` accepts only strings)",
     status: Code.Internal,
-    words: "Failed to register schema: Invalid UTF-8 in … schema: …",
+    message: "Failed to register schema: Invalid UTF-8 in … schema: …",
     ...rejected,
     async provoke(context) {
       const bytes = new Uint8Array([0xff]);
-      const spoil = changed<RegisterSchemaRequest>("RegisterSchema", (request) => (request.schemaDefinition = bytes));
-      const { schemas } = context.connect([spoil]);
+      const tamper = changed<RegisterSchemaRequest>("RegisterSchema", (request) => (request.schemaDefinition = bytes));
+      const { schemas } = context.connect([tamper]);
       return { result: schemas.register(context.subject(), json("{}")), passes: false };
     },
   },
@@ -114,9 +114,10 @@ export const registerRows: ErrorRow[] = [
     rpcs: register,
     when: "a new schema version has not replicated to the broker after 2 s",
     status: Code.Internal,
-    words: "Failed to register schema: Timed out waiting for local schema metadata for subject '…' to reach version …",
-    ...passing,
-    unreal: "requires a very slow cluster",
+    message:
+      "Failed to register schema: Timed out waiting for local schema metadata for subject '…' to reach version …",
+    ...transient,
+    embeddedOnlyReason: "requires a very slow cluster",
     onDemand: "all brokers share one metadata store",
   },
   {
@@ -124,9 +125,9 @@ export const registerRows: ErrorRow[] = [
     rpcs: register,
     when: "a new schema version is overwritten before the broker reads it back",
     status: Code.Internal,
-    words: "Version not found after registration",
-    ...passing,
-    unreal: "not observed in 1,280 registrations by eight concurrent clients",
+    message: "Version not found after registration",
+    ...transient,
+    embeddedOnlyReason: "not observed in 1,280 registrations by eight concurrent clients",
     onDemand: "calls are handled sequentially",
   },
 ];

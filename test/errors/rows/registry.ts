@@ -3,10 +3,10 @@ import type {
   CheckCompatibilityRequest,
   SetCompatibilityModeRequest,
 } from "../../../gen/danube_schema/schema_registry_pb.ts";
-import { calling, calls } from "../calls.ts";
+import { calls, prepareCall } from "../calls.ts";
 import type { ErrorRow } from "../row.ts";
 import { changed } from "../wire.ts";
-import { missing, passing, rejected } from "./shared.ts";
+import { missing, rejected, transient } from "./shared.ts";
 
 // Registry RPCs other than RegisterSchema and the topic RPCs. Every failure inside the registry is
 // INTERNAL "Failed to …: …".
@@ -17,9 +17,9 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["RegisterSchema", "CheckCompatibility", "DeleteSchemaVersion", "SetCompatibilityMode"],
     when: "the registry fails for an unrecognized reason",
     status: Code.Internal,
-    words: "Failed to …: Failed to deserialize schema metadata: …",
-    ...passing,
-    unreal: "requires metadata written by another program",
+    message: "Failed to …: Failed to deserialize schema metadata: …",
+    ...transient,
+    embeddedOnlyReason: "requires metadata written by another program",
     onDemand: "no other program writes the metadata",
   },
   {
@@ -27,9 +27,9 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["RegisterSchema", "CheckCompatibility"],
     when: "the subject has no versions",
     status: Code.Internal,
-    words: "Failed to …: No existing versions found",
+    message: "Failed to …: No existing versions found",
     ...missing,
-    unreal: "deleted versions still count",
+    embeddedOnlyReason: "deleted versions still count",
     onDemand: "deleted versions still count",
   },
   {
@@ -37,12 +37,12 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["RegisterSchema", "DeleteSchemaVersion", "SetCompatibilityMode"],
     when: "the metadata cannot be written because the cluster has no leader",
     status: Code.Internal,
-    words: "Failed to …: Unknown error occurred: …",
+    message: "Failed to …: Unknown error occurred: …",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     setups: ["no-quorum"],
     provoke: async (context, rpc) => ({
-      result: calls[rpc](context.connect(), { ...context.kept, schemaId: 0n }),
+      result: calls[rpc](context.connect(), { ...context.persistent, schemaId: 0n }),
       passes: false,
     }),
     onDemand: "metadata writes cannot fail",
@@ -52,7 +52,7 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["GetSchema"],
     when: "the schema ID is unknown",
     status: Code.NotFound,
-    words: "Schema not found for ID: …",
+    message: "Schema not found for ID: …",
     ...missing,
     provoke: async (context) => ({ result: context.connect().schemas.get(2n ** 50n), passes: false }),
   },
@@ -61,7 +61,7 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["GetSchema"],
     when: "the version does not exist in the subject",
     status: Code.NotFound,
-    words: "Schema not found for ID: …",
+    message: "Schema not found for ID: …",
     ...missing,
     async provoke(context) {
       const { schemaId } = await context.other().schemas.register(context.subject(), { type: "string" });
@@ -73,7 +73,7 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["GetLatestSchema"],
     when: "the subject is not registered",
     status: Code.NotFound,
-    words: "Schema not found for subject: …",
+    message: "Schema not found for subject: …",
     ...missing,
     provoke: async (context) => ({ result: context.connect().schemas.latest(context.subject()), passes: false }),
   },
@@ -82,9 +82,9 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["GetSchema", "GetLatestSchema"],
     when: "the subject's metadata disappears during the request",
     status: Code.Internal,
-    words: "Failed to get metadata: Schema metadata not found for subject: …",
+    message: "Failed to get metadata: Schema metadata not found for subject: …",
     ...missing,
-    unreal: "subjects cannot be deleted",
+    embeddedOnlyReason: "subjects cannot be deleted",
     onDemand: "subjects cannot be deleted",
   },
   {
@@ -92,9 +92,9 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["GetSchema", "GetLatestSchema"],
     when: "the definition cannot be serialized as JSON",
     status: Code.Internal,
-    words: "Failed to serialize schema: …",
-    ...passing,
-    unreal: "every definition is serializable",
+    message: "Failed to serialize schema: …",
+    ...transient,
+    embeddedOnlyReason: "every definition is serializable",
     onDemand: "every definition is serializable",
   },
   {
@@ -102,7 +102,7 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["ListVersions"],
     when: "the subject is not registered",
     status: Code.NotFound,
-    words: "Subject not found: …",
+    message: "Subject not found: …",
     ...missing,
     provoke: async (context) => ({ result: context.connect().schemas.versions(context.subject()), passes: false }),
   },
@@ -111,9 +111,9 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["ListVersions"],
     when: "the metadata cannot be read",
     status: Code.Internal,
-    words: "Failed to retrieve version list",
-    ...passing,
-    unreal: "the broker treats the error as an empty list",
+    message: "Failed to retrieve version list",
+    ...transient,
+    embeddedOnlyReason: "the broker treats the error as an empty list",
     onDemand: "metadata reads cannot fail",
   },
   {
@@ -121,7 +121,7 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["CheckCompatibility"],
     when: "the subject is not registered",
     status: Code.Internal,
-    words: "Failed to check compatibility: Schema metadata not found for subject: …",
+    message: "Failed to check compatibility: Schema metadata not found for subject: …",
     ...missing,
     async provoke(context) {
       const { schemas } = context.connect();
@@ -133,7 +133,7 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["CheckCompatibility"],
     when: "the definition is invalid",
     status: Code.Internal,
-    words: "Failed to check compatibility: Invalid Avro schema: …",
+    message: "Failed to check compatibility: Invalid Avro schema: …",
     ...rejected,
     async provoke(context) {
       const subject = context.subject();
@@ -147,10 +147,10 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["CheckCompatibility"],
     when: "the compatibility mode is unknown, so the subject's mode applies (`check` normally throws a TypeError first)",
     status: 0,
-    words: "",
+    message: "",
     recovery: "none",
     provoke: (context, rpc) =>
-      calling(context, rpc, [
+      prepareCall(context, rpc, [
         changed<CheckCompatibilityRequest>(rpc, (request) => (request.compatibilityMode = "sideways")),
       ]),
   },
@@ -159,7 +159,7 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["DeleteSchemaVersion"],
     when: "the subject is not registered",
     status: 0,
-    words: "",
+    message: "",
     recovery: "none",
     provoke: async (context) => ({ result: context.connect().schemas.delete(context.subject(), 1), passes: false }),
   },
@@ -168,7 +168,7 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["DeleteSchemaVersion"],
     when: "the version does not exist in the subject",
     status: 0,
-    words: "",
+    message: "",
     recovery: "none",
     async provoke(context) {
       const subject = context.subject();
@@ -181,11 +181,11 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["SetCompatibilityMode"],
     when: "the compatibility mode is unknown (`setCompatibility` normally throws a TypeError first)",
     status: Code.InvalidArgument,
-    words: "Invalid compatibility mode: sideways",
+    message: "Invalid compatibility mode: sideways",
     error: { code: "UNSUPPORTED" },
     recovery: "none",
     provoke: (context, rpc) =>
-      calling(context, rpc, [
+      prepareCall(context, rpc, [
         changed<SetCompatibilityModeRequest>(rpc, (request) => (request.compatibilityMode = "sideways")),
       ]),
   },
@@ -194,7 +194,7 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["SetCompatibilityMode"],
     when: "the subject is not registered",
     status: Code.Internal,
-    words: "Failed to set compatibility mode: Schema metadata not found for subject: …",
+    message: "Failed to set compatibility mode: Schema metadata not found for subject: …",
     ...missing,
     async provoke(context) {
       const { schemas } = context.connect();
@@ -206,9 +206,9 @@ export const registryRows: ErrorRow[] = [
     rpcs: ["ListSubjects"],
     when: "the metadata cannot be read",
     status: Code.Internal,
-    words: "Failed to list subjects: …",
-    ...passing,
-    unreal: "the broker treats the error as an empty list",
+    message: "Failed to list subjects: …",
+    ...transient,
+    embeddedOnlyReason: "the broker treats the error as an empty list",
     onDemand: "metadata reads cannot fail",
   },
 ];

@@ -1,16 +1,16 @@
 import { Code } from "@connectrpc/connect";
 import { type Schema, text } from "@danube-messaging/client";
 import type { StreamMessage } from "../../../gen/danube/danube_api_pb.ts";
-import { sendUntilRefused } from "../calls.ts";
+import { sendUntilRejected } from "../calls.ts";
 import type { Attempt, ErrorRow, RowContext } from "../row.ts";
 import { changed, type Tamper } from "../wire.ts";
 
 // Schema-related rejections of SendMessage. In every case, the broker did not accept the message.
 
-const refused = (words: string) => ({
+const rejectionRow = (message: string) => ({
   rpcs: ["SendMessage"] as const,
   status: Code.PermissionDenied,
-  words: `Unable to publish the message: ${words}`,
+  message: `Unable to publish the message: ${message}`,
   error: { code: "SCHEMA_REJECTED", outcome: "rejected" } as const,
   recovery: "none" as const,
 });
@@ -30,7 +30,7 @@ async function enforced(
 }
 
 /** Returns a schema that encodes payloads which are invalid for its type. */
-function misfit(subject: string, type: Schema<string>["type"], definition?: string): Schema<string, unknown> {
+function mismatchedSchema(subject: string, type: Schema<string>["type"], definition?: string): Schema<string, unknown> {
   const bytes = type === "json_schema" ? new TextEncoder().encode("7") : new Uint8Array([0xff, 0xfe]);
   return { subject, type, definition, encode: () => bytes };
 }
@@ -39,7 +39,7 @@ const validated =
   (type: Schema<string>["type"], definition?: string) =>
   (context: RowContext): Promise<Attempt> => {
     const subject = context.subject();
-    return enforced(context, misfit(subject, type, definition), (topic) =>
+    return enforced(context, mismatchedSchema(subject, type, definition), (topic) =>
       context.other().schemas.configureTopic(topic, { subject, policy: "enforce", payloadValidation: true }),
     );
   };
@@ -47,7 +47,7 @@ const validated =
 export const sendSchemaRows: ErrorRow[] = [
   {
     id: "send-unmarked",
-    ...refused("Message missing schema_id for topic … (expected subject: …)"),
+    ...rejectionRow("Message missing schema_id for topic … (expected subject: …)"),
     when: "the topic's policy is `enforce`, and the message has no schema",
     async provoke(context) {
       const subject = context.subject();
@@ -58,7 +58,7 @@ export const sendSchemaRows: ErrorRow[] = [
   },
   {
     id: "send-other-subject",
-    ...refused(
+    ...rejectionRow(
       "Schema subject mismatch for topic …: message schema_id=… belongs to subject '…', but topic requires '…'",
     ),
     when: "the topic's policy is `enforce`, and the message uses a different subject",
@@ -73,17 +73,17 @@ export const sendSchemaRows: ErrorRow[] = [
   },
   {
     id: "send-unknown-schema",
-    ...refused("Schema ID … not found in registry"),
+    ...rejectionRow("Schema ID … not found in registry"),
     when: "the broker does not know the schema ID, which fails the send even under the `warn` policy",
     recovery: "few",
     async provoke(context) {
-      const mark = changed<StreamMessage>("SendMessage", (message) => (message.schemaId = 2n ** 50n));
-      return enforced(context, text(context.subject()), async () => {}, [mark]);
+      const tamper = changed<StreamMessage>("SendMessage", (message) => (message.schemaId = 2n ** 50n));
+      return enforced(context, text(context.subject()), async () => {}, [tamper]);
     },
   },
   {
     id: "send-no-subject",
-    ...refused("Topic … requires schema but none is configured"),
+    ...rejectionRow("Topic … requires schema but none is configured"),
     when: "the topic's policy is `enforce`, but the topic has no subject",
     provoke: (context) =>
       enforced(context, undefined, (topic) =>
@@ -96,31 +96,31 @@ export const sendSchemaRows: ErrorRow[] = [
   },
   {
     id: "send-not-text",
-    ...refused("Payload validation failed: Invalid UTF-8 string: …"),
+    ...rejectionRow("Payload validation failed: Invalid UTF-8 string: …"),
     when: "payload validation fails for a string schema",
     provoke: validated("string"),
   },
   {
     id: "send-not-number",
-    ...refused("Payload validation failed: Invalid number: expected 4 or 8 bytes, got 2"),
+    ...rejectionRow("Payload validation failed: Invalid number: expected 4 or 8 bytes, got 2"),
     when: "payload validation fails for a number schema",
     provoke: validated("number"),
   },
   {
     id: "send-not-json",
-    ...refused("Payload validation failed: JSON Schema validation failed: …"),
+    ...rejectionRow("Payload validation failed: JSON Schema validation failed: …"),
     when: "payload validation fails for a JSON Schema",
     provoke: validated("json_schema", '{"type":"object"}'),
   },
   {
     id: "send-not-avro",
-    ...refused("Payload validation failed: …"),
+    ...rejectionRow("Payload validation failed: …"),
     when: "payload validation fails because the Avro payload is not an object container file",
     provoke: validated("avro", '"string"'),
   },
   {
     id: "send-version-gone",
-    ...refused("Schema version not found: …/1 - Schema version 1 not found for subject: …"),
+    ...rejectionRow("Schema version not found: …/1 - Schema version 1 not found for subject: …"),
     when: "payload validation fails because the message's schema version was deleted",
     async provoke(context) {
       const [topic, subject] = [context.topic(), context.subject()];
@@ -128,14 +128,14 @@ export const sendSchemaRows: ErrorRow[] = [
       const { send } = await context.connect().createProducer({ topic, schema: text(subject) });
       await schemas.configureTopic(topic, { subject, policy: "enforce", payloadValidation: true });
       await schemas.delete(subject, 1);
-      return { result: (await sendUntilRefused(context, send)).result, passes: false };
+      return { result: (await sendUntilRejected(context, send)).result, passes: false };
     },
   },
   {
     id: "send-no-validator",
-    ...refused("Failed to create validator: …"),
+    ...rejectionRow("Failed to create validator: …"),
     when: "the payload validator rejects the schema definition",
-    unreal: "the registry rejects such definitions",
+    embeddedOnlyReason: "the registry rejects such definitions",
     onDemand: "the registry rejects such definitions",
   },
 ];

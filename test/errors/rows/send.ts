@@ -1,6 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import type { StreamMessage } from "../../../gen/danube/danube_api_pb.ts";
-import { sending, sendUntilRefused } from "../calls.ts";
+import { sending, sendUntilRejected } from "../calls.ts";
 import type { ErrorRow, Provoke } from "../row.ts";
 import { changed, once } from "../wire.ts";
 
@@ -9,7 +9,7 @@ import { changed, once } from "../wire.ts";
 type MessageIdPart = NonNullable<StreamMessage["msgId"]>;
 
 /** Sends one message, with a modified message ID on the first attempt. */
-const mislabelled = (change: (id: MessageIdPart) => void): Provoke => {
+const sendWithWrongId = (change: (id: MessageIdPart) => void): Provoke => {
   const tamper = changed<StreamMessage>("SendMessage", ({ msgId }) => msgId && change(msgId));
   return (context) => sending(context, [once(tamper)]);
 };
@@ -17,7 +17,7 @@ const mislabelled = (change: (id: MessageIdPart) => void): Provoke => {
 /** The stream ends without a status. The error message depends on the runtime. */
 const crashed = {
   status: Code.Canceled,
-  words: "…",
+  message: "…",
   error: { code: "UNAVAILABLE", outcome: "unknown" },
   recovery: "time",
 } as const;
@@ -30,17 +30,17 @@ export const sendRows: ErrorRow[] = [
     rpcs: ["SendMessage"],
     when: "the producer is unknown after a broker restart, topic move or topic deletion",
     status: Code.NotFound,
-    words: "The producer with id … does not exist",
+    message: "The producer with id … does not exist",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
-    provoke: mislabelled((id) => (id.producerId = 99n)),
+    provoke: sendWithWrongId((id) => (id.producerId = 99n)),
   },
   {
     id: "send-deleted",
     rpcs: ["SendMessage"],
     when: "the topic was deleted; the client recreates it",
     status: Code.NotFound,
-    words: "The producer with id … does not exist",
+    message: "The producer with id … does not exist",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
     setups: ["cluster"],
@@ -48,7 +48,7 @@ export const sendRows: ErrorRow[] = [
       const topic = context.topic();
       const { send } = await context.connect().createProducer({ topic, dispatch: "reliable" });
       await context.admin.remove(topic);
-      return { result: (await sendUntilRefused(context, send)).result, passes: true };
+      return { result: (await sendUntilRejected(context, send)).result, passes: true };
     },
     onDemand: "this setup cannot delete topics",
   },
@@ -57,7 +57,7 @@ export const sendRows: ErrorRow[] = [
     rpcs: ["SendMessage"],
     when: "a standalone broker still has the producer of a deleted topic; the client recreates the topic",
     status: Code.PermissionDenied,
-    words: "Unable to publish the message: Topic … not found in registry",
+    message: "Unable to publish the message: Topic … not found in registry",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
     setups: ["standalone"],
@@ -81,7 +81,7 @@ export const sendRows: ErrorRow[] = [
     rpcs: ["SendMessage"],
     when: "the producer belongs to a topic that was deleted and recreated",
     status: Code.PermissionDenied,
-    words: "Unable to publish the message: the producer with id … is not attached to topic name: …",
+    message: "Unable to publish the message: the producer with id … is not attached to topic name: …",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
     setups: ["standalone"],
@@ -100,7 +100,7 @@ export const sendRows: ErrorRow[] = [
     rpcs: ["SendMessage"],
     when: "the producer belongs to another topic",
     status: Code.PermissionDenied,
-    words: "Unable to publish the message: the producer with id … is not attached to topic name: …",
+    message: "Unable to publish the message: the producer with id … is not attached to topic name: …",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
     setups: ["standalone"],
@@ -110,7 +110,7 @@ export const sendRows: ErrorRow[] = [
       const listen = changed<StreamMessage>("SendMessage", ({ msgId }) => ids.push(msgId?.producerId ?? 0n));
       const listening = context.connect([once(listen)]);
       await (await listening.createProducer({ topic: other, dispatch: "reliable" })).send("x");
-      return sendingAs(ids[0] as bigint)(context, "SendMessage");
+      return sendWithProducerId(ids[0] as bigint)(context, "SendMessage");
     },
   },
   {
@@ -118,7 +118,7 @@ export const sendRows: ErrorRow[] = [
     rpcs: ["SendMessage"],
     when: "the topic is being unloaded",
     status: Code.PermissionDenied,
-    words: "Unable to publish the message: Topic … is draining or closed; retry lookup/moved",
+    message: "Unable to publish the message: Topic … is draining or closed; retry lookup/moved",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
     setups: ["cluster"],
@@ -131,10 +131,10 @@ export const sendRows: ErrorRow[] = [
         // A subscription without any acknowledgement loses its position when the topic moves.
         await send("before");
         await arrivals.count("before", true);
-        const refused = sendUntilRefused(context, send);
+        const rejected = sendUntilRejected(context, send);
         await context.admin.unload(topic);
-        const { text, result } = await refused;
-        const draining = context.wire.calls("SendMessage").some(({ words }) => words.includes("draining"));
+        const { text, result } = await rejected;
+        const draining = context.wire.calls("SendMessage").some(({ message }) => message.includes("draining"));
         if (draining || turn === 9) {
           return { result, passes: true, sent: { text, arrivals } };
         }
@@ -147,7 +147,7 @@ export const sendRows: ErrorRow[] = [
     rpcs: ["SendMessage"],
     when: "the payload exceeds the namespace's `max_message_size`",
     status: Code.InvalidArgument,
-    words: "Message size 1001 exceeds maximum allowed 1000 for topic …",
+    message: "Message size 1001 exceeds maximum allowed 1000 for topic …",
     error: { code: "MESSAGE_TOO_LARGE", outcome: "rejected" },
     recovery: "none",
     setups: ["policies"],
@@ -162,10 +162,10 @@ export const sendRows: ErrorRow[] = [
     rpcs: ["SendMessage"],
     when: "the payload fails the broker's second `max_message_size` check",
     status: Code.PermissionDenied,
-    words: "Unable to publish the message: Message size … exceeds maximum allowed … for topic …",
+    message: "Unable to publish the message: Message size … exceeds maximum allowed … for topic …",
     error: { code: "MESSAGE_TOO_LARGE", outcome: "rejected" },
     recovery: "none",
-    unreal: "the first check rejects the message",
+    embeddedOnlyReason: "the first check rejects the message",
     onDemand: "the first check rejects the message",
   },
   {
@@ -173,10 +173,10 @@ export const sendRows: ErrorRow[] = [
     rpcs: ["SendMessage"],
     when: "a reliable topic has no write-ahead log",
     status: Code.PermissionDenied,
-    words: "Unable to publish the message: WAL is not configured for a reliable topic",
+    message: "Unable to publish the message: WAL is not configured for a reliable topic",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "few",
-    unreal: "such a topic is not loaded",
+    embeddedOnlyReason: "such a topic is not loaded",
     onDemand: "the log is in memory",
   },
   {
@@ -184,10 +184,10 @@ export const sendRows: ErrorRow[] = [
     rpcs: ["SendMessage"],
     when: "the write-ahead log writer has stopped; the message may have been stored",
     status: Code.PermissionDenied,
-    words: "Unable to publish the message: Other: wal writer channel closed",
+    message: "Unable to publish the message: Other: wal writer channel closed",
     error: { code: "UNAVAILABLE", outcome: "unknown" },
     recovery: "few",
-    unreal: "the topic starts rejecting messages microseconds earlier",
+    embeddedOnlyReason: "the topic starts rejecting messages microseconds earlier",
     onDemand: "the log is in memory",
   },
   {
@@ -195,10 +195,10 @@ export const sendRows: ErrorRow[] = [
     rpcs: ["SendMessage"],
     when: "the message cannot be encoded for the write-ahead log",
     status: Code.PermissionDenied,
-    words: "Unable to publish the message: I/O error: bincode serialize failed: …",
+    message: "Unable to publish the message: I/O error: bincode serialize failed: …",
     error: { code: "PERMISSION_DENIED", outcome: "rejected" },
     recovery: "none",
-    unreal: "every message can be encoded",
+    embeddedOnlyReason: "every message can be encoded",
     onDemand: "the log is in memory",
   },
   {
@@ -206,10 +206,10 @@ export const sendRows: ErrorRow[] = [
     rpcs: ["SendMessage"],
     when: "buffering for the write-ahead log fails; the message may have been stored",
     status: Code.PermissionDenied,
-    words: "Unable to publish the message: Other: write buffer …",
+    message: "Unable to publish the message: Other: write buffer …",
     error: { code: "UNAVAILABLE", outcome: "unknown" },
     recovery: "few",
-    unreal: noBuffer,
+    embeddedOnlyReason: noBuffer,
     onDemand: "there is no write buffer",
   },
   {
@@ -217,10 +217,10 @@ export const sendRows: ErrorRow[] = [
     rpcs: ["SendMessage"],
     when: "the error is unrecognized; the client retries if a health check shows that the producer is lost",
     status: Code.PermissionDenied,
-    words: "Unable to publish the message: …",
+    message: "Unable to publish the message: …",
     error: { code: "PERMISSION_DENIED", outcome: "rejected" },
     recovery: "none",
-    unreal: "all responses of 0.15.1 are recognized",
+    embeddedOnlyReason: "all responses of 0.15.1 are recognized",
     onDemand: "all responses are recognized",
   },
   {
@@ -254,6 +254,6 @@ export const sendRows: ErrorRow[] = [
   },
 ];
 
-function sendingAs(producerId: bigint): Provoke {
-  return mislabelled((id) => (id.producerId = producerId));
+function sendWithProducerId(producerId: bigint): Provoke {
+  return sendWithWrongId((id) => (id.producerId = producerId));
 }

@@ -8,6 +8,6 @@ type Expected = Pick<ErrorRow, "error" | "recovery">;
 export const rejected: Expected = { error: { code: "SCHEMA_REJECTED" }, recovery: "none" };
 export const missing: Expected = { error: { code: "SCHEMA_NOT_FOUND" }, recovery: "none" };
 export const incompatible: Expected = { error: { code: "SCHEMA_INCOMPATIBLE" }, recovery: "none" };
-export const passing: Expected = { error: { code: "UNAVAILABLE" }, recovery: "few" };
+export const transient: Expected = { error: { code: "UNAVAILABLE" }, recovery: "few" };
 
 export const json = (definition: string): RegisterOptions => ({ type: "json_schema", definition });

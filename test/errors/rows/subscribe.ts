@@ -6,9 +6,9 @@ import {
   type ConsumerRequest_SubscriptionType as SubscriptionType,
   type TopicLookupResponse,
 } from "../../../gen/danube/danube_api_pb.ts";
-import { calling } from "../calls.ts";
+import { prepareCall } from "../calls.ts";
 import type { ErrorRow, Provoke } from "../row.ts";
-import { answered, changed, once } from "../wire.ts";
+import { changed, once, tamperResponse } from "../wire.ts";
 import { badName } from "./lookup.ts";
 
 // Subscribe. `subscribe` creates topics via CreateProducer, and its errors have no outcome.
@@ -17,18 +17,21 @@ const limited = { error: { code: "CONSUMER_LIMIT" }, recovery: "none" } as const
 
 /** Subscribes with a request that the client would not normally send. */
 const subscribing = (change: (request: ConsumerRequest) => void): Provoke => {
-  return (context, rpc) => calling(context, rpc, [changed<ConsumerRequest>(rpc, change)]);
+  return (context, rpc) => prepareCall(context, rpc, [changed<ConsumerRequest>(rpc, change)]);
 };
 
 /** Subscribes once per [subscription, consumer] pair. The last subscription is the call under test. */
-const beside = (type: SubscribeOptions["type"], ...names: [subscription: string, name: string][]): Provoke => {
+const subscribeAlongside = (
+  type: SubscribeOptions["type"],
+  ...names: [subscription: string, name: string][]
+): Provoke => {
   return async (context) => {
     const topic = context.topic();
     await context.other().createProducer({ topic });
     const options = names.map(([subscription, name]) => ({ topic, subscription, name, type }));
     const last = options.pop() as SubscribeOptions;
-    for (const one of options) {
-      await context.other().subscribe(one);
+    for (const subscribeOptions of options) {
+      await context.other().subscribe(subscribeOptions);
     }
     return { result: context.connect().subscribe(last), passes: false };
   };
@@ -36,8 +39,8 @@ const beside = (type: SubscribeOptions["type"], ...names: [subscription: string,
 
 const racers = 8;
 
-/** Has eight consumers subscribe to a new topic concurrently, until a response contains `words`. */
-function racing(words: string, nameOf: (racer: number) => string): Provoke {
+/** Has eight consumers subscribe to a new topic concurrently, until a response contains `text`. */
+function racing(text: string, nameOf: (racer: number) => string): Provoke {
   return async (context) => {
     const clients = Array.from({ length: racers }, () => context.connect());
     const other = context.other();
@@ -47,8 +50,8 @@ function racing(words: string, nameOf: (racer: number) => string): Provoke {
       const results = await Promise.allSettled(
         clients.map((danube, i) => danube.subscribe({ topic, subscription: nameOf(i), name: `racer-${i}` })),
       );
-      const failed = results.flatMap((one) => (one.status === "rejected" ? [one.reason as Error] : []));
-      const found = failed.find(({ message }) => message.includes(words));
+      const failed = results.flatMap((result) => (result.status === "rejected" ? [result.reason as Error] : []));
+      const found = failed.find(({ message }) => message.includes(text));
       if (found || round === 500) {
         const result = Promise.reject(found ?? new Error("no consumer was rejected with the expected message"));
         return { result, passes: false, calls: round * racers };
@@ -63,7 +66,7 @@ export const subscribeRows: ErrorRow[] = [
     rpcs: ["Subscribe"],
     when: "the topic name is invalid (`subscribe` normally throws a TypeError first)",
     status: Code.InvalidArgument,
-    words: badName,
+    message: badName,
     error: { code: "INVALID_TOPIC" },
     recovery: "none",
     provoke: subscribing((request) => (request.topicName = "/default/no name")),
@@ -73,7 +76,7 @@ export const subscribeRows: ErrorRow[] = [
     rpcs: ["Subscribe"],
     when: "another broker serves the topic, or the owner cannot load the topic",
     status: Code.Unavailable,
-    words: "The topic exists but is served by another broker, redo the Lookup request",
+    message: "The topic exists but is served by another broker, redo the Lookup request",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     setups: ["cluster"],
@@ -83,12 +86,12 @@ export const subscribeRows: ErrorRow[] = [
       await other.createProducer({ topic });
       const owner = other.status().owners[0]?.url;
       // Make the first queried broker claim ownership.
-      const boast = answered<TopicLookupResponse>(
+      const tamper = tamperResponse<TopicLookupResponse>(
         "TopicLookup",
-        (answer) => (answer.responseType = LookupType.Connect),
+        (response) => (response.responseType = LookupType.Connect),
       );
       const seed = context.urls.find((url) => url !== owner) as string;
-      const danube = context.connect([once(boast)], { brokers: [seed, ...context.urls] });
+      const danube = context.connect([once(tamper)], { brokers: [seed, ...context.urls] });
       return { result: danube.subscribe({ topic, subscription: "judged" }), passes: true };
     },
   },
@@ -97,7 +100,7 @@ export const subscribeRows: ErrorRow[] = [
     rpcs: ["Subscribe"],
     when: "the topic was deleted after the lookup",
     status: Code.NotFound,
-    words: "Unable to find the topic: …",
+    message: "Unable to find the topic: …",
     error: { code: "TOPIC_NOT_FOUND" },
     recovery: "time",
     provoke: subscribing((request) => (request.topicName += "-deleted")),
@@ -107,28 +110,28 @@ export const subscribeRows: ErrorRow[] = [
     rpcs: ["Subscribe"],
     when: "an exclusive subscription already has another consumer, whether connected or not",
     status: Code.PermissionDenied,
-    words:
+    message:
       "Not able to subscribe to the topic … due to Not allowed to add the Consumer: second, the Exclusive subscription can't be shared with other consumers",
     error: { code: "EXCLUSIVE_CONSUMER" },
     recovery: "none",
-    provoke: beside("exclusive", ["one", "first"], ["one", "second"]),
+    provoke: subscribeAlongside("exclusive", ["one", "first"], ["one", "second"]),
   },
   {
     id: "subscribe-limit",
     rpcs: ["Subscribe"],
     when: "the namespace's `max_subscriptions_per_topic` is reached, which also blocks new consumers of existing subscriptions",
     status: Code.PermissionDenied,
-    words: "Not allowed to create the subscription for the topic: …",
+    message: "Not allowed to create the subscription for the topic: …",
     ...limited,
     setups: ["policies"],
-    provoke: beside("shared", ["one", "first"], ["two", "second"], ["three", "third"], ["one", "fourth"]),
+    provoke: subscribeAlongside("shared", ["one", "first"], ["two", "second"], ["three", "third"], ["one", "fourth"]),
   },
   {
     id: "subscribe-limit-race",
     rpcs: ["Subscribe"],
     when: "`max_subscriptions_per_topic` is reached while the consumer is being created",
     status: Code.PermissionDenied,
-    words: "Not able to subscribe to the topic … due to Subscription limit reached for topic …. Current: …, Limit: …",
+    message: "Not able to subscribe to the topic … due to Subscription limit reached for topic …. Current: …, Limit: …",
     ...limited,
     setups: ["policies"],
     provoke: racing("due to Subscription limit", (racer) => `subscription-${racer}`),
@@ -139,17 +142,17 @@ export const subscribeRows: ErrorRow[] = [
     rpcs: ["Subscribe"],
     when: "the namespace's `max_consumers_per_topic` is reached; disconnected consumers count toward the limit",
     status: Code.ResourceExhausted,
-    words: "Consumer limit per topic reached for …. Current: 3, Limit: 3",
+    message: "Consumer limit per topic reached for …. Current: 3, Limit: 3",
     ...limited,
     setups: ["policies"],
-    provoke: beside("shared", ["one", "first"], ["one", "second"], ["two", "third"], ["two", "fourth"]),
+    provoke: subscribeAlongside("shared", ["one", "first"], ["one", "second"], ["two", "third"], ["two", "fourth"]),
   },
   {
     id: "subscribe-consumers-race",
     rpcs: ["Subscribe"],
     when: "`max_consumers_per_topic` is reached while the consumer is being created",
     status: Code.PermissionDenied,
-    words: "Not able to subscribe to the topic … due to Consumer limit per topic reached for …. Current: …, Limit: …",
+    message: "Not able to subscribe to the topic … due to Consumer limit per topic reached for …. Current: …, Limit: …",
     ...limited,
     setups: ["policies"],
     provoke: racing("due to Consumer limit per topic", (racer) => `subscription-${racer % 2}`),
@@ -160,18 +163,18 @@ export const subscribeRows: ErrorRow[] = [
     rpcs: ["Subscribe"],
     when: "the namespace's `max_consumers_per_subscription` is reached; disconnected consumers count toward the limit",
     status: Code.PermissionDenied,
-    words:
+    message:
       "Not able to subscribe to the topic … due to Consumer limit per subscription reached on topic … subscription one. Current: 2, Limit: 2",
     ...limited,
     setups: ["policies"],
-    provoke: beside("shared", ["one", "first"], ["one", "second"], ["one", "third"]),
+    provoke: subscribeAlongside("shared", ["one", "first"], ["one", "second"], ["one", "third"]),
   },
   {
     id: "subscribe-type",
     rpcs: ["Subscribe"],
     when: "the type of a new subscription is unknown (version mismatch)",
     status: Code.PermissionDenied,
-    words: "Not able to subscribe to the topic … due to Should not get here",
+    message: "Not able to subscribe to the topic … due to Should not get here",
     error: { code: "PROTOCOL" },
     recovery: "none",
     provoke: subscribing((request) => (request.subscriptionType = 7 as SubscriptionType)),
@@ -181,10 +184,10 @@ export const subscribeRows: ErrorRow[] = [
     rpcs: ["Subscribe"],
     when: "the topic is unloaded while the consumer is being created",
     status: Code.PermissionDenied,
-    words: "Not able to subscribe to the topic … due to Topic … not found in registry",
+    message: "Not able to subscribe to the topic … due to Topic … not found in registry",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
-    unreal: "the two steps are microseconds apart",
+    embeddedOnlyReason: "the two steps are microseconds apart",
     onDemand: "the operation is atomic",
   },
   {
@@ -192,10 +195,10 @@ export const subscribeRows: ErrorRow[] = [
     rpcs: ["Subscribe"],
     when: "the subscription closes during a topic unload while the consumer is being created",
     status: Code.PermissionDenied,
-    words: "Not able to subscribe to the topic … due to Failed to send add consumer command",
+    message: "Not able to subscribe to the topic … due to Failed to send add consumer command",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
-    unreal: "the two steps are microseconds apart",
+    embeddedOnlyReason: "the two steps are microseconds apart",
     onDemand: "the operation is atomic",
   },
   {
@@ -203,12 +206,12 @@ export const subscribeRows: ErrorRow[] = [
     rpcs: ["Subscribe"],
     when: "a new subscription cannot be written to the metadata store because the cluster has no leader",
     status: Code.PermissionDenied,
-    words: "Not able to subscribe to the topic … due to Unknown error occurred: …",
+    message: "Not able to subscribe to the topic … due to Unknown error occurred: …",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     setups: ["no-quorum"],
     provoke: async (context) => ({
-      result: context.connect().subscribe({ topic: context.kept.topic, subscription: context.subject() }),
+      result: context.connect().subscribe({ topic: context.persistent.topic, subscription: context.subject() }),
       passes: false,
     }),
     onDemand: "metadata writes cannot fail",

@@ -4,7 +4,7 @@ import type {
   RegisterSchemaRequest,
   UpdateTopicValidationPolicyRequest,
 } from "../../../gen/danube_schema/schema_registry_pb.ts";
-import { calling, calls } from "../calls.ts";
+import { calls, prepareCall } from "../calls.ts";
 import type { ErrorRow } from "../row.ts";
 import { changed, once } from "../wire.ts";
 
@@ -16,11 +16,11 @@ export const topicSchemaRows: ErrorRow[] = [
     rpcs: ["ConfigureTopicSchema", "UpdateTopicValidationPolicy", "GetTopicSchemaConfig"],
     when: "another broker serves the topic; the client looks up the owner",
     status: Code.NotFound,
-    words: "Topic '…' not found on this broker",
+    message: "Topic '…' not found on this broker",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     provoke: (context, rpc) =>
-      calling(context, rpc, [
+      prepareCall(context, rpc, [
         once(changed<{ topicName: string }>(rpc, (request) => (request.topicName = context.topic("elsewhere")))),
       ]),
   },
@@ -29,11 +29,11 @@ export const topicSchemaRows: ErrorRow[] = [
     rpcs: ["ConfigureTopicSchema", "UpdateTopicValidationPolicy"],
     when: "the validation policy is unknown (the client normally throws a TypeError first)",
     status: Code.InvalidArgument,
-    words: "Invalid validation policy: 'perhaps'. Must be 'none', 'warn', or 'enforce'",
+    message: "Invalid validation policy: 'perhaps'. Must be 'none', 'warn', or 'enforce'",
     error: { code: "UNSUPPORTED" },
     recovery: "none",
     provoke: (context, rpc) =>
-      calling(context, rpc, [
+      prepareCall(context, rpc, [
         changed<UpdateTopicValidationPolicyRequest>(rpc, (request) => (request.validationPolicy = "perhaps")),
       ]),
   },
@@ -42,13 +42,13 @@ export const topicSchemaRows: ErrorRow[] = [
     rpcs: ["ConfigureTopicSchema"],
     when: "the subject has not replicated to the broker yet (`configureTopic` first checks that the subject exists)",
     status: Code.NotFound,
-    words: "Schema subject '…' not found in registry: Schema metadata not found for subject: …",
+    message: "Schema subject '…' not found in registry: Schema metadata not found for subject: …",
     error: { code: "SCHEMA_NOT_FOUND" },
     recovery: "few",
     provoke: (context, rpc) => {
       const subject = context.subject("unknown");
-      const lie = changed<ConfigureTopicSchemaRequest>(rpc, (request) => (request.schemaSubject = subject));
-      return calling(context, rpc, [lie]);
+      const tamper = changed<ConfigureTopicSchemaRequest>(rpc, (request) => (request.schemaSubject = subject));
+      return prepareCall(context, rpc, [tamper]);
     },
   },
   {
@@ -56,7 +56,7 @@ export const topicSchemaRows: ErrorRow[] = [
     rpcs: ["ConfigureTopicSchema"],
     when: "the broker cannot resolve a subject that starts with a slash (the client rejects such subjects)",
     status: Code.Internal,
-    words:
+    message:
       "Failed to set schema subject '/…': Schema subject '/…' not found in registry. Please register schema first.",
     error: { code: "SCHEMA_NOT_FOUND" },
     recovery: "few",
@@ -68,7 +68,7 @@ export const topicSchemaRows: ErrorRow[] = [
         "ConfigureTopicSchema",
         (request) => (request.schemaSubject = subject),
       );
-      return calling(context, "ConfigureTopicSchema", [configure]);
+      return prepareCall(context, "ConfigureTopicSchema", [configure]);
     },
   },
   {
@@ -76,7 +76,7 @@ export const topicSchemaRows: ErrorRow[] = [
     rpcs: ["UpdateTopicValidationPolicy"],
     when: "the topic has no subject; the new policy still applies until the topic is reloaded",
     status: Code.FailedPrecondition,
-    words: "Topic '…' has no schema subject configured. Use ConfigureTopicSchema first.",
+    message: "Topic '…' has no schema subject configured. Use ConfigureTopicSchema first.",
     error: { code: "SCHEMA_NOT_FOUND" },
     recovery: "none",
     async provoke(context) {
@@ -90,12 +90,12 @@ export const topicSchemaRows: ErrorRow[] = [
     rpcs: ["ConfigureTopicSchema", "UpdateTopicValidationPolicy"],
     when: "the cluster has no leader, so the settings apply only until the topic is reloaded",
     status: Code.Internal,
-    words: "Failed to persist …: Unknown error occurred: …",
+    message: "Failed to persist …: Unknown error occurred: …",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     setups: ["no-quorum"],
     provoke: async (context, rpc) => ({
-      result: calls[rpc](context.connect(), { ...context.kept, schemaId: 0n }),
+      result: calls[rpc](context.connect(), { ...context.persistent, schemaId: 0n }),
       passes: false,
     }),
     onDemand: "metadata writes cannot fail",

@@ -3,7 +3,7 @@ import { ConsumerRequest_SubscriptionType as Type } from "../../../gen/danube/da
 import type { BrokerFault, BrokerOptions } from "../../../src/entries/testing.ts";
 import { resolveFaults } from "../../../src/testing/broker-faults.ts";
 import { numbered, type Stream, type Subscriber, subscriber } from "../../unit/support/grpc-consumers.ts";
-import { connectGrpc, failoverMs, soon } from "../fixture.ts";
+import { connectGrpc, failoverMs, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 
@@ -49,12 +49,12 @@ async function fallBehind({ sim, subscribe, publish }: Context, expected: string
   await publish("first");
   await consumer.ack(...(await first.count(1)));
   first.leave();
-  await sim.eventually(async () => expect(await consumer.health()).toEqual("CLOSE"), soon);
+  await sim.eventually(async () => expect(await consumer.health()).toEqual("CLOSE"), shortWaitMs);
   await publish(...numbered(300));
-  const again = await subscribe();
-  const stream = again.receive();
+  const resubscribed = await subscribe();
+  const stream = resubscribed.receive();
   for (let i = 0; i < expected.length; i++) {
-    await again.ack(...(await stream.count(i + 1)).slice(i));
+    await resubscribed.ack(...(await stream.count(i + 1)).slice(i));
   }
   return textsOf(sim, stream, expected.length);
 }
@@ -73,7 +73,7 @@ const trials: Trial[] = [
           accepted.push(text);
         }
       })();
-      await sim.eventually(() => expect(accepted.length).toEqual(expected.length), soon);
+      await sim.eventually(() => expect(accepted.length).toEqual(expected.length), shortWaitMs);
       await sim.sleep(1_000);
       return accepted;
     },
@@ -168,7 +168,7 @@ const trials: Trial[] = [
       await publish("before");
       const killed = owner();
       await cluster.kill(killed);
-      await sim.eventually(() => expect(owner()).toEqual(1 - killed), failoverMs + soon);
+      await sim.eventually(() => expect(owner()).toEqual(1 - killed), failoverMs + shortWaitMs);
       const stream = (await subscribe()).receive();
       await publish("after");
       const texts = await textsOf(sim, stream, expected.length);
@@ -187,7 +187,7 @@ const trials: Trial[] = [
       await publish("0");
       await first.count(1);
       first.leave();
-      await sim.eventually(async () => expect(await active.health()).toEqual("CLOSE"), soon);
+      await sim.eventually(async () => expect(await active.health()).toEqual("CLOSE"), shortWaitMs);
       await publish("1");
       return textsOf(sim, standby, expected.length);
     },
@@ -207,9 +207,9 @@ async function attempt(sim: Simulation, { run }: Trial, expected: string[], faul
         await cluster.publish(topic, text);
       }
     },
-    async subscribe(more) {
-      await sim.eventually(() => expect(isServed()).toEqual(true), soon);
-      return subscriber({ topic, over: connectGrpc(sim, cluster.urls[owner()]), ...more });
+    async subscribe(overrides) {
+      await sim.eventually(() => expect(isServed()).toEqual(true), shortWaitMs);
+      return subscriber({ topic, over: connectGrpc(sim, cluster.urls[owner()]), ...overrides });
     },
     move: () => cluster.moveTopic(topic, 1 - owner()),
   };

@@ -1,7 +1,7 @@
 import { expect } from "vitest";
 import type { BrokerOptions, NewTopicOptions } from "../../../src/entries/testing.ts";
 import { type Subscriber, subscriber } from "../../unit/support/grpc-consumers.ts";
-import { connectGrpc, ownerOf, soon } from "../fixture.ts";
+import { connectGrpc, ownerOf, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 
@@ -38,7 +38,7 @@ scenario.each([
     await cluster.publish(topic, "next");
     await consumer.ack(...(await stream.count(deliveries + 1)).slice(deliveries));
     await cluster.acknowledged(topic, "s", 60_000);
-    await sim.eventually(() => expect(cluster.messages(letters).length).toEqual(1), soon);
+    await sim.eventually(() => expect(cluster.messages(letters).length).toEqual(1), shortWaitMs);
     expect(cluster.messages(letters)).toMatchObject([
       {
         text: "poison",
@@ -55,7 +55,7 @@ scenario.each([
         },
       },
     ]);
-    expect(cluster.topics().find((one) => one.topic === letters)).toMatchObject({ dispatch: "reliable" });
+    expect(cluster.topics().find((info) => info.topic === letters)).toMatchObject({ dispatch: "reliable" });
   },
 );
 

@@ -12,9 +12,9 @@ describe("creating a producer for every request", () => {
 
   scenario("warns once about leaked producers and suggests a fix", async (sim) => {
     const { app, danube } = await setUp(sim);
-    const kept = [];
+    const retained = [];
     for (let i = 0; i < 300; i++) {
-      kept.push(await danube.createProducer({ topic, name: "web" }));
+      retained.push(await danube.createProducer({ topic, name: "web" }));
     }
     expect(messagesOf(app)).toEqual([
       expect.stringMatching(
@@ -25,11 +25,11 @@ describe("creating a producer for every request", () => {
 
   scenario("does not warn about producers that are closed or have distinct topics or names", async (sim) => {
     const { app, danube } = await setUp(sim);
-    const kept = [];
+    const retained = [];
     for (let i = 0; i < 300; i++) {
       await using _closed = await danube.createProducer({ topic, name: "web" });
-      kept.push(await danube.createProducer({ topic: `/default/topic-${i}` }));
-      kept.push(await danube.createProducer({ topic, name: `worker ${i}` }));
+      retained.push(await danube.createProducer({ topic: `/default/topic-${i}` }));
+      retained.push(await danube.createProducer({ topic, name: `worker ${i}` }));
     }
     expect(messagesOf(app)).toEqual([]);
   });

@@ -1,7 +1,7 @@
 import { describe, expect } from "vitest";
 import type { Danube } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numbered } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
 import { ownerOf, setUp } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -104,7 +104,7 @@ describe("sends that all fail", () => {
   scenario("are forgotten after an acknowledgement", async (sim) => {
     const { app, danube, hangSends } = await start(sim);
     const { send } = await danube.createProducer({ topic, sendTimeoutMs: 2_000 });
-    for (let blip = 0; blip < 3; blip++) {
+    for (let outage = 0; outage < 3; outage++) {
       const heal = hangSends();
       await send("lost").catch(() => {});
       heal();
@@ -197,7 +197,7 @@ scenario("long keyed jobs leave the client ready, and get no advice that they al
   const { cluster, app, danube } = await start(sim);
   const jobs = await danube.subscribe(billing);
   void jobs.run(() => app.sleep(25_000), { concurrency: 8, handlerTimeoutMs: 60_000 });
-  for (const [i, text] of numbered(30).entries()) {
+  for (const [i, text] of numberedTexts(30).entries()) {
     await cluster.publish(topic, text, { key: `customer-${i % 3}` });
   }
   for (; jobs.status().handled < 30; await sim.sleep(1_000)) {

@@ -1,8 +1,8 @@
 import { describe, expect } from "vitest";
 import type { DanubeError } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numbered } from "../../contract/consumers/collect.ts";
-import { watch } from "../../unit/support/outcomes.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { trackPromise } from "../../unit/support/outcomes.ts";
 import { failoverMs, ownerOf, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
@@ -103,7 +103,7 @@ describe.each(brokerFailures)("a broker in a cluster %s", (_, fail) => {
       const { cluster, app, danube, owner, stored } = await start(sim);
       const { send } = await danube.createProducer({ topic, order });
       const outcomes = new Map<string, Promise<string | undefined>>();
-      for (const [i, text] of numbered(200).entries()) {
+      for (const [i, text] of numberedTexts(200).entries()) {
         // Every fifth send times out during the outage.
         const sending = send(text, { key: String(i % 3), timeoutMs: i % 5 === 0 ? 5_000 : undefined });
         outcomes.set(
@@ -122,9 +122,9 @@ describe.each(brokerFailures)("a broker in a cluster %s", (_, fail) => {
         const allowed = firstCopies.includes(text) ? ["acknowledged", "unknown"] : ["not-sent", "unknown"];
         expect(allowed, text).toContain(await outcome);
       }
-      const patient = firstCopies.map((text) => Number(text.split(" ")[1])).filter((i) => i % 5 > 0);
-      expect(patient).toHaveLength(160);
-      const groups = Map.groupBy(patient, (i) => ({ partition: 0, key: i % 3, none: i })[order]);
+      const longTimeoutIds = firstCopies.map((text) => Number(text.split(" ")[1])).filter((i) => i % 5 > 0);
+      expect(longTimeoutIds).toHaveLength(160);
+      const groups = Map.groupBy(longTimeoutIds, (i) => ({ partition: 0, key: i % 3, none: i })[order]);
       for (const group of groups.values()) {
         expect(group).toEqual(group.toSorted((a, b) => a - b));
       }
@@ -238,7 +238,7 @@ describe("no broker responds", () => {
   scenario("a send waits, and warns with NO_BROKER_ANSWERS after 1 s", async (sim) => {
     const { cluster, app, send, stored } = await startProducer(sim);
     await Promise.all(all.map(cluster.kill));
-    const sending = watch(send("after"));
+    const sending = trackPromise(send("after"));
     const warnedAfterMs = await sim.until(() => app.warnings("NO_BROKER_ANSWERS").length > 0);
     expect(warnedAfterMs).toBeGreaterThanOrEqual(1_000);
     expect(warnedAfterMs).toBeLessThan(2_000);
@@ -269,7 +269,7 @@ describe("behind a proxy", () => {
   scenario("subscriptions that exceed the stream limit use another connection, and do not block sends", async (sim) => {
     const { cluster, app, danube } = await startBehindProxy(sim, 10);
     const { send } = await danube.createProducer({ topic });
-    const names = numbered(12);
+    const names = numberedTexts(12);
     for (const subscription of names) {
       void (await danube.subscribe({ topic, subscription })).run(() => {});
     }

@@ -23,8 +23,8 @@ async function setUp(sim: Simulation, link: LinkShape, options: ClientOptions = 
   const cluster = await sim.startCluster({ generation: "0.19", ...broker });
   const app = sim.spawn(link);
   const danube = app.connect(options);
-  const create = (more: Partial<ProducerOptions> = {}) =>
-    danube.createProducer({ topic, order: "none", dispatch: "reliable", subscriptions: [{ name: "s" }], ...more });
+  const create = (overrides: Partial<ProducerOptions> = {}) =>
+    danube.createProducer({ topic, order: "none", dispatch: "reliable", subscriptions: [{ name: "s" }], ...overrides });
   return { cluster, app, danube, create };
 }
 
@@ -32,9 +32,9 @@ function sendAll({ send }: Producer, count: number, bytes: number): Promise<unkn
   return Promise.all(Array.from({ length: count }, (_, i) => send(new Uint8Array(bytes), { key: `key-${i}` })));
 }
 
-async function timed(sim: Simulation, work: Promise<unknown>): Promise<number> {
+async function timed(sim: Simulation, promise: Promise<unknown>): Promise<number> {
   const startedAt = sim.now();
-  await work;
+  await promise;
   return sim.now() - startedAt;
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect } from "vitest";
 import type { Subscription } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numbered } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
 import { failoverMs, ownerOf, setUp, texts, warningsOf } from "../fixture.ts";
 import type { Warning } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -11,7 +11,7 @@ import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
 const billing = { topic, subscription: "billing" };
-const never = () => new Promise<never>(() => {});
+const hang = () => new Promise<never>(() => {});
 
 /** The time within which the client must report a stall. */
 const reportMs = 30_000;
@@ -22,7 +22,7 @@ async function start(sim: Simulation, options: BrokerOptions = {}) {
   await cluster.createTopic(topic);
 
   async function publish(count: number, keyOf: (i: number) => string | undefined = () => undefined) {
-    for (const [i, text] of numbered(count).entries()) {
+    for (const [i, text] of numberedTexts(count).entries()) {
       await cluster.publish(topic, text, { key: keyOf(i) });
     }
   }
@@ -94,7 +94,7 @@ describe("stalls", () => {
   });
 
   scenario.each([
-    ["hangs", never, /"customer-0".*handlerTimeoutMs/],
+    ["hangs", hang, /"customer-0".*handlerTimeoutMs/],
     ["keeps failing", () => Promise.reject(new Error("locked")), /waiting for a retry.*deadLetter/],
   ])("reports which key is blocked when a handler %s", async (sim, _, handler, message) => {
     const { danube, publish, expectStall } = await start(sim);
@@ -170,7 +170,7 @@ describe("stalls", () => {
         await pass();
       }
       await cluster.kill(ownerOf(cluster, owned));
-      await sim.until(() => cluster.topics().find((one) => one.topic === owned)?.servedBy.length === 1);
+      await sim.until(() => cluster.topics().find((info) => info.topic === owned)?.servedBy.length === 1);
     }
 
     scenario.each([
@@ -296,15 +296,15 @@ describe.each(["0.15", "0.17", "0.19"] as const)("a healthy application on Danub
     await publish(1_000, (i) => `customer-${i}`);
     expect(await texts(drained as Subscription, 1_000, 60_000)).toHaveLength(1_000);
     void drained?.run(() => {});
-    void serial?.run(never);
-    void parallel?.run(never, { concurrency: 16 });
+    void serial?.run(hang);
+    void parallel?.run(hang, { concurrency: 16 });
     await expectHealthy();
   });
 });
 
 scenario.each(["ready()", "one burst", "a fixed concurrency"])(
   "reports no stall during a bulk load that uses %s",
-  async (sim, how) => {
+  async (sim, mode) => {
     const { cluster, danube, expectHealthy } = await start(sim);
     const producer = await danube.createProducer({ topic, sendTimeoutMs: 120_000 });
     cluster.fault({ rpc: "SendMessage", delayMs: 100, times: 10_000 });
@@ -313,11 +313,11 @@ scenario.each(["ready()", "one burst", "a fixed concurrency"])(
         await pace(producer.send("row").catch(() => {}));
       }
     };
-    if (how === "ready()") {
+    if (mode === "ready()") {
       void load(producer.ready);
     } else {
       for (let i = 0; i < 300; i++) {
-        void (how === "one burst" ? producer.send("row").catch(() => {}) : load((sending) => sending));
+        void (mode === "one burst" ? producer.send("row").catch(() => {}) : load((sending) => sending));
       }
     }
     await expectHealthy();

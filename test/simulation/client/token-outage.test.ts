@@ -1,8 +1,8 @@
 import { describe, expect } from "vitest";
 import type { ConnectOptions, Danube } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numbered } from "../../contract/consumers/collect.ts";
-import { rejection, watch } from "../../unit/support/outcomes.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { rejection, trackPromise } from "../../unit/support/outcomes.ts";
 import { allBugsOf } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -38,13 +38,13 @@ describe("a producer", () => {
     const { cluster, danube, expireToken, warnings } = await start(sim);
     const { send } = await danube.createProducer({ topic, resend: "never" });
     const end = await expireToken(kind);
-    const sending = Promise.all(numbered(3).map((text) => send(text)));
+    const sending = Promise.all(numberedTexts(3).map((text) => send(text)));
     await sim.sleep(25_000);
     expect(warnings()).toContain("SEND_STALLED");
     expect(danube.health().reasons.join()).toContain("token");
     end();
     await sending;
-    expect(cluster.messages(topic).map(({ text }) => text)).toEqual(numbered(3));
+    expect(cluster.messages(topic).map(({ text }) => text)).toEqual(numberedTexts(3));
   });
 
   scenario.each(["error", "no-token"])(
@@ -70,7 +70,7 @@ describe("a producer", () => {
     const { send } = await danube.createProducer({ topic, order: "none" });
     await expireToken();
     const before = tokens.requests;
-    await Promise.allSettled(numbered(100).map((text) => send(text, { timeoutMs: 10_000 })));
+    await Promise.allSettled(numberedTexts(100).map((text) => send(text, { timeoutMs: 10_000 })));
     expect(tokens.requests - before).toBeLessThanOrEqual(3 + 4 * 10);
   });
 
@@ -78,7 +78,7 @@ describe("a producer", () => {
     const { danube, expireToken } = await start(sim);
     const { send } = await danube.createProducer({ topic, order: "none" });
     const end = await expireToken("hang");
-    const first = watch(send("first"));
+    const first = trackPromise(send("first"));
     await sim.sleep(1_000);
     end();
     for (let i = 0; i < 4; i++) {

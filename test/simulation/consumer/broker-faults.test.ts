@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import type { SubscribeOptions, Subscription } from "../../../src/entries/main.ts";
-import { failoverMs, ownerOf, soon } from "../fixture.ts";
+import { failoverMs, ownerOf, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 
@@ -35,28 +35,28 @@ async function take(subscription: Subscription, count: number): Promise<string[]
   return texts;
 }
 
-const numbered = (count: number) => Array.from({ length: count }, (_, i) => String(i));
+const numberedTexts = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 
 scenario("unread-stream-blocks-topic: a subscription that is never read does not block producers", async (sim) => {
   const { publish, subscribe } = await start(sim);
   const { subscription } = await subscribe();
   // More data than an unread stream can buffer.
-  const texts = numbered(60).map((text, i) => (i < 10 ? text.padStart(500_000) : text));
+  const texts = numberedTexts(60).map((text, i) => (i < 10 ? text.padStart(500_000) : text));
   await publish(...texts);
   expect(await take(subscription, 60)).toEqual(texts);
   // After 25 s the stream is reopened, which would also unblock the topic.
-  expect(sim.now()).toBeLessThan(soon);
+  expect(sim.now()).toBeLessThan(shortWaitMs);
 });
 
 /** Starts subscribing, and fails ReceiveMessages until the returned function is called. */
 async function refuseStream(sim: Simulation, cluster: SimulatedCluster, subscribing: () => void): Promise<() => void> {
   cluster.fault({ rpc: "Subscribe", delayMs: 500 });
   subscribing();
-  await sim.eventually(() => expect(cluster.calls("Subscribe")).toEqual(1), soon);
+  await sim.eventually(() => expect(cluster.calls("Subscribe")).toEqual(1), shortWaitMs);
   // The earlier call is only a permission check.
   const calls = cluster.calls("ReceiveMessages");
   const end = cluster.fault({ rpc: "ReceiveMessages", code: 14, message: "unavailable", times: 1_000 });
-  await sim.until(() => cluster.calls("ReceiveMessages") > calls, soon);
+  await sim.until(() => cluster.calls("ReceiveMessages") > calls, shortWaitMs);
   return end;
 }
 
@@ -66,12 +66,12 @@ scenario("unread-stream-blocks-topic: retries opening a stream while the topic i
   const end = await refuseStream(sim, cluster, () => {
     subscribing = subscribe().then(({ subscription }) => subscription);
   });
-  const publishing = publish(...numbered(60));
-  await sim.eventually(() => expect(cluster.messages(topic).length).toEqual(38), soon);
+  const publishing = publish(...numberedTexts(60));
+  await sim.eventually(() => expect(cluster.messages(topic).length).toEqual(38), shortWaitMs);
   end();
   const subscription = (await subscribing) as Subscription;
   await publishing;
-  expect(await take(subscription, 60)).toEqual(numbered(60));
+  expect(await take(subscription, 60)).toEqual(numberedTexts(60));
 });
 
 scenario("unread-stream-blocks-topic: an aborted subscribe() does not block producers", async (sim) => {
@@ -84,7 +84,7 @@ scenario("unread-stream-blocks-topic: an aborted subscribe() does not block prod
   controller.abort();
   expect(await subscribing).toBe("CANCELED");
   end();
-  await publish(...numbered(60));
+  await publish(...numberedTexts(60));
   expect(cluster.messages(topic)).toHaveLength(60);
 });
 
@@ -141,7 +141,7 @@ scenario("redelivery-waits-for-publish: redelivers unacknowledged messages on an
     },
     { concurrency: 2, order: "none" },
   );
-  await sim.eventually(() => expect(first.subscription.status().handled).toEqual(1), soon);
+  await sim.eventually(() => expect(first.subscription.status().handled).toEqual(1), shortWaitMs);
   expect(handled).toEqual(["older", "newest"]);
   await first.danube.close({ timeoutMs: 0 });
   const second = await subscribe();
@@ -154,7 +154,10 @@ scenario("resumed-subscription-stops, moved-stream-stays-open: catches up after 
   const move = async () => {
     const next = 1 - ownerOf(cluster, topic);
     await cluster.moveTopic(topic, next);
-    await sim.eventually(() => expect(subscription.status().partitions[0]?.url).toEqual(cluster.urls[next]), soon);
+    await sim.eventually(
+      () => expect(subscription.status().partitions[0]?.url).toEqual(cluster.urls[next]),
+      shortWaitMs,
+    );
   };
   await publish("0");
   const texts = await take(subscription, 1);
@@ -164,7 +167,7 @@ scenario("resumed-subscription-stops, moved-stream-stays-open: catches up after 
   await Promise.all(["2", "3", "4"].map((text) => cluster.publish(topic, text)));
   await move();
   texts.push(...(await take(subscription, 3)));
-  expect(texts).toEqual(numbered(5));
+  expect(texts).toEqual(numberedTexts(5));
 });
 
 scenario("killed-broker-loses-log: does not treat new messages with reused offsets as duplicates", async (sim) => {
@@ -176,17 +179,20 @@ scenario("killed-broker-loses-log: does not treat new messages with reused offse
   await cluster.kill(killed);
   await sim.eventually(
     () => expect(subscription.status().partitions[0]?.url).toEqual(cluster.urls[1 - killed]),
-    failoverMs + soon,
+    failoverMs + shortWaitMs,
   );
   await publish("3", "4", "5");
-  expect([...before, ...(await take(subscription, 3))]).toEqual(numbered(6));
+  expect([...before, ...(await take(subscription, 3))]).toEqual(numberedTexts(6));
 });
 
 scenario("standby-never-takes-over: a standby takes over when the active consumer disconnects", async (sim) => {
   const { publish, subscribe } = await start(sim);
   const standby = await subscribe();
   const active = await subscribe();
-  await sim.eventually(() => expect(standby.subscription.status().partitions[0]?.state).toEqual("standby"), soon);
+  await sim.eventually(
+    () => expect(standby.subscription.status().partitions[0]?.state).toEqual("standby"),
+    shortWaitMs,
+  );
   await publish("0");
   expect(await take(active.subscription, 1)).toEqual(["0"]);
   await active.danube.close({ timeoutMs: 0 });

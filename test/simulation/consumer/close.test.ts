@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import type { Message, SubscribeOptions } from "../../../src/entries/main.ts";
-import { setUp, soon } from "../fixture.ts";
+import { setUp, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -21,7 +21,7 @@ scenario("close() waits for the message that a background loop is processing", a
   const { cluster, danube, subscription } = await open(sim);
   await cluster.publish(topic, "work");
   let begin = () => {};
-  const begun = new Promise<void>((resolve) => {
+  const started = new Promise<void>((resolve) => {
     begin = resolve;
   });
   let isDone = false;
@@ -32,7 +32,7 @@ scenario("close() waits for the message that a background loop is processing", a
       isDone = true;
     }
   })();
-  await begun;
+  await started;
   await danube.close();
   expect(isDone).toBe(true);
   await loop;
@@ -53,7 +53,7 @@ scenario("closing the client during subscribe() does not block the topic", async
   for (let i = 0; i < 60; i++) {
     await cluster.publish(topic, "x");
   }
-  expect(sim.now()).toBeLessThan(soon);
+  expect(sim.now()).toBeLessThan(shortWaitMs);
 });
 
 scenario.each<[string, (fixture: Fixture) => Promise<unknown>]>([
@@ -156,28 +156,28 @@ const slowWork: [string, "auto" | "manual", (fixture: Fixture, ms: number) => Pr
   ],
 ];
 
-async function closeDuring(sim: Simulation, [, ack, work]: (typeof slowWork)[number], ms: number, timeoutMs?: number) {
+async function closeDuring(sim: Simulation, [, ack, fn]: (typeof slowWork)[number], ms: number, timeoutMs?: number) {
   const fixture = await open(sim, { ack });
   await fixture.cluster.publish(topic, "0");
-  void work(fixture, ms);
+  void fn(fixture, ms);
   await sim.sleep(100);
   await fixture.danube.close({ timeoutMs });
   return fixture;
 }
 
-scenario.each(slowWork)("close() does not warn while it waits for %s", async (sim, ...work) => {
-  const { cluster, app } = await closeDuring(sim, work, 15_000);
+scenario.each(slowWork)("close() does not warn while it waits for %s", async (sim, ...testCase) => {
+  const { cluster, app } = await closeDuring(sim, testCase, 15_000);
   await cluster.acknowledged(topic, "s", 1_000);
   expect(app.warnings()).toEqual([]);
 });
 
-scenario.each(slowWork)("close() warns with CLOSE_WAITS if it gives up on %s", async (sim, ...work) => {
-  const { app } = await closeDuring(sim, work, 15_000, 5_000);
-  expect(app.warnings()).toMatchObject([{ code: "CLOSE_WAITS", message: expect.stringMatching(work[3]) }]);
+scenario.each(slowWork)("close() warns with CLOSE_WAITS if it gives up on %s", async (sim, ...testCase) => {
+  const { app } = await closeDuring(sim, testCase, 15_000, 5_000);
+  expect(app.warnings()).toMatchObject([{ code: "CLOSE_WAITS", message: expect.stringMatching(testCase[3]) }]);
 });
 
-scenario.each(slowWork)("close() with a timeout of 0 does not warn about %s", async (sim, ...work) => {
-  const { app } = await closeDuring(sim, work, 15_000, 0);
+scenario.each(slowWork)("close() with a timeout of 0 does not warn about %s", async (sim, ...testCase) => {
+  const { app } = await closeDuring(sim, testCase, 15_000, 0);
   expect(app.warnings()).toEqual([]);
 });
 
@@ -192,17 +192,17 @@ scenario("close() warns with CLOSE_WAITS about an abandoned iterator", async (si
 scenario.each(["auto", "manual"])("honors ack() after breaking out of a loop (%s mode)", async (sim, ack) => {
   const { cluster, danube, subscription } = await open(sim, { ack });
   await cluster.publish(topic, "0");
-  let kept: Message | undefined;
+  let retained: Message | undefined;
   for await (const message of subscription) {
-    kept = message;
+    retained = message;
     break;
   }
-  kept?.ack();
-  const again: string[] = [];
+  retained?.ack();
+  const redelivered: string[] = [];
   for await (const message of subscription.messages({ forMs: 100 })) {
-    again.push(message.text());
+    redelivered.push(message.text());
   }
-  expect(again).toEqual([]);
+  expect(redelivered).toEqual([]);
   await danube.close({ timeoutMs: 0 });
 });
 

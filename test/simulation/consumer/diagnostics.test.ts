@@ -1,7 +1,7 @@
 import { expect } from "vitest";
 import type { RunOptions, Subscription } from "../../../src/entries/main.ts";
-import { numbered } from "../../contract/consumers/collect.ts";
-import { denied, setUp, soon } from "../fixture.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { denied, setUp, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -10,7 +10,10 @@ const billing = { topic, subscription: "billing", create: { dispatch: "reliable"
 const healthy = { ready: true, live: true, reasons: [] };
 
 function expectReason(sim: Simulation, subscription: Subscription, reason: RegExp): Promise<void> {
-  return sim.eventually(async () => expect((await subscription.explain()).reasons.join("\n")).toMatch(reason), soon);
+  return sim.eventually(
+    async () => expect((await subscription.explain()).reasons.join("\n")).toMatch(reason),
+    shortWaitMs,
+  );
 }
 
 scenario("explain() reports why a subscription is not making progress", async (sim) => {
@@ -19,7 +22,7 @@ scenario("explain() reports why a subscription is not making progress", async (s
   await expectReason(sim, orders, /no loop or run/);
   void orders.run(() => new Promise(() => {}));
   await expectReason(sim, orders, /is waiting for messages.*"from".*no backlog/s);
-  await Promise.all(numbered(25).map((text) => cluster.publish(topic, text)));
+  await Promise.all(numberedTexts(25).map((text) => cluster.publish(topic, text)));
   await expectReason(
     sim,
     orders,
@@ -29,7 +32,7 @@ scenario("explain() reports why a subscription is not making progress", async (s
   expect(danube.health()).toEqual(healthy);
   await sim.eventually(
     () => expect(danube.health({ stuckAfterMs: 50 })).toMatchObject({ ready: false, live: false }),
-    soon,
+    shortWaitMs,
   );
 });
 
@@ -63,7 +66,7 @@ scenario.each([
   cluster.fault({ rpc: "ExplainConsumerStall", ...denied });
   const orders = await danube.subscribe({ ...billing, ack: "manual" });
   void orders.run(() => {});
-  await Promise.all(numbered(12).map((text) => cluster.publish(topic, text)));
+  await Promise.all(numberedTexts(12).map((text) => cluster.publish(topic, text)));
   await expectReason(sim, orders, /10 message\(s\) waiting for message\.ack/);
   await expectReason(sim, orders, reason);
 });
@@ -86,9 +89,9 @@ scenario("a publishing client becomes ready again after an outage without sendin
   expect(danube.health()).toEqual(healthy);
   await cluster.kill(0);
   await expect(send("lost", { timeoutMs: 200 })).rejects.toThrow();
-  await sim.eventually(() => expect(danube.health()).toMatchObject({ ready: false, live: true }), soon);
+  await sim.eventually(() => expect(danube.health()).toMatchObject({ ready: false, live: true }), shortWaitMs);
   await cluster.restart(0);
-  await sim.eventually(() => expect(danube.health()).toEqual(healthy), soon);
+  await sim.eventually(() => expect(danube.health()).toEqual(healthy), shortWaitMs);
   await danube.close();
   expect(danube.health()).toMatchObject({ ready: false, live: false });
 });

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { soon } from "../fixture.ts";
+import { shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 
 // The broker processes the first ReceiveMessages after the client has abandoned it and opened another stream. The
@@ -28,11 +28,11 @@ scenario("a consumer reclaims its stream if another client uses the same generat
   const topic = "/default/taken-stream";
   await cluster.createTopic(topic);
   const danube = sim.spawn().connect();
-  const another = sim.spawn().connect();
+  const otherClient = sim.spawn().connect();
   const subscription = await danube.subscribe({ topic, subscription: "s" });
   const { name } = subscription;
-  const intruder = await another.subscribe({ topic, subscription: "s", name });
-  await sim.eventually(() => expect(intruder.status().partitions).toMatchObject([{ state: "standby" }]), soon);
+  const intruder = await otherClient.subscribe({ topic, subscription: "s", name });
+  await sim.eventually(() => expect(intruder.status().partitions).toMatchObject([{ state: "standby" }]), shortWaitMs);
   expect(subscription.status().partitions).toMatchObject([{ state: "attached" }]);
   await cluster.publish(topic, "here");
   for await (const message of subscription.messages({ limit: 1, forMs: 5_000 })) {

@@ -2,7 +2,7 @@ import { expect } from "vitest";
 import type { FailurePolicy } from "../../../src/entries/admin.ts";
 import type { SubscribeOptions } from "../../../src/entries/main.ts";
 import type { BrokerGeneration } from "../../../src/entries/testing.ts";
-import { connectGrpc, setUp, soon } from "../fixture.ts";
+import { connectGrpc, setUp, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -11,7 +11,7 @@ import type { Simulation } from "../harness/simulation.ts";
 const topic = "/default/reports";
 const dead = "/default/dead-reports";
 const names = { topic, subscription: "printer", name: "printer" };
-const takesMs = 120_000;
+const durationMs = 120_000;
 
 async function start(sim: Simulation, generation: BrokerGeneration, policy: Partial<FailurePolicy> = {}) {
   const { cluster, app, danube, admin } = await setUp(sim, { generation });
@@ -39,12 +39,12 @@ scenario("does not dead-letter a long-running job after one lost connection and 
   const running = reports.run(
     async () => {
       started++;
-      await sim.sleep(takesMs);
+      await sim.sleep(durationMs);
     },
     { limit: 1 },
   );
   await cluster.publish(topic, "report");
-  await sim.sleep(0.7 * takesMs);
+  await sim.sleep(0.7 * durationMs);
   expect([cluster.calls("ReceiveMessages"), cluster.calls("ExtendVisibility")]).toEqual([2, 4]);
   app.link.reset();
   await sim.sleep(1_000);
@@ -66,7 +66,7 @@ scenario.each(["shared", "exclusive", "key-shared"])(
     const running = reports.run(
       async ({ text }) => {
         texts.push(text());
-        await sim.sleep(text() === "0" ? takesMs : 0);
+        await sim.sleep(text() === "0" ? durationMs : 0);
       },
       { limit: 5 },
     );
@@ -83,7 +83,7 @@ scenario.each(["shared", "exclusive", "key-shared"])(
 scenario("reopens the stream periodically if the broker does not support ExtendVisibility", async (sim) => {
   const { cluster, subscribe } = await start(sim, "0.15");
   const reports = await subscribe({ type: "exclusive" });
-  const running = reports.run(() => sim.sleep(takesMs), { limit: 1 });
+  const running = reports.run(() => sim.sleep(durationMs), { limit: 1 });
   await cluster.publish(topic, "report");
   expect(await running).toMatchObject({ handled: 1 });
   await cluster.acknowledged(topic, names.subscription);
@@ -105,14 +105,14 @@ scenario.each([
     const aborted: boolean[] = [];
     const running = reports.run(
       async ({ text }, { signal }) => {
-        await app.sleep(text() === "long" ? takesMs / 2 : 0, signal).catch(() => {});
+        await app.sleep(text() === "long" ? durationMs / 2 : 0, signal).catch(() => {});
         aborted.push(signal.aborted);
       },
       { limit: 2 },
     );
     await cluster.publish(topic, "short");
     await cluster.publish(topic, "long");
-    await sim.eventually(() => expect(reports.status().handled).toEqual(1), soon);
+    await sim.eventually(() => expect(reports.status().handled).toEqual(1), shortWaitMs);
     // Simulates another consumer that also received the message.
     await ack(1);
     await running;

@@ -1,6 +1,6 @@
 import type { Interceptor } from "@connectrpc/connect";
 import { describe, expect } from "vitest";
-import { soon } from "../fixture.ts";
+import { shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 
@@ -19,7 +19,7 @@ scenario("uses the previous consumer ID to unblock the topic when a Subscribe re
   const texts = Array.from({ length: 100 }, (_, i) => String(i));
   app.link.reset();
   const published = (async () => {
-    await sim.eventually(() => expect(cluster.calls("Subscribe")).toBeGreaterThan(1), soon);
+    await sim.eventually(() => expect(cluster.calls("Subscribe")).toBeGreaterThan(1), shortWaitMs);
     for (const text of texts) {
       await cluster.publish(topic, text);
     }
@@ -46,11 +46,11 @@ scenario("an abort during a Subscribe call does not block the topic", async (sim
   const controller = new AbortController();
   const options = { topic, subscription: "s", type: "exclusive", signal: controller.signal } as const;
   const subscribing = danube.subscribe(options).catch((error) => error);
-  await sim.eventually(() => expect(cluster.calls("Subscribe")).toBe(1), soon);
+  await sim.eventually(() => expect(cluster.calls("Subscribe")).toBe(1), shortWaitMs);
   controller.abort();
   expect(await subscribing).toMatchObject({ code: "CANCELED" });
   // The client opens and closes the consumer's stream without another Subscribe, so the topic stays unblocked.
-  await sim.eventually(() => expect(cluster.calls("ReceiveMessages")).toBe(2), soon);
+  await sim.eventually(() => expect(cluster.calls("ReceiveMessages")).toBe(2), shortWaitMs);
   expect(cluster.calls("Subscribe")).toBe(1);
   for (let i = 0; i < 100; i++) {
     await cluster.publish(topic, String(i));

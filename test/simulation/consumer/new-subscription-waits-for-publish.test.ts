@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { allBugsOf, connectGrpc, setUp, soon } from "../fixture.ts";
+import { allBugsOf, connectGrpc, setUp, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 
 const topic = "/default/reports";
@@ -31,8 +31,8 @@ scenario.each([
     // On Danube 0.17, a consumer that the broker already knows can still connect.
     expect(danube.health()).toMatchObject({ ready: generation === "0.17", live: true });
     await cluster.publish(topic, "next");
-    await sim.eventually(() => expect(texts).toEqual(["next"]), soon);
-    await sim.eventually(() => expect(danube.health()).toEqual({ ready: true, live: true, reasons: [] }), soon);
+    await sim.eventually(() => expect(texts).toEqual(["next"]), shortWaitMs);
+    await sim.eventually(() => expect(danube.health()).toEqual({ ready: true, live: true, reasons: [] }), shortWaitMs);
     expect(cluster.losses.filter(({ subscription }) => subscription === "audit")).toEqual([]);
     expect(app.warnings().filter(({ code }) => code !== "SUBSCRIPTION_SUSPECT")).toEqual([]);
   },

@@ -7,7 +7,7 @@ const ticker = { topic, subscription: "ticker", type: "exclusive" } as const;
 
 scenario.each([0, 2_000, 15_000])(
   "replicas that start %i ms apart lose no message of a non-reliable topic on 0.15, and the newest one wins",
-  async (sim, apartMs) => {
+  async (sim, gapMs) => {
     const { cluster, danube } = await setUp(sim, { generation: "0.15" });
     await cluster.createTopic(topic, { dispatch: "non-reliable" });
     const { send } = await danube.createProducer({ topic });
@@ -22,7 +22,7 @@ scenario.each([0, 2_000, 15_000])(
     for (const replica of [0, 1, 2]) {
       const { run } = await sim.spawn({ rttMs: 10 }).connect().subscribe(ticker);
       void run(() => void receivers.push(replica));
-      await publishFor(apartMs);
+      await publishFor(gapMs);
     }
     await publishFor(20_000);
 

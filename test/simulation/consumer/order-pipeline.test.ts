@@ -18,7 +18,7 @@ scenario("an order pipeline with admin recovers from a broker crash and a broker
   const log: string[] = [];
   const result = await runDrill(pipeline, {
     urls: cluster.urls,
-    disrupt: (how, i) => cluster[how](i),
+    disrupt: (action, i) => cluster[action](i),
     now: () => sim.now(),
     sleep: (ms) => sim.sleep(ms),
     log: (line) => log.push(line),

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { connectGrpc, soon } from "../fixture.ts";
+import { connectGrpc, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 
 // Another client with the same consumer name completes only part of subscribing, as when it crashes or its call arrives
@@ -16,12 +16,12 @@ scenario("reattaches after another client subscribes without opening a stream", 
   const other = connectGrpc(sim, cluster.urls[0]);
   await other.consumers.subscribe({ topicName, subscription, consumerName: "n" });
   other.cut();
-  await sim.eventually(() => expect(orders.status().partitions[0]?.state).toBe("standby"), soon);
+  await sim.eventually(() => expect(orders.status().partitions[0]?.state).toBe("standby"), shortWaitMs);
   await cluster.publish(topicName, "here");
   for await (const message of orders.messages({ limit: 1, forMs: 25_000 })) {
     expect(message.text()).toBe("here");
   }
-  await sim.eventually(() => expect(orders.status()).toMatchObject({ ready: true, handled: 1 }), soon);
+  await sim.eventually(() => expect(orders.status()).toMatchObject({ ready: true, handled: 1 }), shortWaitMs);
 });
 
 scenario("a standby consumer does not take messages from the active one", async (sim) => {
@@ -60,17 +60,17 @@ scenario("immediately recovers messages that were sent to another stream", async
   for (const text of ["0", "1", "2"]) {
     await cluster.publish(topicName, text);
   }
-  await sim.eventually(() => expect(orders.status().partitions[0]?.unacknowledged).toBe(3), soon);
+  await sim.eventually(() => expect(orders.status().partitions[0]?.unacknowledged).toBe(3), shortWaitMs);
   const streams = cluster.calls("ReceiveMessages");
   cluster.fault({ rpc: "ReceiveMessages", delayMs: 500 });
   app.link.reset();
   // The client has resubscribed and is waiting for its stream.
-  await sim.eventually(() => expect(cluster.calls("ReceiveMessages")).toBe(streams + 1), soon);
-  const taken: string[] = [];
+  await sim.eventually(() => expect(cluster.calls("ReceiveMessages")).toBe(streams + 1), shortWaitMs);
+  const payloads: string[] = [];
   for await (const { payload } of other.consumers.receiveMessages({ consumerId })) {
-    taken.push(new TextDecoder().decode(payload));
+    payloads.push(new TextDecoder().decode(payload));
   }
-  expect(taken).toEqual(["0", "1", "2"]);
+  expect(payloads).toEqual(["0", "1", "2"]);
   await cluster.publish(topicName, "3");
   const received: string[] = [];
   for await (const { text } of orders.messages({ limit: 4, forMs: 10_000 })) {
@@ -79,6 +79,6 @@ scenario("immediately recovers messages that were sent to another stream", async
   expect(received).toEqual(["0", "1", "2", "3"]);
   await sim.eventually(
     () => expect(orders.status().partitions).toMatchObject([{ state: "attached", unacknowledged: 0 }]),
-    soon,
+    shortWaitMs,
   );
 });

@@ -1,6 +1,6 @@
 import { describe, expect } from "vitest";
-import { numbered } from "../../contract/consumers/collect.ts";
-import { denied, setUp, soon, texts, warningsOf } from "../fixture.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { denied, setUp, shortWaitMs, texts, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 
 // Consumers look for new partitions once a minute.
@@ -22,7 +22,7 @@ scenario("retries a failed Subscribe call for a newly added partition", async (s
         "attached",
         "attached",
       ]),
-    2 * discoveryMs + soon,
+    2 * discoveryMs + shortWaitMs,
   );
   await Promise.all(["a", "b", "c", "d"].map((text) => send(text)));
   const seen = new Set<number | undefined>();
@@ -42,9 +42,9 @@ describe("newly added partitions", () => {
     await (await danube.subscribe(stopped)).close();
     const running = await danube.subscribe({ topic, subscription: "running", temporary: true });
     const { send } = await danube.createProducer(grown);
-    await Promise.all(numbered(40).map((text) => send(text)));
+    await Promise.all(numberedTexts(40).map((text) => send(text)));
     for (const subscription of [running, await danube.subscribe(stopped)]) {
-      expect((await texts(subscription, 40, discoveryMs + soon)).sort()).toEqual(numbered(40).sort());
+      expect((await texts(subscription, 40, discoveryMs + shortWaitMs)).sort()).toEqual(numberedTexts(40).sort());
     }
     expect(await admin.subscriptions.failurePolicy(`${topic}-part-3`, "stopped")).toMatchObject({
       ackTimeoutMs: 77_000,
@@ -70,14 +70,14 @@ describe("newly added partitions", () => {
     ["a non-reliable topic", "0.19", "non-reliable", "billing", /up to a minute/],
   ])(
     "createProducer() warns if a subscription may miss messages in new partitions (%s)",
-    async (sim, why, generation, dispatch, subscription, message) => {
+    async (sim, reason, generation, dispatch, subscription, message) => {
       const { danube, cluster, admin } = await setUp(sim, { generation });
       await cluster.createTopic(topic, { partitions: 2, dispatch });
       await (await danube.subscribe({ topic, subscription })).close();
-      if (why === "no permission") {
+      if (reason === "no permission") {
         cluster.fault({ rpc: "ListSubscriptions", ...denied });
       }
-      await danube.createProducer({ ...grown, admin: why.includes("admin") ? admin : undefined });
+      await danube.createProducer({ ...grown, admin: reason.includes("admin") ? admin : undefined });
       expect(danube.status().warnings).toMatchObject([
         { code: "SUBSCRIPTION_MISSING", message: expect.stringMatching(message) },
       ]);

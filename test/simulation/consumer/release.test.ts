@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { soon, texts } from "../fixture.ts";
+import { shortWaitMs, texts } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -12,26 +12,26 @@ async function stopped(sim: Simulation, count: number, others: number) {
   const cluster = await sim.startCluster({ faults: ["redelivery-waits-for-publish"] });
   await cluster.createTopic(topic);
   const subscribe = () => sim.spawn().connect().subscribe({ topic, subscription: "workers" });
-  const leaving = await subscribe();
-  const work = Promise.withResolvers<void>();
-  const running = leaving.run(() => work.promise);
+  const departing = await subscribe();
+  const gate = Promise.withResolvers<void>();
+  const running = departing.run(() => gate.promise);
   const waiting = Array.from({ length: count }, (_, i) => String(i + 1));
   for (const text of ["0", ...waiting]) {
     await cluster.publish(topic, text);
   }
-  await sim.eventually(() => expect(leaving.status().received).toEqual(count + 1), soon);
+  await sim.eventually(() => expect(departing.status().received).toEqual(count + 1), shortWaitMs);
   const received: string[] = [];
   for (let i = 0; i < others; i++) {
     void (await subscribe()).run(({ text }) => received.push(text()));
   }
-  leaving.stop();
+  departing.stop();
   return {
-    leaving,
+    departing,
     waiting,
     othersReceiveAll: () => sim.eventually(() => expect(received.toSorted()).toEqual(waiting), 20_000),
     async finishAfter(ms: number) {
       await sim.sleep(ms);
-      work.resolve();
+      gate.resolve();
       await running;
     },
   };
@@ -49,14 +49,14 @@ scenario.each([
 });
 
 scenario.each([500, 2_000, 4_000, 9_000])("requeues messages when closed %d ms after stop()", async (sim, ms) => {
-  const { leaving, finishAfter, othersReceiveAll } = await stopped(sim, 9, 1);
+  const { departing, finishAfter, othersReceiveAll } = await stopped(sim, 9, 1);
   await finishAfter(ms);
-  await leaving.close();
+  await departing.close();
   await othersReceiveAll();
 });
 
 scenario.each([500, 1_800, 3_000])("preserves order when resuming %d ms after stop()", async (sim, ms) => {
-  const { leaving, waiting, finishAfter } = await stopped(sim, 5, 0);
+  const { departing, waiting, finishAfter } = await stopped(sim, 5, 0);
   await finishAfter(ms);
-  expect(await texts(leaving, 5)).toEqual(waiting);
+  expect(await texts(departing, 5)).toEqual(waiting);
 });

@@ -8,7 +8,7 @@ import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 // that message, its age is not reset, and the stream could be reopened several times per second. Each reopening counts
 // as a delivery of all other messages.
 
-const never = () => new Promise<void>(() => {});
+const hang = () => new Promise<void>(() => {});
 const topic = "/default/t";
 
 async function subscribed(sim: Simulation, type: "shared" | "exclusive" = "shared") {
@@ -23,7 +23,7 @@ const cases: [string, BrokerOptions, (sim: Simulation, cluster: SimulatedCluster
     async (sim, cluster) => {
       await cluster.createTopic(topic, { dispatch: "non-reliable" });
       const { subscription } = await subscribed(sim);
-      void subscription.run(never);
+      void subscription.run(hang);
       await cluster.publish(topic, "x");
     },
   ],
@@ -34,7 +34,7 @@ const cases: [string, BrokerOptions, (sim: Simulation, cluster: SimulatedCluster
       await cluster.createTopic(topic);
       const both = [await subscribed(sim), await subscribed(sim)];
       for (const { subscription } of both) {
-        void subscription.run(never);
+        void subscription.run(hang);
       }
       for (let i = 0; i < 6; i++) {
         await cluster.publish(topic, String(i));
@@ -74,7 +74,7 @@ scenario("preserves message order when a consumer takes over during a stream ren
   const cluster = await sim.startCluster();
   await cluster.createTopic(topic);
   const { danube, subscription: before } = await subscribed(sim, "exclusive");
-  void before.run(never).catch(() => {});
+  void before.run(hang).catch(() => {});
   await cluster.publish(topic, "0");
   const [streams, subscribes] = [cluster.calls("ReceiveMessages"), cluster.calls("Subscribe")];
   cluster.fault({ rpc: "ReceiveMessages", delayMs: 1_000 });

@@ -40,8 +40,8 @@ async function startCluster(sim: Simulation, faults = allBugsOf("0.15.1")) {
     };
     const admin = { ...real, subscriptions: { ...real.subscriptions, unsubscribe } };
     const jobs = await danube.subscribe({ topic, subscription: "workers", admin, ...subscribeOptions });
-    const work = isStuck ? () => new Promise(() => {}) : ({ text }: { text(): string }) => handled.push(text());
-    jobs.run(work, { concurrency: 10, order: "none" }).catch(() => {});
+    const handler = isStuck ? () => new Promise(() => {}) : ({ text }: { text(): string }) => handled.push(text());
+    jobs.run(handler, { concurrency: 10, order: "none" }).catch(() => {});
     return { app, danube };
   }
 

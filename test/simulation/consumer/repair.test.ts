@@ -2,7 +2,7 @@ import { describe, expect } from "vitest";
 import type { Admin } from "../../../src/entries/admin.ts";
 import type { Danube, SubscribeOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { type Fixture, ownerOf, setUp, soon } from "../fixture.ts";
+import { type Fixture, ownerOf, setUp, shortWaitMs } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
@@ -60,27 +60,27 @@ scenario.each(["exclusive", "shared"])(
     const texts = await read(danube, { admin, type });
     const { send } = await danube.createProducer({ topic, order: "none" });
     await send("before");
-    await sim.eventually(() => expect(texts).toEqual(["before"]), soon);
+    await sim.eventually(() => expect(texts).toEqual(["before"]), shortWaitMs);
     const [before] = await witnesses(admin);
     await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
     // Messages published before the witness starts are lost with the subscription.
     await sim.eventually(
       async () => expect((await witnesses(admin)).filter((name) => name !== before)).toHaveLength(1),
-      soon,
+      shortWaitMs,
     );
     const sent = ["before"];
     await sim.eventually(async () => {
       await sim.sleep(100);
       // Concurrent publishes trigger the stall.
-      const more = Array.from({ length: 3 }, (_, i) => `message ${sent.length + i}`);
-      sent.push(...more);
-      await Promise.all(more.map((text) => send(text)));
+      const batch = Array.from({ length: 3 }, (_, i) => `message ${sent.length + i}`);
+      sent.push(...batch);
+      await Promise.all(batch.map((text) => send(text)));
       expect(repairs(app)).toMatchObject([{ topic, subscription: "billing", how: "renewed" }]);
     }, 30_000);
     expect(app.warnings()).toEqual([]);
     await send("after");
-    await sim.eventually(() => expect(texts).toContain("after"), soon);
-    await sim.eventually(() => expect(new Set(texts)).toEqual(new Set([...sent, "after"])), soon);
+    await sim.eventually(() => expect(texts).toContain("after"), shortWaitMs);
+    await sim.eventually(() => expect(new Set(texts)).toEqual(new Set([...sent, "after"])), shortWaitMs);
     // The witness is deleted once the subscription is known to work.
     await sim.eventually(async () => {
       await Promise.all(Array.from({ length: 20 }, () => send("more")));
@@ -93,8 +93,8 @@ scenario.each(["exclusive", "shared"])(
 scenario("does not try to repair offset gaps on Danube 0.17", async (sim) => {
   const { cluster, admin, danube, app } = await start(sim, { generation: "0.17", faults: ["lag-is-lost"] });
   const calls: string[] = [];
-  const watched = { ...admin, topics: { ...admin.topics, unload: async () => void calls.push("unload") } };
-  const subscription = await danube.subscribe({ ...names, admin: watched, sharedStorage: true, type: "exclusive" });
+  const spyAdmin = { ...admin, topics: { ...admin.topics, unload: async () => void calls.push("unload") } };
+  const subscription = await danube.subscribe({ ...names, admin: spyAdmin, sharedStorage: true, type: "exclusive" });
   // This is the broker's default policy, not the one that the client sets for older brokers.
   expect(await admin.subscriptions.failurePolicy(topic, "billing")).toMatchObject({ maxRedeliveryCount: 5 });
   const published = Promise.withResolvers<void>();
@@ -103,7 +103,7 @@ scenario("does not try to repair offset gaps on Danube 0.17", async (sim) => {
     await cluster.publish(topic, String(i));
   }
   published.resolve();
-  await sim.eventually(() => expect(subscription.status().missed).toBeGreaterThan(100), soon);
+  await sim.eventually(() => expect(subscription.status().missed).toBeGreaterThan(100), shortWaitMs);
   expect(await admin.subscriptions.list(topic)).toEqual(["billing"]);
   expect(cluster.calls("Subscribe")).toBe(1);
   expect(calls).toEqual([]);
@@ -123,7 +123,7 @@ scenario("moves the topic to recover skipped messages when sharedStorage is set"
     await cluster.publish(topic, String(i));
   }
   published.resolve();
-  await sim.eventually(() => expect(texts.size).toBe(600), soon);
+  await sim.eventually(() => expect(texts.size).toBe(600), shortWaitMs);
   expect(subscription.status().missed).toBe(0);
   expect(repairs(app)).toMatchObject([{ topic, how: "moved" }]);
 });
@@ -147,7 +147,7 @@ scenario.each(["exclusive", "shared"])(
     await sim.eventually(
       async () => expect(await send("more").then(() => repairs(app))).toMatchObject([{ how: "renewed" }]),
       // A shared consumer that starts later first waits for busy replicas.
-      type === "shared" ? 20_000 : soon,
+      type === "shared" ? 20_000 : shortWaitMs,
     );
     const message = expect.stringMatching(
       /billing on \/default\/orders stalled.*may have lost messages; republish .* sent up to 20.*Z/,
@@ -172,8 +172,8 @@ function withUnsubscribe(admin: Admin, unsubscribe: () => Promise<boolean>): Adm
 /** Stalls the subscription, and returns the messages that were published to it. */
 async function stopSubscription(sim: Simulation, { cluster, admin, danube }: Fixture): Promise<string[]> {
   await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
-  await sim.eventually(async () => expect(await witnesses(admin)).toHaveLength(1), soon);
-  await sim.eventually(() => expect(danube.status().subscriptions).toMatchObject([{ ready: true }]), soon);
+  await sim.eventually(async () => expect(await witnesses(admin)).toHaveLength(1), shortWaitMs);
+  await sim.eventually(() => expect(danube.status().subscriptions).toMatchObject([{ ready: true }]), shortWaitMs);
   const { send } = await danube.createProducer({ topic, order: "none" });
   const sent = Array.from({ length: 5 }, (_, i) => `message ${i}`);
   await Promise.all(sent.map((text) => send(text)));
@@ -184,13 +184,13 @@ scenario("finishes recreating a subscription if the client closes during the rep
   const fixture = await start(sim, { faults: ["resumed-subscription-stops"] });
   const { cluster, admin, danube } = fixture;
   const [deleted, isClosing] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-  const watched = withUnsubscribe(admin, async () => {
+  const spyAdmin = withUnsubscribe(admin, async () => {
     const isDeleted = await admin.subscriptions.unsubscribe(topic, "billing");
     deleted.resolve();
     await isClosing.promise;
     return isDeleted;
   });
-  await read(danube, { admin: watched });
+  await read(danube, { admin: spyAdmin });
   await cluster.publish(topic, "before");
   await stopSubscription(sim, fixture);
   await deleted.promise;
@@ -200,7 +200,7 @@ scenario("finishes recreating a subscription if the client closes during the rep
   await cluster.publish(topic, "later");
   const next = sim.spawn().connect();
   const texts = await read(next, {});
-  await sim.eventually(() => expect(texts).toContain("later"), soon);
+  await sim.eventually(() => expect(texts).toContain("later"), shortWaitMs);
 });
 
 scenario("reports what is lost if the broker dies between the deletion and the recreation", async (sim) => {
@@ -222,7 +222,7 @@ scenario("reports what is lost if the broker dies between the deletion and the r
   expect(texts).not.toContain("lost");
   expectRangeToCover(lossReports(app)[0], lostAt);
   await cluster.publish(topic, "later");
-  await sim.eventually(() => expect(texts).toContain("later"), soon);
+  await sim.eventually(() => expect(texts).toContain("later"), shortWaitMs);
 });
 
 scenario("reports and counts the loss of each failover", async (sim) => {
@@ -261,7 +261,7 @@ scenario("keeps consuming if the stalled subscription cannot be deleted", async 
   const texts = await read(danube, { admin: failing });
   await cluster.publish(topic, "before");
   const sent = await stopSubscription(sim, fixture);
-  await sim.eventually(() => expect(new Set(texts)).toEqual(new Set(["before", ...sent])), soon);
+  await sim.eventually(() => expect(new Set(texts)).toEqual(new Set(["before", ...sent])), shortWaitMs);
   expect(app.warnings()).toContainEqual(expect.objectContaining({ code: "ADMIN_FAILED" }));
   expect(danube.status().subscriptions).toMatchObject([{ ready: true }]);
 });
@@ -272,16 +272,16 @@ scenario.each(["exclusive", "shared", "key-shared"])(
     const { cluster, admin, danube } = await start(sim);
     const other = sim.spawn().connect();
     let deletions = 0;
-    const counting = withUnsubscribe(admin, () => {
+    const countingAdmin = withUnsubscribe(admin, () => {
       deletions++;
       return admin.subscriptions.unsubscribe(topic, "billing");
     });
-    const options = { type, admin: counting, name: type === "exclusive" ? "billing" : undefined };
+    const options = { type, admin: countingAdmin, name: type === "exclusive" ? "billing" : undefined };
     const texts = [await read(danube, options), await read(other, options)];
     for (let i = 0; i < 4; i++) {
       await cluster.publish(topic, String(i), { key: "a" });
     }
-    await sim.eventually(() => expect(texts.flat().sort()).toEqual(["0", "1", "2", "3"]), soon);
+    await sim.eventually(() => expect(texts.flat().sort()).toEqual(["0", "1", "2", "3"]), shortWaitMs);
     // Longer than it takes to detect a stall.
     await sim.sleep(3_000);
     expect(deletions).toBe(0);
@@ -307,7 +307,7 @@ scenario.each([
 
 describe("with a cursor past the end of the log", () => {
   /** The owner dies after the cursor was stored at 100. Returns a function that publishes without waiting. */
-  async function strand(sim: Simulation, { cluster, danube }: Fixture): Promise<(text: string) => void> {
+  async function strandSubscription(sim: Simulation, { cluster, danube }: Fixture): Promise<(text: string) => void> {
     const subscription = await danube.subscribe({ ...names, type: "exclusive" });
     const running = subscription.run(() => {}, { limit: 100 });
     for (let i = 0; i < 100; i++) {
@@ -316,7 +316,7 @@ describe("with a cursor past the end of the log", () => {
     await running;
     await subscription.close();
     await cluster.moveTopic(topic, 1);
-    await sim.eventually(() => expect(cluster.topics()[0]?.servedBy).toEqual([1]), soon);
+    await sim.eventually(() => expect(cluster.topics()[0]?.servedBy).toEqual([1]), shortWaitMs);
     await cluster.restart(1);
     return (text) => void cluster.publish(topic, text);
   }
@@ -324,7 +324,7 @@ describe("with a cursor past the end of the log", () => {
   scenario("recreates a subscription that is blocking its topic once it ignores a new message", async (sim) => {
     const fixture = await start(sim, { faults: "0.15.1" });
     const { danube, admin, app } = fixture;
-    const publish = await strand(sim, fixture);
+    const publish = await strandSubscription(sim, fixture);
     const withoutAdmin = await danube.subscribe({ ...names, type: "exclusive" });
     Array.from({ length: 40 }, () => publish("lost"));
     await withoutAdmin.close();
@@ -335,20 +335,20 @@ describe("with a cursor past the end of the log", () => {
     const command = `danube subscriptions unsubscribe ${topic} billing`;
     expect(app.warnings()).toMatchObject([{ code: "SUBSCRIPTION_SUSPECT", message: expect.stringContaining(command) }]);
     publish("new");
-    await sim.eventually(() => expect(texts).toEqual(["new"]), soon);
-    await sim.eventually(() => expect(repairs(app)).toHaveLength(1), soon);
+    await sim.eventually(() => expect(texts).toEqual(["new"]), shortWaitMs);
+    await sim.eventually(() => expect(repairs(app)).toHaveLength(1), shortWaitMs);
   });
 
   scenario("reports the number of missed messages if the repair buffer overflows", async (sim) => {
     const fixture = await start(sim, { faults: ["cursor-is-stored-late", "killed-broker-loses-log"] });
     const { danube, admin, cluster } = fixture;
-    await strand(sim, fixture);
+    await strandSubscription(sim, fixture);
     const published = Promise.withResolvers<void>();
     const waiting = withUnsubscribe(admin, () =>
       published.promise.then(() => admin.subscriptions.unsubscribe(topic, "billing")),
     );
     const texts = await read(danube, { admin: waiting, type: "exclusive" });
-    await sim.eventually(async () => expect(await witnesses(admin)).toHaveLength(1), soon);
+    await sim.eventually(async () => expect(await witnesses(admin)).toHaveLength(1), shortWaitMs);
     for (let i = 0; i < 17; i++) {
       await cluster.publish(topic, String(i).padEnd(1024 * 1024));
     }
@@ -363,7 +363,7 @@ describe("with a cursor past the end of the log", () => {
   scenario("repairs the subscription once the admin API recovers", async (sim) => {
     const fixture = await start(sim, { faults: "0.15.1" });
     const { danube, admin, cluster } = fixture;
-    const publish = await strand(sim, fixture);
+    const publish = await strandSubscription(sim, fixture);
     const endOutage = cluster.fault({ rpc: "GetSubscriptionFailurePolicy", code: 8, message: "busy", times: 1_000 });
     const texts = await read(danube, { admin, type: "exclusive" });
     endOutage();
@@ -379,18 +379,18 @@ scenario("does not recreate a subscription whose acknowledgements are delayed", 
   await admin.subscriptions.setFailurePolicy(topic, "billing", { ackTimeoutMs: 600_000 });
   await admin.subscriptions.setFailurePolicy(topic, "held", { ackTimeoutMs: 600_000 });
   const texts = await read(danube, { admin, type: "exclusive" });
-  await sim.eventually(async () => expect(await witnesses(admin)).toHaveLength(1), soon);
+  await sim.eventually(async () => expect(await witnesses(admin)).toHaveLength(1), shortWaitMs);
   const held = await danube.subscribe({ topic, subscription: "held", type: "exclusive", admin });
-  await sim.eventually(async () => expect((await admin.subscriptions.list(topic)).length).toBe(4), soon);
+  await sim.eventually(async () => expect((await admin.subscriptions.list(topic)).length).toBe(4), shortWaitMs);
   for (let i = 0; i < 10; i++) {
     await cluster.publish(topic, "first");
   }
   await cluster.acknowledged(topic, "billing");
-  await sim.eventually(() => expect(held.status().received).toBe(10), soon);
+  await sim.eventually(() => expect(held.status().received).toBe(10), shortWaitMs);
   await sim.sleep(300);
   cluster.fault({ rpc: "Ack", delayMs: 4_000, times: 10 });
   const running = held.run(() => {}, { limit: 11 });
-  await sim.eventually(() => expect(held.status().handled).toBe(10), soon);
+  await sim.eventually(() => expect(held.status().handled).toBe(10), shortWaitMs);
   await sim.sleep(100);
   await cluster.publish(topic, "next");
   await running;
@@ -401,7 +401,10 @@ scenario("repairs a subscription that stalls some time after its topic has moved
   const { danube, admin, cluster, app } = await start(sim, { faults: ["resumed-subscription-stops"] });
   const texts = await read(danube, { admin, type: "exclusive" });
   await cluster.moveTopic(topic, 1);
-  await sim.eventually(() => expect(danube.status().subscriptions[0]?.partitions[0]?.url).toBe(cluster.urls[1]), soon);
+  await sim.eventually(
+    () => expect(danube.status().subscriptions[0]?.partitions[0]?.url).toBe(cluster.urls[1]),
+    shortWaitMs,
+  );
   for (let i = 0; i < 200; i++) {
     await cluster.publish(topic, "one by one");
     await sim.sleep(10);
@@ -412,5 +415,5 @@ scenario("repairs a subscription that stalls some time after its topic has moved
     await sim.sleep(200);
     expect(texts).toContain("later");
   }, 30_000);
-  await sim.eventually(() => expect(repairs(app)).toHaveLength(1), soon);
+  await sim.eventually(() => expect(repairs(app)).toHaveLength(1), shortWaitMs);
 });

@@ -1,7 +1,7 @@
 import { expect } from "vitest";
 import type { Danube, Subscription } from "../../../src/entries/main.ts";
 import type { BrokerGeneration, BrokerOptions } from "../../../src/entries/testing.ts";
-import { ownerOf, soon } from "../fixture.ts";
+import { ownerOf, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -18,7 +18,7 @@ interface Replica {
   aborted: number;
 }
 
-async function start(sim: Simulation, generation: BrokerGeneration, takesMs: number, options: BrokerOptions = {}) {
+async function start(sim: Simulation, generation: BrokerGeneration, durationMs: number, options: BrokerOptions = {}) {
   const cluster = await sim.startCluster({ generation, ...options });
   await cluster.createTopic(topic);
   const replicas: Replica[] = [];
@@ -42,7 +42,7 @@ async function start(sim: Simulation, generation: BrokerGeneration, takesMs: num
       const replica: Replica = { danube, subscription, handled: [], aborted: 0 };
       replicas.push(replica);
       void subscription.run(async ({ text }, { signal }) => {
-        await app.sleep(takesMs, signal).catch((reason) => {
+        await app.sleep(durationMs, signal).catch((reason) => {
           replica.aborted++;
           throw reason;
         });
@@ -82,9 +82,12 @@ scenario.each(generations)(
     const { cluster, add } = await start(sim, generation, 10);
     const before = await add();
     const last = await add();
-    await sim.eventually(() => expect(before.subscription.status().partitions[0]?.state).toEqual("standby"), soon);
+    await sim.eventually(
+      () => expect(before.subscription.status().partitions[0]?.state).toEqual("standby"),
+      shortWaitMs,
+    );
     await cluster.publish(topic, "0");
-    await sim.eventually(() => expect(last.handled).toEqual(["0"]), soon);
+    await sim.eventually(() => expect(last.handled).toEqual(["0"]), shortWaitMs);
     await last.danube.close({ timeoutMs: 0 });
     await cluster.publish(topic, "1");
     await sim.eventually(() => expect(before.handled).toEqual(["1"]), 30_000);
@@ -99,10 +102,10 @@ scenario.each(generations)(
     const last = await add();
     await sim.eventually(
       () => expect(replicas[0]?.subscription.status().partitions[0]?.state).toEqual("standby"),
-      soon,
+      shortWaitMs,
     );
     await cluster.publish(topic, "0");
-    await sim.eventually(() => expect(last.subscription.status().received).toEqual(1), soon);
+    await sim.eventually(() => expect(last.subscription.status().received).toEqual(1), shortWaitMs);
     await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
     await cluster.acknowledged(topic, "printer", 40_000);
     expect(replicas.map(({ handled, aborted }) => [handled, aborted])).toEqual([

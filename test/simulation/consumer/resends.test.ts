@@ -1,6 +1,6 @@
 import { describe, expect } from "vitest";
 import type { Message, SubscribeOptions, Subscription } from "../../../src/entries/main.ts";
-import { setUp, soon } from "../fixture.ts";
+import { setUp, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -34,7 +34,7 @@ describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
     const orders = await danube.subscribe({ topic, subscription: "billing", ...options });
     const succeeded: string[] = [];
     const handle = ({ text }: Message) => !text().startsWith("bad") && succeeded.push(text()) > 0;
-    const read = (how = "run") => readers[how]?.(orders, handle);
+    const read = (mode = "run") => readers[mode]?.(orders, handle);
     return { ...fixture, send, orders, succeeded, read };
   }
 
@@ -44,12 +44,12 @@ describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
     ["loop", "auto", "exclusive"],
     ["loop", "manual", "shared"],
     ["batches", "auto", "shared"],
-  ])("handles one resend of a dead-lettered message (%s, %s ack, %s)", async (sim, how, ack, type) => {
+  ])("handles one resend of a dead-lettered message (%s, %s ack, %s)", async (sim, mode, ack, type) => {
     const { cluster, send, orders, succeeded, read } = await open(sim, { deadLetter, ack, type }, 2);
     await send("bad", event);
     await send("waiting resend", event);
-    void read(how);
-    await sim.sleep(soon);
+    void read(mode);
+    await sim.sleep(shortWaitMs);
     await send("late resend", event);
     await sim.sleep(1_000);
     expect(succeeded).toEqual(["waiting resend"]);
@@ -92,7 +92,7 @@ describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
     await danube.close();
     const next = await sim.spawn().connect().subscribe({ topic, subscription: "billing", type: "exclusive" });
     const seen: string[] = [];
-    await next.run(({ text }) => seen.push(text()), { forMs: soon });
+    await next.run(({ text }) => seen.push(text()), { forMs: shortWaitMs });
     expect(seen).toEqual(["bad 2"]);
   });
 

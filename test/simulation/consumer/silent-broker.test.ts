@@ -7,7 +7,7 @@ import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
 const billing = { topic, subscription: "billing", type: "exclusive" } as const;
-const never = 3_600_000;
+const foreverMs = 3_600_000;
 
 const codesOf = (app: Application) => app.warnings().map(({ code }) => code);
 const countOf = (app: Application, type: string) => app.events.filter((event) => event.type === type).length;
@@ -25,7 +25,7 @@ async function consuming(sim: Simulation, options: BrokerOptions, partitions?: n
 
 describe("a hung broker", () => {
   scenario("is reported within 30 s, and again if it hangs again", async (sim) => {
-    const { cluster, app, danube } = await consuming(sim, { failoverMs: never });
+    const { cluster, app, danube } = await consuming(sim, { failoverMs: foreverMs });
     const owner = ownerOf(cluster, topic);
     for (const times of [1, 2]) {
       cluster.suspend(owner);
@@ -94,7 +94,7 @@ describe("a working broker keeps its consumer, without a warning,", () => {
   scenario("if it delivers messages, but responds to no health check", async (sim) => {
     const { cluster, app, handled } = await consuming(sim, {});
     const { send } = await sim.spawn().connect().createProducer({ topic });
-    cluster.fault({ rpc: "HealthCheck", delayMs: never, times: 100 });
+    cluster.fault({ rpc: "HealthCheck", delayMs: foreverMs, times: 100 });
     for (let i = 0; i < 20; i++) {
       await send("order");
       await sim.sleep(3_000);
@@ -124,7 +124,7 @@ describe("a working broker keeps its consumer, without a warning,", () => {
 });
 
 scenario("a dead broker is reported without advice to rewrite its address", async (sim) => {
-  const cluster = await sim.startCluster({ generation: "0.19", brokers: 3, failoverMs: never });
+  const cluster = await sim.startCluster({ generation: "0.19", brokers: 3, failoverMs: foreverMs });
   await cluster.createTopic(topic);
   await cluster.moveTopic(topic, 1);
   const app = sim.spawn();

@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import { describe, expect } from "vitest";
 import type { Message, SubscribeOptions, Subscription } from "../../../src/entries/main.ts";
-import { setUp, soon } from "../fixture.ts";
+import { setUp, shortWaitMs } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
@@ -14,13 +14,13 @@ async function open(sim: Simulation, options: Partial<SubscribeOptions> = {}) {
   return { cluster, app, subscription: await danube.subscribe({ topic, subscription: "s", ...options }) };
 }
 
-type Read = (
+type ReadFn = (
   app: Application,
   subscription: Subscription,
   handle: (message: Message) => void,
   forMs?: number,
 ) => Promise<unknown>;
-const readers: [string, Read][] = [
+const readers: [string, ReadFn][] = [
   ["run()", (_, subscription, handle, forMs) => subscription.run(handle, { forMs })],
   [
     "a loop",
@@ -45,12 +45,12 @@ describe.each(readers)("%s", (_, read) => {
   scenario.each(["shared", "exclusive", "failover"])("can consume again after stop() (%s)", async (sim, type) => {
     const { cluster, app, subscription } = await open(sim, { type });
     const seen: string[] = [];
-    const reading = read(app, subscription, (message) => {
+    const readLoop = read(app, subscription, (message) => {
       seen.push(message.text());
       subscription.stop();
     });
     await cluster.publish(topic, "one");
-    await reading;
+    await readLoop;
     await cluster.publish(topic, "two");
     await sim.sleep(20);
     expect(seen).toEqual(["one"]);
@@ -75,9 +75,9 @@ describe.each(readers)("%s", (_, read) => {
 
   scenario("rejects reads from a stopped key-shared subscription with CLOSED", async (sim) => {
     const { cluster, app, subscription } = await open(sim, { type: "key-shared" });
-    const reading = read(app, subscription, () => subscription.stop());
+    const readLoop = read(app, subscription, () => subscription.stop());
     await cluster.publish(topic, "one");
-    await reading;
+    await readLoop;
     await expect(read(app, subscription, () => {})).rejects.toMatchObject({ code: "CLOSED" });
   });
 });
@@ -91,7 +91,7 @@ scenario.each(["shared", "key-shared"])("stop({ timeoutMs }) aborts a hanging ha
   const { cluster, subscription } = await open(sim, { type, deadLetter });
   const running = subscription.run(hanging, { retries: 0 });
   await cluster.publish(topic, "one");
-  await sim.eventually(() => expect(subscription.status().partitions[0]?.unacknowledged).toBe(1), soon);
+  await sim.eventually(() => expect(subscription.status().partitions[0]?.unacknowledged).toBe(1), shortWaitMs);
   subscription.stop({ timeoutMs: 50 });
   expect(await running).toEqual({ handled: 0, failed: 0, reason: "stopped" });
   // An abort does not count as a handler failure.
@@ -137,7 +137,7 @@ describe.each(["shared", "exclusive", "key-shared"] as const)("repeated run() ca
   ])("applies stop() to the next run() if the current run() is ending (reason: %s)", async (sim, reason, limit) => {
     const { cluster, app, subscription } = await open(sim, { type });
     await cluster.publish(topic, "one");
-    await sim.eventually(() => expect(subscription.status().received).toBe(1), soon);
+    await sim.eventually(() => expect(subscription.status().received).toBe(1), shortWaitMs);
     const handler = async () => {
       await sim.sleep(400);
       subscription.stop();

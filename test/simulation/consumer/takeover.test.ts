@@ -1,6 +1,6 @@
 import { describe, expect } from "vitest";
 import type { BrokerGeneration } from "../../../src/entries/testing.ts";
-import { numbered } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
 import { denied } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
@@ -99,7 +99,7 @@ describe.each(["0.15", "0.17", "0.19"] as const)("a rolling update on Danube %s"
       const cluster = await sim.startCluster({ generation, brokers: 3 });
       await cluster.createTopic(topic, { partitions: 3 });
       const old = await startReplica(sim, 1_000);
-      const texts = numbered(300);
+      const texts = numberedTexts(300);
       for (const text of texts) {
         await cluster.publish(topic, text);
       }
@@ -157,7 +157,7 @@ describe.each(["0.15", "0.19"] as const)("a consumer that returns after an outag
   scenario("does not count the messages that a standby has handled as missed", async (sim) => {
     const { cluster, standby, active } = await start(sim, generation, true);
     const publish = async (count: number) => {
-      for (const text of numbered(count)) {
+      for (const text of numberedTexts(count)) {
         await cluster.publish(topic, text);
         await sim.sleep(500);
       }

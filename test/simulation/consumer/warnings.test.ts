@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { setUp, soon } from "../fixture.ts";
+import { setUp, shortWaitMs } from "../fixture.ts";
 import type { Warning } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
@@ -11,7 +11,7 @@ const topic = "/default/t";
 
 async function start(sim: Simulation, options: BrokerOptions = {}) {
   const fixture = await setUp(sim, { generation: "0.15", ...options });
-  const warning = (code: Warning["code"]) => sim.until(() => fixture.app.warnings(code).length > 0, soon);
+  const warning = (code: Warning["code"]) => sim.until(() => fixture.app.warnings(code).length > 0, shortWaitMs);
   return { ...fixture, warning };
 }
 
@@ -48,7 +48,7 @@ scenario("TOPIC_MISSING: does not recreate a topic that was deleted", async (sim
   );
   expect([subscription.status().ready, cluster.topics()]).toEqual([false, []]);
   await cluster.createTopic(topic);
-  await sim.eventually(() => expect(subscription.status().ready).toBe(true), soon);
+  await sim.eventually(() => expect(subscription.status().ready).toBe(true), shortWaitMs);
   await cluster.publish(topic, "after");
   expect((await first).value.text()).toBe("after");
 });
@@ -62,7 +62,7 @@ scenario.each([undefined, 2])(
     await cluster.close();
     const next = await sim.startCluster({ port: Number(new URL(cluster.urls[0] as string).port) });
     await warning("TOPIC_MISSING");
-    await sim.eventually(() => expect(next.topics().length > 0 && subscription.status().ready).toBe(true), soon);
+    await sim.eventually(() => expect(next.topics().length > 0 && subscription.status().ready).toBe(true), shortWaitMs);
     expect(next.topics()).toHaveLength(partitions ?? 1);
     await next.publish(topic, "after");
     for await (const message of subscription.messages({ limit: 1 })) {
@@ -173,7 +173,7 @@ scenario("MESSAGES_DROPPED: drops and counts the oldest unconsumed messages of a
   const large = new Uint8Array(4 * 2 ** 20 - 1_000);
   for (let i = 0; i < 20; i++) {
     await cluster.publish(topic, large);
-    await sim.eventually(() => expect(subscription.status().received).toBe(i + 1), soon);
+    await sim.eventually(() => expect(subscription.status().received).toBe(i + 1), shortWaitMs);
   }
   await warning("MESSAGES_DROPPED");
   const { dropped } = subscription.status();
@@ -188,7 +188,7 @@ scenario("MESSAGES_DROPPED: buffers at most 10,000 messages of a non-reliable to
   for (let i = 0; i < 10_005; i++) {
     await cluster.publish(topic, String(i));
   }
-  await sim.eventually(() => expect(subscription.status().received).toBe(10_005), soon);
+  await sim.eventually(() => expect(subscription.status().received).toBe(10_005), shortWaitMs);
   await warning("MESSAGES_DROPPED");
   expect(subscription.status().dropped).toBe(5);
   const texts: string[] = [];
@@ -215,19 +215,19 @@ scenario("SUBSCRIPTION_BEHIND: applies backpressure when a reliable subscription
 scenario("a standby consumer takes over when the active consumer closes", async (sim) => {
   const cluster = await sim.startCluster();
   await cluster.createTopic(topic);
-  const [one, other] = [sim.spawn(), sim.spawn()];
+  const [item, other] = [sim.spawn(), sim.spawn()];
   const subscribed = { topic, subscription: "s", type: "exclusive" } as const;
   const danube = other.connect();
-  const first = await one.connect().subscribe(subscribed);
+  const first = await item.connect().subscribe(subscribed);
   const second = await danube.subscribe(subscribed);
-  await sim.until(() => one.events.some(({ type }) => type === "standby"), soon);
+  await sim.until(() => item.events.some(({ type }) => type === "standby"), shortWaitMs);
   expect(first.status()).toMatchObject({ ready: false, partitions: [{ state: "standby", url: undefined }] });
   await cluster.publish(topic, "for the second");
   for await (const message of second.messages({ limit: 1 })) {
     expect(message.text()).toBe("for the second");
   }
   await danube.close();
-  await sim.eventually(() => expect(first.status().ready).toBe(true), soon);
+  await sim.eventually(() => expect(first.status().ready).toBe(true), shortWaitMs);
   await cluster.publish(topic, "for the first");
   for await (const message of first.messages({ limit: 1 })) {
     expect(message.text()).toBe("for the first");

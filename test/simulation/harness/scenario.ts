@@ -17,7 +17,7 @@ interface Scenario extends Define {
 const define: Define = (title, script, options) => test(title, () => simulate(script, options));
 
 const each: Scenario["each"] = (cases) => (title, script, options) => {
-  const rows = cases.map((one): unknown[] => (Array.isArray(one) ? one : [one]));
+  const rows = cases.map((testCase): unknown[] => (Array.isArray(testCase) ? testCase : [testCase]));
   test.each(rows)(title, (...values) => simulate((sim) => script(sim, ...(values as never)), options));
 };
 

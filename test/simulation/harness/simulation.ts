@@ -1,6 +1,6 @@
 import process from "node:process";
 import type { BrokerOptions, SuspendableBroker } from "../../../src/entries/testing.ts";
-import type { BugStall, Loss } from "../../../src/testing/bug-reports.ts";
+import type { BugStall, MessageLoss } from "../../../src/testing/bug-reports.ts";
 import { type Random, seeded } from "../../unit/support/random.ts";
 import { Clock, epochMs } from "./clock.ts";
 import type { LinkShape } from "./link.ts";
@@ -21,7 +21,7 @@ export interface SimulationOptions {
 /** Embedded brokers, and what their emulated bugs have done. */
 export interface SimulatedCluster extends SuspendableBroker {
   /** Each loss so far, and the virtual time at which it occurred. */
-  readonly losses: readonly (Loss & { readonly at: number })[];
+  readonly losses: readonly (MessageLoss & { readonly at: number })[];
   stalls(): BugStall[];
 }
 
@@ -60,7 +60,7 @@ export class Simulation {
   /** Starts embedded brokers in a process of their own. */
   async startCluster(options: BrokerOptions = {}): Promise<SimulatedCluster> {
     const { startObservedBroker } = new Process(this.#programs.broker, this.#environment()).modules;
-    const losses: (Loss & { at: number })[] = [];
+    const losses: (MessageLoss & { at: number })[] = [];
     const { broker, stalls } = await startObservedBroker(options, (loss) => losses.push({ ...loss, at: this.now() }));
     this.#addresses = broker;
     return { ...broker, losses, stalls };

@@ -28,7 +28,7 @@ function consume(options: Partial<SubscribeOptions> = {}, { killsOwner = false }
     const { sim, danube, topic, track, controller } = context;
     const { signal } = controller;
 
-    async function work(): Promise<void> {
+    async function runNextTask(): Promise<void> {
       const { nextWork } = context;
       context.nextWork = undefined;
       await sim.sleep(1);
@@ -41,12 +41,12 @@ function consume(options: Partial<SubscribeOptions> = {}, { killsOwner = false }
         for (const message of [received].flat()) {
           message.text();
         }
-        await work();
+        await runNextTask();
       }
     }
 
     async function failOnce({ attempt }: Message): Promise<void> {
-      await work();
+      await runNextTask();
       if (attempt === 1) {
         throw new Error("the first attempt");
       }
@@ -83,25 +83,25 @@ async function verify({ cluster, danube, topic: name }: Context): Promise<void> 
 }
 
 const newTopic = { verify, cleanupMs, slackMs: cleanupMs };
-const usual = { ...newTopic, existingTopic: {} };
+const defaultSetups = { ...newTopic, existingTopic: {} };
 
 const programs: Program[] = [
-  { ...usual, name: "shared", run: consume() },
-  { ...usual, name: "exclusive", run: consume({ type: "exclusive" }) },
-  { ...usual, name: "key-shared", run: consume({ type: "key-shared" }) },
+  { ...defaultSetups, name: "shared", run: consume() },
+  { ...defaultSetups, name: "exclusive", run: consume({ type: "exclusive" }) },
+  { ...defaultSetups, name: "key-shared", run: consume({ type: "key-shared" }) },
   { ...newTopic, name: "a new topic", run: consume({ create: { dispatch: "reliable" } }) },
-  { ...usual, name: "a partitioned topic", existingTopic: { partitions: 2 }, run: consume() },
-  { ...usual, name: "the owner dies", run: consume({ type: "exclusive" }, { killsOwner: true }) },
-  { ...usual, name: "a slow token provider", slowToken: true, run: consume() },
+  { ...defaultSetups, name: "a partitioned topic", existingTopic: { partitions: 2 }, run: consume() },
+  { ...defaultSetups, name: "the owner dies", run: consume({ type: "exclusive" }, { killsOwner: true }) },
+  { ...defaultSetups, name: "a slow token provider", slowToken: true, run: consume() },
 ];
 
 /** A disruption that the next handler causes. */
-function inHandler(name: string, work: (context: Context) => unknown): Disruption {
+function inHandler(name: string, fn: (context: Context) => unknown): Disruption {
   return {
     name,
     inject(context) {
       const current = { ...context };
-      context.nextWork = () => work(current);
+      context.nextWork = () => fn(current);
       return context.subscription !== undefined && [];
     },
     codes: ["CLOSED"],

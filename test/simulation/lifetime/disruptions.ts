@@ -43,13 +43,13 @@ export function closing(
   target: string,
   select: (context: Context) => { close(options: CloseOptions): Promise<void> } | undefined,
 ): Disruption[] {
-  const ways: { how: string; calls: CloseOptions[]; inOutage?: boolean }[] = [
-    { how: "closed", calls: [{}] },
-    { how: "closed immediately during an outage", calls: [{ timeoutMs: 0 }], inOutage: true },
-    { how: "closed twice", calls: [{ timeoutMs: 1_000 }, { timeoutMs: 0 }] },
+  const variants: { label: string; calls: CloseOptions[]; inOutage?: boolean }[] = [
+    { label: "closed", calls: [{}] },
+    { label: "closed immediately during an outage", calls: [{ timeoutMs: 0 }], inOutage: true },
+    { label: "closed twice", calls: [{ timeoutMs: 1_000 }, { timeoutMs: 0 }] },
   ];
-  return ways.map(({ how, calls, inOutage }) => ({
-    name: `${target} is ${how}`,
+  return variants.map(({ label, calls, inOutage }) => ({
+    name: `${target} is ${label}`,
     inject(context) {
       const closable = select(context);
       if (closable && inOutage) {

@@ -2,7 +2,7 @@ import { getEventListeners } from "node:events";
 import process from "node:process";
 import type { Transport } from "@connectrpc/connect";
 import { expect } from "vitest";
-import { watch } from "../../unit/support/outcomes.ts";
+import { trackPromise } from "../../unit/support/outcomes.ts";
 import { seeded } from "../../unit/support/random.ts";
 import { ownerOf } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
@@ -75,7 +75,7 @@ async function runOnce(
   const { context, calls, customTransports, endFaults } = createContext(environment, topic, program);
   const { danube } = context;
   const pending = () => calls.filter(({ outcome }) => outcome === "pending");
-  const within = (ms: number, promise: Promise<unknown>) => Promise.race([promise, sim.sleep(ms)]);
+  const withTimeout = (ms: number, promise: Promise<unknown>) => Promise.race([promise, sim.sleep(ms)]);
 
   const running = program.run(context);
   const injected = await injectAt(step, sidecar ? [app, sidecar.process] : [app], running, () =>
@@ -84,9 +84,9 @@ async function runOnce(
   if (injected) {
     const waiting = pending();
     const ended = Promise.all([context.track("the disruption", Promise.all(injected)), running]);
-    await within(disruption.withinMs + (disruption.closesClient ? 0 : (program.slackMs ?? 0)) + 1, ended);
+    await withTimeout(disruption.withinMs + (disruption.closesClient ? 0 : (program.slackMs ?? 0)) + 1, ended);
     expect(waiting.filter(({ outcome }) => outcome === "pending")).toEqual([]);
-    await within(longMs, ended);
+    await withTimeout(longMs, ended);
   }
   const allowed = ["resolved", ...(injected ? disruption.codes : [])];
   expect(calls.filter(({ outcome }) => !allowed.includes(outcome))).toEqual([]);
@@ -172,7 +172,7 @@ function injectAt<T>(
   inject: () => T | false,
 ): Promise<T | undefined> {
   const { promise, resolve, reject } = Promise.withResolvers<T | undefined>();
-  const program = watch(running);
+  const program = trackPromise(running);
   let callbacks = 0;
   let injected: T | false = false;
 

@@ -33,9 +33,9 @@ scenario.each(trials)(
       peak.messages = Math.max(peak.messages, queuedMessages);
       peak.bytes = Math.max(peak.bytes, queuedBytes);
     };
-    let left = messages;
+    let remaining = messages;
     const sender = async () => {
-      while (left-- > 0) {
+      while (remaining-- > 0) {
         await producer.ready();
         const payload = new Uint8Array(random.below(700));
         producer.send(payload, { key: `key-${random.below(8)}` }).catch((error) => failures.push(error));

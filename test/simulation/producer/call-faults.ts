@@ -18,7 +18,7 @@ const unsent = ["unreachable", "refused"] as const;
 /** Calls whose connection breaks during the request or the response. */
 const broken = ["lost", "silent"] as const;
 
-const publish = (why: string): Status => [Code.PermissionDenied, `Unable to publish the message: ${why}`];
+const publish = (reason: string): Status => [Code.PermissionDenied, `Unable to publish the message: ${reason}`];
 
 /** Transient errors: the broker has not accepted the message. */
 const transient: readonly Status[] = [

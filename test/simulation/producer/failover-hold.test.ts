@@ -1,7 +1,7 @@
 import { describe, expect } from "vitest";
 import type { ProducerOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numbered } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
 import { rejection } from "../../unit/support/outcomes.ts";
 import { ownerOf, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -40,9 +40,9 @@ describe("after a failover", () => {
       const consumer = sim.spawn().connect({ backoff: () => 2_400 });
       void (await consumer.subscribe({ topic, subscription: "billing" })).run(({ text }) => handled.push(text()));
       await cluster.kill(owner);
-      await Promise.all(numbered(20).map((text) => send(text)));
+      await Promise.all(numberedTexts(20).map((text) => send(text)));
       await sim.sleep(100);
-      expect(handled).toEqual(numbered(20));
+      expect(handled).toEqual(numberedTexts(20));
     },
   );
 
@@ -105,7 +105,7 @@ describe("after a failover", () => {
     await cluster.kill(owner);
     const killedAt = sim.now();
     const sending: Promise<number>[] = [];
-    for (const text of numbered(26)) {
+    for (const text of numberedTexts(26)) {
       sending.push(danube.createProducer({ topic }).then(({ send }) => send(text).then(() => sim.now() - killedAt)));
       await sim.sleep(500);
     }
@@ -135,9 +135,9 @@ describe("the hold never makes a send miss its deadline", () => {
       void send("patient");
       await recovered();
       const urgent = send("urgent", { timeoutMs: 200 });
-      const later = send("later");
+      const laterSend = send("later");
       await urgent;
-      expect(await heldMs(later)).toBeCloseTo(3_000, -2);
+      expect(await heldMs(laterSend)).toBeCloseTo(3_000, -2);
     },
   );
 
@@ -150,15 +150,15 @@ describe("the hold never makes a send miss its deadline", () => {
   scenario("a queue that needs most of its remaining time to drain", async (sim) => {
     const { cluster, app, send, owner } = await start(sim, { sendTimeoutMs: failoverMs + 12_500 });
     app.link.shape({ rttMs: 200 });
-    await Promise.all(numbered(30).map((text) => send(text)));
+    await Promise.all(numberedTexts(30).map((text) => send(text)));
     await cluster.kill(owner);
-    await Promise.all(numbered(48).map((text) => send(text)));
+    await Promise.all(numberedTexts(48).map((text) => send(text)));
   });
 
   scenario("close() with a timeout", async (sim) => {
     const { cluster, producer, send, owner, recovered } = await start(sim);
     await cluster.kill(owner);
-    const sending = Promise.all(numbered(3).map((text) => send(text)));
+    const sending = Promise.all(numberedTexts(3).map((text) => send(text)));
     await recovered();
     await Promise.all([sending, producer.close({ timeoutMs: 500 })]);
   });

@@ -1,5 +1,5 @@
 import { describe, expect } from "vitest";
-import { numbered } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
 import { denied, setUp, texts, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster } from "../harness/simulation.ts";
@@ -10,7 +10,7 @@ const subscriptions = [{ name: "billing" }];
 const grown = { topic, partitions: 4, grow: true };
 const generations = ["0.15", "0.17", "0.19"] as const;
 
-const namesIn = (cluster: SimulatedCluster) => cluster.topics().map((one) => one.topic);
+const namesIn = (cluster: SimulatedCluster) => cluster.topics().map((info) => info.topic);
 
 describe.each(generations)("a rejected grow adds no partition (Danube %s)", (generation) => {
   scenario.each([
@@ -28,8 +28,12 @@ describe.each(generations)("a rejected grow adds no partition (Danube %s)", (gen
   scenario("another schema", async (sim) => {
     const { app, cluster, danube } = await setUp(sim, { generation, brokers: 3 });
     await danube.createProducer({ topic, partitions: 2, schema: app.modules.text("orders") });
-    const wrong = danube.createProducer({ ...grown, dispatch: "non-reliable", schema: app.modules.text("refunds") });
-    await expect(wrong).rejects.toMatchObject({ code: "SCHEMA_MISMATCH" });
+    const mismatched = danube.createProducer({
+      ...grown,
+      dispatch: "non-reliable",
+      schema: app.modules.text("refunds"),
+    });
+    await expect(mismatched).rejects.toMatchObject({ code: "SCHEMA_MISMATCH" });
     await sim.sleep(1_000);
     expect(namesIn(cluster)).toHaveLength(2);
   });
@@ -41,16 +45,16 @@ scenario.each([
 ])("adds no partition to a %s topic with the intent %s", async (sim, dispatch, intent) => {
   const { cluster, danube } = await setUp(sim, { brokers: 3 });
   await cluster.createTopic(topic, { partitions: 2, dispatch });
-  const wrong = danube.createProducer({ ...grown, create: { intent } });
-  await expect(wrong).rejects.toMatchObject({ code: "DISPATCH_MISMATCH" });
+  const mismatched = danube.createProducer({ ...grown, create: { intent } });
+  await expect(mismatched).rejects.toMatchObject({ code: "DISPATCH_MISMATCH" });
   expect(namesIn(cluster)).toHaveLength(2);
 });
 
 scenario("does not fill a gap with a partition of another dispatch strategy", async (sim) => {
   const { cluster, danube } = await setUp(sim, { generation: "0.15" });
   await cluster.createTopic(`${topic}-part-1`);
-  const wrong = danube.createProducer({ topic, dispatch: "non-reliable" });
-  await expect(wrong).rejects.toMatchObject({ code: "DISPATCH_MISMATCH" });
+  const mismatched = danube.createProducer({ topic, dispatch: "non-reliable" });
+  await expect(mismatched).rejects.toMatchObject({ code: "DISPATCH_MISMATCH" });
   expect(namesIn(cluster)).toHaveLength(1);
 });
 
@@ -76,8 +80,8 @@ describe("a retry completes an interrupted growth", () => {
     heal();
 
     const { send } = await danube.createProducer(options);
-    await Promise.all(numbered(20).map((text) => send(text)));
-    expect((await texts(await danube.subscribe(billing), 20)).sort()).toEqual(numbered(20).sort());
+    await Promise.all(numberedTexts(20).map((text) => send(text)));
+    expect((await texts(await danube.subscribe(billing), 20)).sort()).toEqual(numberedTexts(20).sort());
     expect(warningsOf(danube)).toEqual([]);
     if (generation !== "0.15") {
       const policy = await admin.subscriptions.failurePolicy(`${topic}-part-3`, "billing");

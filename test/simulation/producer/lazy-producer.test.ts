@@ -1,7 +1,7 @@
 import { describe, expect } from "vitest";
 import type { Danube, DanubeError, ProducerOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numbered } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
 import { rejection } from "../../unit/support/outcomes.ts";
 import { ownerOf, setUp } from "../fixture.ts";
 import { epochMs } from "../harness/clock.ts";
@@ -38,7 +38,7 @@ describe("the first use", () => {
 
   scenario("keeps the order of sends made before, during and after the creation", async (sim) => {
     const { cluster, danube, lazy, stored } = await start(sim);
-    const texts = numbered(40);
+    const texts = numberedTexts(40);
     const remaining = [...texts];
     const sendNext = () => void orders.send(remaining.shift());
     // Sends in each of the microtasks in which the new producer receives the buffered messages.
@@ -60,21 +60,21 @@ describe("the first use", () => {
   scenario("starts keyless messages at a random partition, and then rotates", async (sim) => {
     const { cluster, app, lazy } = await start(sim);
     await cluster.createTopic("/default/clicks", { partitions: 3 });
-    const firsts = new Set<number | undefined>();
+    const firstPartitions = new Set<number | undefined>();
     for (let i = 0; i < 20; i++) {
       const { send } = lazy({ topic: "/default/clicks" }, app.connect());
       const ids = await Promise.all([send("a"), send("b"), send("c")]);
       expect(new Set(ids.map(({ partition }) => partition)).size).toBe(3);
-      firsts.add(ids[0].partition);
+      firstPartitions.add(ids[0].partition);
     }
-    expect(firsts.size).toBe(3);
+    expect(firstPartitions.size).toBe(3);
   });
 
   scenario("can be ready(), whose sends are all admitted", async (sim) => {
     const { lazy, stored } = await start(sim);
     const { ready, send } = lazy({ maxQueuedMessages: 2 });
-    await Promise.all(numbered(10).map((text) => ready().then(() => send(text))));
-    expect(stored()).toEqual(numbered(10));
+    await Promise.all(numberedTexts(10).map((text) => ready().then(() => send(text))));
+    expect(stored()).toEqual(numberedTexts(10));
   });
 
   scenario("works with a client from another copy of the package", async (sim) => {
@@ -160,11 +160,11 @@ describe("a send that waits for the creation", () => {
     const { app, danube, lazy, stored } = await start(sim);
     const { send } = lazy({ maxQueuedBytes: 1_000 });
     const aborted = rejection(send("aborted", { signal: app.timeoutSignal(10) }));
-    const kept = send("k".repeat(600));
+    const pendingSend = send("k".repeat(600));
     expect(await rejection(send("x".repeat(600)))).toMatchObject({ code: "QUEUE_FULL", outcome: "not-sent" });
     expect(danube.status().producers).toMatchObject([{ topic, queuedMessages: 2 }]);
     expect(await aborted).toMatchObject({ code: "CANCELED", outcome: "not-sent" });
-    await kept;
+    await pendingSend;
     expect(stored()).toEqual(["k".repeat(600)]);
     expect(danube.status().producers).toMatchObject([{ topic, queuedMessages: 0, acknowledged: 1n }]);
   });
@@ -259,20 +259,20 @@ scenario.each([
 scenario("messages survive a failover during the creation", async (sim) => {
   const { cluster, lazy, stored } = await start(sim, { brokers: 3 });
   const { send } = lazy();
-  const sending = Promise.all(numbered(5).map((text) => send(text)));
+  const sending = Promise.all(numberedTexts(5).map((text) => send(text)));
   await sim.sleep(250);
   await cluster.kill(ownerOf(cluster, topic));
   await sending;
-  expect(stored()).toEqual(numbered(5));
+  expect(stored()).toEqual(numberedTexts(5));
 });
 
 describe.each(["producer", "client"])("close() of the %s", (owner) => {
   scenario("waits for the sends that wait for the creation", async (sim) => {
     const { danube, lazy, stored } = await start(sim);
     const orders = lazy();
-    const sending = Promise.all(numbered(3).map((text) => orders.send(text)));
+    const sending = Promise.all(numberedTexts(3).map((text) => orders.send(text)));
     await (owner === "client" ? danube : orders).close();
-    expect(stored()).toEqual(numbered(3));
+    expect(stored()).toEqual(numberedTexts(3));
     await sending;
     expect(await rejection(orders.send("late"))).toMatchObject({ code: "CLOSED", outcome: "not-sent" });
   });

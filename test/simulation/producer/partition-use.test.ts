@@ -142,9 +142,9 @@ describe("checks for added partitions", () => {
     const danube = app.connect({ cache: app.modules.cacheIn(memoryStore()) });
     const options = { topic, partitions: 2 };
     const [fresh, cached] = [await danube.createProducer(options), await danube.createProducer(options)];
-    const plain = await danube.createProducer({ topic: "/default/plain" });
+    const plainProducer = await danube.createProducer({ topic: "/default/plain" });
     const calls = cluster.calls("TopicPartitions");
-    await keepSending(sim, () => plain.send("order"));
+    await keepSending(sim, () => plainProducer.send("order"));
     await Promise.all([fresh.send("order"), cached.send("order")]);
     await sim.sleep(200_000);
     expect(cluster.calls("TopicPartitions")).toBe(calls);

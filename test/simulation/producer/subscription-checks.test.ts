@@ -1,7 +1,7 @@
 import { describe, expect } from "vitest";
 import type { ProducerOptions } from "../../../src/entries/main.ts";
 import type { BrokerFault } from "../../../src/entries/testing.ts";
-import { denied, setUp, soon, texts, warningsOf } from "../fixture.ts";
+import { denied, setUp, shortWaitMs, texts, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -62,7 +62,7 @@ scenario.each([
   expect(await runScripts(sim, {}, { hasAdmin: access === "with admin" })).toBeLessThan(500);
   await running;
   await orders.close();
-  await danube.subscribe({ ...billing, createTimeoutMs: soon });
+  await danube.subscribe({ ...billing, createTimeoutMs: shortWaitMs });
 });
 
 scenario.each([

@@ -1,5 +1,5 @@
 import { describe, expect } from "vitest";
-import { ownerOf, setUp, soon, warningsOf } from "../fixture.ts";
+import { ownerOf, setUp, shortWaitMs, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -13,7 +13,9 @@ describe.each(["0.15", "0.19"] as const)("a call that is creating a topic (Danub
     ["attemptTimeoutMs", "TIMEOUT"],
   ])("is not reset by %s", async (sim, cause, code) => {
     const { app, cluster } = await setUp(sim, { generation, brokers: 3, faults: ["canceled-creation-orphans-topic"] });
-    const danube = app.connect(cause === "attemptTimeoutMs" ? { attemptTimeoutMs: 100, backoff: () => soon } : {});
+    const danube = app.connect(
+      cause === "attemptTimeoutMs" ? { attemptTimeoutMs: 100, backoff: () => shortWaitMs } : {},
+    );
     await danube.ready();
     // The broker writes the topic's metadata for 10 ms, from 95 ms after it has received the call.
     cluster.fault({ rpc: "CreateProducer", delayMs: 95, times: 1 });

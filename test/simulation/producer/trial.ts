@@ -73,7 +73,7 @@ export class Trial {
   }
 
   /** Sends a random message. An impatient send may have an abort signal or a short timeout. */
-  send(isImpatient = true): void {
+  send(mayTimeOut = true): void {
     const random = this.#random;
     const index = this.sends.length;
     const text = `${index}:${"x".repeat(random.below(random.below(10) === 0 ? 1_000 : 100))}`;
@@ -82,8 +82,8 @@ export class Trial {
     const send: Send = { index, content: { text, key, attributes: { ...attributes } }, wasQueued: false };
     this.sends.push(send);
 
-    const timeoutMs = isImpatient && random.below(4) === 0 ? 1 + random.below(60) : undefined;
-    const signal = isImpatient && random.below(5) === 0 ? this.#signalFor(send) : undefined;
+    const timeoutMs = mayTimeOut && random.below(4) === 0 ? 1 + random.below(60) : undefined;
+    const signal = mayTimeOut && random.below(5) === 0 ? this.#signalFor(send) : undefined;
     const deadline = this.#sim.now() + (timeoutMs ?? sendTimeoutMs) + slackMs;
     const before = this.checkQueue();
     const payload = new TextEncoder().encode(text);
@@ -132,11 +132,11 @@ export class Trial {
     this.#whenResolved(this.#producer.flush(), () => expect(earlier.filter(({ result }) => !result)).toEqual([]));
   }
 
-  #whenResolved(promise: Promise<void>, then: () => void): void {
+  #whenResolved(promise: Promise<void>, callback: () => void): void {
     this.waiting++;
     void promise.then(() => {
       this.waiting--;
-      then();
+      callback();
     });
   }
 

@@ -11,7 +11,7 @@ const repeatAfterMs = { deploy: 3_000, restart: 12_000, reset: 700 };
 export async function applyEvent(stage: Stage, services: readonly Service[], event: ScenarioEvent): Promise<void> {
   const { sim, cluster } = stage;
   const forMs = "forS" in event ? 1_000 * event.forS : 0;
-  const during = (end: (() => void) | undefined) => sim.sleep(forMs).then(end);
+  const endAfterDelay = (end: (() => void) | undefined) => sim.sleep(forMs).then(end);
   const repeat = async (times: number, pauseMs: number, action: () => unknown) => {
     for (let i = 0; i < times; i++) {
       await action();
@@ -37,13 +37,15 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
     case "suspend-broker":
       return failOwner(stage, event.partition, forMs, cluster.suspend, cluster.resume);
     case "block-sends":
-      return during(cluster.fault({ rpc: "SendMessage", delayMs: 1_000_000_000, times: Number.POSITIVE_INFINITY }));
+      return endAfterDelay(
+        cluster.fault({ rpc: "SendMessage", delayMs: 1_000_000_000, times: Number.POSITIVE_INFINITY }),
+      );
     case "crash-replica":
       return pick(services, event.service).crash(forMs);
     case "pause-process":
-      return during(pause(stage, pick([...stage.actors], event.process), forMs));
+      return endAfterDelay(pause(stage, pick([...stage.actors], event.process), forMs));
     case "hang-link":
-      return during(pick([...stage.actors], event.process).application.link.hang());
+      return endAfterDelay(pick([...stage.actors], event.process).application.link.hang());
     case "reset-link": {
       const { link } = pick([...stage.actors], event.process).application;
       return repeat(event.times, repeatAfterMs.reset, () => link.reset());
@@ -51,7 +53,7 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
     case "drop-link":
       return pick([...stage.actors], event.process).application.link.drop();
     case "token-outage":
-      return during(stage.tokens?.fail(event.outage));
+      return endAfterDelay(stage.tokens?.fail(event.outage));
   }
 }
 

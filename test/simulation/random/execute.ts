@@ -27,10 +27,10 @@ const drainLimitMs = 3_600_000;
 
 export function execute(scenario: Scenario, programs?: Programs): Promise<Execution> {
   const options = { seed: scenario.seed, limitMs: 4 * drainLimitMs, ...(programs && { programs }) };
-  return simulate(async (sim) => ({ history: await play(sim, scenario), trace: sim.trace() }), options);
+  return simulate(async (sim) => ({ history: await runScenario(sim, scenario), trace: sim.trace() }), options);
 }
 
-async function play(sim: Simulation, scenario: Scenario): Promise<History> {
+async function runScenario(sim: Simulation, scenario: Scenario): Promise<History> {
   const stage = await Stage.start(sim, scenario);
   const { history } = stage;
   void monitor(stage);
@@ -71,9 +71,9 @@ async function play(sim: Simulation, scenario: Scenario): Promise<History> {
  * delivery waits for the ack timeout, which `admin` raises to ten minutes before 0.17, and then for the backoff.
  */
 function redeliveryDelayMs({ cluster, services, events }: Scenario): number {
-  const sharing = services.filter((service) => !isExclusive(service));
-  const ackTimeoutMs = cluster.generation === "0.15" && sharing.some(({ admin }) => admin) ? 600_000 : 30_000;
-  const drops = sharing.length === 0 ? 0 : events.filter(({ kind }) => kind === "drop-link").length;
+  const sharedServices = services.filter((service) => !isExclusive(service));
+  const ackTimeoutMs = cluster.generation === "0.15" && sharedServices.some(({ admin }) => admin) ? 600_000 : 30_000;
+  const drops = sharedServices.length === 0 ? 0 : events.filter(({ kind }) => kind === "drop-link").length;
   return drops * (ackTimeoutMs + maxBackoffMs);
 }
 

@@ -123,9 +123,9 @@ function feasible(scenario: Scenario): Scenario {
   const hasSlowDownlink = scenario.services.some(({ link }) => link === "mobile");
   const publishers = scenario.publishers.map((spec) => {
     // Without `ready()` or with a short timeout, only small messages are sure to get through in time.
-    const isImpatient = spec.lifetime === "per-message" || spec.timeoutS < 60;
-    const bytes = Math.min(spec.bytes, isImpatient ? 2_000 : hasSlowDownlink ? 8_192 : spec.bytes);
-    const intervalMs = Math.max(spec.intervalMs, !isImpatient ? 0 : spec.link === "lan" ? 20 : 1_000);
+    const mayTimeOut = spec.lifetime === "per-message" || spec.timeoutS < 60;
+    const bytes = Math.min(spec.bytes, mayTimeOut ? 2_000 : hasSlowDownlink ? 8_192 : spec.bytes);
+    const intervalMs = Math.max(spec.intervalMs, !mayTimeOut ? 0 : spec.link === "lan" ? 20 : 1_000);
     const limit = Math.min(maxBytesPerPublisher / bytes, maxPublishingMs / intervalMs);
     return { ...spec, bytes, intervalMs, messages: Math.min(spec.messages, Math.floor(limit)) };
   });

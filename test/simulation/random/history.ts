@@ -1,6 +1,6 @@
 // Everything that the applications of a scenario observed. Times are virtual milliseconds.
 import type { DanubeError, Health } from "../../../src/entries/main.ts";
-import type { BugStall, Loss } from "../../../src/testing/bug-reports.ts";
+import type { BugStall, MessageLoss } from "../../../src/testing/bug-reports.ts";
 import type { TimedEvent } from "../harness/process.ts";
 import type { PublisherSpec, Scenario } from "./scenario.ts";
 
@@ -99,7 +99,7 @@ export interface Request {
   error: DanubeError | undefined;
 }
 
-export interface LossRecord extends Omit<Loss, "messages"> {
+export interface LossRecord extends Omit<MessageLoss, "messages"> {
   readonly at: number;
   readonly ids: ReadonlySet<string>;
 }

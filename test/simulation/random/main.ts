@@ -113,11 +113,11 @@ async function findPlanted(name: string): Promise<boolean> {
 }
 
 async function findAllPlanted(names: string[]): Promise<boolean> {
-  let isEachFound = true;
+  let allFound = true;
   for (const name of names) {
-    isEachFound = (await findPlanted(name)) && isEachFound;
+    allFound = (await findPlanted(name)) && allFound;
   }
-  return isEachFound;
+  return allFound;
 }
 
 const planted = values.plant === "all" ? Object.keys(plantedBugs) : values.plant && [values.plant];

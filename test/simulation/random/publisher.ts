@@ -6,20 +6,20 @@ import type { Actor, Stage } from "./stage.ts";
 
 /** Without a schema, the producer sends strings. */
 type AnyProducer = Producer<OrderPayload | string>;
-type MoreOptions = Pick<ProducerOptions, "route" | "partitions" | "grow">;
+type ExtraOptions = Pick<ProducerOptions, "route" | "partitions" | "grow">;
 
 /** An application that publishes to the topic. */
 export class Publisher {
   readonly actor: Actor;
   readonly #stage: Stage;
   readonly #spec: PublisherSpec;
-  readonly #more: MoreOptions;
+  readonly #extraOptions: ExtraOptions;
   #producer: AnyProducer | undefined;
 
-  constructor(stage: Stage, name: string, spec: PublisherSpec, more: MoreOptions = {}) {
+  constructor(stage: Stage, name: string, spec: PublisherSpec, extraOptions: ExtraOptions = {}) {
     this.#stage = stage;
     this.#spec = spec;
-    this.#more = more;
+    this.#extraOptions = extraOptions;
     this.actor = stage.spawn(name, spec.link);
   }
 
@@ -112,7 +112,7 @@ export class Publisher {
       sendTimeoutMs: 1_000 * timeoutS,
       ...(this.actor.schema && { schema: this.actor.schema }),
       ...(listsSubscriptions && topicSpec.dispatch === "reliable" && { subscriptions }),
-      ...this.#more,
+      ...this.#extraOptions,
     } as ProducerOptions<OrderPayload> & { schema: Schema<OrderPayload> }) as Promise<AnyProducer>;
   }
 }

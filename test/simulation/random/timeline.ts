@@ -40,7 +40,7 @@ export function timelineOf(history: History): string[] {
   return lines
     .filter(([at]) => at !== undefined)
     .sort(([a = 0], [b = 0]) => a - b)
-    .map(([at = 0, who, what]) => `${(at / 1_000).toFixed(3).padStart(9)} ${who.padEnd(12)} ${what}`);
+    .map(([at = 0, actor, description]) => `${(at / 1_000).toFixed(3).padStart(9)} ${actor.padEnd(12)} ${description}`);
 }
 
 function describeEvent({ at: _, type, ...fields }: TimedEvent): string {

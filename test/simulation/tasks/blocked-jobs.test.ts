@@ -1,6 +1,6 @@
 import { describe, expect } from "vitest";
 import type { HandlerContext, Message, Subscription } from "../../../src/entries/main.ts";
-import { setUp, soon, warningsOf } from "../fixture.ts";
+import { setUp, shortWaitMs, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -72,10 +72,10 @@ describe("a subscription that is blocked by another worker's acknowledgement", (
 
   scenario("cancel() aborts a job of the same process on a blocked subscription", async (sim) => {
     const { app, job, task } = await blocked(sim);
-    const canceller = app.connect();
-    await canceller.cancel({ topics: [topic], task });
-    expect(warningsOf(canceller)).toEqual(["CANCEL_UNCONFIRMED"]);
-    await sim.until(() => job.signal.aborted, soon);
+    const canceler = app.connect();
+    await canceler.cancel({ topics: [topic], task });
+    expect(warningsOf(canceler)).toEqual(["CANCEL_UNCONFIRMED"]);
+    await sim.until(() => job.signal.aborted, shortWaitMs);
   });
 
   scenario("cancel() aborts a job of another process after the next publish", async (sim) => {
@@ -85,7 +85,7 @@ describe("a subscription that is blocked by another worker's acknowledgement", (
       .connect()
       .cancel({ topics: [topic], task });
     await send("next");
-    await sim.until(() => job.signal.aborted, soon);
+    await sim.until(() => job.signal.aborted, shortWaitMs);
   });
 });
 
@@ -93,9 +93,9 @@ describe.each([undefined, "own"])("a job that outlives its TTL (task: %s)", (tas
   async function overdue(sim: Simulation) {
     const fixture = await setUp(sim);
     const { danube } = fixture;
-    const holding = hold(await danube.subscribe(workers));
+    const heldJob = hold(await danube.subscribe(workers));
     await (await danube.createProducer({ topic })).send("job", { ttlMs: 2_000, task });
-    const job = await holding;
+    const job = await heldJob;
     await sim.sleep(2_100);
     await danube.cancel({ topics: [topic], task: "another" });
     return { ...fixture, job };
@@ -110,7 +110,7 @@ describe.each([undefined, "own"])("a job that outlives its TTL (task: %s)", (tas
     expect([job.signal.aborted, warningsOf(danube)]).toEqual([false, ["JOB_EXPIRED"]]);
     if (task) {
       await danube.cancel({ topics: [topic], task });
-      await sim.eventually(() => expect(job.signal.aborted).toBe(true), soon);
+      await sim.eventually(() => expect(job.signal.aborted).toBe(true), shortWaitMs);
     } else {
       expect(await job.finish()).toMatchObject({ handled: 1 });
     }

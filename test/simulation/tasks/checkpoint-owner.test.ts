@@ -1,12 +1,12 @@
 import { expect } from "vitest";
 import type { Danube, Handler, Subscription } from "../../../src/entries/main.ts";
-import { setUp, soon } from "../fixture.ts";
+import { setUp, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/documents";
 const deadLetter = "/default/failed";
-const once = { limit: 1, forMs: soon, retries: 0 };
+const singleAttempt = { limit: 1, forMs: shortWaitMs, retries: 0 };
 const failAt =
   (page: string): Handler<Uint8Array> =>
   async (_, { checkpoint }) => {
@@ -22,7 +22,7 @@ async function nextCheckpoint(subscription: Subscription): Promise<string> {
     .run(({ checkpoint, attributes }) => {
       found = checkpoint?.text() ?? "none";
       expect(Object.keys(attributes).join()).not.toContain("checkpoint");
-    }, once)
+    }, singleAttempt)
     .then(({ failed }) => expect(failed).toBe(0));
   return found;
 }
@@ -34,11 +34,11 @@ async function withDeadLetter(sim: Simulation, generation: "0.15" | "0.19" = "0.
   const { send } = await danube.createProducer({ topic, dispatch: "reliable", partitions: 2 });
   const [render, index] = [await subscribe(danube, "render"), await subscribe(danube, "index")];
   await send("manual.pdf");
-  await index.run(() => {}, once);
-  await render.run(failAt("page 70"), once);
+  await index.run(() => {}, singleAttempt);
+  await render.run(failAt("page 70"), singleAttempt);
   async function republish(to = send): Promise<void> {
     const letters = await danube.subscribe({ topic: deadLetter, subscription: "dead-letters" });
-    await letters.run(({ bytes, deadLetter }) => to(bytes, { attributes: deadLetter?.attributes }), once);
+    await letters.run(({ bytes, deadLetter }) => to(bytes, { attributes: deadLetter?.attributes }), singleAttempt);
   }
   const replay = (name = "render") =>
     admin.subscriptions.replayDeadLetters(topic, name, { deadLetterTopic: deadLetter });
@@ -49,9 +49,9 @@ scenario.each([
   ["republish", "0.15"],
   ["republish", "0.19"],
   ["replay", "0.19"],
-])("only the writer resumes from a dead letter's checkpoint (%s, Danube %s)", async (sim, how, generation) => {
+])("only the writer resumes from a dead letter's checkpoint (%s, Danube %s)", async (sim, mode, generation) => {
   const fixture = await withDeadLetter(sim, generation);
-  await fixture[how]();
+  await fixture[mode]();
   expect([await nextCheckpoint(fixture.index), await nextCheckpoint(fixture.render)]).toEqual(["none", "page 70"]);
 });
 
@@ -83,8 +83,8 @@ scenario.each([
 ])("keeps the owner if another subscription dead-letters the replayed message %s", async (sim, _, fail, expected) => {
   const { render, index, replay } = await withDeadLetter(sim);
   await replay();
-  await render.run(() => {}, once);
-  await index.run(fail, once);
+  await render.run(() => {}, singleAttempt);
+  await index.run(fail, singleAttempt);
   await replay("index");
   expect([await nextCheckpoint(index), await nextCheckpoint(render)]).toEqual(expected);
 });

@@ -1,26 +1,28 @@
 import { describe, expect } from "vitest";
 import type { Message } from "../../../src/entries/main.ts";
-import { numbered } from "../../contract/consumers/collect.ts";
-import { failure, setUp, soon, warningsOf } from "../fixture.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { failure, setUp, shortWaitMs, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
 const [topic, replies] = ["/default/prices", "/default/_replies"];
 const service = { topic, subscription: "service", create: { dispatch: "reliable" } } as const;
 const echo = ({ reply, text }: Message) => reply(text());
-const never = new Promise<never>(() => {});
+const neverSettles = new Promise<never>(() => {});
 
 scenario("unresponsive services do not block requests to another service", async (sim) => {
   const { danube } = await setUp(sim);
   void (await danube.subscribe(service)).run(echo);
   for (const name of ["a", "b", "c"]) {
     const { request } = await danube.createRequester({ topic: `/default/down-${name}` });
-    for (const text of numbered(210)) {
+    for (const text of numberedTexts(210)) {
       request(text, { timeoutMs: 600_000 }).catch(() => {});
     }
   }
   const { request } = await danube.createRequester({ topic });
-  expect(await Promise.all(numbered(30).map(async (text) => (await request(text)).text()))).toEqual(numbered(30));
+  expect(await Promise.all(numberedTexts(30).map(async (text) => (await request(text)).text()))).toEqual(
+    numberedTexts(30),
+  );
 });
 
 describe("a misbehaving requester", () => {
@@ -44,7 +46,7 @@ describe("a misbehaving requester", () => {
       },
       { limit: 13, retries: 1 },
     );
-    for (const text of numbered(12)) {
+    for (const text of numberedTexts(12)) {
       await cluster.publish(topic, text, { attributes });
     }
     expect((await requester.request("healthy")).text()).toBe("healthy");
@@ -74,39 +76,41 @@ describe("a misbehaving requester", () => {
 });
 
 describe("on a reply topic shared with a busy client", () => {
-  async function behind(sim: Simulation, replySubscription?: string, replyTopic?: string) {
+  async function setUpBacklog(sim: Simulation, replySubscription?: string, replyTopic?: string) {
     const fixture = await setUp(sim);
     const { danube, cluster } = fixture;
     void (await danube.subscribe(service)).run(echo);
-    const far = sim.spawn({ rttMs: 150 }).connect();
-    const { request } = await far.createRequester({ topic, replySubscription, replyTopic });
+    const remoteClient = sim.spawn({ rttMs: 150 }).connect();
+    const { request } = await remoteClient.createRequester({ topic, replySubscription, replyTopic });
     await request("first");
     // 45 s of replies, at ten per round trip.
-    await Promise.all(numbered(3_000).map((text) => cluster.publish(replies, text)));
+    await Promise.all(numberedTexts(3_000).map((text) => cluster.publish(replies, text)));
     await sim.sleep(1_500);
-    return { ...fixture, far, request };
+    return { ...fixture, remoteClient, request };
   }
 
   scenario("skips replies that are addressed to other clients", async (sim) => {
-    const { far, request, admin } = await behind(sim);
+    const { remoteClient, request, admin } = await setUpBacklog(sim);
     expect((await request("second", { timeoutMs: 20_000 })).text()).toBe("second");
-    expect(warningsOf(far)).toEqual(["REPLIES_BEHIND"]);
-    await far.close();
+    expect(warningsOf(remoteClient)).toEqual(["REPLIES_BEHIND"]);
+    await remoteClient.close();
     expect(await admin.subscriptions.list(replies)).toEqual([]);
   });
 
   scenario("suggests the replyTopic option when a request times out on a busy reply topic", async (sim) => {
-    const { request } = await behind(sim, "pod-1");
+    const { request } = await setUpBacklog(sim, "pod-1");
     await expect(request("second", { timeoutMs: 3_000 })).rejects.toMatchObject(
       failure("TIMEOUT", /_replies; set a dedicated "replyTopic"/),
     );
   });
 
   scenario("does not suggest the replyTopic option if it is set", async (sim) => {
-    const { far, request } = await behind(sim, "pod-1", replies);
+    const { remoteClient, request } = await setUpBacklog(sim, "pod-1", replies);
     const advice = /^[^;]*; do not share this reply topic between clients$/;
     await expect(request("second", { timeoutMs: 3_000 })).rejects.toMatchObject(failure("TIMEOUT", advice));
-    expect(far.status().warnings).toMatchObject([{ code: "REPLIES_BEHIND", message: expect.stringMatching(advice) }]);
+    expect(remoteClient.status().warnings).toMatchObject([
+      { code: "REPLIES_BEHIND", message: expect.stringMatching(advice) },
+    ]);
   });
 });
 
@@ -116,7 +120,7 @@ describe("while the broker does not respond", () => {
     const prices = await danube.subscribe({ ...service, deadLetter: "/default/dead" });
     const { request } = await sim.spawn().connect().createRequester({ topic });
     request("sku", { timeoutMs }).catch(() => {});
-    await sim.eventually(() => expect(prices.status().received).toBe(1), soon);
+    await sim.eventually(() => expect(prices.status().received).toBe(1), shortWaitMs);
     for (const rpc of ["SendMessage", "ReportProgress", "TopicLookup"] as const) {
       cluster.fault({ rpc, delayMs: 600_000, times: 1_000 });
     }
@@ -142,7 +146,7 @@ describe("while the broker does not respond", () => {
       { retries: 0 },
     );
     expect([await running, warningsOf(danube)]).toEqual([{ handled: 0, failed: 0, reason: "stopped" }, []]);
-    expect(sim.now()).toBeLessThan(soon);
+    expect(sim.now()).toBeLessThan(shortWaitMs);
   });
 });
 
@@ -163,7 +167,7 @@ scenario("an aborted handler can still save a checkpoint after stop()", async (s
 
 scenario("notifies the requester when a handler exceeds its time limit", async (sim) => {
   const { danube } = await setUp(sim);
-  void (await danube.subscribe(service)).run(() => never, { handlerTimeoutMs: 50, retries: 0 });
+  void (await danube.subscribe(service)).run(() => neverSettles, { handlerTimeoutMs: 50, retries: 0 });
   const { request } = await danube.createRequester({ topic });
   await expect(request("sku")).rejects.toMatchObject(failure("HANDLER_FAILED", /handlerTimeoutMs/));
 });
@@ -174,7 +178,7 @@ scenario("handles a resent request only once", async (sim) => {
   const { request } = await danube.createRequester({ topic });
   cluster.fault({ rpc: "SendMessage", drop: "response", times: 1 });
   const reply = request("sku");
-  await sim.eventually(() => expect(cluster.messages(topic)).toHaveLength(2), soon);
+  await sim.eventually(() => expect(cluster.messages(topic)).toHaveLength(2), shortWaitMs);
   void prices.run(echo);
   await Promise.all([reply, cluster.acknowledged(topic, "service")]);
   expect(prices.status()).toMatchObject({ handled: 1, duplicates: 1 });
@@ -202,10 +206,12 @@ scenario("cancel() rejects only the pending requests of the cancelled task", asy
   const { danube } = await setUp(sim);
   const prices = await danube.subscribe(service);
   const { request } = await danube.createRequester({ topic });
-  const cancelled = Promise.allSettled(numbered(210).map((text) => request(text, { task: "7", timeoutMs: 600_000 })));
+  const canceled = Promise.allSettled(
+    numberedTexts(210).map((text) => request(text, { task: "7", timeoutMs: 600_000 })),
+  );
   const other = request("other", { task: "8" });
   await danube.cancel({ topics: [topic], task: "7" });
-  expect(await cancelled).toMatchObject(Array(210).fill({ reason: { code: "CANCELED" } }));
+  expect(await canceled).toMatchObject(Array(210).fill({ reason: { code: "CANCELED" } }));
   void prices.run(echo);
   expect((await other).text()).toBe("other");
 });

@@ -1,6 +1,6 @@
 import { describe, expect } from "vitest";
 import type { HandlerContext, Message, Subscription } from "../../../src/entries/main.ts";
-import { failure, ownerOf, setUp, soon, texts, warningsOf } from "../fixture.ts";
+import { failure, ownerOf, setUp, shortWaitMs, texts, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 
 const topic = "/default/jobs";
@@ -8,7 +8,7 @@ const workers = { topic, subscription: "workers", create: { dispatch: "reliable"
 
 /** The first message, whose handler never ends. */
 const held = (jobs: Subscription) =>
-  new Promise<[Message, HandlerContext]>((resolve) => jobs.run((...given) => new Promise(() => resolve(given))));
+  new Promise<[Message, HandlerContext]>((resolve) => jobs.run((...args) => new Promise(() => resolve(args))));
 
 describe.each(["0.15", "0.17", "0.19"] as const)("Danube %s", (generation) => {
   scenario("passes the latest checkpoint to a retried job", async (sim) => {
@@ -22,8 +22,8 @@ describe.each(["0.15", "0.17", "0.19"] as const)("Danube %s", (generation) => {
         found.push(message.checkpoint?.text(), structuredClone(message).checkpoint?.bytes.length);
         if (message.attempt === 1) {
           await Promise.all([checkpoint(new Uint8Array(65_536)), checkpoint("é")]);
-          for (const wrong of [new Uint8Array(65_537), undefined, { seen: new Set([1]) }]) {
-            found.push(await checkpoint(wrong).catch(({ code, name }) => code ?? name));
+          for (const invalid of [new Uint8Array(65_537), undefined, { seen: new Set([1]) }]) {
+            found.push(await checkpoint(invalid).catch(({ code, name }) => code ?? name));
           }
           message.nack();
         }
@@ -138,7 +138,7 @@ scenario.each([
     },
     { retries: 0 },
   );
-  await sim.eventually(() => expect(received).toEqual(["task"]), soon);
+  await sim.eventually(() => expect(received).toEqual(["task"]), shortWaitMs);
   await sim
     .spawn()
     .connect()
@@ -167,13 +167,13 @@ scenario("rejects unsupported cancel() calls and invalid task options", async (s
   await expect(danube.cancel({ topics: ["/default/none"], task: "t" })).rejects.toMatchObject({
     code: "TOPIC_NOT_FOUND",
   });
-  for (const wrong of [
+  for (const invalid of [
     { ttlMs: 0 },
     { task: 7 },
     { task: "" },
     { parent: "id" },
     { ttlMs: 1, attributes: new Map() },
   ]) {
-    await expect(send("job", wrong as never)).rejects.toThrow(TypeError);
+    await expect(send("job", invalid as never)).rejects.toThrow(TypeError);
   }
 });

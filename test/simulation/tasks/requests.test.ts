@@ -1,6 +1,6 @@
 import { expect } from "vitest";
-import { numbered } from "../../contract/consumers/collect.ts";
-import { failure, setUp, soon, warningsOf } from "../fixture.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { failure, setUp, shortWaitMs, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 
 const [topic, replies] = ["/default/prices", "/default/_replies"];
@@ -16,12 +16,12 @@ scenario.each(["0.15", "0.17", "0.19"])(
     });
     const prices = await sim.spawn().connect().subscribe(service);
     const both = await Promise.all([0, 1].map(() => danube.createRequester({ topic })));
-    const all = Promise.all(numbered(700).map(async (text, i) => (await both[i % 2]?.request(text))?.text()));
-    await sim.eventually(() => expect(cluster.messages(topic).length).toBe(200), soon);
+    const all = Promise.all(numberedTexts(700).map(async (text, i) => (await both[i % 2]?.request(text))?.text()));
+    await sim.eventually(() => expect(cluster.messages(topic).length).toBe(200), shortWaitMs);
     await sim.sleep(100);
     expect(cluster.messages(topic)).toHaveLength(200);
     void prices.run(({ text, reply }) => reply(text()));
-    expect(await all).toEqual(numbered(700));
+    expect(await all).toEqual(numberedTexts(700));
     expect([(await admin.subscriptions.list(replies)).length, warningsOf(danube)]).toEqual([1, []]);
     await danube.close();
     expect(await admin.subscriptions.list(replies)).toHaveLength(generation === "0.15" ? 1 : 0);
@@ -39,12 +39,12 @@ scenario("supports replies with different schemas on one reply topic", async (si
   void (await danube.subscribe({ ...service, schema })).run(({ payload, reply }) =>
     payload.sku ? reply({ price: 3 }, { schema: price }) : reply(payload, { schema }),
   );
-  const [one, other] = await Promise.all([
+  const [first, other] = await Promise.all([
     danube.createRequester({ topic, schema, replySchema: price }),
     danube.createRequester({ topic, schema, replySchema: schema }),
   ]);
-  expect((await one.request({ sku: 1 })).payload.price).toBe(3);
-  await one.close();
+  expect((await first.request({ sku: 1 })).payload.price).toBe(3);
+  await first.close();
   expect((await other.request({ sku: 0 })).payload).toEqual({ sku: 0 });
   await expect(other.request({ sku: 1 })).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
 });
@@ -54,8 +54,11 @@ scenario("rejects a pending request on timeout, abort or close()", async (sim) =
   const { request, close } = await danube.createRequester({ topic });
   await expect(request("late", { timeoutMs: 500 })).rejects.toMatchObject({ code: "TIMEOUT" });
   await expect(request("never", { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: "CANCELED" });
-  const asked = request("now");
-  await sim.eventually(() => expect(cluster.messages(topic).map(({ text }) => text)).toEqual(["late", "now"]), soon);
+  const pending = request("now");
+  await sim.eventually(
+    () => expect(cluster.messages(topic).map(({ text }) => text)).toEqual(["late", "now"]),
+    shortWaitMs,
+  );
   // Reply as a Rust responder does.
   for (const {
     text,
@@ -64,33 +67,35 @@ scenario("rejects a pending request on timeout, abort or close()", async (sim) =
     await cluster.publish(to, text, { attributes: { "x-danube-correlation-id": id } });
     await cluster.publish(to, "second", { attributes: { "x-danube-correlation-id": id } });
   }
-  expect((await asked).text()).toBe("now");
+  expect((await pending).text()).toBe("now");
   await Promise.all([expect(request("open")).rejects.toMatchObject({ code: "CLOSED" }), close()]);
   await expect(request("closed")).rejects.toMatchObject({ code: "CLOSED" });
 });
 
 scenario("replies to requests from the Rust client", async (sim) => {
   const { danube, cluster, admin } = await setUp(sim, { brokers: 3 });
-  const theirs = "/default/theirs";
+  const foreignTopic = "/default/theirs";
   const prices = await danube.subscribe(service);
-  const ask = () =>
-    cluster.publish(topic, "?", { attributes: { "x-danube-reply-to": theirs, "x-danube-correlation-id": "req-1" } });
-  async function answer(): Promise<unknown> {
+  const request = () =>
+    cluster.publish(topic, "?", {
+      attributes: { "x-danube-reply-to": foreignTopic, "x-danube-correlation-id": "req-1" },
+    });
+  async function respond(): Promise<unknown> {
     let code: unknown;
-    await ask();
+    await request();
     await prices.run(({ reply }) => reply("!").catch((error) => (code = error.code)), { limit: 1 });
     return code;
   }
-  expect(await answer()).toBe("TOPIC_NOT_FOUND");
-  await cluster.createTopic(theirs, { intent: "realtime" });
-  await answer();
-  await ask();
+  expect(await respond()).toBe("TOPIC_NOT_FOUND");
+  await cluster.createTopic(foreignTopic, { intent: "realtime" });
+  await respond();
+  await request();
   await prices.run(() => Promise.reject(new Error("no")), { limit: 1, retries: 0 });
-  expect(cluster.messages(theirs).map(({ text, attributes }) => [text, attributes])).toEqual([
+  expect(cluster.messages(foreignTopic).map(({ text, attributes }) => [text, attributes])).toEqual([
     ["!", { "x-danube-correlation-id": "req-1" }],
   ]);
-  await admin.topics.delete(theirs);
-  await sim.eventually(async () => expect(await answer()).toBe("TOPIC_NOT_FOUND"), soon);
+  await admin.topics.delete(foreignTopic);
+  await sim.eventually(async () => expect(await respond()).toBe("TOPIC_NOT_FOUND"), shortWaitMs);
   expect(cluster.topics()).toHaveLength(1);
 });
 
@@ -98,7 +103,7 @@ scenario("failed requests do not block the service", async (sim) => {
   const { danube, cluster } = await setUp(sim);
   void (await danube.subscribe(service)).run(() => Promise.reject(new Error("no such sku")), { retries: 0 });
   const { request } = await danube.createRequester({ topic });
-  for (const text of numbered(12)) {
+  for (const text of numberedTexts(12)) {
     await expect(request(text)).rejects.toMatchObject(failure("HANDLER_FAILED", /no such sku/));
   }
   await cluster.acknowledged(topic, "service");
@@ -120,6 +125,6 @@ scenario("a handler receives the reply to its request while the client is closin
 scenario("rejects a reply topic whose name starts with the request topic name", async (sim) => {
   const { danube, cluster } = await setUp(sim);
   await danube.createRequester({ topic: "/default/_re" });
-  expect(cluster.topics().map((one) => one.topic)).toEqual(["/default/_re", "/default/0-replies"]);
+  expect(cluster.topics().map((info) => info.topic)).toEqual(["/default/_re", "/default/0-replies"]);
   await expect(danube.createRequester({ topic, replyTopic: `${topic}-replies` })).rejects.toThrow(TypeError);
 });

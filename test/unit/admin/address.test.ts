@@ -23,22 +23,22 @@ async function start(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
 async function connected(options: AdminOptions | string, ports: Record<string, string> = {}) {
   const resolved = resolveAdminOptions(options);
   const create = selectTransport({ ...resolved, transport: "auto" }, nodeTransports);
-  const nobody = `http://127.0.0.1:${await refusingPort()}`;
-  const dialled: string[] = [];
-  const calls = createAdminCalls(resolved, (url, more) => {
-    dialled.push(url);
-    return create(ports[url] ?? (url.endsWith(":50051") ? nobody : url), more);
+  const unreachableUrl = `http://127.0.0.1:${await refusingPort()}`;
+  const dialed: string[] = [];
+  const calls = createAdminCalls(resolved, (url, options) => {
+    dialed.push(url);
+    return create(ports[url] ?? (url.endsWith(":50051") ? unreachableUrl : url), options);
   });
   onTestFinished(() => calls.close());
-  return { topics: createAdminTopics(calls), dialled };
+  return { topics: createAdminTopics(calls), dialed };
 }
 
-const usual = "http://127.0.0.1:50051";
+const defaultUrl = "http://127.0.0.1:50051";
 
 describe("separate admin port (Danube 0.16 and earlier)", () => {
   test("finds the admin port from the client URL", async () => {
     const broker = await start();
-    const { topics } = await connected(broker.urls[0] as string, { [usual]: broker.adminUrl });
+    const { topics } = await connected(broker.urls[0] as string, { [defaultUrl]: broker.adminUrl });
     expect(await topics.create(orders, { dispatch: "reliable" })).toBe(true);
     expect(broker.topics()).toMatchObject([{ topic: orders }]);
   });
@@ -46,7 +46,7 @@ describe("separate admin port (Danube 0.16 and earlier)", () => {
   test("does not modify a different cluster that listens on the default admin port", async () => {
     const [broker, other] = [await start(), await start()];
     await other.createTopic(orders);
-    const { topics } = await connected(broker.urls[0] as string, { [usual]: other.adminUrl });
+    const { topics } = await connected(broker.urls[0] as string, { [defaultUrl]: other.adminUrl });
     await expect(topics.delete(orders)).rejects.toMatchObject({
       code: "UNSUPPORTED",
       message: expect.stringMatching(/50051.*set "url" to the admin address/),
@@ -58,7 +58,7 @@ describe("separate admin port (Danube 0.16 and earlier)", () => {
   test("rejects with UNSUPPORTED if ListBrokers is denied on the default admin port", async () => {
     const broker = await start();
     broker.fault({ rpc: "ListBrokers", ...denied });
-    const { topics } = await connected(broker.urls[0] as string, { [usual]: broker.adminUrl });
+    const { topics } = await connected(broker.urls[0] as string, { [defaultUrl]: broker.adminUrl });
     await expect(topics.delete(orders)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   });
 
@@ -73,35 +73,38 @@ describe("separate admin port (Danube 0.16 and earlier)", () => {
 
   test("applies mapBrokerUrl before checking that the admin port belongs to the same cluster", async () => {
     const broker = await start();
-    const [published, named] = ["http://127.0.0.1:16650", broker.urls[0] as string];
-    const ports = { [published]: named, [usual]: broker.adminUrl };
+    const [published, advertised] = ["http://127.0.0.1:16650", broker.urls[0] as string];
+    const ports = { [published]: advertised, [defaultUrl]: broker.adminUrl };
     const unmapped = await connected(published, ports);
     await expect(unmapped.topics.delete(orders)).rejects.toMatchObject({ code: "UNSUPPORTED" });
-    const mapBrokerUrl = (url: string) => (url === named ? published : url);
+    const mapBrokerUrl = (url: string) => (url === advertised ? published : url);
     const { topics } = await connected({ url: published, mapBrokerUrl }, ports);
     expect(await topics.delete(orders)).toBe(false);
     // The mapping shows that the broker is published on another port, so this URL belongs to another cluster.
-    const other = await connected({ url: named, mapBrokerUrl }, ports);
+    const other = await connected({ url: advertised, mapBrokerUrl }, ports);
     await expect(other.topics.delete(orders)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   });
 
   test.each([
     ["https://danube.example", "https://danube.example:50051"],
     ["http://[::1]:6650", "http://[::1]:50051"],
-  ])("probes the admin port using the scheme and host of %s", async (url, own) => {
+  ])("probes the admin port using the scheme and host of %s", async (url, expectedUrl) => {
     const broker = await start();
-    const { topics, dialled } = await connected(url, { [url]: broker.urls[0] as string, [own]: broker.adminUrl });
+    const { topics, dialed } = await connected(url, {
+      [url]: broker.urls[0] as string,
+      [expectedUrl]: broker.adminUrl,
+    });
     await expect(topics.delete(orders)).rejects.toMatchObject({ code: "UNSUPPORTED" });
-    expect(dialled).toEqual([url, own]);
+    expect(dialed).toEqual([url, expectedUrl]);
   });
 });
 
 test("uses an explicit admin URL even without permission to list brokers", async () => {
   const broker = await start();
   broker.fault({ rpc: "ListBrokers", ...denied });
-  const { topics, dialled } = await connected(broker.adminUrl);
+  const { topics, dialed } = await connected(broker.adminUrl);
   expect(await topics.delete(orders)).toBe(false);
-  expect(dialled).toEqual([broker.adminUrl]);
+  expect(dialed).toEqual([broker.adminUrl]);
 });
 
 test("does not retry a failed write on another broker", async () => {
@@ -121,7 +124,7 @@ test("does not fail over between the admin and client ports of a bare host", asy
   const [broker, other] = [await start(), await start()];
   await other.createTopic(orders);
   const { topics } = await connected("127.0.0.1", {
-    [usual]: broker.adminUrl,
+    [defaultUrl]: broker.adminUrl,
     "http://127.0.0.1:6650": other.adminUrl,
   });
   expect(await topics.delete(orders)).toBe(false);

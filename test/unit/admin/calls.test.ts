@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { adminAddressOf } from "../../../src/admin/admin-address.ts";
 import type { AdminCalls } from "../../../src/admin/calls.ts";
-import { partsOf } from "../../../src/admin/find-topics.ts";
+import { selectPartitions } from "../../../src/admin/find-topics.ts";
 import { createAdminTopics } from "../../../src/admin/topics.ts";
 import { type AdminOptions, connectAdmin, type TopicSummary } from "../../../src/entries/admin.ts";
 import { DanubeError } from "../../../src/entries/main.ts";
@@ -34,9 +34,9 @@ describe("an admin call", () => {
     broker.fault({ rpc: "ListNamespaces", delayMs: 60_000 });
     const call = admin.namespaces.list();
     await expect.poll(() => broker.calls("ListNamespaces")).toBe(1);
-    const told = expect(call).rejects.toMatchObject({ code: "CLOSED" });
+    const assertion = expect(call).rejects.toMatchObject({ code: "CLOSED" });
     await admin.close();
-    await told;
+    await assertion;
     await admin.close();
     await expect(admin.namespaces.list()).rejects.toMatchObject({ code: "CLOSED" });
   });
@@ -55,9 +55,9 @@ describe("an admin call", () => {
     const { broker, admin } = await start({ tokens: ["good"] }, { token: () => tokens.shift() ?? "none" });
     expect(await admin.brokers.list()).toHaveLength(1);
     expect(tokens).toEqual([]);
-    const stranger = connectAdmin(broker.adminUrl);
-    await expect(stranger.brokers.list()).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
-    await stranger.close();
+    const unauthorized = connectAdmin(broker.adminUrl);
+    await expect(unauthorized.brokers.list()).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
+    await unauthorized.close();
   });
 
   test("rejects with a retryable UNAVAILABLE error while the cluster has no leader", async () => {
@@ -94,36 +94,36 @@ describe("permissions", () => {
 
 test("sorts partitions numerically", () => {
   const all = ["s", "-part-10", "", "-part-2", "-part-x"].map((end) => ({ topic: orders + end }) as TopicSummary);
-  expect(partsOf(orders, all)).toEqual([{ topic: orders }]);
-  const parts = partsOf(orders, all.slice(0, 2).concat(all.slice(3)));
+  expect(selectPartitions(orders, all)).toEqual([{ topic: orders }]);
+  const parts = selectPartitions(orders, all.slice(0, 2).concat(all.slice(3)));
   expect(parts.map(({ topic }) => topic)).toEqual([`${orders}-part-2`, `${orders}-part-10`]);
 });
 
 test("retries a timed-out topic deletion as long as the partition count decreases", async () => {
   // The number of remaining partitions after each DeleteTopic call. The first two calls time out.
-  const left = [30, 20, 10, 0];
-  let asked = 0;
+  const remaining = [30, 20, 10, 0];
+  let callCount = 0;
   const call = async ({ name }: { name: string }) => {
     if (name === "ListNamespaceTopics") {
-      const topics = Array.from({ length: left[asked] ?? 0 }, (_, i) => ({
+      const topics = Array.from({ length: remaining[callCount] ?? 0 }, (_, i) => ({
         name: `${orders}-part-${i}`,
         brokerId: "1",
       }));
       return { topics };
     }
-    if (name === "DeleteTopic" && ++asked < 3) {
+    if (name === "DeleteTopic" && ++callCount < 3) {
       throw new DanubeError("TIMEOUT", "no response in time");
     }
     return {};
   };
   const topics = createAdminTopics({ call } as unknown as AdminCalls);
   expect(await topics.delete(orders)).toBe(true);
-  expect(asked).toBe(3);
+  expect(callCount).toBe(3);
   // Now the call times out without deleting any partition.
-  left.fill(30);
-  asked = 0;
+  remaining.fill(30);
+  callCount = 0;
   await expect(topics.delete(orders)).rejects.toMatchObject({ code: "TIMEOUT" });
-  expect(asked).toBe(1);
+  expect(callCount).toBe(1);
 });
 
 describe("admin addresses of other brokers", () => {

@@ -12,11 +12,11 @@ import { nodeTransports } from "../../../src/transport/tables/node.ts";
 import { realBrokers } from "../../real-brokers.ts";
 
 const realAdmin = realBrokers?.adminUrl;
-const places = realAdmin ? ["real"] : ["a standalone broker", "a cluster of three", "a cluster of Danube 0.17"];
+const deployments = realAdmin ? ["real"] : ["a standalone broker", "a cluster of three", "a cluster of Danube 0.17"];
 
-const fresh = (word: string) => `/default/${word}-${crypto.randomUUID().slice(0, 8)}`;
+const fresh = (prefix: string) => `/default/${prefix}-${crypto.randomUUID().slice(0, 8)}`;
 
-describe.each(places)("%s", (place) => {
+describe.each(deployments)("%s", (deployment) => {
   let embedded: EmbeddedBroker | undefined;
   let admin: Admin;
   let danube: Danube;
@@ -26,8 +26,8 @@ describe.each(places)("%s", (place) => {
     embedded = realAdmin
       ? undefined
       : await startBroker({
-          brokers: place.startsWith("a cluster") ? 3 : 1,
-          generation: place.includes("0.17") ? "0.17" : undefined,
+          brokers: deployment.startsWith("a cluster") ? 3 : 1,
+          generation: deployment.includes("0.17") ? "0.17" : undefined,
         });
     admin = connectAdmin(realAdmin ?? (embedded as EmbeddedBroker).adminUrl);
     danube = connect({ brokers: embedded?.urls ?? realBrokers?.urls ?? [], onEvent() {} });
@@ -62,9 +62,13 @@ describe.each(places)("%s", (place) => {
     await expect(admin.topics.create(topic, { dispatch: "reliable", partitions: 2 })).rejects.toMatchObject({
       code: "TOPIC_CONFLICT",
     });
-    const itself = { topic, dispatch: "reliable" };
-    expect(await admin.topics.describe(topic)).toMatchObject({ ...itself, partitions: [itself], subscriptions: [] });
-    expect(await admin.topics.list({ namespace: "default" })).toContainEqual(expect.objectContaining(itself));
+    const sameTopic = { topic, dispatch: "reliable" };
+    expect(await admin.topics.describe(topic)).toMatchObject({
+      ...sameTopic,
+      partitions: [sameTopic],
+      subscriptions: [],
+    });
+    expect(await admin.topics.list({ namespace: "default" })).toContainEqual(expect.objectContaining(sameTopic));
     // In a cluster, a topic can only be deleted once it has an owner.
     await expect.poll(() => admin.topics.delete(topic).catch(() => undefined)).toBe(true);
     expect(await admin.topics.delete(topic)).toBe(false);
@@ -86,7 +90,10 @@ describe.each(places)("%s", (place) => {
     expect(dispatch).toBe("non-reliable");
     expect((await admin.topics.describe(`${topic}-part-1`)).partitions).toHaveLength(1);
     await expect
-      .poll(async () => (await admin.topics.describe(topic)).partitions.every((one) => one.broker) || !inCluster)
+      .poll(
+        async () =>
+          (await admin.topics.describe(topic)).partitions.every((partition) => partition.broker) || !inCluster,
+      )
       .toBe(true);
     expect(await admin.topics.delete(topic)).toBe(true);
     await expect(admin.topics.describe(topic)).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
@@ -104,7 +111,8 @@ describe.each(places)("%s", (place) => {
     expect(await admin.topics.delete(topic)).toBe(true);
     await expect(admin.topics.describe(topic)).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
     for (const { id } of await admin.brokers.list()) {
-      const served = async () => (await admin.topics.list({ broker: id })).filter((one) => one.topic.startsWith(topic));
+      const served = async () =>
+        (await admin.topics.list({ broker: id })).filter((info) => info.topic.startsWith(topic));
       await expect.poll(served).toEqual([]);
     }
   });
@@ -119,9 +127,9 @@ describe.each(places)("%s", (place) => {
       await unload(last);
       await expect.poll(ownerOf).toBeUndefined();
       expect(await admin.topics.delete(topic)).toBe(true);
-      expect((await admin.topics.list({ namespace: "default" })).filter((one) => one.topic.startsWith(topic))).toEqual(
-        [],
-      );
+      expect(
+        (await admin.topics.list({ namespace: "default" })).filter((info) => info.topic.startsWith(topic)),
+      ).toEqual([]);
       expect(await admin.topics.create(topic, { dispatch: "non-reliable", partitions })).toBe(true);
       await expect.poll(ownerOf).toBeDefined();
     }
@@ -132,7 +140,7 @@ describe.each(places)("%s", (place) => {
     const longer = `${topic}s`;
     await admin.topics.create(topic, { dispatch: "reliable" });
     await admin.topics.create(longer, { dispatch: "reliable", partitions: 2 });
-    const served = async () => (await admin.topics.describe(longer)).partitions.every((one) => one.broker);
+    const served = async () => (await admin.topics.describe(longer)).partitions.every((partition) => partition.broker);
     await expect.poll(async () => (await served()) || !inCluster).toBe(true);
     const deleted = await admin.topics.delete(topic).catch((error) => error.code);
     expect(deleted).toBe(inCluster ? "TOPIC_CONFLICT" : true);
@@ -158,7 +166,7 @@ describe.each(places)("%s", (place) => {
     }
     await expect.poll(ownerOf).toBeDefined();
     const before = (await ownerOf()) as string;
-    const served = async (broker: string) => (await admin.topics.list({ broker })).some((one) => one.topic === topic);
+    const served = async (broker: string) => (await admin.topics.list({ broker })).some((info) => info.topic === topic);
     expect(await served(before)).toBe(true);
     await admin.topics.unload(topic);
     await expect.poll(async () => (await ownerOf()) ?? before, { timeout: 60_000 }).not.toBe(before);
@@ -291,7 +299,7 @@ describe.each(places)("%s", (place) => {
     const topic = `/${namespace}/topic`;
     await admin.topics.create(topic, { dispatch: "reliable" });
     const all = await admin.namespaces.list();
-    expect(all.filter((one) => one === namespace)).toHaveLength(1);
+    expect(all.filter((candidate) => candidate === namespace)).toHaveLength(1);
     expect(await admin.namespaces.policies(namespace)).toMatchObject({ maxProducersPerTopic: 0 });
     await expect(admin.namespaces.delete(namespace)).rejects.toMatchObject({ code: "TOPIC_CONFLICT" });
     await expect.poll(() => admin.topics.delete(topic).catch(() => undefined)).toBeDefined();
@@ -330,23 +338,23 @@ describe.each(places)("%s", (place) => {
       topics: 0,
       failed: [],
     });
-    const reliable = async () => (await admin.topics.list({ broker })).filter((one) => one.dispatch === "reliable");
-    const others = async () => (await admin.topics.list({ broker })).filter((one) => one.dispatch !== "reliable");
+    const reliable = async () => (await admin.topics.list({ broker })).filter((info) => info.dispatch === "reliable");
+    const others = async () => (await admin.topics.list({ broker })).filter((info) => info.dispatch !== "reliable");
     for (const dispatch of ["reliable", "non-reliable"] as const) {
       await admin.topics.create(fresh("handed-over"), { dispatch, partitions: 3 });
     }
     await expect.poll(async () => [(await reliable()).length > 0, (await others()).length > 0]).toEqual([true, true]);
-    const stay = await others();
+    const unmoved = await others();
     const { topics, failed } = await admin.brokers.unload(broker);
     expect(topics).toBeGreaterThan(failed.length);
-    expect(failed.map((why) => why.replace(/:.*/, "")).sort()).toEqual(stay.map(({ topic }) => topic).sort());
+    expect(failed.map((reason) => reason.replace(/:.*/, "")).sort()).toEqual(unmoved.map(({ topic }) => topic).sort());
     const status = async () => (await admin.brokers.list()).find(({ id }) => id === broker)?.status;
     expect(await status()).toMatch(/^drain(ing|ed)$/);
     await expect.poll(reliable).toEqual([]);
     // A topic that the broker had not loaded yet moves to another broker. No topic is left without an owner.
-    const names = new Set(stay.map(({ topic }) => topic));
+    const names = new Set(unmoved.map(({ topic }) => topic));
     const lost = async () =>
-      (await admin.topics.list({ namespace: "default" })).filter((one) => names.has(one.topic) && !one.broker);
+      (await admin.topics.list({ namespace: "default" })).filter((info) => names.has(info.topic) && !info.broker);
     await expect.poll(lost).toEqual([]);
     await admin.brokers.activate(broker);
     await expect.poll(status).toBe("active");
@@ -360,16 +368,16 @@ describe.each(places)("%s", (place) => {
       { name, permissions: ["Produce", "Lookup"], system: false },
     ]);
     const binding = { id: name, principal: "billing", principalType: "service_account" as const, roles: [name] };
-    const places = [{}, { namespace: "default" }, { resource: "/default/orders" }];
-    for (const where of places) {
-      await admin.bindings.put({ ...binding, ...where });
+    const scopes = [{}, { namespace: "default" }, { resource: "/default/orders" }];
+    for (const scope of scopes) {
+      await admin.bindings.put({ ...binding, ...scope });
     }
-    const kept = async () => (await admin.bindings.list()).filter(({ id }) => id === name);
-    expect(await kept()).toHaveLength(3);
-    for (const where of places) {
-      expect(await kept()).toContainEqual({ ...binding, namespace: undefined, resource: undefined, ...where });
-      expect(await admin.bindings.delete({ id: name, ...where })).toBe(true);
-      expect(await admin.bindings.delete({ id: name, ...where })).toBe(false);
+    const listBindings = async () => (await admin.bindings.list()).filter(({ id }) => id === name);
+    expect(await listBindings()).toHaveLength(3);
+    for (const scope of scopes) {
+      expect(await listBindings()).toContainEqual({ ...binding, namespace: undefined, resource: undefined, ...scope });
+      expect(await admin.bindings.delete({ id: name, ...scope })).toBe(true);
+      expect(await admin.bindings.delete({ id: name, ...scope })).toBe(false);
     }
     expect(await admin.roles.delete(name)).toBe(true);
     expect(await admin.roles.delete(name)).toBe(false);

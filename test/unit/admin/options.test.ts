@@ -5,7 +5,7 @@ import { thrown } from "../support/outcomes.ts";
 
 const url = "http://127.0.0.1:50051";
 
-function complaint(options: unknown): string {
+function errorMessageFor(options: unknown): string {
   const error = thrown(() => connectAdmin(options as AdminOptions));
   expect(error).toBeInstanceOf(TypeError);
   return (error as Error).message;
@@ -44,18 +44,18 @@ describe("connectAdmin() options", () => {
     ["options", undefined],
     ["options", null],
   ])("throws a TypeError for invalid %s: %o", (name, options) => {
-    expect(complaint(options)).toContain(name);
+    expect(errorMessageFor(options)).toContain(name);
   });
 
   test("omits the URL's password from error messages", () => {
-    expect(complaint({ url: "http://user:secret@host:50051" })).not.toContain("secret");
+    expect(errorMessageFor({ url: "http://user:secret@host:50051" })).not.toContain("secret");
   });
 });
 
 describe("argument validation before any request", () => {
   // Nothing listens on this port.
   const { topics, subscriptions, namespaces, brokers, roles, bindings, tokens } = connectAdmin("http://127.0.0.1:1");
-  const wrong: [string, () => Promise<unknown>][] = [
+  const invalidCases: [string, () => Promise<unknown>][] = [
     ["topic", () => topics.create("orders", { dispatch: "reliable" })],
     ["topic", () => topics.create("/default/a-part-0", { dispatch: "reliable" })],
     ["dispatch", () => topics.create("/default/orders", {} as never)],
@@ -101,7 +101,7 @@ describe("argument validation before any request", () => {
     ["secretKey", () => tokens.create({ subject: "s" } as never)],
     ["expiresInMs", () => tokens.create({ subject: "s", secretKey: "k", expiresInMs: 0 })],
   ];
-  test.each(wrong)("rejects an invalid argument with a TypeError that mentions %s", async (name, call) => {
+  test.each(invalidCases)("rejects an invalid argument with a TypeError that mentions %s", async (name, call) => {
     await expect(call()).rejects.toThrow(TypeError);
     await expect(call()).rejects.toThrow(name);
   });

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { json } from "../../../src/entries/main.ts";
-import { denied, failure, world } from "../support/fixture.ts";
+import { createFixture, denied, failure } from "../support/fixture.ts";
 import { restore, restoreSchemas, type StoredTopic, stored, take } from "../support/released.ts";
 
 const [orders, refunds, deadLetterTopic] = ["/default/orders", "/default/refunds", "/default/failed"];
@@ -10,7 +10,7 @@ const origin = (topic: string, subscription = "billing") => ({
 });
 
 async function start() {
-  const context = await world({ faults: ["replay-drops-key-and-schema"] });
+  const context = await createFixture({ faults: ["replay-drops-key-and-schema"] });
   const { broker, admin } = context;
   const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { numbered } from "../../contract/consumers/collect.ts";
-import { denied, failure, soon, texts, world } from "../support/fixture.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { createFixture, denied, failure, pollOptions, texts } from "../support/fixture.ts";
 
 const topic = "/default/jobs";
 const workers = { topic, subscription: "workers" };
@@ -8,7 +8,7 @@ const create = { intent: "task_queue" } as const;
 
 describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
   test("sends peek, timeRange and seek calls to the broker that owns the topic", async () => {
-    const { admin, broker } = await world({ brokers });
+    const { admin, broker } = await createFixture({ brokers });
     await broker.createTopic(topic);
     await broker.createTopic(`${topic}-dlq`);
     if (brokers > 1) {
@@ -16,11 +16,11 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
       await broker.moveTopic(`${topic}-dlq`, 1);
     }
     expect(await admin.topics.timeRange(topic)).toEqual([{ topic }]);
-    for (const text of numbered(250)) {
+    for (const text of numberedTexts(250)) {
       await broker.publish(topic, text, { key: "k", attributes: { a: "b" } });
     }
     const peeked = await admin.topics.peek(topic, { from: 20, limit: 500 });
-    expect(peeked.map(({ text }) => text())).toEqual(numbered(230, 20));
+    expect(peeked.map(({ text }) => text())).toEqual(numberedTexts(230, 20));
     expect(peeked[0]).toMatchObject({ offset: 20, key: "k", attributes: { a: "b" }, producer: "test" });
     const last = { offset: 249, publishedAt: new Date(Number(broker.messages(topic)[249]?.publishTime)) };
     expect(await admin.topics.timeRange(topic)).toMatchObject([{ first: { offset: 0 }, last }]);
@@ -28,27 +28,27 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
   });
 
   test("seek() moves the cursor of a subscription that has no consumers", async () => {
-    const { admin, danube, broker } = await world({ brokers });
+    const { admin, danube, broker } = await createFixture({ brokers });
     const first = await danube.subscribe({ ...workers, create: { ...create, partitions: 2 } });
     await Promise.all(["a", "b"].map((text) => broker.publish(topic, text)));
     await texts(first, 2);
     const rewind = () => admin.subscriptions.seek(topic, "workers", "beginning");
     await expect(rewind()).rejects.toMatchObject({ code: "EXCLUSIVE_CONSUMER" });
     await first.close();
-    await expect.poll(rewind, soon).toHaveLength(2);
+    await expect.poll(rewind, pollOptions).toHaveLength(2);
     expect((await texts(await danube.subscribe(workers), 2)).sort()).toEqual(["a", "b"]);
   });
 
   test.each(["producer", "subscription", "admin"] as const)(
     "applies the topic intent to every partition when two %s calls race to create the topic",
-    async (way) => {
-      const { admin, danube, client } = await world({ brokers });
-      const make = {
+    async (creator) => {
+      const { admin, danube, client } = await createFixture({ brokers });
+      const creators = {
         producer: () => client().createProducer({ topic, partitions: 3, create }),
         subscription: () => client().subscribe({ ...workers, create: { ...create, partitions: 3 } }),
         admin: () => admin.topics.create(topic, { ...create, partitions: 3 }),
-      }[way];
-      await Promise.all([make(), make()]);
+      }[creator];
+      await Promise.all([creators(), creators()]);
       await danube.subscribe(workers);
       for (const name of [0, 1, 2].map((i) => `${topic}-part-${i}`)) {
         expect(await admin.subscriptions.failurePolicy(name, "workers")).toMatchObject({
@@ -59,12 +59,12 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
   );
 
   test("reads and replays broker-generated dead letters", async () => {
-    const { admin, danube, broker } = await world({ brokers, redeliveryMs: 50 });
+    const { admin, danube, broker } = await createFixture({ brokers, redeliveryMs: 50 });
     const unread = await danube.subscribe({ ...workers, create });
     const replay = (from?: number) => admin.subscriptions.replayDeadLetters(topic, "workers", { from });
     expect(await replay()).toEqual([{ topic, replayed: 0, next: 0 }]);
     await broker.publish(topic, "job");
-    await expect.poll(() => admin.topics.peek(`${topic}-dlq`), soon).toHaveLength(1);
+    await expect.poll(() => admin.topics.peek(`${topic}-dlq`), pollOptions).toHaveLength(1);
     await unread.close();
     const letters = await danube.subscribe({ topic: `${topic}-dlq`, subscription: "look", from: "beginning" });
     expect((await letters.messages().next()).value.deadLetter).toMatchObject({ ...workers, offset: 0 });
@@ -75,7 +75,7 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
 });
 
 test("does not discard a replayed dead letter as a duplicate of the original message", async () => {
-  const { admin, danube } = await world();
+  const { admin, danube } = await createFixture();
   const deadLetterTopic = "/default/failed";
   const jobs = await danube.subscribe({ ...workers, create, deadLetter: deadLetterTopic });
   await (await danube.createProducer({ topic, deduplicate: true })).send("job");
@@ -85,18 +85,18 @@ test("does not discard a replayed dead letter as a duplicate of the original mes
 });
 
 test("requires the ManageTopic permission for a topic intent only if the topic does not exist", async () => {
-  const { danube, broker } = await world();
+  const { danube, broker } = await createFixture();
   broker.fault({ rpc: "CreateTopic", ...denied });
-  const refusal = failure("PERMISSION_DENIED", /ManageTopic.*dispatch: "reliable"/);
-  await expect(danube.createProducer({ topic, create })).rejects.toMatchObject(refusal);
-  await expect(danube.subscribe({ ...workers, create })).rejects.toMatchObject(refusal);
+  const rejection = failure("PERMISSION_DENIED", /ManageTopic.*dispatch: "reliable"/);
+  await expect(danube.createProducer({ topic, create })).rejects.toMatchObject(rejection);
+  await expect(danube.subscribe({ ...workers, create })).rejects.toMatchObject(rejection);
   await expect(danube.createProducer({ topic, create, dispatch: "non-reliable" })).rejects.toThrow(TypeError);
   await broker.createTopic(topic, create);
   expect(await danube.createProducer({ topic, create })).toMatchObject({ dispatch: "reliable" });
 });
 
 test("rejects Danube 0.17 features with UNSUPPORTED on older brokers", async () => {
-  const { danube, admin, broker } = await world({ generation: "0.15" });
+  const { danube, admin, broker } = await createFixture({ generation: "0.15" });
   await broker.createTopic("/default/old");
   for (const call of [
     () => danube.createProducer({ topic, create }),

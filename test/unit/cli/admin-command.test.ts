@@ -31,17 +31,17 @@ type Group = keyof typeof groups;
 const commandOf = (group: Group, name: string) => groups[group].commands[name] as Command;
 
 /** Runs a command in this process, expects exit code 0, and returns its output. */
-async function told(group: Group, name: string, ...words: string[]): Promise<string> {
+async function outputOf(group: Group, name: string, ...args: string[]): Promise<string> {
   const log = vi.spyOn(console, "log").mockImplementation(() => {});
   try {
-    expect(await commandOf(group, name).run(words)).toBe(0);
+    expect(await commandOf(group, name).run(args)).toBe(0);
     return log.mock.calls.join("\n");
   } finally {
     log.mockRestore();
   }
 }
-const json = async (...words: Parameters<typeof told>) => JSON.parse(await told(...words, "--json")) as unknown;
-const failure = (group: Group, name: string, ...words: string[]) => rejection(commandOf(group, name).run(words));
+const json = async (...args: Parameters<typeof outputOf>) => JSON.parse(await outputOf(...args, "--json")) as unknown;
+const failure = (group: Group, name: string, ...args: string[]) => rejection(commandOf(group, name).run(args));
 
 /** Creates a topic with a subscription that has no consumers. */
 async function subscribedTopic(subscription: string): Promise<string> {
@@ -53,27 +53,27 @@ async function subscribedTopic(subscription: string): Promise<string> {
 describe("topics", () => {
   test("topics create is idempotent and creates a non-reliable topic by default", async () => {
     const topic = newTopic();
-    expect(await told("topics", "create", topic, "--reliable", "--partitions", "2")).toBe(
+    expect(await outputOf("topics", "create", topic, "--reliable", "--partitions", "2")).toBe(
       `${topic}: created, reliable`,
     );
     expect(await json("topics", "create", topic, "--reliable", "--partitions", "2")).toEqual({ topic, created: false });
     expect(await failure("topics", "create", topic, "--reliable")).toMatchObject({ code: "TOPIC_CONFLICT" });
 
-    const plain = newTopic();
-    expect(await told("topics", "create", plain)).toBe(`${plain}: created, non-reliable`);
+    const plainTopic = newTopic();
+    expect(await outputOf("topics", "create", plainTopic)).toBe(`${plainTopic}: created, non-reliable`);
   });
 
   test("topics list and topics describe show a partitioned topic as a single topic", async () => {
     const topic = newTopic();
-    await told("topics", "create", topic, "--reliable", "--partitions", "2");
+    await outputOf("topics", "create", topic, "--reliable", "--partitions", "2");
     const partitions = [0, 1].map((i) => ({ topic: `${topic}-part-${i}`, dispatch: "reliable" }));
     const listed = { topic, dispatch: "reliable", partitions };
     expect(await json("topics", "list")).toContainEqual(listed);
-    expect(await told("topics", "list", "default")).toMatch(new RegExp(`^${topic} +reliable +2$`, "m"));
-    expect(await told("topics", "list", "system")).toBe("TOPIC  DISPATCH  PARTITIONS  BROKERS");
+    expect(await outputOf("topics", "list", "default")).toMatch(new RegExp(`^${topic} +reliable +2$`, "m"));
+    expect(await outputOf("topics", "list", "system")).toBe("TOPIC  DISPATCH  PARTITIONS  BROKERS");
 
     const subscribed = await subscribedTopic("billing");
-    expect(await told("topics", "describe", subscribed)).toMatch(/^subscriptions +billing$/m);
+    expect(await outputOf("topics", "describe", subscribed)).toMatch(/^subscriptions +billing$/m);
     expect(await json("topics", "describe", topic)).toEqual({ ...listed, subscriptions: [] });
   });
 
@@ -82,21 +82,21 @@ describe("topics", () => {
     const error = await failure("topics", "delete", topic);
     expect(error).toBeInstanceOf(UsageError);
     expect((error as Error).message).toContain(`${topic}, with all messages, and the subscriptions billing`);
-    expect(await told("topics", "delete", topic, "--yes")).toBe(`${topic}: deleted`);
-    expect(await told("topics", "delete", topic)).toBe(`${topic}: not found`);
+    expect(await outputOf("topics", "delete", topic, "--yes")).toBe(`${topic}: deleted`);
+    expect(await outputOf("topics", "delete", topic)).toBe(`${topic}: not found`);
   });
 
   test("topics unload moves only reliable topics to another broker", async () => {
     await using cluster = await startBroker({ brokers: 2, loadMs: 5 });
     vi.stubEnv("DANUBE_ADMIN_URL", cluster.adminUrl);
     const [topic, other] = [newTopic(), newTopic()];
-    await told("topics", "create", topic, "--reliable");
-    await told("topics", "create", other);
+    await outputOf("topics", "create", topic, "--reliable");
+    await outputOf("topics", "create", other);
     const ownerOf = async () =>
       ((await json("topics", "describe", topic)) as { partitions: { broker?: string }[] }).partitions[0]?.broker;
     await expect.poll(ownerOf).toBeDefined();
     const before = await ownerOf();
-    expect(await told("topics", "unload", topic)).toBe(`${topic}: moving to another broker`);
+    expect(await outputOf("topics", "unload", topic)).toBe(`${topic}: moving to another broker`);
     await expect.poll(ownerOf).not.toBe(before);
     expect(await failure("topics", "unload", other, "--yes")).toMatchObject({ code: "UNSUPPORTED" });
   });
@@ -107,10 +107,10 @@ describe("subscriptions", () => {
     const [topic, url] = [newTopic(), broker.urls[0] as string];
     const create = ["subscriptions", "create", topic, "billing", "--type", "exclusive", "--broker", url] as const;
     expect(await failure(...create)).toMatchObject({ code: "TOPIC_NOT_FOUND" });
-    await told("topics", "create", topic, "--reliable", "--partitions", "2");
+    await outputOf("topics", "create", topic, "--reliable", "--partitions", "2");
     // With a failure policy the subscription is listed, but it retains no messages yet.
-    await told("subscriptions", "policy", topic, "billing", "--ack-timeout-ms", "60000");
-    expect(await told(...create)).toBe(`billing of ${topic}: created, exclusive`);
+    await outputOf("subscriptions", "policy", topic, "billing", "--ack-timeout-ms", "60000");
+    expect(await outputOf(...create)).toBe(`billing of ${topic}: created, exclusive`);
     expect(await json(...create)).toEqual({ subscription: "billing", topic, created: false });
     const { send } = await danube.createProducer({ topic });
     await Promise.all(["a", "b"].map((text) => send(text)));
@@ -122,11 +122,11 @@ describe("subscriptions", () => {
   });
 
   test("subscriptions create rejects non-reliable topics, unsupported brokers and a missing --broker flag", async () => {
-    const [plain, reliable, url] = [newTopic(), newTopic(), broker.urls[0] as string];
-    await told("topics", "create", plain);
-    await told("topics", "create", reliable, "--reliable");
-    const refused = await failure("subscriptions", "create", plain, "billing", "--broker", url);
-    expect(refused).toMatchObject({ code: "DISPATCH_MISMATCH" });
+    const [plainTopic, reliable, url] = [newTopic(), newTopic(), broker.urls[0] as string];
+    await outputOf("topics", "create", plainTopic);
+    await outputOf("topics", "create", reliable, "--reliable");
+    const rejected = await failure("subscriptions", "create", plainTopic, "billing", "--broker", url);
+    expect(rejected).toMatchObject({ code: "DISPATCH_MISMATCH" });
     const heal = broker.fault({ rpc: "GetSubscriptionFailurePolicy", code: 12 });
     onTestFinished(heal);
     const unsupported = await failure("subscriptions", "create", reliable, "billing", "--broker", url);
@@ -136,22 +136,22 @@ describe("subscriptions", () => {
 
   test("lists and deletes subscriptions", async () => {
     const topic = await subscribedTopic("billing");
-    expect(await told("subscriptions", "list", topic)).toBe("billing");
+    expect(await outputOf("subscriptions", "list", topic)).toBe("billing");
     expect(await failure("subscriptions", "unsubscribe", topic, "billing")).toBeInstanceOf(UsageError);
     const deleted = { subscription: "billing", topic, deleted: true };
     expect(await json("subscriptions", "unsubscribe", topic, "billing", "--yes")).toEqual(deleted);
     expect(await json("subscriptions", "list", topic)).toEqual([]);
-    expect(await told("subscriptions", "unsubscribe", topic, "billing")).toBe(`billing of ${topic}: not found`);
+    expect(await outputOf("subscriptions", "unsubscribe", topic, "billing")).toBe(`billing of ${topic}: not found`);
     const other = await subscribedTopic("team/billing");
-    expect(await told("subscriptions", "unsubscribe", other, "team/billing", "--yes")).toMatch(/: deleted$/);
+    expect(await outputOf("subscriptions", "unsubscribe", other, "team/billing", "--yes")).toMatch(/: deleted$/);
   });
 
   test("subscriptions policy preserves the settings that are not specified", async () => {
     const topic = newTopic();
-    await told("topics", "create", topic, "--reliable");
+    await outputOf("topics", "create", topic, "--reliable");
     expect(await json("subscriptions", "policy", topic, "s")).toBeNull();
-    const words = ["--ack-timeout-ms", "600000", "--dead-letter", "/default/dead"];
-    expect(await json("subscriptions", "policy", topic, "s", ...words)).toMatchObject({
+    const args = ["--ack-timeout-ms", "600000", "--dead-letter", "/default/dead"];
+    expect(await json("subscriptions", "policy", topic, "s", ...args)).toMatchObject({
       ackTimeoutMs: 600_000,
       maxRedeliveryCount: 5,
       poisonPolicy: "dead-letter",
@@ -160,43 +160,43 @@ describe("subscriptions", () => {
     const changed = (await json("subscriptions", "policy", topic, "s", "--poison", "drop")) as object;
     expect(changed).toMatchObject({ ackTimeoutMs: 600_000, poisonPolicy: "drop" });
     expect(changed).not.toHaveProperty("deadLetterTopic");
-    expect(await told("subscriptions", "policy", topic, "s")).toMatch(/^ack timeout ms +600000$/m);
+    expect(await outputOf("subscriptions", "policy", topic, "s")).toMatch(/^ack timeout ms +600000$/m);
   });
 
   test("subscriptions backlog reads the consumer lag from broker metrics", async () => {
     const topic = await subscribedTopic("billing");
-    const lag = (of: string, subscription: string, value: number) =>
-      `danube_subscription_lag_messages{broker="1",topic="${of}",subscription="${subscription}"} ${value}\n`;
-    const metrics = createServer((_, answer) => {
-      answer.end(
+    const lag = (topicName: string, subscription: string, value: number) =>
+      `danube_subscription_lag_messages{broker="1",topic="${topicName}",subscription="${subscription}"} ${value}\n`;
+    const metrics = createServer((_, response) => {
+      response.end(
         `# TYPE danube_subscription_lag_messages gauge\n${lag("/default/other", "billing", 3)}${lag(topic, "billing", 12)}`,
       );
     });
     await new Promise<void>((resolve) => metrics.listen(0, "127.0.0.1", resolve));
     onTestFinished(() => void metrics.close());
     const url = `http://127.0.0.1:${(metrics.address() as AddressInfo).port}/metrics`;
-    const behind = { topic, subscription: "billing", backlog: 12 };
-    expect(await json("subscriptions", "backlog", topic, "--metrics", url)).toEqual([behind]);
+    const lagging = { topic, subscription: "billing", backlog: 12 };
+    expect(await json("subscriptions", "backlog", topic, "--metrics", url)).toEqual([lagging]);
 
     const unknown = await subscribedTopic("other");
-    expect(await told("subscriptions", "backlog", unknown, "--metrics", url)).toMatch(/other +\?$/);
+    expect(await outputOf("subscriptions", "backlog", unknown, "--metrics", url)).toMatch(/other +\?$/);
     expect(await failure("subscriptions", "backlog", topic)).toMatchObject({ code: "UNSUPPORTED" });
-    const nobody = `http://127.0.0.1:${await refusingPort()}/metrics`;
-    const refused = { code: "UNAVAILABLE", message: expect.stringContaining(nobody) };
-    expect(await failure("subscriptions", "backlog", topic, "--metrics", nobody)).toMatchObject(refused);
+    const unreachableUrl = `http://127.0.0.1:${await refusingPort()}/metrics`;
+    const expectedError = { code: "UNAVAILABLE", message: expect.stringContaining(unreachableUrl) };
+    expect(await failure("subscriptions", "backlog", topic, "--metrics", unreachableUrl)).toMatchObject(expectedError);
   });
 });
 
 test("prefers flags to environment variables when selecting the cluster", async () => {
   await using other = await startBroker({ generation: "0.17", namespaces: ["other"] });
   const [url = ""] = other.urls;
-  const nobody = `http://127.0.0.1:${await refusingPort()}`;
-  const listed = async (...words: string[]) =>
-    ((await json("namespaces", "list", ...words)) as string[]).includes("other");
+  const unreachableUrl = `http://127.0.0.1:${await refusingPort()}`;
+  const listed = async (...args: string[]) =>
+    ((await json("namespaces", "list", ...args)) as string[]).includes("other");
   expect(await listed()).toBe(false);
   expect(await listed("--broker", url)).toBe(true);
-  expect(await listed("--broker", `${nobody},${url}`)).toBe(true);
-  expect(await listed("--broker", nobody, "--admin", url)).toBe(true);
+  expect(await listed("--broker", `${unreachableUrl},${url}`)).toBe(true);
+  expect(await listed("--broker", unreachableUrl, "--admin", url)).toBe(true);
   vi.stubEnv("DANUBE_ADMIN_URL", "");
   vi.stubEnv("DANUBE_URL", url);
   expect(await listed()).toBe(true);
@@ -207,12 +207,12 @@ test("prefers flags to environment variables when selecting the cluster", async 
 });
 
 test("creates, lists, describes and deletes namespaces", async () => {
-  expect(await told("namespaces", "create", "shop")).toBe("shop: created");
-  expect(await told("namespaces", "create", "shop")).toBe("shop: already exists");
+  expect(await outputOf("namespaces", "create", "shop")).toBe("shop: created");
+  expect(await outputOf("namespaces", "create", "shop")).toBe("shop: already exists");
   expect(await json("namespaces", "list")).toEqual(["default", "shop", "system"]);
-  expect(await told("namespaces", "describe", "shop")).toMatch(/^max message size +none$/m);
+  expect(await outputOf("namespaces", "describe", "shop")).toMatch(/^max message size +none$/m);
   expect(await failure("namespaces", "delete", "shop")).toBeInstanceOf(UsageError);
-  expect(await told("namespaces", "delete", "shop", "--yes")).toBe("shop: deleted");
+  expect(await outputOf("namespaces", "delete", "shop", "--yes")).toBe("shop: deleted");
   expect(await json("namespaces", "delete", "shop")).toEqual({ namespace: "shop", deleted: false });
 });
 
@@ -228,8 +228,8 @@ test.each<[Group, string, string[], string]>([
     "mutually exclusive",
   ],
   ["namespaces", "create", ["a/b"], "NAMESPACE must contain only"],
-])("reports a usage error for %s %s %j", async (group, name, words, text) => {
-  const error = await failure(group, name, ...words);
+])("reports a usage error for %s %s %j", async (group, name, args, text) => {
+  const error = await failure(group, name, ...args);
   expect(error).toBeInstanceOf(UsageError);
   expect((error as Error).message).toContain(text);
 });

@@ -1,17 +1,19 @@
 import { expect, test } from "vitest";
-import type { CommandGroup, Listed } from "../../../src/cli/command.ts";
-import { danube } from "../../../src/cli/commands.ts";
+import type { CommandGroup, WithSummary } from "../../../src/cli/command.ts";
+import { rootCommand } from "../../../src/cli/commands.ts";
 
 /** Returns the help of a command and of all its subcommands. */
-async function helpOf(name: string, listed: Listed | CommandGroup): Promise<[name: string, help: string][]> {
+async function helpOf(name: string, listed: WithSummary | CommandGroup): Promise<[name: string, help: string][]> {
   const loaded = "load" in listed ? await listed.load() : listed;
   const inner = "commands" in loaded ? Object.entries(loaded.commands) : [];
-  const behind = await Promise.all(inner.map(([word, one]) => helpOf(`${name} ${word}`, one)));
-  return [[name, loaded.help], ...behind.flat()];
+  const nested = await Promise.all(
+    inner.map(([commandName, subcommand]) => helpOf(`${name} ${commandName}`, subcommand)),
+  );
+  return [[name, loaded.help], ...nested.flat()];
 }
 
 test("the help of every command starts with the command name and fits in 80 columns", async () => {
-  const all = await helpOf("danube", danube);
+  const all = await helpOf("danube", rootCommand);
   expect(all.length).toBeGreaterThan(20);
   for (const [name, help] of all) {
     expect(help.startsWith(name), name).toBe(true);

@@ -11,12 +11,12 @@ test.each<[string, string[], (number | undefined)[]]>([
   ["a free port if --port is set", ["--port", "0"], [undefined]],
   ["the value of --admin-port", ["--admin-port", "0"], [0]],
   ["the client port for Danube 0.17 or later", ["--generation", "0.17"], [undefined]],
-])("the admin port is %s", async (_, words, expected) => {
+])("the admin port is %s", async (_, args, expected) => {
   const log = vi.spyOn(console, "log").mockImplementation(() => {});
   const start = vi.mocked(startBroker).mockReset();
   const running = { urls: ["http://a"], adminUrl: "http://b", close: async () => {} };
   start.mockResolvedValue(running as unknown as Awaited<ReturnType<typeof startBroker>>);
-  const ended = broker.run(words);
+  const ended = broker.run(args);
   await vi.waitFor(() => expect(log).toHaveBeenCalled());
   process.emit("SIGINT");
   expect(await ended).toBe(0);

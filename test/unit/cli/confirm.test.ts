@@ -1,6 +1,6 @@
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import { isConfirmed } from "../../../src/cli/confirm.ts";
+import { confirmAction } from "../../../src/cli/confirm.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
 import { rejection } from "../support/outcomes.ts";
 
@@ -20,19 +20,19 @@ test.each<[string, boolean]>([
   ["yet\n", false],
   ["", false],
 ])("typing %j at the confirmation prompt returns %s", async (typed, expected) => {
-  const one = terminal(typed);
-  expect(await isConfirmed("This deletes it", {}, one)).toBe(expected);
-  expect(one.written()).toMatch(/^This deletes it\. Continue\? \[y\/N\] /);
+  const tty = terminal(typed);
+  expect(await confirmAction("This deletes it", {}, tty)).toBe(expected);
+  expect(tty.written()).toMatch(/^This deletes it\. Continue\? \[y\/N\] /);
 });
 
 test("skips the prompt with --yes", async () => {
-  const one = terminal("");
-  expect(await isConfirmed("This deletes it", { yes: true }, one)).toBe(true);
-  expect(one.written()).toBe("");
+  const tty = terminal("");
+  expect(await confirmAction("This deletes it", { yes: true }, tty)).toBe(true);
+  expect(tty.written()).toBe("");
 });
 
 test("requires --yes in non-interactive mode", async () => {
-  const error = await rejection(isConfirmed("This deletes it", {}, terminal("y\n", false)));
+  const error = await rejection(confirmAction("This deletes it", {}, terminal("y\n", false)));
   expect(error).toBeInstanceOf(UsageError);
   expect((error as Error).message).toMatch(/^This deletes it\. .*--yes/);
 });

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { connectOptions } from "../../../src/cli/connection.ts";
+import { resolveConnectOptions } from "../../../src/cli/connection.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
 import { thrown } from "../support/outcomes.ts";
 
@@ -18,7 +18,7 @@ const certificate = fileURLToPath(new URL("../../certs/ca.pem", import.meta.url)
 
 describe("connectOptions", () => {
   test("defaults to the local broker and sets no other options", () => {
-    expect(connectOptions({})).toEqual({
+    expect(resolveConnectOptions({})).toEqual({
       brokers: ["http://127.0.0.1:6650"],
       token: undefined,
       apiKey: undefined,
@@ -33,64 +33,72 @@ describe("connectOptions", () => {
   test("reads brokers and the token from the environment unless flags override them", () => {
     vi.stubEnv("DANUBE_URL", "http://a:1,http://b:1,");
     vi.stubEnv("DANUBE_TOKEN", "from the environment");
-    expect(connectOptions({})).toMatchObject({ brokers: ["http://a:1", "http://b:1"], token: "from the environment" });
-    expect(connectOptions({ broker: ["c:1"], token: "given" })).toMatchObject({ brokers: ["c:1"], token: "given" });
+    expect(resolveConnectOptions({})).toMatchObject({
+      brokers: ["http://a:1", "http://b:1"],
+      token: "from the environment",
+    });
+    expect(resolveConnectOptions({ broker: ["c:1"], token: "given" })).toMatchObject({
+      brokers: ["c:1"],
+      token: "given",
+    });
   });
 
   test("ignores whitespace and empty entries in DANUBE_URL", () => {
     vi.stubEnv("DANUBE_URL", " a:1, b:1 ,\n");
-    expect(connectOptions({})).toMatchObject({ brokers: ["a:1", "b:1"] });
+    expect(resolveConnectOptions({})).toMatchObject({ brokers: ["a:1", "b:1"] });
     vi.stubEnv("DANUBE_URL", "\n");
-    expect(connectOptions({})).toMatchObject({ brokers: ["http://127.0.0.1:6650"] });
+    expect(resolveConnectOptions({})).toMatchObject({ brokers: ["http://127.0.0.1:6650"] });
   });
 
   test("names the flag or environment variable that contains an invalid address", () => {
-    for (const [values, named] of [
+    for (const [values, pattern] of [
       [{ broker: ["6650"] }, /^--broker contains an invalid URL "6650".* did you mean http:\/\/localhost:6650\?$/],
       [{ broker: [""] }, /^--broker must not be empty$/],
       [{}, /^DANUBE_URL contains an invalid URL "tcp:\/\/a:1"/],
     ] as const) {
       vi.stubEnv("DANUBE_URL", "tcp://a:1");
-      const error = thrown(() => connectOptions({ ...values, broker: values.broker && [...values.broker] }));
+      const error = thrown(() => resolveConnectOptions({ ...values, broker: values.broker && [...values.broker] }));
       expect(error).toBeInstanceOf(UsageError);
-      expect((error as Error).message).toMatch(named);
+      expect((error as Error).message).toMatch(pattern);
     }
   });
 
   test("prefers credentials from flags to credentials from environment variables", () => {
-    expect(connectOptions({ "api-key": "typed" })).toMatchObject({ apiKey: "typed", token: undefined });
+    expect(resolveConnectOptions({ "api-key": "typed" })).toMatchObject({ apiKey: "typed", token: undefined });
     vi.stubEnv("DANUBE_API_KEY", "a key");
-    expect(connectOptions({})).toMatchObject({ apiKey: "a key", token: undefined });
-    expect(connectOptions({ token: "typed" })).toMatchObject({ apiKey: undefined, token: "typed" });
+    expect(resolveConnectOptions({})).toMatchObject({ apiKey: "a key", token: undefined });
+    expect(resolveConnectOptions({ token: "typed" })).toMatchObject({ apiKey: undefined, token: "typed" });
     vi.stubEnv("DANUBE_TOKEN", "a token");
-    expect(connectOptions({})).toMatchObject({ apiKey: undefined, token: "a token" });
-    expect(connectOptions({ "api-key": "typed" })).toMatchObject({ apiKey: "typed", token: undefined });
+    expect(resolveConnectOptions({})).toMatchObject({ apiKey: undefined, token: "a token" });
+    expect(resolveConnectOptions({ "api-key": "typed" })).toMatchObject({ apiKey: "typed", token: undefined });
   });
 
   test("accepts only known protocol versions", () => {
-    expect(connectOptions({ protocol: "0.4" })).toMatchObject({ protocol: "0.4" });
-    expect(thrown(() => connectOptions({ protocol: "0.3" }))).toBeInstanceOf(UsageError);
+    expect(resolveConnectOptions({ protocol: "0.4" })).toMatchObject({ protocol: "0.4" });
+    expect(thrown(() => resolveConnectOptions({ protocol: "0.3" }))).toBeInstanceOf(UsageError);
   });
 
   test("reads PEM files", () => {
-    const { tls } = connectOptions({ "tls-ca": certificate, "tls-server-name": "broker" });
+    const { tls } = resolveConnectOptions({ "tls-ca": certificate, "tls-server-name": "broker" });
     expect(tls).toMatchObject({ serverName: "broker", cert: undefined });
     expect(tls?.ca).toContain("BEGIN CERTIFICATE");
   });
 
   test("reads TLS file paths from environment variables unless all brokers use plaintext", () => {
     vi.stubEnv("DANUBE_TLS_CA", certificate);
-    const { tls } = connectOptions({ broker: ["https://a:1"] });
+    const { tls } = resolveConnectOptions({ broker: ["https://a:1"] });
     expect(tls?.ca).toContain("BEGIN CERTIFICATE");
-    expect(connectOptions({ broker: ["a:1"] }).tls).toEqual(tls);
-    expect(connectOptions({ broker: ["http://127.0.0.1:1,http://127.0.0.1:2"] }).tls).toBeUndefined();
+    expect(resolveConnectOptions({ broker: ["a:1"] }).tls).toEqual(tls);
+    expect(resolveConnectOptions({ broker: ["http://127.0.0.1:1,http://127.0.0.1:2"] }).tls).toBeUndefined();
     vi.stubEnv("DANUBE_TLS_CERT", "/no/such/file.pem");
-    expect((thrown(() => connectOptions({ broker: ["a:1"] })) as Error).message).toMatch(/^DANUBE_TLS_CERT: /);
-    expect(connectOptions({ broker: ["a:1"], "tls-cert": certificate }).tls?.cert).toContain("BEGIN CERTIFICATE");
+    expect((thrown(() => resolveConnectOptions({ broker: ["a:1"] })) as Error).message).toMatch(/^DANUBE_TLS_CERT: /);
+    expect(resolveConnectOptions({ broker: ["a:1"], "tls-cert": certificate }).tls?.cert).toContain(
+      "BEGIN CERTIFICATE",
+    );
   });
 
   test("rewrites advertised broker addresses with --map-broker", () => {
-    const { mapBrokerUrl } = connectOptions({
+    const { mapBrokerUrl } = resolveConnectOptions({
       "map-broker": ["broker1:6650=localhost:7001", "http://b:1=https://c:2"],
     });
     const urls = ["http://broker1:6650", "https://broker1:6650", "http://b:1", "http://other:6650"];
@@ -100,11 +108,11 @@ describe("connectOptions", () => {
       "https://c:2",
       "http://other:6650",
     ]);
-    expect(thrown(() => connectOptions({ "map-broker": ["broker1"] }))).toBeInstanceOf(UsageError);
+    expect(thrown(() => resolveConnectOptions({ "map-broker": ["broker1"] }))).toBeInstanceOf(UsageError);
   });
 
   test("reports a missing PEM file as a usage error that names the flag", () => {
-    const error = thrown(() => connectOptions({ "tls-key": "/no/such/file.pem" }));
+    const error = thrown(() => resolveConnectOptions({ "tls-key": "/no/such/file.pem" }));
     expect(error).toBeInstanceOf(UsageError);
     expect((error as Error).message).toMatch(/--tls-key.*\/no\/such\/file\.pem/);
   });

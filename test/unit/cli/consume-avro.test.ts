@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { avroText } from "../../../src/cli/consume/avro-text.ts";
-import { avroOfJson } from "../../../src/cli/produce/avro-lines.ts";
+import { createAvroTextDecoder } from "../../../src/cli/consume/avro-text.ts";
+import { createAvroJsonEncoder } from "../../../src/cli/produce/avro-lines.ts";
 import { avro } from "../../../src/schema/avro/avro.ts";
 
 const record = (...fields: object[]) => ({ type: "record", name: "R", fields });
 const [a, b] = ["a", "b"].map((name) => ({ name, type: "string" })) as [object, object];
-const { decode } = avroText("s", JSON.stringify(record(a, b)));
+const { decode } = createAvroTextDecoder("s", JSON.stringify(record(a, b)));
 
 test.each<[string, object, object]>([
   ["the same definition", record(a, b), { a: "A", b: "B" }],
@@ -31,15 +31,15 @@ test("round-trips Avro decimals whose bytes are ASCII digits", () => {
       { name: "list", type: { type: "array", items: ["string", { type: "fixed", name: "F", size: 1 }, total] } },
     ),
   );
-  const { schema: datum, fromJson } = avroOfJson("s", { schema, encoding: "container" });
-  const text = avroText("s", schema);
+  const { schema: datum, fromJson } = createAvroJsonEncoder("s", { schema, encoding: "container" });
+  const text = createAvroTextDecoder("s", schema);
   for (const cents of [53n, -53n, 12_594n, 0x2d35n, 0x3565n, 4n, 0n]) {
     const value = `${cents / 100n}` === "0" && cents < 0n ? "-0.53" : String(Number(cents) / 100);
     const sent = { total: value, plain: Buffer.from("12"), maybe: value, list: [{ bytes: value }, { string: "5" }] };
     const printed = text.decode?.(datum.encode(sent)) as string;
     const copied = text.decode?.(datum.encode(fromJson(printed, "any")));
     expect([cents, copied]).toEqual([cents, printed]);
-    const [read, again] = [sent, fromJson(printed, "any")].map((one) => datum.decode?.(datum.encode(one)));
-    expect(again).toEqual(read);
+    const [read, roundTripped] = [sent, fromJson(printed, "any")].map((value) => datum.decode?.(datum.encode(value)));
+    expect(roundTripped).toEqual(read);
   }
 });

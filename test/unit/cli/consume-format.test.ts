@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { formatOf, jsonLine, visible } from "../../../src/cli/consume/format.ts";
+import { createJsonFormatter, createTemplateFormatter, escapeForTerminal } from "../../../src/cli/consume/format.ts";
 import type { Payload } from "../../../src/cli/consume/payload.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
 import type { Message } from "../../../src/consumer/message.ts";
@@ -29,26 +29,27 @@ test.each<[string, string | undefined, string | undefined]>([
   ["k\n", "%k\\n", undefined],
   ["k\n;", "%k\\n", ";"],
 ])("prints %j for format %j and delimiter %j", (written, template, delimiter) => {
-  expect(latin(formatOf(template, delimiter)(message))).toBe(written);
+  expect(latin(createTemplateFormatter(template, delimiter)(message))).toBe(written);
 });
 
 test("prints missing fields as empty strings", () => {
-  const plain = { ...message, key: undefined, partition: undefined, offset: undefined };
-  expect(latin(formatOf("[%k%p%o]")(plain))).toBe("[]\n");
+  const minimalMessage = { ...message, key: undefined, partition: undefined, offset: undefined };
+  expect(latin(createTemplateFormatter("[%k%p%o]")(minimalMessage))).toBe("[]\n");
 });
 
 test.each(["%", "%q", "%{}", "a%"])("rejects the invalid format %j", (template) => {
-  expect(thrown(() => formatOf(template))).toBeInstanceOf(UsageError);
+  expect(thrown(() => createTemplateFormatter(template))).toBeInstanceOf(UsageError);
 });
 
 test("embeds a payload as a JSON value only if the payload was decoded", () => {
-  const line = (payload: Payload, decoded: boolean) => latin(jsonLine(decoded)({ ...message, payload })).slice(-20);
+  const line = (payload: Payload, decoded: boolean) =>
+    latin(createJsonFormatter(decoded)({ ...message, payload })).slice(-20);
   expect(line('{"a":1}', true)).toMatch(/"payload":\{"a":1\}\}\n$/);
   expect(line('{"a":1}', false)).toMatch(/:"\{\\"a\\":1\}"\}\n$/);
 });
 
 test("escapes control characters and invalid UTF-8 for terminals", () => {
-  expect(latin(visible(Buffer.from("a\n\tb\r\x07")))).toBe("a\n\tb\\x0d\\x07");
-  expect(latin(visible(bytes))).toBe("a\\xff");
-  expect(Buffer.from(visible(Buffer.from("é €"))).toString()).toBe("é €");
+  expect(latin(escapeForTerminal(Buffer.from("a\n\tb\r\x07")))).toBe("a\n\tb\\x0d\\x07");
+  expect(latin(escapeForTerminal(bytes))).toBe("a\\xff");
+  expect(Buffer.from(escapeForTerminal(Buffer.from("é €"))).toString()).toBe("é €");
 });

@@ -4,10 +4,10 @@ import { broker, consuming, environment, newTopic, subscriptionsOf } from "../su
 import { run } from "../support/command.ts";
 
 // Each test starts processes, which is slow on a busy machine.
-const patience = { timeout: 120_000 };
+const testOptions = { timeout: 120_000 };
 
 describe("consume output", () => {
-  test("prints --count messages and then deletes the temporary subscription", patience, async () => {
+  test("prints --count messages and then deletes the temporary subscription", testOptions, async () => {
     const topic = await newTopic();
     const { ended } = await consuming(topic, "--count", "2");
     expect(await subscriptionsOf(topic)).toEqual([expect.stringMatching(/^danube-consume-/)]);
@@ -22,7 +22,7 @@ describe("consume output", () => {
     expect(await subscriptionsOf(topic)).toEqual([]);
   });
 
-  test("--json prints all message fields, with binary payloads as base64", patience, async () => {
+  test("--json prints all message fields, with binary payloads as base64", testOptions, async () => {
     const topic = await newTopic();
     const { ended } = await consuming(topic, "--json", "--count", "2", "--quiet");
     await broker.publish(topic, 'a "b"\n', { key: "k", attributes: { source: "test" } });
@@ -41,7 +41,7 @@ describe("consume output", () => {
     ]);
   });
 
-  test("--schema exits without acknowledging a message that cannot be decoded", patience, async () => {
+  test("--schema exits without acknowledging a message that cannot be decoded", testOptions, async () => {
     const topic = await newTopic();
     const { ended } = await consuming(topic, "--schema", "int64", "--subscription", "numbers");
     await broker.publish(topic, Uint8Array.of(0, 0x20, 0, 0, 0, 0, 0, 1));
@@ -55,24 +55,28 @@ describe("consume output", () => {
 });
 
 describe("consume exit conditions", () => {
-  test("exits 0 after the --for duration if no message arrives", patience, async () => {
+  test("exits 0 after the --for duration if no message arrives", testOptions, async () => {
     const topic = await newTopic();
     const { code, stdout, stderr } = await run(["consume", topic, "--for", "200ms"], "", environment());
     expect({ code, stdout }).toEqual({ code: 0, stdout: "" });
     expect(stderr).toContain(`0 messages from ${topic}`);
   });
 
-  test("exits 1 with --for when the topic does not exist", patience, async () => {
+  test("exits 1 with --for when the topic does not exist", testOptions, async () => {
     const { code, stderr } = await run(["consume", "/default/not-there", "--for", "200ms"], "", environment());
     expect(code).toBe(1);
     expect(stderr).toContain("waiting up to 5 s for it");
     expect(stderr).toContain("danube: TOPIC_NOT_FOUND: /default/not-there does not exist");
   });
 
-  test("warns if the temporary subscription cannot be deleted", patience, async () => {
+  test("warns if the temporary subscription cannot be deleted", testOptions, async () => {
     const topic = await newTopic();
-    const nobody = `http://127.0.0.1:${await refusingPort()}`;
-    const { code, stderr } = await run(["consume", topic, "--for", "1ms", "--admin", nobody], "", environment());
+    const unreachableUrl = `http://127.0.0.1:${await refusingPort()}`;
+    const { code, stderr } = await run(
+      ["consume", topic, "--for", "1ms", "--admin", unreachableUrl],
+      "",
+      environment(),
+    );
     expect(code).toBe(0);
     expect(stderr).toMatch(
       /^danube: cannot delete the temporary subscription: UNAVAILABLE.*\n.* unsubscribe \S+ danube-consume-\w+ --admin/m,
@@ -86,7 +90,7 @@ test.each<[string[], string]>([
   [["--schema", "xml"], "--schema must be one of topic"],
   [["--for", "soon"], "--for must be a duration"],
   [["--keys", "a", "--subscription", "work", "--type", "shared"], "key-shared"],
-])("consume reports a usage error for %j", patience, async (args, text) => {
+])("consume reports a usage error for %j", testOptions, async (args, text) => {
   const { code, stderr } = await run(["consume", "/default/any", ...args], "", environment());
   expect(code).toBe(2);
   expect(stderr).toContain(text);

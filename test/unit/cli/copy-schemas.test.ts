@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { avro } from "../../../src/entries/avro.ts";
 import type { Compatibility } from "../../../src/entries/main.ts";
 import { run } from "../support/command.ts";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 
 const topic = "/default/users";
 const definitionOf = (version: number, hasDefaults: boolean) => ({
@@ -17,7 +17,7 @@ const definitionOf = (version: number, hasDefaults: boolean) => ({
 
 /** Returns the `consume --json` output for messages with the given `versions` of a three-version subject. */
 async function dump(versions: number[], mode: Compatibility = "backward"): Promise<string> {
-  const { broker, danube } = await world();
+  const { broker, danube } = await createFixture();
   const producers = [];
   for (const version of [1, 2, 3]) {
     const schema = avro("users", {
@@ -36,7 +36,7 @@ async function dump(versions: number[], mode: Compatibility = "backward"): Promi
 }
 
 async function restore(lines: string, ...args: string[]) {
-  const { broker, danube } = await world();
+  const { broker, danube } = await createFixture();
   await broker.createTopic(topic);
   const { code, stderr } = await run(["produce", topic, "--json", "-r", "-q", "-b", broker.adminUrl, ...args], lines);
   const { definition, compatibility } = await danube.schemas.latest("users");

@@ -1,44 +1,49 @@
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
-import { inFlags } from "../../../src/cli/error-messages.ts";
+import { toCliMessage } from "../../../src/cli/error-messages.ts";
 import { checkTopic } from "../../../src/cluster/topics/topic-name.ts";
 import { type ConnectOptions, connect, DanubeError, type WarningEvent } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 import { optionError, withDetails } from "../../../src/lib/error-details.ts";
 import { rejection, thrown } from "../support/outcomes.ts";
 
-const complaint = (options: Parameters<typeof connect>[0]) => inFlags(thrown(() => connect(options)) as Error);
+const errorMessageFor = (options: Parameters<typeof connect>[0]) =>
+  toCliMessage(thrown(() => connect(options)) as Error);
 
 test("refers to an invalid option by its flag name", () => {
   const remote = "http://danube.invalid:6650";
-  expect(complaint({ brokers: remote, token: "t" })).toBe(
+  expect(errorMessageFor({ brokers: remote, token: "t" })).toBe(
     `the token would be sent to ${remote} without TLS; use https:// or set --allow-insecure`,
   );
-  expect(complaint({ brokers: remote, apiKey: "t" })).toMatch(/^--api-key would be sent .* set --allow-insecure$/);
-  expect(complaint({ brokers: remote, tls: {} })).toBe(
+  expect(errorMessageFor({ brokers: remote, apiKey: "t" })).toMatch(
+    /^--api-key would be sent .* set --allow-insecure$/,
+  );
+  expect(errorMessageFor({ brokers: remote, tls: {} })).toBe(
     `TLS conflicts with the plaintext URL ${remote} in --broker; use https://`,
   );
-  expect(complaint({ brokers: "https://x", tls: { cert: "x" } })).toBe("--tls-cert and --tls-key must be set together");
-  expect(complaint({ brokers: "https://x", tls: { serverName: "" } })).toMatch(/^--tls-server-name must/);
-  expect(complaint({ brokers: "https://x", tls: { passphrase: "x" } })).toMatch(
+  expect(errorMessageFor({ brokers: "https://x", tls: { cert: "x" } })).toBe(
+    "--tls-cert and --tls-key must be set together",
+  );
+  expect(errorMessageFor({ brokers: "https://x", tls: { serverName: "" } })).toMatch(/^--tls-server-name must/);
+  expect(errorMessageFor({ brokers: "https://x", tls: { passphrase: "x" } })).toMatch(
     /^\$DANUBE_TLS_PASSPHRASE .* --tls-key/,
   );
-  expect(complaint({ brokers: "https://x", sendTimeoutMs: 0 })).toMatch(/^--timeout-ms must be/);
+  expect(errorMessageFor({ brokers: "https://x", sendTimeoutMs: 0 })).toMatch(/^--timeout-ms must be/);
 });
 
 test("names the environment variable that has an invalid value", () => {
-  expect(inFlags(optionError("brokers[0]", "must not be empty"), { brokers: "DANUBE_URL" })).toBe(
+  expect(toCliMessage(optionError("brokers[0]", "must not be empty"), { brokers: "DANUBE_URL" })).toBe(
     "DANUBE_URL must not be empty",
   );
 });
 
 test("suggests a topic name with a namespace and a leading slash", () => {
-  const wrong = (topic: string) => inFlags(thrown(() => checkTopic(topic)) as Error);
-  expect(wrong("orders")).toBe("TOPIC must be /namespace/topic; did you mean /default/orders?");
-  expect(wrong("/orders")).toContain("did you mean /default/orders?");
-  expect(wrong("shop/orders")).toContain("did you mean /shop/orders?");
-  expect(wrong("iot/sensors/temp.c")).toContain("did you mean /iot/sensors/temp.c?");
+  const errorFor = (topic: string) => toCliMessage(thrown(() => checkTopic(topic)) as Error);
+  expect(errorFor("orders")).toBe("TOPIC must be /namespace/topic; did you mean /default/orders?");
+  expect(errorFor("/orders")).toContain("did you mean /default/orders?");
+  expect(errorFor("shop/orders")).toContain("did you mean /shop/orders?");
+  expect(errorFor("iot/sensors/temp.c")).toContain("did you mean /iot/sensors/temp.c?");
   for (const topic of ["/a//c", "a/b/", "../a", "a b", "/default/a-part-1"]) {
-    expect(wrong(topic)).toMatch(/^TOPIC must be \/namespace\/topic \(letters/);
+    expect(errorFor(topic)).toMatch(/^TOPIC must be \/namespace\/topic \(letters/);
   }
 });
 
@@ -48,12 +53,12 @@ test("finds option names in the error details, not in the error message", () => 
     apiHint: " or call()",
   });
   const outer = new DanubeError("UNAVAILABLE", `outer: ${cause.message}`, { cause: new AggregateError([cause]) });
-  expect(inFlags(outer)).toBe("outer: reworded: try --map-broker");
+  expect(toCliMessage(outer)).toBe("outer: reworded: try --map-broker");
 });
 
 test("does not rewrite the message of an error that has no details", () => {
   for (const text of ['"name" must be a string, at /name', 'no field "partitions" in "R"', '"from" is missing']) {
-    expect(inFlags(new TypeError(text))).toBe(text);
+    expect(toCliMessage(new TypeError(text))).toBe(text);
   }
 });
 
@@ -64,13 +69,13 @@ describe("errors and warnings of a running client", async () => {
   function start(options: Partial<ConnectOptions> = {}) {
     const warnings: string[] = [];
     const onEvent = (event: { type: string }) =>
-      event.type === "warning" && warnings.push(inFlags(event as WarningEvent));
+      event.type === "warning" && warnings.push(toCliMessage(event as WarningEvent));
     const danube = connect({ brokers: broker.urls, onEvent, ...options });
     onTestFinished(() => danube.close());
     return { danube, warnings };
   }
 
-  const failure = async (call: Promise<unknown>) => inFlags((await rejection(call)) as Error);
+  const failure = async (call: Promise<unknown>) => toCliMessage((await rejection(call)) as Error);
 
   test("suggests the command or flag that creates a missing topic", async () => {
     const { danube, warnings } = start({ createTimeoutMs: 2_000 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { tellTrouble } from "../../../src/cli/event-reporter.ts";
+import { createEventReporter } from "../../../src/cli/event-reporter.ts";
 import { DanubeError } from "../../../src/entries/main.ts";
 import type { DanubeEvent } from "../../../src/events.ts";
 import { withDetails } from "../../../src/lib/error-details.ts";
@@ -18,20 +18,20 @@ const retrying = (
 const silent: DanubeEvent = { type: "warning", code: "NO_BROKER_ANSWERS", message: "no broker is responding" };
 const connected: DanubeEvent = { type: "connected", url };
 
-function told(...events: DanubeEvent[]): string[] {
+function linesFor(...events: DanubeEvent[]): string[] {
   const lines: string[] = [];
-  const listener = tellTrouble(5_000, (line) => lines.push(line));
+  const listener = createEventReporter(5_000, (line) => lines.push(line));
   events.forEach(listener);
   return lines;
 }
 
 test("reports an unreachable broker only once per outage", () => {
   const waits = `cannot connect to ${url}; retrying for up to 5 s`;
-  expect(told(...[1, 2, 3, 4, 5].map((attempt) => retrying(attempt)), silent, connected)).toEqual([
+  expect(linesFor(...[1, 2, 3, 4, 5].map((attempt) => retrying(attempt)), silent, connected)).toEqual([
     waits,
     `connected to ${url}`,
   ]);
-  expect(told(silent, retrying(4), connected, silent)).toEqual([
+  expect(linesFor(silent, retrying(4), connected, silent)).toEqual([
     "no broker is responding",
     `connected to ${url}`,
     "no broker is responding",
@@ -39,13 +39,13 @@ test("reports an unreachable broker only once per outage", () => {
 });
 
 test("does not report brief outages or broker error responses", () => {
-  expect(told(retrying(1), retrying(2), connected, retrying(4))).toEqual([]);
-  expect(told(retrying(4, new DanubeError("SCHEMA_NOT_FOUND", "not yet")))).toEqual([]);
+  expect(linesFor(retrying(1), retrying(2), connected, retrying(4))).toEqual([]);
+  expect(linesFor(retrying(4, new DanubeError("SCHEMA_NOT_FOUND", "not yet")))).toEqual([]);
 });
 
 test("replaces option names with CLI flags in warnings", () => {
   const message = 'list all brokers in "brokers"';
-  expect(told(withDetails({ type: "warning", code: "AMBIGUOUS_OWNER", message }, { options: ["brokers"] }))).toEqual([
-    "list all brokers in --broker",
-  ]);
+  expect(
+    linesFor(withDetails({ type: "warning", code: "AMBIGUOUS_OWNER", message }, { options: ["brokers"] })),
+  ).toEqual(["list all brokers in --broker"]);
 });

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { numbered } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
 import { run } from "../support/command.ts";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 
 test("subscriptions explain prints the backlog and the broker's diagnosis", async () => {
   const topic = "/default/orders";
-  const { danube, broker } = await world({ brokers: 3 });
+  const { danube, broker } = await createFixture({ brokers: 3 });
   const orders = await danube.subscribe({ topic, subscription: "billing", create: { dispatch: "reliable" } });
-  await Promise.all(numbered(25).map((text) => broker.publish(topic, text)));
+  await Promise.all(numberedTexts(25).map((text) => broker.publish(topic, text)));
   await expect.poll(() => orders.status().received).toBe(10);
   const { stdout } = await run(["subscriptions", "explain", topic, "billing"], "", { DANUBE_URL: broker.adminUrl });
   expect(stdout).toMatch(/backlog of up to 25.*\n {2}broker: /s);

@@ -1,20 +1,20 @@
 import { expect, test } from "vitest";
-import { command } from "../../../src/cli/command.ts";
+import { defineCommand } from "../../../src/cli/command.ts";
 import { wrap } from "../../../src/cli/help.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
 import { rejection } from "../support/outcomes.ts";
 
-const given: unknown[] = [];
-const example = command({
+const calls: unknown[] = [];
+const example = defineCommand({
   name: "schema copy",
   arguments: ["FROM", "[TO]"],
-  about: "Copies a schema.\nThis is on the same line.\n\n  danube schema copy a b",
+  description: "Copies a schema.\nThis is on the same line.\n\n  danube schema copy a b",
   options: {
     type: { type: "string", short: "t", value: "TYPE", help: "what it is", choices: ["avro", "json"] },
     from: { type: "string", value: "WHERE", help: "where it is", forms: { "file:NAME": "in a file" }, heading: "More" },
     quiet: { type: "boolean", help: `says nothing, ${"which may take many words to explain, ".repeat(3)}as here` },
   },
-  run: async (values, args) => given.push({ ...values }, args),
+  run: async (values, args) => calls.push({ ...values }, args),
 });
 
 test("generates help from the option table, wrapped to 80 columns", () => {
@@ -40,7 +40,7 @@ test("does not split a word that is longer than the line width", () => {
 
 test("passes parsed options and arguments to run()", async () => {
   await example.run(["-t", "avro", "a", "--quiet"]);
-  expect(given).toEqual([{ type: "avro", quiet: true }, ["a"]]);
+  expect(calls).toEqual([{ type: "avro", quiet: true }, ["a"]]);
 });
 
 test.each<[string[], string]>([

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { callOf } from "../../../src/cli/invocation.ts";
+import { detectInvocation } from "../../../src/cli/invocation.ts";
 
 const main = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
 const npx = { npm_lifecycle_event: "npx" };
@@ -25,5 +25,5 @@ test.each<[call: string, script: string, env: Record<string, string>]>([
   ],
   ["danube", "/home/ada/client/node_modules/vitest/dist/workers/forks.js", npx],
 ])("detects that the CLI was invoked as %s from the script path %s", (call, script, env) => {
-  expect(callOf(script, env)).toBe(call);
+  expect(detectInvocation(script, env)).toBe(call);
 });

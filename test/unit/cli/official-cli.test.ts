@@ -1,8 +1,8 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { hintAtContext, withContext } from "../../../src/cli/contexts.ts";
-import { table } from "../../../src/cli/table.ts";
+import { applyContext, warnOfUnusedContext } from "../../../src/cli/contexts.ts";
+import { formatTable } from "../../../src/cli/table.ts";
 import { run } from "../support/command.ts";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 import { folderWith } from "../support/folder.ts";
 
 vi.setConfig({ testTimeout: 60_000 });
@@ -14,16 +14,16 @@ const contexts = (url: string) =>
   });
 
 test("reads saved contexts and DANUBE_ENDPOINT only if --context is set", () => {
-  using told = vi.spyOn(console, "error").mockImplementation(() => {});
+  using errorSpy = vi.spyOn(console, "error").mockImplementation(() => {});
   vi.stubEnv("DANUBE_CONFIG_DIR", contexts("http://local.test"))
     .stubEnv("DANUBE_URL", "")
     .stubEnv("DANUBE_ADMIN_URL", "");
-  expect(withContext({ context: "eu.prod" })).toEqual({ broker: ["https://eu.test:6650"], token: "a#b" });
-  expect(() => withContext({ context: "us" })).toThrow("local, eu.prod");
+  expect(applyContext({ context: "eu.prod" })).toEqual({ broker: ["https://eu.test:6650"], token: "a#b" });
+  expect(() => applyContext({ context: "us" })).toThrow("local, eu.prod");
   vi.stubEnv("DANUBE_ENDPOINT", "http://other.test");
-  expect([withContext({}), withContext({ context: "current" })]).toEqual([{}, { broker: ["http://other.test"] }]);
-  [{}, { broker: ["mine"] }].forEach(hintAtContext);
-  expect(told.mock.calls).toEqual([[expect.stringMatching(/DANUBE_ENDPOINT .* --context current/)]]);
+  expect([applyContext({}), applyContext({ context: "current" })]).toEqual([{}, { broker: ["http://other.test"] }]);
+  [{}, { broker: ["mine"] }].forEach(warnOfUnusedContext);
+  expect(errorSpy.mock.calls).toEqual([[expect.stringMatching(/DANUBE_ENDPOINT .* --context current/)]]);
 });
 
 test.each(["broker list", "up standalone"])("reports that %s is a command of the official Danube CLI", async (line) => {
@@ -34,7 +34,7 @@ test.each(["broker list", "up standalone"])("reports that %s is a command of the
 });
 
 test("wraps a table to the terminal width without dropping content", () => {
-  const lines = table(["TOPIC", "BROKERS"], [["t".repeat(70), "1234567890, ".repeat(9)]], 80).split("\n");
+  const lines = formatTable(["TOPIC", "BROKERS"], [["t".repeat(70), "1234567890, ".repeat(9)]], 80).split("\n");
   expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(80);
   expect([/t/g, /1234567890/g].map((part) => lines.join().match(part)?.length)).toEqual([70, 9]);
 });
@@ -48,7 +48,7 @@ test.each([
     (url: string) => `[[aliases]]\nat = 2026-07-01\n[contexts.dev]\nendpoint = "${url}"\ntags = [\n1,\n]`,
   ],
 ])("reads a contexts.toml with %s", async (_, toml) => {
-  const { broker } = await world();
+  const { broker } = await createFixture();
   const environment = { DANUBE_CONFIG_DIR: folderWith({ "contexts.toml": toml(broker.adminUrl) }) };
   const { code, stderr } = await run(["produce", "/default/t", "-m", "a", "-r", "--context", "dev"], "", environment);
   expect([code, broker.messages("/default/t").length], stderr).toEqual([0, 1]);

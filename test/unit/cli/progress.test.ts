@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { count, createProgress, summary } from "../../../src/cli/progress.ts";
+import { createProgress, formatCount, formatSummary } from "../../../src/cli/progress.ts";
 
 function terminal(options: { isTTY?: boolean; columns?: number } = { isTTY: true }) {
   const written: string[] = [];
@@ -86,12 +86,12 @@ describe("summary", () => {
     [2, 2_500_000_000, 1_000, "2 messages, 2.5 GB, 2 messages/s"],
     [10, 10, 0, "10 messages, 10 bytes, 10 messages/s"],
   ])("formats %i messages and %i bytes in %i ms", (messages, bytes, tookMs, text) => {
-    expect(summary(messages, bytes, tookMs)).toBe(text);
+    expect(formatSummary(messages, bytes, tookMs)).toBe(text);
   });
 });
 
 test("count() pluralizes the noun and groups digits", () => {
-  expect([0, 1, 2, 1_234_567].map((n) => count(n, "line"))).toEqual([
+  expect([0, 1, 2, 1_234_567].map((n) => formatCount(n, "line"))).toEqual([
     "0 lines",
     "1 line",
     "2 lines",

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { protobufJson } from "../../../src/cli/protobuf-json.ts";
+import { createProtobufJson } from "../../../src/cli/protobuf-json.ts";
 
 // The expected bytes were produced with the descriptors that `buf build` generates from the same files.
 
@@ -70,7 +70,7 @@ test.each<[definition: keyof typeof definitions, json: object, bytes: string]>([
   ["proto2", { id: "a", "[more]": 5 }, "0a0161a00605"],
   ["edition", { a: 0, m: { b: 1 } }, "080023100124"],
 ])("%s: encodes and decodes %j", async (name, json, bytes) => {
-  const { encode, decode } = await protobufJson(definitions[name], undefined);
+  const { encode, decode } = await createProtobufJson(definitions[name], undefined);
   expect(Buffer.from(encode(json)).toString("hex")).toBe(bytes);
   expect(JSON.parse(decode(Buffer.from(bytes, "hex")))).toEqual(json);
 });
@@ -81,6 +81,8 @@ test.each<[definition: keyof typeof definitions, json: object, why: string]>([
   ["edition", { c: 1 }, 'key "c" is unknown'],
   ["nothing", {}, "contains no message types"],
   ["importing", {}, "imported file money.proto is not in the registry"],
-])("%s: rejects %j", async (name, json, why) => {
-  await expect(protobufJson(definitions[name], undefined).then(({ encode }) => encode(json))).rejects.toThrow(why);
+])("%s: rejects %j", async (name, json, reason) => {
+  await expect(createProtobufJson(definitions[name], undefined).then(({ encode }) => encode(json))).rejects.toThrow(
+    reason,
+  );
 });

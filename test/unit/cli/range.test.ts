@@ -9,8 +9,8 @@ test("--until-end exits after 10 idle seconds if the broker does not confirm the
     subscriptions: { explain: async () => [{ topic, status: "unknown" }] },
   } as unknown as Admin;
   const logged = vi.spyOn(console, "error").mockImplementation(() => {});
-  const wanted = { topic, subscription: "copy", partitions: undefined };
-  const end = await prepareRange((work) => work(admin), wanted, { from: undefined, last: undefined, untilEnd: true });
+  const options = { topic, subscription: "copy", partitions: undefined };
+  const end = await prepareRange((fn) => fn(admin), options, { from: undefined, last: undefined, untilEnd: true });
   expect(await end?.isCaughtUp(9_999)).toBe(false);
   expect(logged).not.toHaveBeenCalled();
   expect(await end?.isCaughtUp(10_000)).toBe(true);

@@ -12,7 +12,7 @@ import { run, start } from "../support/command.ts";
 import { rejection } from "../support/outcomes.ts";
 
 // Each test starts processes, which is slow on a busy machine.
-const patience = { timeout: 120_000 };
+const testOptions = { timeout: 120_000 };
 
 let broker: EmbeddedBroker;
 let danube: Danube;
@@ -32,10 +32,10 @@ afterAll(async () => {
 
 const newSubject = () => `subject_${++subjects}_end`;
 const url = () => broker.urls[0] as string;
-const schema = (words: string[], input?: string | Uint8Array) => run(["schema", ...words, "--broker", url()], input);
+const schema = (args: string[], input?: string | Uint8Array) => run(["schema", ...args, "--broker", url()], input);
 /** Runs a command in this process, for failures that occur before any output. */
-const failure = ([command = "", ...words]: string[]) =>
-  rejection((group.commands[command] as Command).run([...words, "--broker", url()]));
+const failure = ([command = "", ...args]: string[]) =>
+  rejection((group.commands[command] as Command).run([...args, "--broker", url()]));
 const file = async (content: string) => {
   const path = join(folder, `${Math.random()}.json`);
   await writeFile(path, content);
@@ -57,41 +57,41 @@ async function subjectWith(...definitions: string[]): Promise<string> {
 }
 
 describe("register", () => {
-  test("registers a file with a description, author and tags", patience, async () => {
+  test("registers a file with a description, author and tags", testOptions, async () => {
     const subject = newSubject();
     const path = await file(record("a"));
-    const notes = ["--description", "as first seen", "--created-by", "me", "--tag", "x", "--tag", "y"];
-    const { code, stdout, stderr } = await schema(["register", subject, path, "--type", "avro", ...notes]);
+    const metadataArgs = ["--description", "as first seen", "--created-by", "me", "--tag", "x", "--tag", "y"];
+    const { code, stdout, stderr } = await schema(["register", subject, path, "--type", "avro", ...metadataArgs]);
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     expect(stdout).toMatch(new RegExp(`^${subject}: version 1 \\(new\\), schema id \\d+\n$`));
 
-    const told = { type: "avro", definition: record("a"), description: "as first seen", createdBy: "me" };
-    expect(await danube.schemas.latest(subject)).toMatchObject({ ...told, tags: ["x", "y"] });
+    const expected = { type: "avro", definition: record("a"), description: "as first seen", createdBy: "me" };
+    expect(await danube.schemas.latest(subject)).toMatchObject({ ...expected, tags: ["x", "y"] });
   });
 
-  test("does not add a version for a definition that is already registered", patience, async () => {
+  test("does not add a version for a definition that is already registered", testOptions, async () => {
     const subject = await subjectWith(record("a", "b"));
-    const again = await schema(["register", subject, "-", "--type", "avro"], record("a", "b"));
-    expect(again.stdout).toContain(`${subject}: version 1 (already registered)`);
+    const reregistered = await schema(["register", subject, "-", "--type", "avro"], record("a", "b"));
+    expect(reregistered.stdout).toContain(`${subject}: version 1 (already registered)`);
     const second = await schema(["register", subject, "--type", "avro", "--json"], record("a"));
     expect(JSON.parse(second.stdout)).toMatchObject({ subject, version: 2, isNewVersion: true });
   });
 
-  test("does not read standard input for a schema type that needs no definition", patience, async () => {
+  test("does not read standard input for a schema type that needs no definition", testOptions, async () => {
     const { child, ended } = start(["schema", "register", newSubject(), "--type", "string", "--broker", url()]);
     const { code, stdout } = await ended;
     child.stdin.end();
     expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining("version 1 (new)") });
   });
 
-  test("exits 1 for an incompatible definition", patience, async () => {
+  test("exits 1 for an incompatible definition", testOptions, async () => {
     const subject = await subjectWith(record("a"));
     const { code, stdout, stderr } = await schema(["register", subject, "--type", "avro"], record("a", "b"));
     expect({ code, stdout }).toEqual({ code: 1, stdout: "" });
     expect(stderr).toMatch(/^danube: SCHEMA_INCOMPATIBLE: /);
   });
 
-  test("exits 1 for an invalid definition", patience, async () => {
+  test("exits 1 for an invalid definition", testOptions, async () => {
     const { code, stderr } = await schema(["register", newSubject(), "--type", "avro"], '{"type":"recrd"}');
     expect(code).toBe(1);
     expect(stderr).toMatch(/^danube: SCHEMA_REJECTED: /);
@@ -100,7 +100,7 @@ describe("register", () => {
   test.each<[string, string | Uint8Array, string]>([
     ["empty lines", "\n\n", "standard input is empty"],
     ["invalid UTF-8", Uint8Array.of(0x22, 0xff, 0x22), "standard input is not valid UTF-8"],
-  ])("registers nothing when standard input contains only %s", patience, async (_, input, text) => {
+  ])("registers nothing when standard input contains only %s", testOptions, async (_, input, text) => {
     const before = broker.calls("RegisterSchema");
     const { code, stderr } = await schema(["register", newSubject(), "--type", "json_schema"], input);
     expect({ code, stderr }).toEqual({ code: 1, stderr: `danube: ${text}\n` });
@@ -117,7 +117,7 @@ describe("register", () => {
 describe("latest and get", () => {
   const spaced = ' {"type":"record", "name":"R",\n "fields":[]}\n\n';
 
-  test("writes only the definition to standard output, byte for byte", patience, async () => {
+  test("writes only the definition to standard output, byte for byte", testOptions, async () => {
     const subject = await subjectWith(spaced);
     const { code, stdout, stderr } = await schema(["latest", subject]);
     expect({ code, stdout }).toEqual({ code: 0, stdout: spaced });
@@ -126,14 +126,14 @@ describe("latest and get", () => {
     );
   });
 
-  test("prints the requested schema version if that version exists", patience, async () => {
+  test("prints the requested schema version if that version exists", testOptions, async () => {
     const subject = await subjectWith(record("a"), record("b"));
     expect(await schema(["get", subject, "1"])).toMatchObject({ code: 0, stdout: record("a") });
     const message = `version 7 of ${subject} not found; the latest is 2`;
     expect(await failure(["get", subject, "7"])).toMatchObject({ code: "SCHEMA_NOT_FOUND", message });
   });
 
-  test("prints the description and tags on one line each, without control characters", patience, async () => {
+  test("prints the description and tags on one line each, without control characters", testOptions, async () => {
     const subject = newSubject();
     await danube.schemas.register(subject, { type: "string", description: "two\nlines\x1b[2J", tags: ["x", "y"] });
     const { stdout, stderr } = await schema(["latest", subject]);
@@ -141,7 +141,7 @@ describe("latest and get", () => {
     expect(stderr.split("\n").slice(2)).toEqual(["two lines [2J", "tags: x, y", ""]);
   });
 
-  test("--json prints the definition and all metadata", patience, async () => {
+  test("--json prints the definition and all metadata", testOptions, async () => {
     const subject = await subjectWith(spaced);
     const { stdout, stderr } = await schema(["latest", subject, "--json"]);
     expect(stderr).toBe("");
@@ -153,7 +153,7 @@ describe("latest and get", () => {
 });
 
 describe("topic", () => {
-  test("prints the schema of a topic", patience, async () => {
+  test("prints the schema of a topic", testOptions, async () => {
     const subject = newSubject();
     const topic = `/default/${subject}`;
     await danube.createProducer({ topic, schema: json(subject, { schema: { type: "object" } }) });
@@ -173,7 +173,7 @@ describe("topic", () => {
     expect(await failure(["topic", "/default/no_such"])).toMatchObject({ code: "TOPIC_NOT_FOUND" });
   });
 
-  test("prints the topic's schema on Danube 0.4, which has no registry", patience, async () => {
+  test("prints the topic's schema on Danube 0.4, which has no registry", testOptions, async () => {
     await using old = await startBroker({ generation: "0.4", loadMs: 5 });
     await using client = connect(old.urls[0] as string);
     await client.createProducer({ topic: "/default/old", schema: text("kept") });
@@ -187,7 +187,7 @@ describe("topic", () => {
 });
 
 describe("versions and subjects", () => {
-  test("lists versions as a table and as JSON", patience, async () => {
+  test("lists versions as a table and as JSON", testOptions, async () => {
     const subject = await subjectWith(record("a"), record("b"));
     const { code, stdout } = await schema(["versions", subject]);
     expect(code).toBe(0);
@@ -204,7 +204,7 @@ describe("versions and subjects", () => {
     ]);
   });
 
-  test("lists subjects as a table and as JSON", patience, async () => {
+  test("lists subjects as a table and as JSON", testOptions, async () => {
     const subject = await subjectWith(record("a"));
     const { code, stdout } = await schema(["subjects"]);
     expect(code).toBe(0);
@@ -216,14 +216,14 @@ describe("versions and subjects", () => {
 });
 
 describe("check", () => {
-  test("exits 0 for a compatible definition and registers nothing", patience, async () => {
+  test("exits 0 for a compatible definition and registers nothing", testOptions, async () => {
     const subject = await subjectWith(record("a", "b"));
     const ended = await schema(["check", subject, "--type", "avro"], record("a"));
     expect(ended).toEqual({ code: 0, stdout: `${subject}: compatible\n`, stderr: "" });
     expect(await danube.schemas.versions(subject)).toHaveLength(1);
   });
 
-  test("exits 1 and explains why a definition is incompatible", patience, async () => {
+  test("exits 1 and explains why a definition is incompatible", testOptions, async () => {
     const subject = await subjectWith(record("a"));
     const path = await file(record("a", "b"));
     const { code, stdout, stderr } = await schema(["check", subject, path, "--type", "avro"]);
@@ -234,23 +234,23 @@ describe("check", () => {
     expect(asJson.code).toBe(1);
     expect(JSON.parse(asJson.stdout)).toEqual({ subject, compatible: false, errors: [expect.any(String)] });
 
-    const none = await schema(["check", subject, path, "--type", "avro", "--compatibility", "none"]);
-    expect(none).toMatchObject({ code: 0, stdout: `${subject}: compatible\n` });
+    const unchecked = await schema(["check", subject, path, "--type", "avro", "--compatibility", "none"]);
+    expect(unchecked).toMatchObject({ code: 0, stdout: `${subject}: compatible\n` });
   });
 });
 
 describe("check: incompatibilities that brokers miss", () => {
   const header = "danube: the broker's check does not cover these possible incompatibilities:\n  ";
 
-  test("warns if an Avro field type is incompatible with earlier versions", patience, async () => {
+  test("warns if an Avro field type is incompatible with earlier versions", testOptions, async () => {
     const subject = await subjectWith(record("a"), record("a", "b"));
     const path = await file(record("a").replace("long", "string"));
     const warning = "messages of versions 1, 2: a: written as long, read as string";
-    const words = ["check", subject, path, "--type", "avro"];
-    const ended = await schema(words);
+    const args = ["check", subject, path, "--type", "avro"];
+    const ended = await schema(args);
     expect(ended).toEqual({ code: 0, stdout: `${subject}: compatible\n`, stderr: `${header}${warning}\n` });
 
-    const strict = await schema([...words, "--strict", "--json"]);
+    const strict = await schema([...args, "--strict", "--json"]);
     expect({ ...strict, stdout: JSON.parse(strict.stdout) }).toEqual({
       code: 1,
       stdout: { subject, compatible: true, errors: [], warnings: [warning] },
@@ -272,30 +272,30 @@ describe("check: incompatibilities that brokers miss", () => {
       "messages of version 1: A, field 1: written as string, read as int32",
     ],
     ["protobuf", "message A {}", "{}", "invalid .proto file: illegal token '{' (line 1)"],
-  ])("%s: warns about the change from %s to %s", patience, async (type, before, next, warning) => {
+  ])("%s: warns about the change from %s to %s", testOptions, async (type, before, next, warning) => {
     const subject = newSubject();
     await schema(["register", subject, "--type", type], before);
     const { code, stderr } = await schema(["check", subject, "--type", type], next);
     expect({ code, stderr }).toEqual({ code: 0, stderr: `${header}${warning}\n` });
   });
 
-  test("lists the incompatible fields when the broker rejects an Avro schema", patience, async () => {
+  test("lists the incompatible fields when the broker rejects an Avro schema", testOptions, async () => {
     const subject = await subjectWith(record("a"));
     const path = await file(record("a", "b"));
     const field = "messages of version 1: b: missing from the writer schema and has no default";
     expect((await schema(["check", subject, path, "--type", "avro"])).stdout).toContain(`(${field})`);
-    const refused = await schema(["register", subject, path, "--type", "avro"]);
-    expect(refused.stderr).toMatch(/^danube: SCHEMA_INCOMPATIBLE: /);
-    expect(refused.stderr).toContain(`(${field})`);
+    const rejected = await schema(["register", subject, path, "--type", "avro"]);
+    expect(rejected.stderr).toMatch(/^danube: SCHEMA_INCOMPATIBLE: /);
+    expect(rejected.stderr).toContain(`(${field})`);
   });
 });
 
 describe("delete", () => {
-  test("requires --yes to delete a version in non-interactive mode", patience, async () => {
+  test("requires --yes to delete a version in non-interactive mode", testOptions, async () => {
     const subject = await subjectWith(record("a"), record("b"));
-    const asked = await schema(["delete", subject, "1"]);
-    expect(asked).toMatchObject({ code: 2, stdout: "" });
-    expect(asked.stderr).toContain(`deletes version 1 of ${subject}`);
+    const unconfirmed = await schema(["delete", subject, "1"]);
+    expect(unconfirmed).toMatchObject({ code: 2, stdout: "" });
+    expect(unconfirmed.stderr).toContain(`deletes version 1 of ${subject}`);
     expect(await danube.schemas.versions(subject)).toHaveLength(2);
 
     expect(await schema(["delete", subject, "1", "--yes"])).toEqual({
@@ -309,7 +309,7 @@ describe("delete", () => {
     expect(await failure(["delete", subject, "1", "--yes"])).toMatchObject({ code: "SCHEMA_NOT_FOUND", message });
   });
 
-  test("warns that registering a definition again does not restore a deleted version", patience, async () => {
+  test("warns that registering a definition again does not restore a deleted version", testOptions, async () => {
     const subject = await subjectWith(record("a"));
     await danube.schemas.delete(subject, 1);
     const { code, stderr } = await schema(["register", subject, "--type", "avro"], record("a"));
@@ -318,37 +318,40 @@ describe("delete", () => {
   });
 });
 
-test("schema attach and schema policy update only the specified topic settings", patience, async () => {
+test("schema attach and schema policy update only the specified topic settings", testOptions, async () => {
   const subject = await subjectWith(record("a"));
   const topic = `/default/${subject}`;
   await danube.createProducer({ topic });
-  const told = async (...words: string[]) => {
-    const { code, stdout, stderr } = await schema(words);
+  const outputOf = async (...args: string[]) => {
+    const { code, stdout, stderr } = await schema(args);
     expect(code).toBe(0);
     return [stdout, stderr];
   };
-  expect(await told("policy", topic)).toEqual([`${topic}: no subject, policy warn, payloads are not validated\n`, ""]);
+  expect(await outputOf("policy", topic)).toEqual([
+    `${topic}: no subject, policy warn, payloads are not validated\n`,
+    "",
+  ]);
   const attached = `${topic}: ${subject}, policy enforce, payloads are not validated\n`;
-  expect(await told("attach", topic, subject, "--policy", "enforce")).toEqual([attached, ""]);
+  expect(await outputOf("attach", topic, subject, "--policy", "enforce")).toEqual([attached, ""]);
   await expect((await danube.createProducer({ topic })).send("x")).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
 
-  expect(await told("policy", topic, "--payload-validation", "on")).toEqual([
+  expect(await outputOf("policy", topic, "--payload-validation", "on")).toEqual([
     `${topic}: ${subject}, policy enforce, payloads are validated\n`,
     expect.stringContaining("accept only Avro container files"),
   ]);
-  const [asJson = ""] = await told("policy", topic, "none", "--json");
+  const [asJson = ""] = await outputOf("policy", topic, "none", "--json");
   const { schemaId } = await danube.schemas.latest(subject);
   const config = { subject, policy: "none", payloadValidation: true };
   expect(JSON.parse(asJson)).toEqual({ topic, ...config, schemaId: String(schemaId) });
   expect(await danube.schemas.topicConfig(topic)).toMatchObject(config);
 });
 
-test("schema compatibility shows and sets the compatibility mode", patience, async () => {
+test("schema compatibility shows and sets the compatibility mode", testOptions, async () => {
   const subject = await subjectWith(record("a"));
   expect(await schema(["compatibility", subject])).toMatchObject({ code: 0, stdout: `${subject}: backward\n` });
   expect(await schema(["compatibility", subject, "full"])).toMatchObject({ code: 0, stdout: `${subject}: full\n` });
-  const told = await schema(["compatibility", subject, "--json"]);
-  expect(JSON.parse(told.stdout)).toEqual({ subject, compatibility: "full" });
+  const result = await schema(["compatibility", subject, "--json"]);
+  expect(JSON.parse(result.stdout)).toEqual({ subject, compatibility: "full" });
 });
 
 describe("exit code 1", () => {
@@ -360,19 +363,19 @@ describe("exit code 1", () => {
     },
   );
 
-  test("prints the error with its code", patience, async () => {
+  test("prints the error with its code", testOptions, async () => {
     const { code, stdout, stderr } = await schema(["latest", "no_such_subject"]);
     expect({ code, stdout }).toEqual({ code: 1, stdout: "" });
     expect(stderr).toMatch(/^danube: SCHEMA_NOT_FOUND: .*no_such_subject.*\n$/);
   });
 
-  test("fails after --timeout-ms when no broker is reachable", patience, async () => {
-    const nobody = `http://127.0.0.1:${await refusingPort()}`;
-    const words = ["schema", "latest", "s", "--broker", nobody, "--timeout-ms", "200"];
-    const { code, stdout, stderr } = await run(words);
+  test("fails after --timeout-ms when no broker is reachable", testOptions, async () => {
+    const unreachableUrl = `http://127.0.0.1:${await refusingPort()}`;
+    const args = ["schema", "latest", "s", "--broker", unreachableUrl, "--timeout-ms", "200"];
+    const { code, stdout, stderr } = await run(args);
     expect({ code, stdout }).toEqual({ code: 1, stdout: "" });
     expect(stderr).toMatch(/^danube: TIMEOUT: .*200 ms/);
-    expect(stderr).toContain(nobody);
+    expect(stderr).toContain(unreachableUrl);
   });
 });
 
@@ -393,25 +396,25 @@ describe("exit code 2", () => {
     ["an invalid --policy", ["attach", "/default/a", "a", "--policy", "strict"], "--policy"],
     ["an invalid --timeout-ms", ["subjects", "--timeout-ms", "soon"], "--timeout-ms"],
     ["an option of another command", ["latest", "a", "--tag", "x"], "--tag"],
-  ])("rejects %s", async (_, words, text) => {
-    const error = await failure(words);
+  ])("rejects %s", async (_, args, text) => {
+    const error = await failure(args);
     expect(error).toBeInstanceOf(UsageError);
     expect((error as Error).message).toContain(text);
   });
 
-  test("suggests the subcommand's --help option", patience, async () => {
+  test("suggests the subcommand's --help option", testOptions, async () => {
     const { code, stdout, stderr } = await schema(["register", "a"]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(/^danube: --type is required.*\nRun `.*danube schema register --help`/);
   });
 
-  test.each(["publish", "constructor"])("rejects the unknown subcommand %s", patience, async (name) => {
+  test.each(["publish", "constructor"])("rejects the unknown subcommand %s", testOptions, async (name) => {
     const { code, stdout, stderr } = await schema([name]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toContain(`danube: unknown command schema ${name}\n`);
   });
 
-  test("prints the help when the subcommand is missing", patience, async () => {
+  test("prints the help when the subcommand is missing", testOptions, async () => {
     expect(await run(["schema"])).toMatchObject({ code: 2, stdout: expect.stringMatching(/^danube schema COMMAND/) });
   });
 });
@@ -420,11 +423,11 @@ describe("help", () => {
   test.each([
     ["schema", "--help"],
     ["schema", "help"],
-  ])("%s %s lists the subcommands", patience, async (...words) => {
-    expect(await run(words as string[])).toEqual({ code: 0, stdout: `${group.help}\n`, stderr: "" });
+  ])("%s %s lists the subcommands", testOptions, async (...args) => {
+    expect(await run(args as string[])).toEqual({ code: 0, stdout: `${group.help}\n`, stderr: "" });
   });
 
-  test("schema register --help prints the subcommand's help", patience, async () => {
+  test("schema register --help prints the subcommand's help", testOptions, async () => {
     const { help } = group.commands["register"] as Command;
     expect(await run(["schema", "register", "--help"])).toEqual({ code: 0, stdout: `${help}\n`, stderr: "" });
   });

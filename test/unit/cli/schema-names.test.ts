@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { lineKindNamed, typeNamed } from "../../../src/cli/schema-names.ts";
+import { parseSchemaType, resolveLineKind } from "../../../src/cli/schema-names.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
 import { schemaTypes } from "../../../src/schema/schema.ts";
 
@@ -10,15 +10,15 @@ test.each<[string, string, string]>([
   ["string", "string", "text"],
   ["int64", "number", "int64"],
 ])("maps %s to the registry type %s and the input line type %s", (name, type, kind) => {
-  expect([typeNamed("type", name), lineKindNamed(name)]).toEqual([type, kind]);
+  expect([parseSchemaType("type", name), resolveLineKind(name)]).toEqual([type, kind]);
 });
 
 test("accepts every registry type name", () => {
-  expect(schemaTypes.map((type) => typeNamed("type", type))).toEqual(schemaTypes);
+  expect(schemaTypes.map((type) => parseSchemaType("type", type))).toEqual(schemaTypes);
 });
 
 test("rejects an unknown schema registry type", () => {
-  expect(() => typeNamed("type", "xml")).toThrow(UsageError);
-  expect(typeNamed("type", undefined)).toBeUndefined();
-  expect(lineKindNamed("toString")).toBe("toString");
+  expect(() => parseSchemaType("type", "xml")).toThrow(UsageError);
+  expect(parseSchemaType("type", undefined)).toBeUndefined();
+  expect(resolveLineKind("toString")).toBe("toString");
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { similar } from "../../../src/cli/suggestions.ts";
+import { findSimilar } from "../../../src/cli/suggestions.ts";
 
 const commands = ["produce", "consume", "bench", "schema", "broker", "quickstart", "topics"];
 
@@ -11,14 +11,14 @@ test.each([
   ["quick", "quickstart"],
   ["brokr", "broker"],
   ["cosnume", "consume"],
-])("corrects %s to %s", (typed, meant) => {
-  expect(similar(typed, commands)).toBe(meant);
+])("corrects %s to %s", (typed, suggestion) => {
+  expect(findSimilar(typed, commands)).toBe(suggestion);
 });
 
 test.each(["x", "", "list", "constructor"])("suggests nothing for %j", (typed) => {
-  expect(similar(typed, commands)).toBeUndefined();
+  expect(findSimilar(typed, commands)).toBeUndefined();
 });
 
 test("suggests nothing for an ambiguous prefix", () => {
-  expect(similar("tls", ["tls-ca", "tls-cert"])).toBeUndefined();
+  expect(findSimilar("tls", ["tls-ca", "tls-cert"])).toBeUndefined();
 });

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { plain, table } from "../../../src/cli/table.ts";
+import { formatTable, toSingleLine } from "../../../src/cli/table.ts";
 
 test("sizes columns to their content and trims trailing spaces", () => {
-  const text = table(
+  const text = formatTable(
     ["A", "LONGER", "C"],
     [
       ["one", "x", ""],
@@ -13,10 +13,10 @@ test("sizes columns to their content and trims trailing spaces", () => {
 });
 
 test("prints only the headings when there are no rows", () => {
-  expect(table(["A", "B"], [])).toBe("A  B");
+  expect(formatTable(["A", "B"], [])).toBe("A  B");
 });
 
 test("replaces newlines and control characters in cells with spaces", () => {
-  expect(plain("a\r\nb\x1b[2Jc\td")).toBe("a b [2Jc d");
-  expect(table(["A"], [["a\nb"]]).split("\n")).toHaveLength(2);
+  expect(toSingleLine("a\r\nb\x1b[2Jc\td")).toBe("a b [2Jc d");
+  expect(formatTable(["A"], [["a\nb"]]).split("\n")).toHaveLength(2);
 });

@@ -1,21 +1,21 @@
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
-import type { Command, CommandGroup, Listed } from "../../../src/cli/command.ts";
-import { danube } from "../../../src/cli/commands.ts";
-import { nameIn, UsageError } from "../../../src/cli/usage.ts";
+import type { Command, CommandGroup, WithSummary } from "../../../src/cli/command.ts";
+import { rootCommand } from "../../../src/cli/commands.ts";
+import { extractName, UsageError } from "../../../src/cli/usage.ts";
 import { run } from "../support/command.ts";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 import { check } from "../support/property.ts";
 
 const secret = "s3cr3tTulip";
 
-async function commandsIn(listed: Listed | CommandGroup): Promise<Command[]> {
+async function commandsIn(listed: WithSummary | CommandGroup): Promise<Command[]> {
   const loaded = "load" in listed ? await listed.load() : listed;
   return "commands" in loaded ? (await Promise.all(Object.values(loaded.commands).map(commandsIn))).flat() : [loaded];
 }
 
 test("no usage error repeats the value of an option", { timeout: 120_000 }, async () => {
-  const { broker } = await world();
+  const { broker } = await createFixture();
   using _log = vi.spyOn(console, "log").mockImplementation(() => {});
   using _error = vi.spyOn(console, "error").mockImplementation(() => {});
   // Each run of consume would add a signal listener to this process.
@@ -26,7 +26,7 @@ test("no usage error repeats the value of an option", { timeout: 120_000 }, asyn
     "[FILE|-]...": "missing.txt",
   };
   const messages: string[] = [];
-  for (const { options = {}, arguments: names = [], run } of await commandsIn(danube)) {
+  for (const { options = {}, arguments: names = [], run } of await commandsIn(rootCommand)) {
     // The other commands run until they are stopped if a value happens to be valid.
     if (!("timeout-ms" in options) || "rate" in options) {
       continue;
@@ -55,7 +55,7 @@ test("the name of an unknown option does not depend on its value", () =>
       fc.constantFrom("--token=", "--token", "--api-key:", "--password=", "--pass ", "-p", "DANUBE_TOKEN="),
       fc.string(),
       (option, value) => {
-        expect(nameIn(option + value).replace("…", "")).toBe(option.replace(/[=: ]$/, ""));
+        expect(extractName(option + value).replace("…", "")).toBe(option.replace(/[=: ]$/, ""));
       },
     ),
     200,
@@ -74,7 +74,7 @@ test.each([
   "broker --port=0 --generation=%",
   "bench --rate=%",
 ])("danube %s does not print the secret", { timeout: 30_000 }, async (line) => {
-  const { broker } = await world();
+  const { broker } = await createFixture();
   const { code, stdout, stderr } = await run(line.replace("%", secret).split(" "), "", { DANUBE_URL: broker.adminUrl });
   expect([code, stdout + stderr]).toEqual([2, expect.not.stringContaining(secret)]);
 });

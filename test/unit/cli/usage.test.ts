@@ -1,5 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { checked, duration, oneOf, parse, UsageError, wholeNumber } from "../../../src/cli/usage.ts";
+import {
+  parse,
+  parseChoice,
+  parseDuration,
+  parseInteger,
+  UsageError,
+  withUsageErrors,
+} from "../../../src/cli/usage.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { optionError } from "../../../src/lib/error-details.ts";
 import { rejection, thrown } from "../support/outcomes.ts";
@@ -23,8 +30,8 @@ describe("parse", () => {
 
 describe("wholeNumber", () => {
   test("parses integers", () => {
-    expect(wholeNumber("n", undefined, 5)).toBeUndefined();
-    expect(["0", "7", "007", "9007199254740991"].map((text) => wholeNumber("n", text, 0))).toEqual([
+    expect(parseInteger("n", undefined, 5)).toBeUndefined();
+    expect(["0", "7", "007", "9007199254740991"].map((text) => parseInteger("n", text, 0))).toEqual([
       0, 7, 7, 9_007_199_254_740_991,
     ]);
   });
@@ -32,56 +39,56 @@ describe("wholeNumber", () => {
   test.each(["", " 1", "1 ", "1.5", "-1", "+1", "1e3", "0x10", "١", "ten", "9007199254740992", "Infinity"])(
     "rejects %j",
     (text) => {
-      const error = thrown(() => wholeNumber("max-in-flight", text, 0));
+      const error = thrown(() => parseInteger("max-in-flight", text, 0));
       expect(error).toBeInstanceOf(UsageError);
       expect((error as Error).message).toContain("--max-in-flight");
     },
   );
 
   test("enforces the minimum", () => {
-    expect(wholeNumber("n", "3", 3)).toBe(3);
-    expect(() => wholeNumber("n", "2", 3)).toThrow(UsageError);
+    expect(parseInteger("n", "3", 3)).toBe(3);
+    expect(() => parseInteger("n", "2", 3)).toThrow(UsageError);
   });
 });
 
 test("duration() parses units and defaults to seconds", () => {
-  const times = ["5s", "5", "1.5s", "200ms", "2m", "1h"].map((text) => duration("for", text));
+  const times = ["5s", "5", "1.5s", "200ms", "2m", "1h"].map((text) => parseDuration("for", text));
   expect(times).toEqual([5_000, 5_000, 1_500, 200, 120_000, 3_600_000]);
-  expect(duration("for", undefined)).toBeUndefined();
+  expect(parseDuration("for", undefined)).toBeUndefined();
   for (const text of ["", "0s", "-1s", "5 s", "5d", "s", "1e3s", "0.1ms"]) {
-    expect(thrown(() => duration("for", text))).toBeInstanceOf(UsageError);
+    expect(thrown(() => parseDuration("for", text))).toBeInstanceOf(UsageError);
   }
 });
 
 describe("oneOf", () => {
   test("accepts a listed choice or undefined", () => {
-    expect(oneOf("order", "key", ["key", "none"])).toBe("key");
-    expect(oneOf("order", undefined, ["key", "none"])).toBeUndefined();
+    expect(parseChoice("order", "key", ["key", "none"])).toBe("key");
+    expect(parseChoice("order", undefined, ["key", "none"])).toBeUndefined();
   });
 
   test("lists the choices when rejecting a value", () => {
     for (const text of ["", "Key", "toString"]) {
-      expect(() => oneOf("order", text, ["key", "none"])).toThrow(UsageError);
-      expect(() => oneOf("order", text, ["key", "none"])).toThrow("--order must be one of key, none");
+      expect(() => parseChoice("order", text, ["key", "none"])).toThrow(UsageError);
+      expect(() => parseChoice("order", text, ["key", "none"])).toThrow("--order must be one of key, none");
     }
   });
 });
 
 describe("checked", () => {
   test("returns the result of a synchronous or asynchronous callback", async () => {
-    expect(await checked(() => 1)).toBe(1);
-    expect(await checked(async () => 2)).toBe(2);
+    expect(await withUsageErrors(() => 1)).toBe(1);
+    expect(await withUsageErrors(async () => 2)).toBe(2);
   });
 
   test("converts the library's option errors to usage errors", async () => {
-    const complaints = [
+    const failingCalls = [
       () => {
         throw optionError("topic", "must be");
       },
       () => Promise.reject(optionError("topic", "must be")),
     ];
-    for (const work of complaints) {
-      const error = await rejection(checked(work));
+    for (const fn of failingCalls) {
+      const error = await rejection(withUsageErrors(fn));
       expect(error).toBeInstanceOf(UsageError);
       expect((error as Error).message).toBe("TOPIC must be");
     }
@@ -89,6 +96,6 @@ describe("checked", () => {
 
   test("rethrows other errors unchanged", async () => {
     const error = new DanubeError("TIMEOUT", "no");
-    expect(await rejection(checked(() => Promise.reject(error)))).toBe(error);
+    expect(await rejection(withUsageErrors(() => Promise.reject(error)))).toBe(error);
   });
 });

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { run } from "../support/command.ts";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 
 vi.setConfig({ testTimeout: 60_000 });
 const topic = "/default/orders";
@@ -15,7 +15,7 @@ test.each([
   ["--until-end", 2, ""],
   ["--from yesterday", 2, ""],
 ])("consume %s exits %i and prints the expected messages", async (flags, code, written) => {
-  const { broker } = await world();
+  const { broker } = await createFixture();
   await broker.createTopic(topic, { partitions: 2 });
   await Promise.all([..."abcd"].map((text) => broker.publish(topic, text)));
   const ended = await run(["consume", topic, "-b", broker.adminUrl, ...flags.split(" ")]);
@@ -27,7 +27,7 @@ test.each([
 });
 
 test("subscriptions create warns if the broker reports no cursor for an existing subscription", async () => {
-  const { broker, admin } = await world();
+  const { broker, admin } = await createFixture();
   await broker.createTopic(topic);
   await broker.publish(topic, "a");
   await admin.subscriptions.setFailurePolicy(topic, "billing", { ackTimeoutMs: 60_000 });

@@ -14,25 +14,25 @@ beforeAll(async () => {
 });
 afterAll(() => broker.close());
 
-const many = Array.from({ length: 16 }, (_, index) => index);
+const indexes = Array.from({ length: 16 }, (_, index) => index);
 
 test.each<[string, (danube: Danube, signal: AbortSignal) => Promise<unknown>]>([
   ["16 partitions", (danube) => danube.subscribe({ topic: "/default/wide", subscription: "s" })],
   [
     "16 subscriptions with one signal",
     (danube, signal) =>
-      Promise.all(many.map((i) => danube.subscribe({ topic: "/default/one", subscription: `s${i}`, signal }))),
+      Promise.all(indexes.map((i) => danube.subscribe({ topic: "/default/one", subscription: `s${i}`, signal }))),
   ],
   [
     "16 loops with one signal",
     async (danube, signal) => {
       const all = await Promise.all(
-        many.map((i) => danube.subscribe({ topic: "/default/one", subscription: `l${i}` })),
+        indexes.map((i) => danube.subscribe({ topic: "/default/one", subscription: `l${i}` })),
       );
       void Promise.all(all.map((subscription) => subscription.run(() => {}, { signal })));
     },
   ],
-  ["16 producers", (danube) => Promise.all(many.map((i) => danube.createProducer({ topic: `/default/p${i}` })))],
+  ["16 producers", (danube) => Promise.all(indexes.map((i) => danube.createProducer({ topic: `/default/p${i}` })))],
   [
     "100 sends with one signal",
     async (danube, signal) => {
@@ -52,7 +52,7 @@ test.each<[string, (danube: Danube, signal: AbortSignal) => Promise<unknown>]>([
     },
   ],
 ])("adds at most ten abort listeners per signal when there are %s", async (_, use) => {
-  let most = 0;
+  let maxListeners = 0;
   const { addEventListener } = EventTarget.prototype;
   const spy = vi.spyOn(EventTarget.prototype, "addEventListener").mockImplementation(function (
     this: EventTarget,
@@ -60,7 +60,7 @@ test.each<[string, (danube: Danube, signal: AbortSignal) => Promise<unknown>]>([
   ) {
     addEventListener.apply(this, args);
     if (this instanceof AbortSignal) {
-      most = Math.max(most, getEventListeners(this, "abort").length);
+      maxListeners = Math.max(maxListeners, getEventListeners(this, "abort").length);
     }
   });
   const danube = connect({ brokers: broker.urls, onEvent() {} });
@@ -72,6 +72,6 @@ test.each<[string, (danube: Danube, signal: AbortSignal) => Promise<unknown>]>([
   } finally {
     spy.mockRestore();
   }
-  expect(most).toBeGreaterThan(0);
-  expect(most).toBeLessThanOrEqual(10);
+  expect(maxListeners).toBeGreaterThan(0);
+  expect(maxListeners).toBeLessThanOrEqual(10);
 });

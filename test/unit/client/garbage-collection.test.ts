@@ -24,7 +24,7 @@ test("garbage-collects unreferenced producers after a few idle minutes", async (
     const { send } = await danube.createProducer({ topic: `/default/request-${i}` });
     await send("x");
   };
-  const kept = await danube.createProducer({ topic });
+  const retained = await danube.createProducer({ topic });
   const requests = async (from: number, to: number) => {
     for (let i = from; i < to; i++) {
       await request(i);
@@ -39,12 +39,12 @@ test("garbage-collects unreferenced producers after a few idle minutes", async (
   for (let tries = 0; tries < 20 && danube.status().producers.length > 1; tries++) {
     await heldBytes();
   }
-  expect(danube.status().producers.map((one) => one.topic)).toEqual([topic]);
+  expect(danube.status().producers.map((producer) => producer.topic)).toEqual([topic]);
   expect(danube.status().counters.messagesAcknowledged).toBe(2_500n);
   await time.advance(120_000);
   expect(danube.status().owners).toHaveLength(1);
   expect((await heldBytes()) - before).toBeLessThan(2_000 * 1_000);
-  await kept.send("still there");
+  await retained.send("still there");
   expect(broker.calls("SendMessage")).toBe(2_501);
 });
 

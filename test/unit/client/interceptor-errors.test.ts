@@ -1,10 +1,10 @@
 import { Code, ConnectError, type Interceptor } from "@connectrpc/connect";
 import { expect, test } from "vitest";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 
 /** Sends a message through an interceptor that throws `thrown`, and returns the error with its chain of causes. */
 async function chainOf(thrown: Error): Promise<Error[]> {
-  const { client } = await world();
+  const { client } = await createFixture();
   const failing: Interceptor = (next) => (request) =>
     request.method.name === "SendMessage" ? Promise.reject(thrown) : next(request);
   const { send } = await client({ interceptors: [failing] }).createProducer({

@@ -7,27 +7,27 @@ import { thrown } from "../support/outcomes.ts";
 const brokers = "http://127.0.0.1:6650";
 
 /** The message of the TypeError that these options cause. */
-function complaint(options: unknown): string {
+function errorMessageFor(options: unknown): string {
   const error = thrown(() => connect(options as ConnectOptions));
   expect(error).toBeInstanceOf(TypeError);
   return (error as Error).message;
 }
 
-const wholeNumbers = ["0", 0, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY, null, 2 ** 53, 5n, {}];
+const invalidIntegers = ["0", 0, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY, null, 2 ** 53, 5n, {}];
 const flags = [0, 1, "true", null, {}];
 const functions = ["f", null, {}, 1];
 
 /** Invalid values for each option. The error message must contain `path`. */
-const wrong: [path: string, values: unknown[], around?: (value: unknown) => Record<string, unknown>][] = [
+const invalidCases: [path: string, values: unknown[], around?: (value: unknown) => Record<string, unknown>][] = [
   ["brokers", [[], {}, 1, null, new Set([brokers]), ["ftp://host"], "http://host/path", "http://"]],
   ["brokers[0]", [[""], [1], [null], "", ["a\ud800"]]],
   ["brokers[1]", [[brokers, 6650]]],
   ["allowInsecure", flags],
   ["gateway", flags],
-  ["attemptTimeoutMs", wholeNumbers],
-  ["createTimeoutMs", wholeNumbers],
-  ["sendTimeoutMs", wholeNumbers],
-  ["maxMessageBytes", wholeNumbers],
+  ["attemptTimeoutMs", invalidIntegers],
+  ["createTimeoutMs", invalidIntegers],
+  ["sendTimeoutMs", invalidIntegers],
+  ["maxMessageBytes", invalidIntegers],
   ["mapBrokerUrl", functions],
   ["onEvent", functions],
   ["transport", ["", "http", "toString", null, {}, 1]],
@@ -68,54 +68,54 @@ const wrong: [path: string, values: unknown[], around?: (value: unknown) => Reco
 ];
 
 describe("invalid options throw a TypeError that names the option", () => {
-  test.each(wrong)(
+  test.each(invalidCases)(
     "rejects invalid values for %s",
-    (path, values, around = (value) => ({ [path.replace(/\[.*/, "")]: value })) => {
+    (path, values, wrap = (value) => ({ [path.replace(/\[.*/, "")]: value })) => {
       for (const value of values) {
-        expect(complaint({ brokers, ...around(value) })).toContain(`"${path}"`);
+        expect(errorMessageFor({ brokers, ...wrap(value) })).toContain(`"${path}"`);
       }
     },
   );
 
   test('requires the "brokers" option', () => {
-    expect(complaint({})).toContain('"brokers"');
+    expect(errorMessageFor({})).toContain('"brokers"');
   });
 
   test("rejects unknown options", () => {
-    expect(complaint({ brokers, tokn: "x" })).toContain('"tokn"');
-    expect(complaint({ brokers, backoff: { initial: 1 } })).toContain('"initial"');
-    expect(complaint({ brokers: "https://host", tls: { servername: "x" } })).toContain('"servername"');
+    expect(errorMessageFor({ brokers, tokn: "x" })).toContain('"tokn"');
+    expect(errorMessageFor({ brokers, backoff: { initial: 1 } })).toContain('"initial"');
+    expect(errorMessageFor({ brokers: "https://host", tls: { servername: "x" } })).toContain('"servername"');
   });
 
   test("rejects an argument that is neither a URL nor an options object", () => {
     for (const value of [null, undefined, 1, []]) {
-      complaint(value);
+      errorMessageFor(value);
     }
   });
 
   test("rejects interceptors that are not functions", () => {
     for (const value of [["x"], [null], [{}]]) {
-      expect(complaint({ brokers, interceptors: value })).toContain('"interceptors');
+      expect(errorMessageFor({ brokers, interceptors: value })).toContain('"interceptors');
     }
   });
 
   // Only `ca` accepts an array.
   test("rejects an array for tls.cert or tls.key", () => {
-    expect(complaint({ brokers: "https://host", tls: { cert: ["c"], key: "k" } })).toContain('"tls.cert"');
-    expect(complaint({ brokers: "https://host", tls: { cert: "c", key: ["k"] } })).toContain('"tls.key"');
-    expect(complaint({ brokers: "https://host", tls: { cert: [], key: "k" } })).toContain('"tls.cert"');
+    expect(errorMessageFor({ brokers: "https://host", tls: { cert: ["c"], key: "k" } })).toContain('"tls.cert"');
+    expect(errorMessageFor({ brokers: "https://host", tls: { cert: "c", key: ["k"] } })).toContain('"tls.key"');
+    expect(errorMessageFor({ brokers: "https://host", tls: { cert: [], key: "k" } })).toContain('"tls.cert"');
   });
 
   test("rejects null as PEM data", () => {
     for (const name of ["ca", "cert", "key"]) {
       const pair = { cert: "c", key: "k" };
-      expect(complaint({ brokers: "https://host", tls: { ...pair, [name]: null } })).toContain(`"tls.${name}"`);
+      expect(errorMessageFor({ brokers: "https://host", tls: { ...pair, [name]: null } })).toContain(`"tls.${name}"`);
     }
   });
 
   test("requires tls.cert and tls.key to be set together", () => {
     for (const tls of [{ cert: "c" }, { key: "k" }]) {
-      const message = complaint({ brokers: "https://host", tls });
+      const message = errorMessageFor({ brokers: "https://host", tls });
       expect(message).toContain('"tls.cert"');
       expect(message).toContain('"tls.key"');
     }
@@ -123,8 +123,8 @@ describe("invalid options throw a TypeError that names the option", () => {
 });
 
 describe("brokers", () => {
-  const seeds = (given: ConnectOptions["brokers"], options: Partial<ConnectOptions> = {}) =>
-    resolveOptions({ brokers: given, ...options }).seeds;
+  const seeds = (input: ConnectOptions["brokers"], options: Partial<ConnectOptions> = {}) =>
+    resolveOptions({ brokers: input, ...options }).seeds;
 
   test('accepts broker URLs as a string argument or in the "brokers" option', () => {
     expect(resolveOptions(brokers).seeds).toEqual([brokers]);
@@ -161,11 +161,11 @@ describe("brokers", () => {
     "http://bro ker?token=s3cret",
     "broker#s3cret",
   ])("rejects the URL %s without exposing its credentials", (url) => {
-    expect(complaint({ brokers: url })).not.toMatch(/s3|cret@/);
+    expect(errorMessageFor({ brokers: url })).not.toMatch(/s3|cret@/);
   });
 
   test('rejects the "tls" option if a broker URL uses http', () => {
-    const message = complaint({ brokers: ["https://a:1", "http://b:1"], tls: {} });
+    const message = errorMessageFor({ brokers: ["https://a:1", "http://b:1"], tls: {} });
     expect(message).toContain('"tls"');
     expect(message).toContain("http://b:1");
     expect(message).toContain('"brokers"');
@@ -177,12 +177,12 @@ describe("token", () => {
 
   test.each(sources)("rejects a token that would be sent to a remote host in plaintext (%s)", (token) => {
     for (const url of ["http://broker.example:6650", "broker.example", "http://10.0.0.1:6650", "http://0.0.0.0:6650"]) {
-      const message = complaint({ brokers: url, token });
+      const message = errorMessageFor({ brokers: url, token });
       expect(message).toContain('"token"');
       expect(message).toContain('"allowInsecure"');
       expect(message).not.toContain("secret");
     }
-    complaint({ brokers: ["https://a", "http://127.0.0.1:1", "http://b:1"], token });
+    errorMessageFor({ brokers: ["https://a", "http://127.0.0.1:1", "http://b:1"], token });
   });
 
   test("accepts a token if the host is a loopback address, TLS is enabled or allowInsecure is set", () => {

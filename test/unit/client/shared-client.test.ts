@@ -34,8 +34,8 @@ function keep(broker: EmbeddedBroker, options: Partial<ConnectOptions> = {}) {
     { brokers: broker.urls, onEvent: (event) => events.push(event), ...options },
     fullBuild(nodeTransports),
     () => {
-      const mine = serving;
-      return () => mine === serving;
+      const ownerRequest = serving;
+      return () => ownerRequest === serving;
     },
   );
   closing.unshift(async () => {
@@ -50,13 +50,13 @@ function keep(broker: EmbeddedBroker, options: Partial<ConnectOptions> = {}) {
 test("reuses a token across requests until the broker rejects the token", async () => {
   const broker = await start({ tokens: ["token-of-today", "token-of-tomorrow"] });
   const tokens = ["token-of-yesterday", "token-of-today", "token-of-tomorrow"];
-  let asked = 0;
-  const { danube } = keep(broker, { token: () => tokens[asked++] as string });
+  let tokenCalls = 0;
+  const { danube } = keep(broker, { token: () => tokens[tokenCalls++] as string });
   for (const request of ["a", "b", "c"]) {
     serving = request;
     await (await danube.createProducer({ topic })).send(request);
   }
-  expect(asked).toBe(2);
+  expect(tokenCalls).toBe(2);
   expect(broker.messages(topic)).toHaveLength(3);
 });
 
@@ -84,8 +84,8 @@ test("opens new connections for each request but creates the producer only once"
   const producer = await danube.createProducer({ topic });
   for (const request of ["a", "b", "c"]) {
     serving = request;
-    const one = await danube.createProducer({ topic });
-    await Promise.all([producer.send(`${request}1`), one.send(`${request}2`)]);
+    const created = await danube.createProducer({ topic });
+    await Promise.all([producer.send(`${request}1`), created.send(`${request}2`)]);
   }
   expect([broker.calls("CreateProducer"), danube.status().counters]).toMatchObject([
     1,
@@ -137,20 +137,20 @@ test("recreates a producer's subscriptions after the topic is deleted", async ()
 test("caches producers with different options separately", async () => {
   const broker = await start();
   const { danube } = keep(broker);
-  const one = { topic, schema: text("words") };
+  const producerOptions = { topic, schema: text("words") };
   for (const options of [
-    one,
-    { ...one, name: "other" },
-    { ...one, dispatch: "non-reliable" },
+    producerOptions,
+    { ...producerOptions, name: "other" },
+    { ...producerOptions, dispatch: "non-reliable" },
     { topic, schema: text("words") },
   ]) {
-    const wanted = options as Parameters<typeof danube.createProducer>[0];
+    const requested = options as Parameters<typeof danube.createProducer>[0];
     const before = broker.calls("CreateProducer");
-    await danube.createProducer(wanted);
+    await danube.createProducer(requested);
     expect(broker.calls("CreateProducer")).toBeGreaterThan(before);
     const after = broker.calls("CreateProducer");
     serving = serving === "a" ? "b" : "a";
-    await danube.createProducer(wanted);
+    await danube.createProducer(requested);
     expect(broker.calls("CreateProducer")).toBe(after);
   }
 });
@@ -161,12 +161,12 @@ test.each(["0.4", "0.5", "0.6"] as const)(
     const broker = await start({ generation });
     const { danube, events } = keep(broker);
     const schema = int64("numbers");
-    const kept = await danube.createProducer({ topic, schema });
-    await kept.send(1n);
+    const retained = await danube.createProducer({ topic, schema });
+    await retained.send(1n);
     const before = broker.calls("CreateProducer");
     for (const request of ["b", "c"]) {
       serving = request;
-      await kept.send(2n);
+      await retained.send(2n);
       await (await danube.createProducer({ topic, schema })).send(3n);
     }
     const generations = events.flatMap((event) => (event.type === "protocol-found" ? [event.protocol] : []));

@@ -5,14 +5,14 @@ import {
   type Credentials,
   createCredentials,
   type TokenSource,
-  tokensOf,
+  toTokenProvider,
 } from "../../../src/cluster/auth/credentials.ts";
 import { type BrokerClientOptions, createBrokerClient } from "../../../src/cluster/connections/broker-client.ts";
 import type { Target } from "../../../src/cluster/connections/connection-pool.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { createSweeper } from "../../../src/lib/timers.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
-import { rejection, settled, watch } from "../support/outcomes.ts";
+import { rejection, settled, trackPromise } from "../support/outcomes.ts";
 import { type FakeCall, fakeTransports } from "../support/scripted-brokers.ts";
 
 beforeEach(() => void vi.useFakeTimers());
@@ -28,23 +28,23 @@ function setUp(options: { token?: TokenSource; credentials?: Credentials } & Par
   const brokers = createBrokerClient({
     createTransport: transports.createTransport,
     transportOptions: { interceptors: [] },
-    credentials: createCredentials(token === undefined ? undefined : tokensOf(token), { allowInsecure: true }),
+    credentials: createCredentials(token === undefined ? undefined : toTokenProvider(token), { allowInsecure: true }),
     events: createEventLog((event) => events.push(event)),
     sweeper: createSweeper(rest.idleMs ?? 60_000),
-    silentMs: 10_000,
+    maxUnresponsiveMs: 10_000,
     ...rest,
   });
   const call = (target: Target, signal?: AbortSignal) =>
     brokers.unary(target, topicLookup, { topic: "/default/t" }, { timeoutMs: 5_000, signal });
   /** Starts a call and returns its fake once the call has reached the transport. */
   const begin = async (target: Target) => {
-    const result = watch(call(target));
+    const result = trackPromise(call(target));
     await settled();
     return { result, fake: transports.calls.at(-1) as FakeCall };
   };
   const succeed = async (target: Target) => {
     const { fake, result } = await begin(target);
-    fake.answer();
+    fake.respond();
     await settled();
     expect(result.state).toBe("resolved");
   };
@@ -63,32 +63,32 @@ const status = (code: Code) => new CallFailure("status", "the broker's words", {
 
 describe("transport pooling", () => {
   test("opens one shared transport per URL on the first call", async () => {
-    const { made, begin } = setUp();
-    expect(made).toEqual([]);
+    const { created, begin } = setUp();
+    expect(created).toEqual([]);
     await begin(a);
     await begin(a);
     await begin({ ...a });
     await begin(b);
-    expect(made.map(({ url }) => url)).toEqual([a.url, b.url]);
+    expect(created.map(({ url }) => url)).toEqual([a.url, b.url]);
   });
 
   test("opens one transport per broker behind a proxy", async () => {
-    const { made, begin, brokers } = setUp();
-    const behind = (broker: string): Target => ({ url: a.url, behindProxy: broker });
-    for (const target of [a, behind("http://x"), behind("http://y"), behind("http://x"), a]) {
+    const { created, begin, brokers } = setUp();
+    const proxiedTarget = (broker: string): Target => ({ url: a.url, behindProxy: broker });
+    for (const target of [a, proxiedTarget("http://x"), proxiedTarget("http://y"), proxiedTarget("http://x"), a]) {
       await begin(target);
     }
-    expect(made.map(({ url }) => url)).toEqual([a.url, a.url, a.url]);
+    expect(created.map(({ url }) => url)).toEqual([a.url, a.url, a.url]);
     expect(brokers.status().map(({ brokerUrl }) => brokerUrl)).toEqual([undefined, "http://x", "http://y"]);
   });
 
   test("forwards transport options, the call timeout and the abort signal", async () => {
     const transportOptions = { tls: { ca: "pem" }, interceptors: [] };
-    const { made, calls, call } = setUp({ transportOptions });
+    const { created, calls, call } = setUp({ transportOptions });
     const controller = new AbortController();
     void rejection(call(a, controller.signal));
     await settled();
-    expect(made[0]?.options).toMatchObject(transportOptions);
+    expect(created[0]?.options).toMatchObject(transportOptions);
     expect(calls[0]).toMatchObject({ method: "TopicLookup", timeoutMs: 5_000, request: { topic: "/default/t" } });
     expect(calls[0]?.signal.aborted).toBe(false);
     controller.abort();
@@ -98,7 +98,7 @@ describe("transport pooling", () => {
   test("resolves with the decoded response", async () => {
     const { begin } = setUp();
     const { fake, result } = await begin(a);
-    fake.answer({ brokerUrl: "http://x" });
+    fake.respond({ brokerUrl: "http://x" });
     await settled();
     expect(result.value).toMatchObject({ requestId: 0n, responseType: 0, brokerUrl: "http://x", proxy: false });
   });
@@ -151,26 +151,26 @@ describe("request headers", () => {
 
 describe("UNAUTHENTICATED responses", () => {
   const tokens = () => {
-    let given = 0;
-    return () => `t${++given}`;
+    let tokenCount = 0;
+    return () => `t${++tokenCount}`;
   };
 
   test("retries the call with a refreshed token", async () => {
     const { call, calls } = setUp({ token: tokens() });
-    const result = watch(call(a));
+    const result = trackPromise(call(a));
     await settled();
     calls[0]?.fail(status(Code.Unauthenticated));
     await settled();
     expect(calls.map(({ header }) => header.get("authorization"))).toEqual(["Bearer t1", "Bearer t2"]);
     expect(result.state).toBe("pending");
-    calls[1]?.answer();
+    calls[1]?.respond();
     await settled();
     expect(result.state).toBe("resolved");
   });
 
   test("fails after one token refresh and one retry that omits the Bearer prefix", async () => {
     const { call, calls, brokers } = setUp({ token: tokens() });
-    const result = watch(call(a));
+    const result = trackPromise(call(a));
     for (let i = 0; i < 3; i++) {
       await settled();
       calls[i]?.fail(status(Code.Unauthenticated));
@@ -189,11 +189,11 @@ describe("UNAUTHENTICATED responses", () => {
 
   test("retries with the static token but no Bearer prefix, for Danube 0.10 and earlier", async () => {
     const { call, calls } = setUp({ token: "abc" });
-    const result = watch(call(a));
+    const result = trackPromise(call(a));
     await settled();
     calls[0]?.fail(status(Code.Unauthenticated));
     await settled();
-    calls[1]?.answer();
+    calls[1]?.respond();
     await settled();
     expect(result.state).toBe("resolved");
     void call(a);
@@ -202,16 +202,16 @@ describe("UNAUTHENTICATED responses", () => {
   });
 
   test("shares one token refresh between concurrent calls", async () => {
-    let asked = 0;
-    const { call, calls } = setUp({ token: async () => `t${++asked}` });
-    const results = Array.from({ length: 5 }, () => watch(call(a)));
+    let tokenCalls = 0;
+    const { call, calls } = setUp({ token: async () => `t${++tokenCalls}` });
+    const results = Array.from({ length: 5 }, () => trackPromise(call(a)));
     await settled();
     for (const fake of [...calls]) {
       fake.fail(status(Code.Unauthenticated));
     }
     await settled();
-    expect(asked).toBe(2);
-    calls.slice(5).forEach((fake) => void fake.answer());
+    expect(tokenCalls).toBe(2);
+    calls.slice(5).forEach((fake) => void fake.respond());
     await settled();
     expect(results.map(({ state }) => state)).toEqual(Array(5).fill("resolved"));
   });
@@ -219,7 +219,7 @@ describe("UNAUTHENTICATED responses", () => {
   test("does not refresh the token for a status other than UNAUTHENTICATED", async () => {
     const { call, calls } = setUp({ token: tokens() });
     for (let i = 0; i < 2; i++) {
-      const result = watch(call(a));
+      const result = trackPromise(call(a));
       await settled();
       calls.at(-1)?.fail(status(Code.PermissionDenied));
       await settled();
@@ -233,58 +233,58 @@ describe("call failures", () => {
   test.each<FailureKind>(["unreachable", "lost", "garbled", "untrusted", "silent"])(
     "opens a new transport after a failure of kind %s",
     async (kind) => {
-      const { made, succeed, failWith, brokers } = setUp();
+      const { created, succeed, failWith, brokers } = setUp();
       await succeed(a);
       await failWith(a, failure(kind));
-      expect(made).toMatchObject([{ closed: 1 }]);
+      expect(created).toMatchObject([{ closed: 1 }]);
       expect(brokers.status()).toEqual([]);
       await succeed(a);
-      expect(made).toMatchObject([{ closed: 1 }, { closed: 0 }]);
+      expect(created).toMatchObject([{ closed: 1 }, { closed: 0 }]);
     },
   );
 
   test("keeps the transport after an error status, a refused call or a stream reset", async () => {
-    const { made, succeed, failWith } = setUp();
+    const { created, succeed, failWith } = setUp();
     await failWith(a, status(Code.Unavailable));
     await failWith(a, failure("refused"));
     await failWith(a, failure("reset"));
     await succeed(a);
-    expect(made).toMatchObject([{ closed: 0 }]);
+    expect(created).toMatchObject([{ closed: 0 }]);
   });
 
   test("replaces only the transport that failed", async () => {
-    const { made, succeed, failWith } = setUp();
+    const { created, succeed, failWith } = setUp();
     await succeed(a);
     await succeed(b);
     await failWith(a, failure("lost"));
     await succeed(b);
-    expect(made.map(({ url, closed }) => [url, closed])).toEqual([
+    expect(created.map(({ url, closed }) => [url, closed])).toEqual([
       [a.url, 1],
       [b.url, 0],
     ]);
   });
 
   test("closes a failed transport only after all of its calls have ended", async () => {
-    const { made, begin, succeed } = setUp();
+    const { created, begin, succeed } = setUp();
     await succeed(a);
     const [first, second, third] = [await begin(a), await begin(a), await begin(a)];
     first.fake.fail(failure("lost"));
     await settled();
-    expect(made[0]?.closed).toBe(0);
+    expect(created[0]?.closed).toBe(0);
     await succeed(a);
-    expect(made).toHaveLength(2);
+    expect(created).toHaveLength(2);
     // Another call on the failed transport can still succeed.
-    second.fake.answer();
+    second.fake.respond();
     await settled();
     expect(second.result.state).toBe("resolved");
-    expect(made[0]?.closed).toBe(0);
+    expect(created[0]?.closed).toBe(0);
     third.fake.fail(failure("lost"));
     await settled();
-    expect(made.map(({ closed }) => closed)).toEqual([1, 0]);
+    expect(created.map(({ closed }) => closed)).toEqual([1, 0]);
   });
 
   test("opens only one new transport when several calls fail at the same time", async () => {
-    const { made, begin, succeed, events } = setUp();
+    const { created, begin, succeed, events } = setUp();
     await succeed(a);
     const calls = [await begin(a), await begin(a), await begin(a)];
     for (const { fake } of calls) {
@@ -292,65 +292,65 @@ describe("call failures", () => {
       await settled();
     }
     await succeed(a);
-    expect(made).toHaveLength(2);
+    expect(created).toHaveLength(2);
     expect(events.filter(({ type }) => type === "disconnected")).toHaveLength(1);
   });
 
   test("replaces the transport after a timeout only if no concurrent call succeeded", async () => {
-    const { made, begin, failWith, succeed } = setUp();
+    const { created, begin, failWith, succeed } = setUp();
     await succeed(a);
     const slow = await begin(a);
     await vi.advanceTimersByTimeAsync(100);
     await succeed(a);
     slow.fake.fail(failure("deadline"));
     await settled();
-    expect(made).toMatchObject([{ closed: 0 }]);
+    expect(created).toMatchObject([{ closed: 0 }]);
     await vi.advanceTimersByTimeAsync(100);
     await failWith(a, failure("deadline"));
-    expect(made).toMatchObject([{ closed: 1 }]);
+    expect(created).toMatchObject([{ closed: 1 }]);
   });
 
   test("keeps the transport after a probe with a short timeout has timed out", async () => {
-    const { made, brokers, calls, succeed } = setUp();
+    const { created, brokers, calls, succeed } = setUp();
     await succeed(a);
-    const probe = watch(brokers.unary(a, healthCheck, {}, { timeoutMs: 200 }));
+    const probe = trackPromise(brokers.unary(a, healthCheck, {}, { timeoutMs: 200 }));
     await vi.advanceTimersByTimeAsync(200);
     (calls.at(-1) as FakeCall).fail(failure("deadline"));
     await settled();
-    expect([probe.state, made]).toMatchObject(["rejected", [{ closed: 0 }]]);
+    expect([probe.state, created]).toMatchObject(["rejected", [{ closed: 0 }]]);
   });
 
   test("closes the transport after a total of 10 s of waiting without a response", async () => {
-    const { made, begin, succeed } = setUp();
-    const giveUpAfter = async (ms: number) => {
+    const { created, begin, succeed } = setUp();
+    const cancelAfter = async (ms: number) => {
       const { fake } = await begin(a);
       await vi.advanceTimersByTimeAsync(ms);
       fake.fail(failure("aborted"));
       await settled();
     };
     await succeed(a);
-    await giveUpAfter(4_000);
+    await cancelAfter(4_000);
     await succeed(a);
-    await giveUpAfter(5_000);
+    await cancelAfter(5_000);
     // Time without pending calls does not count: an idle connection may be healthy.
     await vi.advanceTimersByTimeAsync(60_000);
-    await giveUpAfter(4_999);
-    expect(made).toMatchObject([{ closed: 0 }]);
-    await giveUpAfter(1);
-    expect(made).toMatchObject([{ closed: 1 }]);
-    await giveUpAfter(100);
-    expect(made).toMatchObject([{ closed: 1 }, { closed: 0 }]);
+    await cancelAfter(4_999);
+    expect(created).toMatchObject([{ closed: 0 }]);
+    await cancelAfter(1);
+    expect(created).toMatchObject([{ closed: 1 }]);
+    await cancelAfter(100);
+    expect(created).toMatchObject([{ closed: 1 }, { closed: 0 }]);
   });
 
   test("does not double-count the wait time of concurrent aborted calls", async () => {
-    const { made, begin } = setUp();
+    const { created, begin } = setUp();
     const calls = [await begin(a), await begin(a)];
     await vi.advanceTimersByTimeAsync(6_000);
     for (const { fake } of calls) {
       fake.fail(failure("aborted"));
     }
     await settled();
-    expect(made).toMatchObject([{ closed: 0 }]);
+    expect(created).toMatchObject([{ closed: 0 }]);
   });
 
   test("keeps the transport after a timeout if its keepalive shows recent activity", async () => {
@@ -370,18 +370,18 @@ describe("call failures", () => {
     };
     await fail("deadline", 3_000);
     await fail("aborted", 9_500);
-    expect(fakes.made).toMatchObject([{ closed: 0 }]);
+    expect(fakes.created).toMatchObject([{ closed: 0 }]);
     await fail("deadline", 5_000);
-    expect(fakes.made).toMatchObject([{ closed: 1 }]);
+    expect(fakes.created).toMatchObject([{ closed: 1 }]);
     await fail("aborted", 10_000);
-    expect(fakes.made).toMatchObject([{ closed: 1 }, { closed: 1 }]);
+    expect(fakes.created).toMatchObject([{ closed: 1 }, { closed: 1 }]);
   });
 
   test("rethrows errors other than CallFailure unchanged", async () => {
-    const { failWith, made } = setUp();
+    const { failWith, created } = setUp();
     const bug = new Error("a bug");
     expect(await failWith(a, bug)).toBe(bug);
-    expect(made[0]?.closed).toBe(0);
+    expect(created[0]?.closed).toBe(0);
   });
 });
 
@@ -434,7 +434,7 @@ describe("events and status", () => {
     const first = await begin(a);
     await begin(a);
     expect(brokers.status()).toEqual([{ url: a.url, brokerUrl: undefined, answered: false, callsInFlight: 2 }]);
-    first.fake.answer();
+    first.fake.respond();
     await settled();
     expect(brokers.status()).toEqual([{ url: a.url, brokerUrl: undefined, answered: true, callsInFlight: 1 }]);
   });
@@ -442,56 +442,56 @@ describe("events and status", () => {
 
 describe("idle transports", () => {
   test("closes an idle transport and clears its timer", async () => {
-    const { made, succeed, brokers } = setUp({ idleMs: 1_000 });
+    const { created, succeed, brokers } = setUp({ idleMs: 1_000 });
     await succeed(a);
     await vi.advanceTimersByTimeAsync(2_000);
-    expect(made[0]?.closed).toBe(1);
+    expect(created[0]?.closed).toBe(1);
     expect(brokers.status()).toEqual([]);
     expect(vi.getTimerCount()).toBe(0);
     await succeed(a);
-    expect(made).toHaveLength(2);
+    expect(created).toHaveLength(2);
     await vi.advanceTimersByTimeAsync(2_000);
-    expect(made[1]?.closed).toBe(1);
+    expect(created[1]?.closed).toBe(1);
   });
 
   test("keeps a transport open during a long-running call", async () => {
-    const { made, begin } = setUp({ idleMs: 1_000 });
+    const { created, begin } = setUp({ idleMs: 1_000 });
     const { fake } = await begin(a);
     await vi.advanceTimersByTimeAsync(10_000);
-    expect(made[0]?.closed).toBe(0);
-    fake.answer();
+    expect(created[0]?.closed).toBe(0);
+    fake.respond();
     await vi.advanceTimersByTimeAsync(999);
-    expect(made[0]?.closed).toBe(0);
+    expect(created[0]?.closed).toBe(0);
     await vi.advanceTimersByTimeAsync(2_000);
-    expect(made[0]?.closed).toBe(1);
+    expect(created[0]?.closed).toBe(1);
   });
 
   test("closes idle transports and keeps active ones", async () => {
-    const { made, succeed } = setUp({ idleMs: 1_000 });
+    const { created, succeed } = setUp({ idleMs: 1_000 });
     await succeed(b);
     for (let i = 0; i < 10; i++) {
       await succeed(a);
       await vi.advanceTimersByTimeAsync(500);
     }
-    expect(made).toMatchObject([
+    expect(created).toMatchObject([
       { url: b.url, closed: 1 },
       { url: a.url, closed: 0 },
     ]);
   });
 
   test("keeps an idle transport open for five minutes by default", async () => {
-    const { made, succeed } = setUp();
+    const { created, succeed } = setUp();
     await succeed(a);
     await vi.advanceTimersByTimeAsync(299_000);
-    expect(made[0]?.closed).toBe(0);
+    expect(created[0]?.closed).toBe(0);
     await vi.advanceTimersByTimeAsync(301_000);
-    expect(made[0]?.closed).toBe(1);
+    expect(created[0]?.closed).toBe(1);
   });
 });
 
 describe("close()", () => {
   test("closes all transports, including replaced ones, and clears all timers", async () => {
-    const { made, begin, succeed, brokers } = setUp();
+    const { created, begin, succeed, brokers } = setUp();
     await succeed(b);
     const first = await begin(a);
     await begin(a);
@@ -499,7 +499,7 @@ describe("close()", () => {
     await settled();
     await succeed(a);
     brokers.close();
-    expect(made.map(({ closed }) => closed)).toEqual([1, 1, 1]);
+    expect(created.map(({ closed }) => closed)).toEqual([1, 1, 1]);
     expect(brokers.status()).toEqual([]);
     // The sweeper's timer runs until it finds nothing left to sweep.
     await vi.advanceTimersByTimeAsync(60_000);
@@ -507,34 +507,34 @@ describe("close()", () => {
   });
 
   test("rejects later calls with CLOSED without opening a transport", async () => {
-    const { made, brokers, call } = setUp();
+    const { created, brokers, call } = setUp();
     brokers.close();
     expect(await rejection(call(a))).toMatchObject({ code: "CLOSED" });
-    expect(made).toEqual([]);
+    expect(created).toEqual([]);
   });
 
   test("rejects a call that is waiting for a token when the client closes", async () => {
     const token = Promise.withResolvers<string>();
-    const { made, brokers, call } = setUp({ token: () => token.promise });
-    const result = watch(call(a));
+    const { created, brokers, call } = setUp({ token: () => token.promise });
+    const result = trackPromise(call(a));
     await settled();
     brokers.close();
     token.resolve("abc");
     await settled();
-    expect(made).toEqual([]);
+    expect(created).toEqual([]);
     expect(result).toMatchObject({ state: "rejected", value: { code: "CLOSED" } });
     expect(vi.getTimerCount()).toBe(0);
   });
 });
 
 describe("a token function that never resolves", () => {
-  const never = () => new Promise<string>(() => {});
+  const hang = () => new Promise<string>(() => {});
 
   // An aborted send leaves its partition's queue only when its call has ended: see producer/pipeline/partition-sender.ts.
   test("rejects the call when its signal aborts", async () => {
-    const { call } = setUp({ token: never });
+    const { call } = setUp({ token: hang });
     const controller = new AbortController();
-    const result = watch(call(a, controller.signal));
+    const result = trackPromise(call(a, controller.signal));
     await settled();
     controller.abort();
     await settled();
@@ -542,26 +542,26 @@ describe("a token function that never resolves", () => {
   });
 
   test("rejects the call if its signal is already aborted", async () => {
-    const { call, made } = setUp({ token: never });
-    const result = watch(call(a, AbortSignal.abort()));
+    const { call, created } = setUp({ token: hang });
+    const result = trackPromise(call(a, AbortSignal.abort()));
     await vi.advanceTimersByTimeAsync(60_000);
     expect(result).toMatchObject({ state: "rejected", value: { kind: "aborted" } });
-    expect(made).toEqual([]);
+    expect(created).toEqual([]);
     expect(vi.getTimerCount()).toBe(0);
   });
 
   test("rejects the call when the attempt times out", async () => {
-    const { brokers } = setUp({ token: never });
-    const result = watch(brokers.unary(a, healthCheck, {}, { timeoutMs: 5_000 }));
+    const { brokers } = setUp({ token: hang });
+    const result = trackPromise(brokers.unary(a, healthCheck, {}, { timeoutMs: 5_000 }));
     await vi.advanceTimersByTimeAsync(5_001);
     expect(result.state).toBe("rejected");
   });
 });
 
 describe("call cancellation", () => {
-  /** Creates one call and records its callbacks in `told`. `onEvent` and `onToken` may cancel it. */
+  /** Creates one call and records its callbacks in `events`. `onEvent` and `onToken` may cancel it. */
   function single(options: { token?: string; onEvent?: () => void; onToken?: () => void } = {}) {
-    const told: string[] = [];
+    const events: string[] = [];
     const credentials = createCredentials(options.token, { allowInsecure: true });
     const { brokers, calls } = setUp({
       credentials: {
@@ -576,43 +576,43 @@ describe("call cancellation", () => {
     const call = brokers.call({
       target: a,
       timeoutMs: 5_000,
-      send(transport, header, it) {
-        told.push("sent");
-        return transport.unary({ rpc: topicLookup, request: new Uint8Array(5), header, timeoutMs: 5_000 }, it);
+      send(transport, header, listener) {
+        events.push("sent");
+        return transport.unary({ rpc: topicLookup, request: new Uint8Array(5), header, timeoutMs: 5_000 }, listener);
       },
-      onSending: () => void told.push("sending"),
-      onAnswer(_, lease) {
-        told.push("answered");
-        lease.done();
+      onSending: () => void events.push("sending"),
+      onResponse(_, lease) {
+        events.push("answered");
+        lease.release();
       },
-      onFailure: () => void told.push("failed"),
+      onFailure: () => void events.push("failed"),
     });
     const inFlight = () => brokers.status().reduce((sum, { callsInFlight }) => sum + callsInFlight, 0);
-    return { call, told, calls, inFlight };
+    return { call, events, calls, inFlight };
   }
 
   test("sends nothing if the token function cancels the call", async () => {
-    const one = single({ onToken: () => one.call.cancel() });
-    one.call.begin();
+    const pending = single({ onToken: () => pending.call.cancel() });
+    pending.call.begin();
     await settled();
-    expect([one.told, one.inFlight()]).toEqual([[], 0]);
+    expect([pending.events, pending.inFlight()]).toEqual([[], 0]);
   });
 
   test("skips the result callbacks if an event listener cancels the call", async () => {
-    const one = single({ onEvent: () => one.call.cancel() });
-    one.call.begin();
+    const pending = single({ onEvent: () => pending.call.cancel() });
+    pending.call.begin();
     await settled();
-    one.calls[0]?.answer();
+    pending.calls[0]?.respond();
     await settled();
-    expect([one.told, one.inFlight()]).toEqual([["sending", "sent"], 0]);
+    expect([pending.events, pending.inFlight()]).toEqual([["sending", "sent"], 0]);
   });
 
   test("does not retry after UNAUTHENTICATED if an event listener cancels the call", async () => {
-    const one = single({ token: "abc", onEvent: () => one.call.cancel() });
-    one.call.begin();
+    const pending = single({ token: "abc", onEvent: () => pending.call.cancel() });
+    pending.call.begin();
     await settled();
-    one.calls[0]?.fail(status(Code.Unauthenticated));
+    pending.calls[0]?.fail(status(Code.Unauthenticated));
     await settled();
-    expect([one.told, one.calls.length, one.inFlight()]).toEqual([["sending", "sent"], 1, 0]);
+    expect([pending.events, pending.calls.length, pending.inFlight()]).toEqual([["sending", "sent"], 1, 0]);
   });
 });

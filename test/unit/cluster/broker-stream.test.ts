@@ -1,6 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { createCredentials, type TokenSource, tokensOf } from "../../../src/cluster/auth/credentials.ts";
+import { createCredentials, type TokenSource, toTokenProvider } from "../../../src/cluster/auth/credentials.ts";
 import { createBrokerClient } from "../../../src/cluster/connections/broker-client.ts";
 import { openBrokerStream } from "../../../src/cluster/connections/broker-stream.ts";
 import type { Target } from "../../../src/cluster/connections/connection-pool.ts";
@@ -8,7 +8,7 @@ import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { createSweeper } from "../../../src/lib/timers.ts";
 import type { StreamListener, StreamRequest } from "../../../src/transport/broker-transport.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
-import { prefixed } from "../../../src/transport/grpc/messages.ts";
+import { frameMessage } from "../../../src/transport/grpc/messages.ts";
 import { receiveMessages } from "../../../src/wire/delivered-message.ts";
 import { settled } from "../support/outcomes.ts";
 
@@ -16,18 +16,18 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 const target: Target = { url: "http://proxy:6650", behindProxy: "http://a:6650" };
-const message = prefixed(receiveMessages.output.encode({ producerName: "p", attributes: { a: "1" } }));
+const message = frameMessage(receiveMessages.output.encode({ producerName: "p", attributes: { a: "1" } }));
 
 /** A stream opened on the fake transport, which the test controls. */
-interface AskedStream {
+interface RequestedStream {
   request: StreamRequest;
   broker: StreamListener;
-  taken: number;
+  consumedBytes: number;
   canceled: boolean;
 }
 
 function setUp(token?: TokenSource) {
-  const asked: AskedStream[] = [];
+  const requests: RequestedStream[] = [];
   const events: DanubeEvent[] = [];
   let transports = 0;
   const sweeper = createSweeper(60_000);
@@ -37,14 +37,14 @@ function setUp(token?: TokenSource) {
       return {
         unary: () => ({ cancel() {} }),
         stream(request, broker) {
-          const one: AskedStream = { request, broker, taken: 0, canceled: false };
-          asked.push(one);
+          const stream: RequestedStream = { request, broker, consumedBytes: 0, canceled: false };
+          requests.push(stream);
           return {
-            taken(bytes) {
-              one.taken += bytes;
+            release(bytes) {
+              stream.consumedBytes += bytes;
             },
             cancel() {
-              one.canceled = true;
+              stream.canceled = true;
             },
           };
         },
@@ -52,40 +52,40 @@ function setUp(token?: TokenSource) {
       };
     },
     transportOptions: {},
-    credentials: createCredentials(token === undefined ? undefined : tokensOf(token), { allowInsecure: true }),
+    credentials: createCredentials(token === undefined ? undefined : toTokenProvider(token), { allowInsecure: true }),
     events: createEventLog((event) => events.push(event)),
     sweeper,
     idleMs: 60_000,
-    silentMs: 10_000,
+    maxUnresponsiveMs: 10_000,
   });
   function open() {
-    const told: unknown[] = [];
+    const callbackLog: unknown[] = [];
     const stream = openBrokerStream(
       brokers,
       { target, rpc: receiveMessages, request: { consumerId: 7n }, timeoutMs: 5_000 },
       {
-        onOpen: () => void told.push("open"),
+        onOpen: () => void callbackLog.push("open"),
         onMessage(message, bytes) {
-          told.push(message.producerName);
-          stream.taken(bytes);
+          callbackLog.push(message.producerName);
+          stream.release(bytes);
         },
-        onEnd: () => void told.push("end"),
-        onFailure: (reason) => void told.push(reason),
+        onEnd: () => void callbackLog.push("end"),
+        onFailure: (reason) => void callbackLog.push(reason),
       },
     );
-    return { told, stream };
+    return { callbackLog, stream };
   }
-  const last = () => asked.at(-1) as AskedStream;
+  const last = () => requests.at(-1) as RequestedStream;
   const inFlight = () => brokers.status().map(({ callsInFlight }) => callsInFlight);
-  return { asked, last, events, brokers, open, inFlight, transports: () => transports };
+  return { requests, last, events, brokers, open, inFlight, transports: () => transports };
 }
 
-const failure = (kind: FailureKind, words = `it was ${kind}`) => new CallFailure(kind, words);
-const refused = () => new CallFailure("status", "Invalid token", { status: Code.Unauthenticated });
+const failure = (kind: FailureKind, message = `it was ${kind}`) => new CallFailure(kind, message);
+const unauthenticated = () => new CallFailure("status", "Invalid token", { status: Code.Unauthenticated });
 
 test("opens a stream with the request headers and delivers its messages", async () => {
   const { open, last } = setUp("a-secret-token");
-  const { told } = open();
+  const { callbackLog } = open();
   await settled();
   const { request, broker } = last();
   expect([...request.header]).toEqual([
@@ -98,8 +98,8 @@ test("opens a stream with the request headers and delivers its messages", async 
   broker.onMessage(message);
   broker.onMessage(message);
   broker.onEnd();
-  expect(told).toEqual(["open", "p", "p", "end"]);
-  expect(last().taken).toBe(2 * message.length);
+  expect(callbackLog).toEqual(["open", "p", "p", "end"]);
+  expect(last().consumedBytes).toBe(2 * message.length);
 });
 
 describe("stream connections", () => {
@@ -120,7 +120,7 @@ describe("stream connections", () => {
     ["with messages", 2],
   ])("keeps the connection open after cancelling an hour-old stream %s", (_, messages) => {
     const { open, last, inFlight, events } = setUp();
-    const { told, stream } = open();
+    const { callbackLog, stream } = open();
     last().broker.onOpen();
     for (let i = 0; i < messages; i++) {
       last().broker.onMessage(message);
@@ -129,17 +129,17 @@ describe("stream connections", () => {
     stream.cancel();
     stream.cancel();
     expect([last().canceled, inFlight()]).toEqual([true, [0]]);
-    expect(told).toHaveLength(1 + messages);
+    expect(callbackLog).toHaveLength(1 + messages);
     expect(events.map(({ type }) => type)).toEqual(["connected"]);
   });
 
   test("opens a new connection after a stream loses its connection", () => {
     const { open, last, inFlight, events, transports } = setUp();
-    const { told } = open();
+    const { callbackLog } = open();
     last().broker.onOpen();
     last().broker.onMessage(message);
     last().broker.onFailure(failure("lost"));
-    expect(told).toEqual(["open", "p", expect.objectContaining({ kind: "lost" })]);
+    expect(callbackLog).toEqual(["open", "p", expect.objectContaining({ kind: "lost" })]);
     expect([inFlight(), events.map(({ type }) => type)]).toEqual([[], ["connected", "disconnected"]]);
     open();
     expect(transports()).toBe(2);
@@ -152,98 +152,98 @@ describe("stream connections", () => {
     for (let i = 0; i < messages; i++) {
       last().broker.onMessage(message);
     }
-    expect(stream.isLeftBehind()).toBe(false);
+    expect(stream.isConnectionReplaced()).toBe(false);
     open();
     last().broker.onOpen();
     last().broker.onMessage(message);
     last().broker.onFailure(failure("lost"));
-    expect(stream.isLeftBehind()).toBe(true);
+    expect(stream.isConnectionReplaced()).toBe(true);
   });
 });
 
 describe("UNAUTHENTICATED responses", () => {
   const tokens = () => {
-    let made = 0;
-    return () => `token-number-${++made}`;
+    let tokenCount = 0;
+    return () => `token-number-${++tokenCount}`;
   };
 
-  test.each([false, true])("reopens the stream with a new token (headers received: %s)", async (begun) => {
-    const { open, asked, last, inFlight } = setUp(tokens());
-    const { told } = open();
+  test.each([false, true])("reopens the stream with a new token (headers received: %s)", async (hasStarted) => {
+    const { open, requests, last, inFlight } = setUp(tokens());
+    const { callbackLog } = open();
     await settled();
-    if (begun) {
+    if (hasStarted) {
       last().broker.onOpen();
     }
-    last().broker.onFailure(refused());
+    last().broker.onFailure(unauthenticated());
     await settled();
-    expect(asked.map(({ request }) => new Map(request.header).get("authorization"))).toEqual([
+    expect(requests.map(({ request }) => new Map(request.header).get("authorization"))).toEqual([
       "Bearer token-number-1",
       "Bearer token-number-2",
     ]);
     last().broker.onOpen();
     last().broker.onMessage(message);
-    expect([told, inFlight()]).toEqual([["open", "p"], [1]]);
+    expect([callbackLog, inFlight()]).toEqual([["open", "p"], [1]]);
   });
 
   test("does not reopen a stream that has already received messages", async () => {
-    const { open, asked, last, inFlight } = setUp(tokens());
-    const { told } = open();
+    const { open, requests, last, inFlight } = setUp(tokens());
+    const { callbackLog } = open();
     await settled();
     last().broker.onOpen();
     last().broker.onMessage(message);
-    last().broker.onFailure(refused());
+    last().broker.onFailure(unauthenticated());
     await settled();
-    expect(told.at(-1)).toMatchObject({ kind: "status", status: Code.Unauthenticated });
-    expect([asked.length, inFlight()]).toEqual([1, [0]]);
+    expect(callbackLog.at(-1)).toMatchObject({ kind: "status", status: Code.Unauthenticated });
+    expect([requests.length, inFlight()]).toEqual([1, [0]]);
   });
 });
 
 describe("stream failures", () => {
   test.each([0, 1])("redacts the token from the error message (%d messages received)", async (messages) => {
     const { open, last } = setUp("a-secret-token");
-    const { told } = open();
+    const { callbackLog } = open();
     await settled();
     last().broker.onOpen();
     for (let i = 0; i < messages; i++) {
       last().broker.onMessage(message);
     }
     last().broker.onFailure(failure("reset", "no a-secret-token here"));
-    expect(told.at(-1)).toMatchObject({ kind: "reset", message: "no [secret] here" });
+    expect(callbackLog.at(-1)).toMatchObject({ kind: "reset", message: "no [secret] here" });
   });
 
   test("applies the timeout only while the stream is opening", () => {
-    const { open, last, asked } = setUp();
+    const { open, last, requests } = setUp();
     const late = open();
     vi.advanceTimersByTime(4_900);
     const other = open();
     last().broker.onOpen();
     vi.advanceTimersByTime(10_000);
-    expect(late.told).toEqual([expect.objectContaining({ kind: "deadline" })]);
-    expect(asked.map(({ canceled }) => canceled)).toEqual([true, false]);
-    expect(other.told).toEqual(["open"]);
+    expect(late.callbackLog).toEqual([expect.objectContaining({ kind: "deadline" })]);
+    expect(requests.map(({ canceled }) => canceled)).toEqual([true, false]);
+    expect(other.callbackLog).toEqual(["open"]);
   });
 
   test("fails and cancels the stream on a malformed message", () => {
     const { open, last, inFlight } = setUp();
-    const { told } = open();
+    const { callbackLog } = open();
     last().broker.onOpen();
-    last().broker.onMessage(prefixed(Uint8Array.of(0x0a, 200)));
-    expect(told.at(-1)).toMatchObject({ kind: "garbled", message: expect.stringMatching(/ReceiveMessages/) });
+    last().broker.onMessage(frameMessage(Uint8Array.of(0x0a, 200)));
+    expect(callbackLog.at(-1)).toMatchObject({ kind: "garbled", message: expect.stringMatching(/ReceiveMessages/) });
     expect([last().canceled, inFlight()]).toEqual([true, []]);
   });
 
   test("fails with CLOSED after the client is closed", () => {
     const { open, brokers } = setUp();
     brokers.close();
-    expect(open().told).toEqual([expect.objectContaining({ code: "CLOSED" })]);
+    expect(open().callbackLog).toEqual([expect.objectContaining({ code: "CLOSED" })]);
   });
 });
 
 test("invokes no callbacks if the stream is cancelled while opening", async () => {
-  const { open, asked, inFlight } = setUp(() => "a-token");
-  const { told, stream } = open();
+  const { open, requests, inFlight } = setUp(() => "a-token");
+  const { callbackLog, stream } = open();
   stream.cancel();
   await settled();
-  expect([told, asked, inFlight()]).toEqual([[], [], []]);
+  expect([callbackLog, requests, inFlight()]).toEqual([[], [], []]);
   expect(vi.getTimerCount()).toBe(0);
 });

@@ -3,8 +3,8 @@ import {
   isLoopback,
   isSameHost,
   isUnspecified,
-  normaliseUrl,
-  typedUrl,
+  normalizeUrl,
+  normalizeUserUrl,
 } from "../../../src/cluster/routing/broker-url.ts";
 
 describe("normaliseUrl", () => {
@@ -39,26 +39,26 @@ describe("normaliseUrl", () => {
     ["http://::1", "http://[::1]"],
     ["::ffff:127.0.0.1", "http://[::ffff:7f00:1]:6650"],
   ])("normalizes %j to %s", (address, url) => {
-    expect(normaliseUrl(address, false)).toBe(url);
+    expect(normalizeUrl(address, false)).toBe(url);
   });
 
   test("defaults to https when TLS is enabled", () => {
-    expect(normaliseUrl("broker:7000", true)).toBe("https://broker:7000");
-    expect(normaliseUrl("broker", true)).toBe("https://broker:6650");
-    expect(normaliseUrl("broker:443", true)).toBe("https://broker");
-    expect(normaliseUrl("http://broker:7000", true)).toBe("http://broker:7000");
+    expect(normalizeUrl("broker:7000", true)).toBe("https://broker:7000");
+    expect(normalizeUrl("broker", true)).toBe("https://broker:6650");
+    expect(normalizeUrl("broker:443", true)).toBe("https://broker");
+    expect(normalizeUrl("http://broker:7000", true)).toBe("http://broker:7000");
   });
 
   test("keeps the port of a URL with a trailing slash", () => {
-    expect(normaliseUrl("broker:80/", false)).toBe("http://broker");
-    expect(normaliseUrl("broker:443/", true)).toBe("https://broker");
+    expect(normalizeUrl("broker:80/", false)).toBe("http://broker");
+    expect(normalizeUrl("broker:443/", true)).toBe("https://broker");
   });
 
   test("is idempotent", () => {
     for (const address of ["broker", "broker:80", "https://broker:443/", "[::1]"]) {
-      const once = normaliseUrl(address, false);
-      expect(normaliseUrl(once, false)).toBe(once);
-      expect(normaliseUrl(once, true)).toBe(once);
+      const normalized = normalizeUrl(address, false);
+      expect(normalizeUrl(normalized, false)).toBe(normalized);
+      expect(normalizeUrl(normalized, true)).toBe(normalized);
     }
   });
 
@@ -93,13 +93,13 @@ describe("normaliseUrl", () => {
     "fe80::1%eth0",
     "http://[fe80::1%25eth0]:6650",
   ])("rejects the invalid address %j", (address) => {
-    expect(() => normaliseUrl(address, false)).toThrow(TypeError);
+    expect(() => normalizeUrl(address, false)).toThrow(TypeError);
   });
 });
 
 test("suggests two corrections for an IPv6 address with an ambiguous port", () => {
-  expect(() => normaliseUrl("::1:6650", false)).toThrow("[::1]:6650");
-  expect(() => normaliseUrl("::1:6650", false)).toThrow("[::1:6650]");
+  expect(() => normalizeUrl("::1:6650", false)).toThrow("[::1]:6650");
+  expect(() => normalizeUrl("::1:6650", false)).toThrow("[::1:6650]");
 });
 
 describe("typedUrl", () => {
@@ -113,13 +113,13 @@ describe("typedUrl", () => {
     ["010.0.0.1", "8.0.0.1"],
     ["\uff11\uff12\uff17.0.0.1", "127.0.0.1"],
   ])("rejects %s, which the URL parser would read as %s", (address, ip) => {
-    expect(() => typedUrl(address, false)).toThrow(ip);
+    expect(() => normalizeUserUrl(address, false)).toThrow(ip);
   });
 
   test.each(["127.0.0.1:6650", "http://10.1.2.3", "1.2.3.4.example", "[::1]:1", "broker-6650"])(
     "accepts the address %s",
     (address) => {
-      expect(typedUrl(address, true)).toBe(normaliseUrl(address, true));
+      expect(normalizeUserUrl(address, true)).toBe(normalizeUrl(address, true));
     },
   );
 });
@@ -134,14 +134,14 @@ describe("isSameHost", () => {
     ["http://[::1]:8443", "https://[::1]:8443"],
     // A bare `danube.example`, advertised with http as a placeholder scheme.
     ["http://danube.example", "https://danube.example"],
-  ])("treats %s and %s as the same host", (url, known) => expect(isSameHost(url, known)).toBe(true));
+  ])("treats %s and %s as the same host", (url, knownUrl) => expect(isSameHost(url, knownUrl)).toBe(true));
 
   test.each([
     ["http://danube.example:8443", "https://danube.example:8444"],
     ["http://danube.example:8443", "https://danube.example"],
     ["http://a.danube.example:8443", "https://danube.example:8443"],
     ["https://danube.example", "http://danube.example"],
-  ])("treats %s and %s as different hosts", (url, known) => expect(isSameHost(url, known)).toBe(false));
+  ])("treats %s and %s as different hosts", (url, knownUrl) => expect(isSameHost(url, knownUrl)).toBe(false));
 });
 
 describe("isLoopback", () => {

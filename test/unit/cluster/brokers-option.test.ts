@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { listedIn, resolveSeeds } from "../../../src/cluster/routing/brokers-option.ts";
+import { resolveSeeds, splitAddresses } from "../../../src/cluster/routing/brokers-option.ts";
 import { thrown } from "../support/outcomes.ts";
 
 const [a, b] = ["http://a:1", "http://b:6650"];
@@ -15,14 +15,14 @@ describe("broker lists", () => {
     ["an array", ["a:1", "b"]],
     ["an array with an empty last entry", ["a:1", "b", ""]],
     ["an array of comma-separated lists", ["a:1,b", " b,a:1\n"]],
-  ])("accepts %s", (_what, given) => {
-    expect(resolveSeeds(given, false)).toEqual([a, b]);
+  ])("accepts %s", (_name, input) => {
+    expect(resolveSeeds(input, false)).toEqual([a, b]);
   });
 
   test("rejects a broker list that contains only commas and whitespace", () => {
-    for (const given of ["", " ", ",", " ,\n", [""], ["", ","]]) {
-      expect((thrown(() => resolveSeeds(given, false)) as Error).message).toBe('"brokers[0]" must not be empty');
-      expect(listedIn(String(given))).toEqual([]);
+    for (const input of ["", " ", ",", " ,\n", [""], ["", ","]]) {
+      expect((thrown(() => resolveSeeds(input, false)) as Error).message).toBe('"brokers[0]" must not be empty');
+      expect(splitAddresses(String(input))).toEqual([]);
     }
   });
 });
@@ -47,17 +47,17 @@ describe("invalid broker addresses", () => {
     ["127.1", "http://127.0.0.1:6650"],
     ["0x7f.1", "http://127.0.0.1:6650"],
     ["2130706433:7000", "http://127.0.0.1:7000"],
-  ])("rejects %j and suggests %s", (given, meant) => {
-    const error = thrown(() => resolveSeeds(given, false));
+  ])("rejects %j and suggests %s", (input, suggestion) => {
+    const error = thrown(() => resolveSeeds(input, false));
     expect(error).toBeInstanceOf(TypeError);
     expect((error as Error).message).toMatch(/^"brokers(\[0\])?" /);
-    expect((error as Error).message).toContain(`did you mean ${meant}?`);
+    expect((error as Error).message).toContain(`did you mean ${suggestion}?`);
   });
 
   test.each(["my host", "'host:6650'", "fe80::1%eth0", "::1:6650", "[::1", "999.1.1.1", "x".repeat(2_000), {}])(
     "rejects %j without a suggestion",
-    (given) => {
-      const error = thrown(() => resolveSeeds(given, false));
+    (input) => {
+      const error = thrown(() => resolveSeeds(input, false));
       expect(error).toBeInstanceOf(TypeError);
       expect((error as Error).message).toMatch(/^"brokers" (?!.*did you mean)/);
     },

@@ -3,7 +3,7 @@ import {
   createCredentials,
   type ExpiringToken,
   type TokenSource,
-  tokensOf,
+  toTokenProvider,
 } from "../../../src/cluster/auth/credentials.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { rejection } from "../support/outcomes.ts";
@@ -14,35 +14,38 @@ const start = 1_700_000_000_000;
 beforeEach(() => void vi.useFakeTimers({ now: start }));
 afterEach(() => void vi.useRealTimers());
 
-function make(source: TokenSource | undefined, allowInsecure = false) {
-  const { authorization, refused, hide } = createCredentials(source === undefined ? undefined : tokensOf(source), {
-    allowInsecure,
-  });
+function setUp(source: TokenSource | undefined, allowInsecure = false) {
+  const { authorization, handleRejection, redact } = createCredentials(
+    source === undefined ? undefined : toTokenProvider(source),
+    {
+      allowInsecure,
+    },
+  );
   // `authorization` returns a cached header directly, and otherwise a function that fetches it.
   const get = async (target: string) => {
-    const given = authorization(target);
-    return typeof given === "function" ? given(new AbortController().signal) : given;
+    const result = authorization(target);
+    return typeof result === "function" ? result(new AbortController().signal) : result;
   };
-  return { authorization: get, refused, hide };
+  return { authorization: get, refused: handleRejection, hide: redact };
 }
 
 /** A token function that returns t1, t2, …, each valid for `validMs`. */
 function counter(validMs?: number) {
-  let asked = 0;
+  let tokenCalls = 0;
   const source = () => {
-    const token = `t${++asked}`;
+    const token = `t${++tokenCalls}`;
     return validMs === undefined ? token : { token, expiresAtMs: Date.now() + validMs };
   };
-  return { source, asked: () => asked };
+  return { source, callCount: () => tokenCalls };
 }
 
 describe("authorization header", () => {
   test("omits the header if no token is configured", async () => {
-    expect(await make(undefined).authorization("http://elsewhere:1")).toBeUndefined();
+    expect(await setUp(undefined).authorization("http://elsewhere:1")).toBeUndefined();
   });
 
   test("uses a static token indefinitely", async () => {
-    const { authorization } = make("abc");
+    const { authorization } = setUp("abc");
     expect(await authorization(url)).toBe("Bearer abc");
     vi.setSystemTime(start + 10 ** 12);
     expect(await authorization(url)).toBe("Bearer abc");
@@ -54,24 +57,24 @@ describe("authorization header", () => {
     ["returns a token with an expiry", () => ({ token: "abc", expiresAtMs: start + 60_000 })],
     ["resolves to a token with an expiry", async () => ({ token: "abc", expiresAtMs: start + 60_000 })],
   ])("uses a token function that %s", async (_, source) => {
-    expect(await make(source).authorization(url)).toBe("Bearer abc");
+    expect(await setUp(source).authorization(url)).toBe("Bearer abc");
   });
 });
 
 describe("token functions", () => {
   test("caches a token indefinitely if the token has no expiry time", async () => {
-    const { source, asked } = counter();
-    const { authorization } = make(source);
+    const { source, callCount } = counter();
+    const { authorization } = setUp(source);
     await authorization(url);
     vi.setSystemTime(start + 10 ** 12);
     expect(await authorization("https://other:1")).toBe("Bearer t1");
-    expect(asked()).toBe(1);
+    expect(callCount()).toBe(1);
   });
 
   test("calls the token function once for concurrent calls", async () => {
     const { promise, resolve } = Promise.withResolvers<string>();
     const source = vi.fn(() => promise);
-    const { authorization } = make(source);
+    const { authorization } = setUp(source);
     const waiting = Array.from({ length: 20 }, () => authorization(url));
     resolve("abc");
     expect(new Set(await Promise.all(waiting))).toEqual(new Set(["Bearer abc"]));
@@ -79,26 +82,26 @@ describe("token functions", () => {
   });
 
   test("refreshes the token shortly before its expiry time", async () => {
-    const { source, asked } = counter(60_000);
-    const { authorization } = make(source);
+    const { source, callCount } = counter(60_000);
+    const { authorization } = setUp(source);
     expect(await authorization(url)).toBe("Bearer t1");
     vi.setSystemTime(start + 54_999);
     expect(await authorization(url)).toBe("Bearer t1");
     vi.setSystemTime(start + 55_000);
     expect(await authorization(url)).toBe("Bearer t2");
-    expect(asked()).toBe(2);
+    expect(callCount()).toBe(2);
   });
 
   test("uses an expired token for one call and does not cache it", async () => {
     const { source } = counter(-1);
-    const { authorization } = make(source);
+    const { authorization } = setUp(source);
     expect(await authorization(url)).toBe("Bearer t1");
     expect(await authorization(url)).toBe("Bearer t2");
   });
 
   test("calls the token function again after a failed token request", async () => {
-    let asked = 0;
-    const { authorization } = make(() => (++asked === 1 ? Promise.reject(new Error("no token today")) : "abc"));
+    let tokenCalls = 0;
+    const { authorization } = setUp(() => (++tokenCalls === 1 ? Promise.reject(new Error("no token today")) : "abc"));
     await rejection(authorization(url));
     expect(await authorization(url)).toBe("Bearer abc");
   });
@@ -106,7 +109,7 @@ describe("token functions", () => {
   // Not PROTOCOL, which would blame a broker that has not been contacted yet.
   test("rejects with UNAUTHENTICATED if the token function fails", async () => {
     const cause = new Error("no token today");
-    const error = await rejection(make(() => Promise.reject(cause)).authorization(url));
+    const error = await rejection(setUp(() => Promise.reject(cause)).authorization(url));
     expect(error).toBeInstanceOf(DanubeError);
     expect(error).toMatchObject({ code: "UNAUTHENTICATED", cause });
   });
@@ -114,26 +117,26 @@ describe("token functions", () => {
 
 test("returns a cached token synchronously", async () => {
   const { authorization } = createCredentials(
-    tokensOf(() => "abc"),
+    toTokenProvider(() => "abc"),
     { allowInsecure: false },
   );
-  const ask = authorization(url) as (signal: AbortSignal) => Promise<string>;
-  expect(await ask(new AbortController().signal)).toBe("Bearer abc");
+  const getToken = authorization(url) as (signal: AbortSignal) => Promise<string>;
+  expect(await getToken(new AbortController().signal)).toBe("Bearer abc");
   expect(authorization(url)).toBe("Bearer abc");
 });
 
 describe("refused()", () => {
   test("requests a retry with a refreshed token", async () => {
-    const { source, asked } = counter();
-    const { authorization, refused } = make(source);
+    const { source, callCount } = counter();
+    const { authorization, refused } = setUp(source);
     expect(refused((await authorization(url)) as string, 1)).toBe(true);
     expect(await authorization(url)).toBe("Bearer t2");
-    expect(asked()).toBe(2);
+    expect(callCount()).toBe(2);
   });
 
   test("keeps the current token when the broker rejects an older token", async () => {
-    const { source, asked } = counter();
-    const { authorization, refused } = make(source);
+    const { source, callCount } = counter();
+    const { authorization, refused } = setUp(source);
     const old = (await authorization(url)) as string;
     refused(old, 1);
     await authorization(url);
@@ -142,11 +145,11 @@ describe("refused()", () => {
       expect(refused(old, 1)).toBe(true);
     }
     expect(await authorization(url)).toBe("Bearer t2");
-    expect(asked()).toBe(2);
+    expect(callCount()).toBe(2);
   });
 
   test("requests one retry without the Bearer prefix for a static token", async () => {
-    const { authorization, refused } = make("abc");
+    const { authorization, refused } = setUp("abc");
     expect(refused((await authorization(url)) as string, 1)).toBe(true);
     expect(await authorization(url)).toBe("abc");
     expect(refused("abc", 2)).toBe(false);
@@ -154,7 +157,7 @@ describe("refused()", () => {
   });
 
   test("toggles the Bearer prefix only once when concurrent calls are rejected", async () => {
-    const { authorization, refused } = make("abc");
+    const { authorization, refused } = setUp("abc");
     const header = (await authorization(url)) as string;
     expect([1, 2, 3].map(() => refused(header, 1))).toEqual([true, true, true]);
     expect(await authorization(url)).toBe("abc");
@@ -164,21 +167,21 @@ describe("refused()", () => {
   });
 
   test("stops retrying after one token refresh and one retry without the Bearer prefix", async () => {
-    const { source, asked } = counter();
-    const { authorization, refused } = make(source);
+    const { source, callCount } = counter();
+    const { authorization, refused } = setUp(source);
     expect(refused((await authorization(url)) as string, 1)).toBe(true);
     expect(refused((await authorization(url)) as string, 2)).toBe(true);
     expect(await authorization(url)).toBe("t2");
     expect(refused("t2", 3)).toBe(false);
     expect(await authorization(url)).toBe("Bearer t2");
-    expect(asked()).toBe(2);
+    expect(callCount()).toBe(2);
   });
 });
 
 describe("plaintext connections", () => {
   test("rejects a remote plaintext URL without calling the token function", async () => {
     const source = vi.fn(() => "secret-token");
-    const error = await rejection(make(source).authorization("http://broker.example:6650"));
+    const error = await rejection(setUp(source).authorization("http://broker.example:6650"));
     expect(error).toMatchObject({ code: "UNAUTHENTICATED", outcome: "not-sent", retryable: false });
     expect((error as Error).message).toContain("http://broker.example:6650");
     expect((error as Error).message).not.toContain("secret-token");
@@ -186,14 +189,14 @@ describe("plaintext connections", () => {
   });
 
   test("does not send a cached token to a remote host without TLS", async () => {
-    const { authorization } = make("abc");
+    const { authorization } = setUp("abc");
     await authorization(url);
     expect(await rejection(authorization("http://10.1.2.3:6650"))).toMatchObject({ code: "UNAUTHENTICATED" });
   });
 
   test("sends the token without TLS if the host is loopback or allowInsecure is set", async () => {
-    expect(await make("abc").authorization("http://127.0.0.1:6650")).toBe("Bearer abc");
-    expect(await make("abc", true).authorization("http://broker.example:6650")).toBe("Bearer abc");
+    expect(await setUp("abc").authorization("http://127.0.0.1:6650")).toBe("Bearer abc");
+    expect(await setUp("abc", true).authorization("http://broker.example:6650")).toBe("Bearer abc");
   });
 });
 
@@ -215,7 +218,7 @@ describe("token validation", () => {
   test.each(bad)("rejects the token %j and omits the token from the error", async (token) => {
     const sources: TokenSource[] = [token, () => token, async () => ({ token, expiresAtMs: start + 60_000 })];
     for (const source of sources) {
-      const error = await rejection(make(source).authorization(url));
+      const error = await rejection(setUp(source).authorization(url));
       expect(error).toMatchObject({ code: "UNAUTHENTICATED" });
       for (const text of [String(error), JSON.stringify(error), String((error as Error).stack)]) {
         expect(text).not.toContain("s3cr");
@@ -226,7 +229,7 @@ describe("token validation", () => {
 
   test("strips a trailing newline from the token", async () => {
     for (const source of ["s3cret-token\n", () => "s3cret-token\r\n"]) {
-      const { authorization, hide } = make(source);
+      const { authorization, hide } = setUp(source);
       expect(await authorization(url)).toBe("Bearer s3cret-token");
       expect(hide("not s3cret-token")).toBe("not [secret]");
     }
@@ -239,15 +242,15 @@ describe("token validation", () => {
       { token: "abc", expiresAtMs: "tomorrow" },
       { token: "abc", expiresAtMs: Number.NaN },
     ];
-    for (const given of [1, { token: 1, expiresAtMs: 1 }, {}, ...expiryOnly]) {
-      const source = () => given as unknown as ExpiringToken;
-      expect(await rejection(make(source).authorization(url))).toMatchObject({ code: "UNAUTHENTICATED" });
+    for (const input of [1, { token: 1, expiresAtMs: 1 }, {}, ...expiryOnly]) {
+      const source = () => input as unknown as ExpiringToken;
+      expect(await rejection(setUp(source).authorization(url))).toMatchObject({ code: "UNAUTHENTICATED" });
     }
   });
 
   test("does not cache an invalid token", async () => {
-    let asked = 0;
-    const { authorization } = make(() => (++asked === 1 ? "a\r\nb" : "good"));
+    let tokenCalls = 0;
+    const { authorization } = setUp(() => (++tokenCalls === 1 ? "a\r\nb" : "good"));
     await rejection(authorization(url));
     expect(await authorization(url)).toBe("Bearer good");
   });

@@ -1,10 +1,10 @@
 import { Code } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
-import type { Action, Verdict } from "../../../src/cluster/errors/error-table.ts";
-import { type ConsumerCall, judgeConsumer } from "../../../src/consumer/errors.ts";
+import type { Action, Classification } from "../../../src/cluster/errors/error-table.ts";
+import { type ConsumerCall, classifyConsumerError } from "../../../src/consumer/errors.ts";
 import { DanubeError, type DanubeErrorCode, type SendOutcome } from "../../../src/errors.ts";
 import { type ErrorDetails, withDetails } from "../../../src/lib/error-details.ts";
-import { judgeRegistry } from "../../../src/registry/errors.ts";
+import { classifyRegistryError } from "../../../src/registry/errors.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
 import { allRpcs, type Rpc } from "../../errors/row.ts";
 import { errorRows } from "../../errors/rows.ts";
@@ -12,31 +12,31 @@ import { filled, spellings } from "../../errors/wordings.ts";
 
 // Tests error classification in isolation. test/errors covers the same responses from brokers.
 
-type AnyCall = Parameters<typeof judgeRegistry>[0] | ConsumerCall;
+type AnyCall = Parameters<typeof classifyRegistryError>[0] | ConsumerCall;
 
 const topic = "/default/orders";
 const consumerCalls: readonly ConsumerCall[] = ["Subscribe", "ReceiveMessages"];
 /** Ack failures are not classified. */
-const isJudged = (rpc: Rpc): rpc is Exclude<Rpc, "Ack"> => rpc !== "Ack";
-const allCalls: readonly AnyCall[] = [...allRpcs.filter(isJudged), "Authenticate"];
+const isClassified = (rpc: Rpc): rpc is Exclude<Rpc, "Ack"> => rpc !== "Ack";
+const allCalls: readonly AnyCall[] = [...allRpcs.filter(isClassified), "Authenticate"];
 const isConsumerCall = (call: AnyCall): call is ConsumerCall => (consumerCalls as readonly string[]).includes(call);
-const judge = (call: AnyCall, reason: unknown, about = topic): Verdict =>
-  isConsumerCall(call) ? judgeConsumer(call, reason, about) : judgeRegistry(call, reason, about);
+const classify = (call: AnyCall, reason: unknown, resource = topic): Classification =>
+  isConsumerCall(call) ? classifyConsumerError(call, reason, resource) : classifyRegistryError(call, reason, resource);
 const status = (code: Code, message: string) => new CallFailure("status", message, { status: code });
 
 describe("known broker errors and variants of their messages", () => {
   const actions = { none: ["fail", "ask"], few: ["again"], time: ["locate", "repeat", "outlast"] } as const;
   // The other rows are not failures, or are not reported to the caller: see cluster/routing/lookup.ts.
-  const judged = errorRows.filter(({ id, status, error }) => status !== 0 && error && id !== "lookup-no-owner");
+  const classifiedRows = errorRows.filter(({ id, status, error }) => status !== 0 && error && id !== "lookup-no-owner");
 
   /** A crashed broker handler resets the stream without a status. */
   const failure = (code: Code, text: string) =>
     code === Code.Canceled ? new CallFailure("reset", text) : status(code, text);
 
-  test.each(judged.map((row) => ({ row, name: row.id })))("classifies the broker error $name", ({ row }) => {
-    for (const rpc of row.rpcs.filter(isJudged)) {
-      for (const text of spellings(filled(row.words))) {
-        const { error, action } = judge(rpc, failure(row.status as Code, text));
+  test.each(classifiedRows.map((row) => ({ row, name: row.id })))("classifies the broker error $name", ({ row }) => {
+    for (const rpc of row.rpcs.filter(isClassified)) {
+      for (const text of spellings(filled(row.message))) {
+        const { error, action } = classify(rpc, failure(row.status as Code, text));
         const outcome = rpc === "SendMessage" ? row.error?.outcome : undefined;
         const { code, retryable } = error;
         expect({ rpc, text, code, retryable, outcome: error.outcome }).toEqual({
@@ -68,13 +68,13 @@ describe("other calls and partial error messages", () => {
     ["RegisterSchema", Code.Internal, "raft propose failed: leader unknown (election in progress?)", "UNAVAILABLE", "locate"],
     ["DeleteSchemaVersion", Code.Internal, "Failed to delete schema version: connect to leader failed: transport error", "UNAVAILABLE", "locate"],
   ])('classifies a %s failure with status %s and message "%s"', (call, code, text, expected, action) => {
-    expect(judge(call, status(code, text))).toMatchObject({ error: { code: expected }, action });
+    expect(classify(call, status(code, text))).toMatchObject({ error: { code: expected }, action });
   });
 });
 
 describe("transport failures", () => {
   test("chooses the recovery action for a stream reset based on the RPC method", () => {
-    const actionOf = (call: AnyCall) => judge(call, new CallFailure("reset", "RST_STREAM")).action;
+    const actionOf = (call: AnyCall) => classify(call, new CallFailure("reset", "RST_STREAM")).action;
     const calls = [
       "TopicLookup",
       "CreateProducer",
@@ -84,7 +84,7 @@ describe("transport failures", () => {
       "GetSchema",
     ] as const;
     expect(calls.map(actionOf)).toEqual(["outlast", "outlast", "outlast", "locate", "locate", "again"]);
-    expect(judge("SendMessage", new CallFailure("reset", "")).error).toMatchObject({
+    expect(classify("SendMessage", new CallFailure("reset", "")).error).toMatchObject({
       code: "UNAVAILABLE",
       outcome: "unknown",
     });
@@ -105,7 +105,7 @@ describe("transport failures", () => {
     ["garbled", {}, "PROTOCOL", "fail", "unknown"],
   ])("classifies a failure of kind %s with details %o", (kind, details, code, action, outcome) => {
     for (const call of allCalls) {
-      const { error, ...verdict } = judge(
+      const { error, ...verdict } = classify(
         call,
         withDetails(new CallFailure(kind, "HTTP 407 INADEQUATE_SECURITY"), details),
       );
@@ -131,12 +131,12 @@ describe("unrecognized error messages", () => {
     // Not a gRPC status code.
     [99 as Code, "PROTOCOL", "fail"],
   ])("maps status %s to %s", (code, expected, action) => {
-    expect(judge("TopicLookup", status(code, "what is this"))).toMatchObject({ error: { code: expected }, action });
+    expect(classify("TopicLookup", status(code, "what is this"))).toMatchObject({ error: { code: expected }, action });
   });
 
   test("requests a producer health check when SendMessage fails with PERMISSION_DENIED", () => {
     for (const text of ["", "Unable to publish the message: the disk is full", "something else altogether"]) {
-      expect(judge("SendMessage", status(Code.PermissionDenied, text))).toMatchObject({
+      expect(classify("SendMessage", status(Code.PermissionDenied, text))).toMatchObject({
         action: "ask",
         error: { code: "PERMISSION_DENIED", outcome: "rejected" },
       });
@@ -146,7 +146,7 @@ describe("unrecognized error messages", () => {
   test("returns a valid recovery action for every SendMessage status code", () => {
     const numbers = Object.values(Code).filter((code) => typeof code === "number");
     for (const code of [...numbers, 0, 99]) {
-      const { error, action } = judge("SendMessage", status(code, "what is this"));
+      const { error, action } = classify("SendMessage", status(code, "what is this"));
       expect(error).toBeInstanceOf(DanubeError);
       expect(["fail", "again", "repeat", "locate", "ask"]).toContain(action);
       expect(error.message).toContain("what is this");
@@ -155,7 +155,7 @@ describe("unrecognized error messages", () => {
 
   test("does not retry PERMISSION_DENIED for calls other than SendMessage", () => {
     for (const call of allCalls.filter((other) => other !== "SendMessage")) {
-      expect(judge(call, status(Code.PermissionDenied, "no"))).toMatchObject({
+      expect(classify(call, status(Code.PermissionDenied, "no"))).toMatchObject({
         action: "fail",
         error: { code: "PERMISSION_DENIED", retryable: false },
       });
@@ -165,11 +165,11 @@ describe("unrecognized error messages", () => {
 
 // Broker errors quote user-chosen names, which may contain the keywords that the rules match.
 describe("keywords in topic and subscription names", () => {
-  const named = "/default/exclusive-offers";
+  const topicName = "/default/exclusive-offers";
 
   test('ignores the word "exclusive" in a topic name when classifying a producer error', () => {
-    const text = `Not able to create the Producer: ${named} could not be locked`;
-    expect(judge("CreateProducer", status(Code.PermissionDenied, text), named)).toMatchObject({
+    const text = `Not able to create the Producer: ${topicName} could not be locked`;
+    expect(classify("CreateProducer", status(Code.PermissionDenied, text), topicName)).toMatchObject({
       action: "again",
       error: { code: "UNAVAILABLE" },
     });
@@ -177,14 +177,14 @@ describe("keywords in topic and subscription names", () => {
 
   test('reports CONSUMER_LIMIT for a subscription named "exclusive"', () => {
     const text = `Not able to subscribe to the topic ${topic} due to Consumer limit per subscription reached on topic ${topic} subscription exclusive. Current: 2, Limit: 2`;
-    expect(judge("Subscribe", status(Code.PermissionDenied, text))).toMatchObject({
+    expect(classify("Subscribe", status(Code.PermissionDenied, text))).toMatchObject({
       error: { code: "CONSUMER_LIMIT" },
     });
   });
 
   test('repeats the lookup for an unloaded topic whose name contains "exclusive"', () => {
-    const text = `Not able to subscribe to the topic ${named} due to Topic ${named} not found in registry`;
-    expect(judge("Subscribe", status(Code.PermissionDenied, text), named)).toMatchObject({
+    const text = `Not able to subscribe to the topic ${topicName} due to Topic ${topicName} not found in registry`;
+    expect(classify("Subscribe", status(Code.PermissionDenied, text), topicName)).toMatchObject({
       action: "locate",
       error: { code: "UNAVAILABLE" },
     });
@@ -193,7 +193,7 @@ describe("keywords in topic and subscription names", () => {
 
 describe("send outcome", () => {
   test('reports the outcome "unknown" only if the broker may have accepted the message', () => {
-    const outcome = (code: Code, text = "x") => judge("SendMessage", status(code, text)).error.outcome;
+    const outcome = (code: Code, text = "x") => classify("SendMessage", status(code, text)).error.outcome;
     for (const code of [Code.NotFound, Code.PermissionDenied, Code.Unauthenticated, Code.OutOfRange]) {
       expect(outcome(code, "message length too large")).toBe("rejected");
     }
@@ -216,11 +216,11 @@ describe("send outcome", () => {
 describe("error classification", () => {
   test("includes the RPC method, topic and broker's message in the error", () => {
     const failure = status(Code.NotFound, "The producer with id 7 does not exist");
-    const { error } = judge("SendMessage", failure);
+    const { error } = classify("SendMessage", failure);
     expect(error.message).toBe(`SendMessage for ${topic}: The producer with id 7 does not exist`);
     expect(error.cause).toBe(failure);
     const denied = status(Code.PermissionDenied, "no binding grants Consume on Cluster for service_account:app");
-    expect(judge("ReceiveMessages", denied).error).toMatchObject({
+    expect(classify("ReceiveMessages", denied).error).toMatchObject({
       message: expect.stringMatching(
         /service_account:app; subscribing requires the Consume permission on the whole cluster/,
       ),
@@ -230,15 +230,15 @@ describe("error classification", () => {
 
   test("returns a non-retryable DanubeError unchanged", () => {
     const error = new DanubeError("UNAUTHENTICATED", "no token");
-    const verdict = judge("SendMessage", error);
-    expect(verdict.action).toBe("fail");
-    expect(verdict.error).toBe(error);
+    const classification = classify("SendMessage", error);
+    expect(classification.action).toBe("fail");
+    expect(classification.error).toBe(error);
   });
 
   test("maps an unexpected exception to PROTOCOL without a retry", () => {
     for (const reason of [new Error("bug"), "text", undefined, null]) {
-      const verdict = judge("SendMessage", reason);
-      expect(verdict).toMatchObject({ action: "fail", error: { code: "PROTOCOL" } });
+      const classification = classify("SendMessage", reason);
+      expect(classification).toMatchObject({ action: "fail", error: { code: "PROTOCOL" } });
     }
   });
 });

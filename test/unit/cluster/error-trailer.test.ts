@@ -2,7 +2,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import { Code, encodeBinaryHeader } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
 import { ErrorMessageSchema, ErrorType } from "../../../gen/danube_0_4/danube_api_pb.ts";
-import { withPlainStatus } from "../../../src/cluster/errors/error-trailer.ts";
+import { normalizeStatus } from "../../../src/cluster/errors/error-trailer.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 
 const trailer = (errorType: ErrorType, errorMessage = "words") =>
@@ -17,12 +17,12 @@ const failure = (status: Code, value?: string, message = "words") =>
 describe("withPlainStatus", () => {
   test("maps TOPIC_NOT_FOUND in the trailer to the NOT_FOUND status", () => {
     const old = failure(Code.InvalidArgument, trailer(ErrorType.TOPIC_NOT_FOUND));
-    expect(withPlainStatus(old)).toMatchObject({ kind: "status", status: Code.NotFound, message: "words", cause: old });
+    expect(normalizeStatus(old)).toMatchObject({ kind: "status", status: Code.NotFound, message: "words", cause: old });
   });
 
   test("uses the error message from the trailer if the gRPC status has no message", () => {
     const old = failure(Code.InvalidArgument, trailer(ErrorType.SERVICE_NOT_READY, "look it up"), "");
-    expect(withPlainStatus(old)).toMatchObject({ status: Code.Unavailable, message: "look it up" });
+    expect(normalizeStatus(old)).toMatchObject({ status: Code.Unavailable, message: "look it up" });
   });
 
   test.each([
@@ -34,7 +34,7 @@ describe("withPlainStatus", () => {
     ["the trailer is not an ErrorMessage", failure(Code.InvalidArgument, "/////w")],
     ["the broker did not respond", new CallFailure("lost", "lost")],
     ["there are no headers", new CallFailure("status", "words", { status: Code.NotFound })],
-  ])("returns the failure unchanged if %s", (_, given) => {
-    expect(withPlainStatus(given)).toBe(given);
+  ])("returns the failure unchanged if %s", (_, input) => {
+    expect(normalizeStatus(input)).toBe(input);
   });
 });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { judge } from "../../../src/cluster/errors/error-table.ts";
+import { classify } from "../../../src/cluster/errors/error-table.ts";
 import {
   type FailoverRecord,
   type FailoverRecords,
@@ -23,7 +23,7 @@ function recreateAfter(failure: CallFailure, seconds: number, idleMs = 0): Failo
   const record = failoverRecordOf(new Map(), topic, "web");
   recordCreation(record, 1n, 5);
   for (let i = 0; i < seconds; i++) {
-    recordFailure(record, judge("SendMessage", failure, topic).error, 10_000);
+    recordFailure(record, classify("SendMessage", failure, topic).error, 10_000);
     vi.advanceTimersByTime(1_000);
   }
   vi.advanceTimersByTime(idleMs);

@@ -23,7 +23,7 @@ export interface FakeBrokers {
   /** Keyed by URL, or by broker URL behind a proxy. All others are unreachable. May be modified at any time. */
   readonly brokers: Record<string, FakeBroker>;
   /** The lookups made, as "URL topic" or "name topic". */
-  readonly asked: string[];
+  readonly lookups: string[];
 }
 
 export function connectTo(connectUrl: string, options: Partial<FoundTopic> = {}): FoundTopic {
@@ -40,12 +40,12 @@ export function notFound(): never {
 
 /** Creates a client for fake brokers that serve only lookups. */
 export function fakeBrokers(brokers: Record<string, FakeBroker>): FakeBrokers {
-  const asked: string[] = [];
+  const lookups: string[] = [];
   const client = brokerClient(({ url, method, request, header }) => {
     const { topic } = request as { topic: string };
     const name = header.get("x-danube-broker-url") ?? url;
     if (method === "TopicLookup") {
-      asked.push(`${name} ${topic}`);
+      lookups.push(`${name} ${topic}`);
     }
     const broker = brokers[name];
     if (!broker && name !== url) {
@@ -62,5 +62,5 @@ export function fakeBrokers(brokers: Record<string, FakeBroker>): FakeBrokers {
     }
     return { partitions: broker.names(topic) };
   });
-  return { client, brokers, asked };
+  return { client, brokers, lookups };
 }

@@ -1,9 +1,9 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../src/entries/main.ts";
-import { watch } from "../support/outcomes.ts";
+import { trackPromise } from "../support/outcomes.ts";
 import { connectTo, type FakeBroker, type FoundTopic, notFound, redirectTo } from "./lookup-script.ts";
-import { a, b, c, fails, lookupAmong, says, topic } from "./lookups.ts";
+import { a, b, c, fails, lookupAmong, respondWith, topic } from "./lookups.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -12,27 +12,27 @@ const silent: FakeBroker = { lookup: () => new Promise(() => {}) };
 
 describe("bootstrap brokers", () => {
   test("starts the next lookup at the seed broker that last responded", async () => {
-    const { find, asked } = lookupAmong({ [b]: says(connectTo(b)) });
+    const { find, lookups } = lookupAmong({ [b]: respondWith(connectTo(b)) });
     expect((await find()).target.url).toBe(b);
-    expect(asked).toEqual([`${a} ${topic}`, `${b} ${topic}`]);
-    asked.length = 0;
+    expect(lookups).toEqual([`${a} ${topic}`, `${b} ${topic}`]);
+    lookups.length = 0;
     await find();
-    expect(asked).toEqual([`${b} ${topic}`]);
+    expect(lookups).toEqual([`${b} ${topic}`]);
   });
 
   test("wraps around the seed list when the preferred seed broker fails", async () => {
-    const { find, asked, brokers } = lookupAmong({ [b]: says(connectTo(b)) }, { seeds: [a, b, c] });
+    const { find, lookups, brokers } = lookupAmong({ [b]: respondWith(connectTo(b)) }, { seeds: [a, b, c] });
     await find();
     delete brokers[b];
-    brokers[a] = says(connectTo(a));
-    asked.length = 0;
+    brokers[a] = respondWith(connectTo(a));
+    lookups.length = 0;
     expect((await find()).target.url).toBe(a);
-    expect(asked.map((call) => call.split(" ")[0])).toEqual([b, c, a]);
+    expect(lookups.map((call) => call.split(" ")[0])).toEqual([b, c, a]);
   });
 
   test("queries the next seed broker after one second without a response", async () => {
-    const { find } = lookupAmong({ [a]: silent, [b]: says(connectTo(b)) });
-    const result = watch(find());
+    const { find } = lookupAmong({ [a]: silent, [b]: respondWith(connectTo(b)) });
+    const result = trackPromise(find());
     await vi.advanceTimersByTimeAsync(999);
     expect(result.state).toBe("pending");
     await vi.advanceTimersByTimeAsync(1);
@@ -41,8 +41,8 @@ describe("bootstrap brokers", () => {
 
   test("waits longer for a seed broker that is responding to other lookups", async () => {
     const slow = { lookup: (name: string) => (name === topic ? new Promise<never>(() => {}) : connectTo(a)) };
-    const { find } = lookupAmong({ [a]: slow, [b]: says(connectTo(b)) });
-    const result = watch(find());
+    const { find } = lookupAmong({ [a]: slow, [b]: respondWith(connectTo(b)) });
+    const result = trackPromise(find());
     await vi.advanceTimersByTimeAsync(900);
     await find("/default/other");
     await vi.advanceTimersByTimeAsync(1_099);
@@ -53,17 +53,17 @@ describe("bootstrap brokers", () => {
 
   test("does not try other seed brokers after a non-retryable error", async () => {
     for (const code of [Code.PermissionDenied, Code.Unauthenticated, Code.InvalidArgument]) {
-      const refusal = new CallFailure("status", "no", { status: code });
-      const { failure, asked } = lookupAmong({ [a]: fails(refusal), [b]: says(connectTo(b)) });
-      expect(await failure()).toBe(refusal);
-      expect(asked).toHaveLength(1);
+      const rejection = new CallFailure("status", "no", { status: code });
+      const { failure, lookups } = lookupAmong({ [a]: fails(rejection), [b]: respondWith(connectTo(b)) });
+      expect(await failure()).toBe(rejection);
+      expect(lookups).toHaveLength(1);
     }
   });
 
   test("skips an unavailable seed broker", async () => {
     const { find } = lookupAmong({
       [a]: fails(new CallFailure("status", "no leader", { status: Code.Unavailable })),
-      [b]: says(connectTo(b)),
+      [b]: respondWith(connectTo(b)),
     });
     expect((await find()).target.url).toBe(b);
   });
@@ -87,91 +87,96 @@ describe("bootstrap brokers", () => {
 describe("Connect responses", () => {
   test("uses the responding broker's URL instead of the advertised address", async () => {
     for (const advertised of ["http://0.0.0.0:6650", "http://container-7:6650", "http://b:1", ""]) {
-      const { find } = lookupAmong({ [a]: says(connectTo(advertised)) });
+      const { find } = lookupAmong({ [a]: respondWith(connectTo(advertised)) });
       expect((await find()).target).toEqual({ url: a, behindProxy: undefined });
     }
   });
 
   test("uses the responding broker's URL even if the advertised address is invalid", async () => {
-    const { find } = lookupAmong({ [a]: says(connectTo("my broker:6650")) });
+    const { find } = lookupAmong({ [a]: respondWith(connectTo("my broker:6650")) });
     expect((await find()).target.url).toBe(a);
   });
 
   test("returns the broker's advertised URL as brokerUrl", async () => {
-    const { find } = lookupAmong({ [a]: says(connectTo("http://x:1", { brokerUrl: "http://broker-1.danube:6650" })) });
+    const { find } = lookupAmong({
+      [a]: respondWith(connectTo("http://x:1", { brokerUrl: "http://broker-1.danube:6650" })),
+    });
     expect(await find()).toMatchObject({ topic, brokerUrl: "http://broker-1.danube:6650", assigned: true });
   });
 
   test("falls back to the connect URL when an older broker omits brokerUrl", async () => {
-    const { find } = lookupAmong({ [a]: says(connectTo("x:6650", { brokerUrl: "" })) });
+    const { find } = lookupAmong({ [a]: respondWith(connectTo("x:6650", { brokerUrl: "" })) });
     expect((await find()).brokerUrl).toBe("x:6650");
   });
 });
 
 describe("NOT_FOUND responses", () => {
   test("reports the topic as unassigned after a NOT_FOUND response", async () => {
-    const { find, asked } = lookupAmong({ [b]: says(notFound) });
+    const { find, lookups } = lookupAmong({ [b]: respondWith(notFound) });
     expect(await find()).toEqual({
       topic,
       target: { url: b, behindProxy: undefined },
       brokerUrl: b,
       assigned: false,
-      certain: false,
+      isAuthoritative: false,
     });
-    expect(asked).toHaveLength(2);
+    expect(lookups).toHaveLength(2);
   });
 });
 
 describe("proxy mode", () => {
-  const named = (name: string) => ({ proxy: true, brokerUrl: name });
+  const viaProxy = (name: string) => ({ proxy: true, brokerUrl: name });
   const [one, two] = ["http://broker-1:6650", "http://broker-2:6650"] as const;
-  const proxied = named(two);
+  const proxied = viaProxy(two);
 
   test("routes calls to the proxy and identifies the broker behind the proxy", async () => {
-    const { find, asked } = lookupAmong({ [a]: says(connectTo("http://proxy:1", proxied)) });
+    const { find, lookups } = lookupAmong({ [a]: respondWith(connectTo("http://proxy:1", proxied)) });
     expect(await find()).toMatchObject({
       target: { url: "http://proxy:1", behindProxy: two },
       brokerUrl: two,
       assigned: true,
-      certain: true,
+      isAuthoritative: true,
     });
-    expect(asked).toHaveLength(1);
+    expect(lookups).toHaveLength(1);
   });
 
   test("confirms a redirect by querying the target broker through the proxy", async () => {
-    const seed = says(redirectTo("http://proxy:1", proxied));
-    const owner = lookupAmong({ [a]: seed, [two]: says(connectTo("http://proxy:1", proxied)) });
-    expect(await owner.find()).toMatchObject({ target: { url: "http://proxy:1", behindProxy: two }, certain: true });
-    expect(owner.asked).toEqual([`${a} ${topic}`, `${two} ${topic}`]);
+    const seed = respondWith(redirectTo("http://proxy:1", proxied));
+    const owner = lookupAmong({ [a]: seed, [two]: respondWith(connectTo("http://proxy:1", proxied)) });
+    expect(await owner.find()).toMatchObject({
+      target: { url: "http://proxy:1", behindProxy: two },
+      isAuthoritative: true,
+    });
+    expect(owner.lookups).toEqual([`${a} ${topic}`, `${two} ${topic}`]);
 
     // The redirect points to the owner of a topic with a similar name.
     const names = [topic, `${topic}-eu`];
     const mistaken = lookupAmong({
-      [a]: says(redirectTo("http://proxy:1", named(one)), names),
-      [one]: says(redirectTo("http://proxy:1", named(one)), names),
-      [two]: says(connectTo("http://proxy:1", named(two)), names),
+      [a]: respondWith(redirectTo("http://proxy:1", viaProxy(one)), names),
+      [one]: respondWith(redirectTo("http://proxy:1", viaProxy(one)), names),
+      [two]: respondWith(connectTo("http://proxy:1", viaProxy(two)), names),
     });
-    const brokers = [redirectTo("http://proxy:1", named(one)), connectTo("http://proxy:1", named(two))];
-    let answered = 0;
-    mistaken.brokers[a] = says(() => brokers[answered++ % 2] as FoundTopic, names);
+    const brokers = [redirectTo("http://proxy:1", viaProxy(one)), connectTo("http://proxy:1", viaProxy(two))];
+    let responseCount = 0;
+    mistaken.brokers[a] = respondWith(() => brokers[responseCount++ % 2] as FoundTopic, names);
     expect((await mistaken.find()).target.behindProxy).toBe(two);
   });
 
   test("repeats the lookup when a broker behind the proxy is down", async () => {
-    const dead = redirectTo("http://proxy:1", named(one));
-    const { failure } = lookupAmong({ [a]: says(dead) }, { seeds: [a] });
+    const dead = redirectTo("http://proxy:1", viaProxy(one));
+    const { failure } = lookupAmong({ [a]: respondWith(dead) }, { seeds: [a] });
     const reason = await failure();
     expect(reason).toMatchObject({ kind: "status", status: Code.Unavailable });
     expect(reason.message).toMatch(/cannot reach broker http:\/\/broker-1:6650 through http:\/\/proxy:1: upstream/);
 
-    let answered = 0;
-    const next = says(() => (answered++ === 0 ? dead : connectTo("http://proxy:1", named(two))));
+    let responseCount = 0;
+    const next = respondWith(() => (responseCount++ === 0 ? dead : connectTo("http://proxy:1", viaProxy(two))));
     expect((await lookupAmong({ [a]: next }, { seeds: [a] }).find()).target.behindProxy).toBe(two);
   });
 
   test("applies mapBrokerUrl to the proxy address but not to the broker URL", async () => {
     const mapBrokerUrl = (url: string) => url.replace("proxy", "127.0.0.1");
-    const { find } = lookupAmong({ [a]: says(connectTo("proxy:1", proxied)) }, { mapBrokerUrl });
+    const { find } = lookupAmong({ [a]: respondWith(connectTo("proxy:1", proxied)) }, { mapBrokerUrl });
     expect((await find()).target).toMatchObject({ url: "http://127.0.0.1:1", behindProxy: "http://broker-2:6650" });
   });
 });
@@ -179,37 +184,43 @@ describe("proxy mode", () => {
 describe("gateway mode", () => {
   test("routes all calls through the gateway and specifies the topic owner's URL", async () => {
     const broker = "http://broker-2:6650";
-    for (const answer of [connectTo(broker), redirectTo(broker)]) {
-      const { find } = lookupAmong({ [a]: says(answer), [broker]: says(connectTo(broker)) }, { gateway: true });
+    for (const response of [connectTo(broker), redirectTo(broker)]) {
+      const { find } = lookupAmong(
+        { [a]: respondWith(response), [broker]: respondWith(connectTo(broker)) },
+        { gateway: true },
+      );
       expect((await find()).target).toEqual({ url: a, behindProxy: broker });
     }
   });
 
   test("does not specify an owner URL for an unassigned topic", async () => {
-    const { find } = lookupAmong({ [a]: says(notFound) }, { gateway: true });
+    const { find } = lookupAmong({ [a]: respondWith(notFound) }, { gateway: true });
     expect(await find()).toMatchObject({ target: { url: a, behindProxy: undefined }, assigned: false });
   });
 });
 
 describe("invalid or excessive advertised addresses", () => {
   test("limits the number of cached broker addresses", async () => {
-    let made = 0;
+    let redirectCount = 0;
     // Each lookup is redirected to a different broker that does not exist.
-    const { find, asked } = lookupAmong(
-      { [a]: says(() => redirectTo(`http://made-up-${++made}:1`)) },
-      { seeds: [a], attemptTimeoutMs: 10, maxLearned: 64 },
+    const { find, lookups } = lookupAmong(
+      { [a]: respondWith(() => redirectTo(`http://made-up-${++redirectCount}:1`)) },
+      { seeds: [a], attemptTimeoutMs: 10, maxKnownTargets: 64 },
     );
     for (let i = 0; i < 100; i++) {
-      const result = watch(find());
+      const result = trackPromise(find());
       await vi.advanceTimersByTimeAsync(2_000);
       expect(result.state).toBe("rejected");
-      asked.splice(0, i < 99 ? asked.length : 0);
+      lookups.splice(0, i < 99 ? lookups.length : 0);
     }
-    expect(new Set(asked).size).toBeLessThan(78);
+    expect(new Set(lookups).size).toBeLessThan(78);
   });
 
   test.each(["http:", "https:"])("rejects a 1 MB %s address and truncates it in the error", async (scheme) => {
-    const { failure } = lookupAmong({ [a]: says(redirectTo(`${scheme}//${"a".repeat(1_000_000)}:1`)) }, { seeds: [a] });
+    const { failure } = lookupAmong(
+      { [a]: respondWith(redirectTo(`${scheme}//${"a".repeat(1_000_000)}:1`)) },
+      { seeds: [a] },
+    );
     const { kind, message } = await failure();
     expect(kind).toBe("garbled");
     expect(message.length).toBeLessThan(1_000);
@@ -219,8 +230,8 @@ describe("invalid or excessive advertised addresses", () => {
 describe("TLS-terminating proxies", () => {
   const proxied = { proxy: true, brokerUrl: "http://broker-1:6650" };
   const find = (seeds: string[], advertised: string, options = {}) => {
-    const [asked = ""] = seeds;
-    const lookup = lookupAmong({ [asked]: says(connectTo(advertised, proxied)) }, { seeds, ...options });
+    const [seed = ""] = seeds;
+    const lookup = lookupAmong({ [seed]: respondWith(connectTo(advertised, proxied)) }, { seeds, ...options });
     return lookup.find();
   };
 
@@ -266,7 +277,7 @@ test("follows a redirect from TLS to plaintext only with allowInsecure", async (
   const seed = "https://a:1";
   const lookup = (allowInsecure: boolean) =>
     lookupAmong(
-      { [seed]: says(redirectTo(c)), [c]: says(connectTo(c)) },
+      { [seed]: respondWith(redirectTo(c)), [c]: respondWith(connectTo(c)) },
       // `secure` is false when some seeds do not use TLS.
       { seeds: [seed], secure: false, allowInsecure },
     );

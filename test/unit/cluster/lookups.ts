@@ -5,7 +5,7 @@ import { createSeeds } from "../../../src/cluster/routing/seed-selector.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import * as Code from "../../../src/wire/code.ts";
-import { watch } from "../support/outcomes.ts";
+import { trackPromise } from "../support/outcomes.ts";
 import { type FakeBroker, type FakeBrokers, type FoundTopic, fakeBrokers } from "./lookup-script.ts";
 
 export const a = "http://a:1";
@@ -13,10 +13,10 @@ export const b = "http://b:1";
 export const c = "http://c:1";
 export const topic = "/default/orders";
 
-/** A broker that responds to every lookup with `answer`, and lists `names` if provided. */
-export function says(answer: FoundTopic | (() => FoundTopic), names?: string[]): FakeBroker {
+/** A broker that responds to every lookup with `response`, and lists `names` if provided. */
+export function respondWith(response: FoundTopic | (() => FoundTopic), names?: string[]): FakeBroker {
   return {
-    lookup: () => (typeof answer === "function" ? answer() : answer),
+    lookup: () => (typeof response === "function" ? response() : response),
     ...(names && { names: listing(names) }),
   };
 }
@@ -41,7 +41,7 @@ export function fails(failure: CallFailure): FakeBroker {
   return { lookup: () => Promise.reject(failure) };
 }
 
-export interface LookupTrial extends FakeBrokers {
+export interface LookupFixture extends FakeBrokers {
   find(name?: string, signal?: AbortSignal): Promise<Owner>;
   /** Returns the error of a failing lookup. Requires fake timers. */
   failure(): Promise<CallFailure>;
@@ -52,7 +52,7 @@ export interface LookupTrial extends FakeBrokers {
 export function lookupAmong(
   brokers: Record<string, FakeBroker>,
   { seeds = [a, b], ...options }: Partial<Omit<LookupOptions, "seeds">> & { seeds?: string[] } = {},
-): LookupTrial {
+): LookupFixture {
   const fake = fakeBrokers(brokers);
   const events: DanubeEvent[] = [];
   const { lookup } = createLookups({
@@ -71,7 +71,7 @@ export function lookupAmong(
     ...fake,
     find,
     async failure() {
-      const result = watch(find());
+      const result = trackPromise(find());
       await vi.advanceTimersByTimeAsync(60_000);
       expect(result.state).toBe("rejected");
       return result.value as CallFailure;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { partitionName, shapeOf } from "../../../src/cluster/topics/partition-layout.ts";
+import { layoutOf, partitionName } from "../../../src/cluster/topics/partition-layout.ts";
 
 const topic = "/default/orders";
 
@@ -24,18 +24,18 @@ describe("shapeOf", () => {
       [partitionName(topic, 9), partitionName(topic, 13)],
       { kind: "partitioned", partitions: 14 },
     ],
-  ])("derives the partition layout from %s", (_, names, shape) => {
-    expect(shapeOf(topic, names)).toEqual(shape);
+  ])("derives the partition layout from %s", (_, names, layout) => {
+    expect(layoutOf(topic, names)).toEqual(layout);
   });
 
   test.each([10_000, 4_294_967_295])("rejects partition number %d, which exceeds the limit", (index) => {
-    expect(() => shapeOf(topic, [partitionName(topic, 0), partitionName(topic, index)])).toThrow(
+    expect(() => layoutOf(topic, [partitionName(topic, 0), partitionName(topic, index)])).toThrow(
       expect.objectContaining({ kind: "garbled" }) as Error,
     );
   });
 
   test("handles a list of one million topic names", () => {
     const names = Array.from({ length: 1_000_000 }, (_, i) => partitionName(topic, i % 10_000));
-    expect(shapeOf(topic, names)).toEqual({ kind: "partitioned", partitions: 10_000 });
+    expect(layoutOf(topic, names)).toEqual({ kind: "partitioned", partitions: 10_000 });
   });
 });

@@ -3,7 +3,7 @@ import type { Action } from "../../../src/cluster/errors/error-table.ts";
 import { type RecoveryOptions, recover } from "../../../src/cluster/errors/recovery.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { createEventLog } from "../../../src/events.ts";
-import { settled, watch } from "../support/outcomes.ts";
+import { settled, trackPromise } from "../support/outcomes.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -18,7 +18,7 @@ function setUp(actions: Action[], options: Partial<RecoveryOptions> = {}) {
       log.push(`retry ${event.attempt} of ${event.topic} in ${event.delayMs}: ${event.error.message}`);
     }
   });
-  const result = watch(
+  const result = trackPromise(
     recover(
       async () => {
         const action = actions[attempts++];
@@ -30,10 +30,10 @@ function setUp(actions: Action[], options: Partial<RecoveryOptions> = {}) {
       {
         backoff: (failures) => failures * 100,
         signal: new AbortController().signal,
-        judge: (reason) => ({ action: reason as Action, error: errors[attempts - 1] as DanubeError }),
+        classify: (reason) => ({ action: reason as Action, error: errors[attempts - 1] as DanubeError }),
         events,
         topic: "/default/t",
-        forget: (error) => void log.push(`forget ${error.message}`),
+        invalidateRoute: (error) => void log.push(`forget ${error.message}`),
         ...options,
       },
     ),
@@ -128,10 +128,13 @@ describe("recover", () => {
   test("rejects with the previous failure when an attempt is cancelled", async () => {
     const ended = new AbortController();
     const failures = [new DanubeError("UNAVAILABLE", "why"), new DanubeError("CANCELED", "the call was aborted")];
-    const verdicts = failures.map((error, i) => ({ error, action: i === 0 ? ("locate" as const) : ("fail" as const) }));
+    const classifications = failures.map((error, i) => ({
+      error,
+      action: i === 0 ? ("locate" as const) : ("fail" as const),
+    }));
     const { result } = setUp(["locate", "fail"], {
       signal: ended.signal,
-      judge: () => verdicts.shift() as (typeof verdicts)[number],
+      classify: () => classifications.shift() as (typeof classifications)[number],
     });
     await vi.advanceTimersByTimeAsync(100);
     expect(result).toEqual({ state: "rejected", value: failures[0] });
@@ -141,7 +144,7 @@ describe("recover", () => {
     const ended = new AbortController();
     const failures = [new DanubeError("UNAVAILABLE", "why"), new DanubeError("PROTOCOL", "AbortError")];
     let attempts = 0;
-    const result = watch(
+    const result = trackPromise(
       recover(
         async () => {
           if (++attempts === 2) {
@@ -155,7 +158,10 @@ describe("recover", () => {
           events: createEventLog(() => {}),
           topic: "/default/t",
           signal: ended.signal,
-          judge: () => ({ error: failures[attempts - 1] as DanubeError, action: attempts === 1 ? "locate" : "fail" }),
+          classify: () => ({
+            error: failures[attempts - 1] as DanubeError,
+            action: attempts === 1 ? "locate" : "fail",
+          }),
         },
       ),
     );
@@ -165,11 +171,11 @@ describe("recover", () => {
 
   test("supports asynchronous error classification", async () => {
     const error = new DanubeError("PERMISSION_DENIED", "no");
-    const verdict = Promise.withResolvers<{ action: Action; error: DanubeError }>();
-    const { result } = setUp(["ask"], { judge: () => verdict.promise });
+    const classification = Promise.withResolvers<{ action: Action; error: DanubeError }>();
+    const { result } = setUp(["ask"], { classify: () => classification.promise });
     await settled();
     expect(result.state).toBe("pending");
-    verdict.resolve({ action: "fail", error });
+    classification.resolve({ action: "fail", error });
     await settled();
     expect(result.value).toBe(error);
   });
@@ -178,8 +184,8 @@ describe("recover", () => {
     const broken = () => {
       throw new Error("a bug of the user's");
     };
-    const answers = [Number.NaN, -1, Number.POSITIVE_INFINITY, "5", undefined, null].map((answer) => () => answer);
-    for (const backoff of [broken, ...answers]) {
+    const backoffs = [Number.NaN, -1, Number.POSITIVE_INFINITY, "5", undefined, null].map((delay) => () => delay);
+    for (const backoff of [broken, ...backoffs]) {
       const { result, attempts } = setUp(["locate"], { backoff: backoff as RecoveryOptions["backoff"] });
       await vi.advanceTimersByTimeAsync(999);
       expect(attempts()).toBe(1);
@@ -189,10 +195,10 @@ describe("recover", () => {
   });
 
   test('retries indefinitely if the recovery action is "repeat"', async () => {
-    const patient = setUp(repeat("repeat", 60));
+    const longRetry = setUp(repeat("repeat", 60));
     await vi.advanceTimersByTimeAsync(1_000_000);
-    expect(patient.result.state).toBe("resolved");
-    expect(patient.log.filter((line) => line.startsWith("forget"))).toEqual([]);
+    expect(longRetry.result.state).toBe("resolved");
+    expect(longRetry.log.filter((line) => line.startsWith("forget"))).toEqual([]);
     const { result } = setUp([...repeat("again", 3), "repeat", ...repeat("again", 3)]);
     await vi.advanceTimersByTimeAsync(1_000_000);
     expect(result.state).toBe("rejected");

@@ -21,9 +21,9 @@ describe("redact", () => {
   });
 
   test("unwraps a ConnectError cause and redacts nested failures", () => {
-    const own = new TypeError("of a user's interceptor");
-    const below = new ConnectError("internal", Code.Internal, undefined, undefined, own);
-    expect(redact(new CallFailure("lost", "lost", { cause: below }), hide).cause).toBe(own);
+    const userError = new TypeError("of a user's interceptor");
+    const connectError = new ConnectError("internal", Code.Internal, undefined, undefined, userError);
+    expect(redact(new CallFailure("lost", "lost", { cause: connectError }), hide).cause).toBe(userError);
     const inner = new CallFailure("status", "canary", { status: 3, metadata: new Headers() });
     const { cause } = redact(new CallFailure("status", "", { status: 5, cause: inner }), hide);
     expect(cause).toMatchObject({ message: "[secret]", status: 3, metadata: undefined });
@@ -42,8 +42,8 @@ describe("redact", () => {
     connect.cause = connect;
     const failure = new CallFailure("lost", "lost");
     failure.cause = failure;
-    const odd = Object.assign(new Error("x"), { message: undefined });
-    for (const cause of [connect, failure, odd, new CallFailure("lost", "inner", { cause: failure })]) {
+    const malformedError = Object.assign(new Error("x"), { message: undefined });
+    for (const cause of [connect, failure, malformedError, new CallFailure("lost", "inner", { cause: failure })]) {
       expect(redact(new CallFailure("lost", "lost", { cause }), hide).message).toBe("lost");
     }
   });
@@ -54,47 +54,47 @@ describe("redact", () => {
   });
 
   test("removes payload data from a broker's validation error", () => {
-    const words = 'Payload validation failed: JSON Schema validation failed: "secret\nthing" is not of type "integer"';
-    const { message } = redact(new CallFailure("status", words, { status: 7 }), hide);
+    const text = 'Payload validation failed: JSON Schema validation failed: "secret\nthing" is not of type "integer"';
+    const { message } = redact(new CallFailure("status", text, { status: 7 }), hide);
     expect(message).toMatch(/^Payload validation failed: JSON Schema validation failed \(configure the producer/);
     expect(message).not.toContain("thing");
   });
 });
 
 describe("hide()", () => {
-  const ask = async (credentials: ReturnType<typeof createCredentials>) => {
-    const given = credentials.authorization("https://broker:1");
-    return typeof given === "function" ? given(new AbortController().signal) : given;
+  const getToken = async (credentials: ReturnType<typeof createCredentials>) => {
+    const result = credentials.authorization("https://broker:1");
+    return typeof result === "function" ? result(new AbortController().signal) : result;
   };
 
   test("redacts the current token, previous tokens and the API key", async () => {
-    let asked = 0;
-    const credentials = createCredentials(async () => ({ token: `token-number-${++asked}`, expiresAtMs: 0 }), {
+    let tokenCalls = 0;
+    const credentials = createCredentials(async () => ({ token: `token-number-${++tokenCalls}`, expiresAtMs: 0 }), {
       allowInsecure: false,
       apiKey: "api-key-1",
     });
-    expect(credentials.hide("token-number-1 api-key-1")).toBe("token-number-1 [secret]");
-    await ask(credentials);
-    await ask(credentials);
-    expect(credentials.hide("token-number-1, token-number-2 and token-number-3")).toBe(
+    expect(credentials.redact("token-number-1 api-key-1")).toBe("token-number-1 [secret]");
+    await getToken(credentials);
+    await getToken(credentials);
+    expect(credentials.redact("token-number-1, token-number-2 and token-number-3")).toBe(
       "[secret], [secret] and token-number-3",
     );
   });
 
   test("does not redact a very short token", async () => {
     const credentials = createCredentials("a", { allowInsecure: false });
-    await ask(credentials);
-    expect(credentials.hide("a broker's words")).toBe("a broker's words");
+    await getToken(credentials);
+    expect(credentials.redact("a broker's words")).toBe("a broker's words");
   });
 
   test("remembers only the eight most recent tokens", async () => {
-    let asked = 0;
-    const credentials = createCredentials(async () => ({ token: `<token-${++asked}>`, expiresAtMs: 0 }), {
+    let tokenCalls = 0;
+    const credentials = createCredentials(async () => ({ token: `<token-${++tokenCalls}>`, expiresAtMs: 0 }), {
       allowInsecure: false,
     });
     for (let i = 0; i < 20; i++) {
-      await ask(credentials);
+      await getToken(credentials);
     }
-    expect(credentials.hide("<token-20> <token-13> <token-12>")).toBe("[secret] [secret] <token-12>");
+    expect(credentials.redact("<token-20> <token-13> <token-12>")).toBe("[secret] [secret] <token-12>");
   });
 });

@@ -1,31 +1,35 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../src/entries/main.ts";
-import { settled, watch } from "../support/outcomes.ts";
+import { settled, trackPromise } from "../support/outcomes.ts";
 import { connectTo, notFound, redirectTo } from "./lookup-script.ts";
-import { a, b, c, fails, laterListing, listing, lookupAmong, says, topic } from "./lookups.ts";
+import { a, b, c, fails, laterListing, listing, lookupAmong, respondWith, topic } from "./lookups.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 describe("Redirect responses", () => {
   test("accepts a redirect once the target broker returns a Connect response", async () => {
-    const { find, asked } = lookupAmong({ [a]: says(redirectTo(c)), [c]: says(connectTo(c)) });
+    const { find, lookups } = lookupAmong({ [a]: respondWith(redirectTo(c)), [c]: respondWith(connectTo(c)) });
     expect(await find()).toMatchObject({ target: { url: c, behindProxy: undefined }, assigned: true });
-    expect(asked).toEqual([`${a} ${topic}`, `${c} ${topic}`]);
+    expect(lookups).toEqual([`${a} ${topic}`, `${c} ${topic}`]);
   });
 
   test("follows a chain of redirects", async () => {
-    const { find } = lookupAmong({ [a]: says(redirectTo(b)), [b]: says(redirectTo(c)), [c]: says(connectTo(c)) });
+    const { find } = lookupAmong({
+      [a]: respondWith(redirectTo(b)),
+      [b]: respondWith(redirectTo(c)),
+      [c]: respondWith(connectTo(c)),
+    });
     expect((await find()).target.url).toBe(c);
   });
 
   test("defaults a redirect address to https only if the seed brokers use TLS", async () => {
-    const plain = lookupAmong({ [a]: says(redirectTo("c:1")), [c]: says(connectTo("c:1")) });
-    expect((await plain.find()).target.url).toBe(c);
+    const plaintextLookup = lookupAmong({ [a]: respondWith(redirectTo("c:1")), [c]: respondWith(connectTo("c:1")) });
+    expect((await plaintextLookup.find()).target.url).toBe(c);
     const [seed, owner] = ["https://a:1", "https://c:1"];
     const secure = lookupAmong(
-      { [seed]: says(redirectTo("c:1")), [owner]: says(connectTo("c:1")) },
+      { [seed]: respondWith(redirectTo("c:1")), [owner]: respondWith(connectTo("c:1")) },
       { seeds: [seed], secure: true },
     );
     expect((await secure.find()).target.url).toBe(owner);
@@ -34,7 +38,7 @@ describe("Redirect responses", () => {
   test("applies mapBrokerUrl to the redirect address", async () => {
     const mapBrokerUrl = vi.fn((url: string) => url.replace("container-7", "c").replace("6650", "1"));
     const { find } = lookupAmong(
-      { [a]: says(redirectTo("container-7:6650")), [c]: says(connectTo("http://container-7:6650")) },
+      { [a]: respondWith(redirectTo("container-7:6650")), [c]: respondWith(connectTo("http://container-7:6650")) },
       { mapBrokerUrl },
     );
     expect(await find()).toMatchObject({ target: { url: c }, brokerUrl: "http://container-7:6650" });
@@ -42,38 +46,45 @@ describe("Redirect responses", () => {
   });
 
   test("includes the advertised address in the error for an invalid redirect URL", async () => {
-    const bad = await lookupAmong({ [a]: says(redirectTo("http://c/path")) }, { seeds: [a] }).failure();
+    const bad = await lookupAmong({ [a]: respondWith(redirectTo("http://c/path")) }, { seeds: [a] }).failure();
     expect(bad.kind).toBe("garbled");
     expect(bad.message).toContain("http://c/path");
-    const mapped = await lookupAmong({ [a]: says(redirectTo(c)) }, { seeds: [a], mapBrokerUrl: () => "??" }).failure();
+    const mapped = await lookupAmong(
+      { [a]: respondWith(redirectTo(c)) },
+      { seeds: [a], mapBrokerUrl: () => "??" },
+    ).failure();
     expect(mapped.kind).toBe("garbled");
     expect(mapped.message).toContain(c);
   });
 
   test("fails with UNAVAILABLE on a redirect loop", async () => {
-    const { failure, asked } = lookupAmong({
-      [a]: says(redirectTo(b)),
-      [b]: says(redirectTo(c)),
-      [c]: says(redirectTo(b)),
+    const { failure, lookups } = lookupAmong({
+      [a]: respondWith(redirectTo(b)),
+      [b]: respondWith(redirectTo(c)),
+      [c]: respondWith(redirectTo(b)),
     });
     expect(await failure()).toMatchObject({ kind: "status", status: Code.Unavailable });
-    expect(asked.length).toBeLessThan(10);
+    expect(lookups.length).toBeLessThan(10);
   });
 
   test("finds the topic owner through another seed broker after a redirect loop", async () => {
-    const brokers = { [a]: says(redirectTo(b)), [b]: says(redirectTo(a)), [c]: says(connectTo(c)) };
+    const brokers = {
+      [a]: respondWith(redirectTo(b)),
+      [b]: respondWith(redirectTo(a)),
+      [c]: respondWith(connectTo(c)),
+    };
     const { find } = lookupAmong(brokers, { seeds: [a, b, c] });
     expect((await find()).target.url).toBe(c);
   });
 
   test("reports the topic as unassigned if topics with the same prefix cause a redirect loop", async () => {
     const names = [`${topic}-part-0`, `${topic}-part-1`];
-    const { find } = lookupAmong({ [a]: says(redirectTo(b), names), [b]: says(redirectTo(a), names) });
+    const { find } = lookupAmong({ [a]: respondWith(redirectTo(b), names), [b]: respondWith(redirectTo(a), names) });
     expect(await find()).toMatchObject({ assigned: false });
   });
 
   test("suggests fixes in the error for a redirect to an unreachable broker", async () => {
-    const { failure } = lookupAmong({ [a]: says(redirectTo(c)), [b]: says(redirectTo(c)) });
+    const { failure } = lookupAmong({ [a]: respondWith(redirectTo(c)), [b]: respondWith(redirectTo(c)) });
     const reason = await failure();
     expect(reason.kind).toBe("unreachable");
     expect(reason.message).toContain(c);
@@ -86,54 +97,60 @@ describe("Redirect responses", () => {
     ["the broker is a seed", { seeds: [a, c] }],
     ["the option is set", { mapBrokerUrl: (url: string) => url }],
   ])("does not suggest mapBrokerUrl for an unreachable broker if %s", async (_, options) => {
-    const reason = await lookupAmong({ [a]: says(redirectTo(c)) }, options).failure();
+    const reason = await lookupAmong({ [a]: respondWith(redirectTo(c)) }, options).failure();
     expect(reason.message).toContain(`cannot reach broker ${c}`);
     expect(reason.message).not.toContain("mapBrokerUrl");
   });
 
   test("tries another seed broker after a redirect to an unreachable broker", async () => {
-    const { find } = lookupAmong({ [a]: says(redirectTo(c)), [b]: says(connectTo(b)) });
+    const { find } = lookupAmong({ [a]: respondWith(redirectTo(c)), [b]: respondWith(connectTo(b)) });
     expect((await find()).target.url).toBe(b);
   });
 
   test.each([
     ["queries only the seed brokers", "/default/other", []],
     ["queries all known brokers for an ambiguous topic name", `${topic}-eu`, ["http://d:1"]],
-  ])("%s after a redirect to an unreachable broker", async (_, other, more) => {
+  ])("%s after a redirect to an unreachable broker", async (_, other, extraUrls) => {
     const d = "http://d:1";
-    const { find, asked } = lookupAmong({
+    const { find, lookups } = lookupAmong({
       [a]: { lookup: (name) => redirectTo(name === topic ? c : d), names: listing([topic, other]) },
-      [d]: says(connectTo(d)),
+      [d]: respondWith(connectTo(d)),
     });
     // This lookup discovers broker d.
     await find(other);
-    asked.length = 0;
+    lookups.length = 0;
     await find().catch(() => {});
     const seedsAndOwner = [a, c, b];
-    expect(asked).toEqual([...seedsAndOwner, ...(more.length > 0 ? [b, ...more] : [])].map((url) => `${url} ${topic}`));
+    expect(lookups).toEqual(
+      [...seedsAndOwner, ...(extraUrls.length > 0 ? [b, ...extraUrls] : [])].map((url) => `${url} ${topic}`),
+    );
   });
 
   test("warns about an unroutable address but not about a refused connection", async () => {
-    const unspecified = lookupAmong({ [a]: says(redirectTo("http://0.0.0.0:6650")) });
+    const unspecified = lookupAmong({ [a]: respondWith(redirectTo("http://0.0.0.0:6650")) });
     await unspecified.failure();
     expect(unspecified.warnings()).toEqual(["BROKER_ADDRESS"]);
 
     const unknown = lookupAmong({
-      [a]: says(redirectTo("http://container-7:1")),
+      [a]: respondWith(redirectTo("http://container-7:1")),
       "http://container-7:1": fails(new CallFailure("unreachable", "getaddrinfo ENOTFOUND container-7")),
     });
     await unknown.failure();
     expect(unknown.warnings()).toEqual(["BROKER_ADDRESS"]);
 
-    const dead = lookupAmong({ [a]: says(redirectTo(c)) });
+    const dead = lookupAmong({ [a]: respondWith(redirectTo(c)) });
     await dead.failure();
     expect(dead.warnings()).toEqual([]);
   });
 
   test("does not try other seed brokers when the redirect target denies permission", async () => {
-    const refusal = new CallFailure("status", "no binding grants", { status: Code.PermissionDenied });
-    const { failure } = lookupAmong({ [a]: says(redirectTo(c)), [b]: says(connectTo(b)), [c]: fails(refusal) });
-    expect(await failure()).toBe(refusal);
+    const rejection = new CallFailure("status", "no binding grants", { status: Code.PermissionDenied });
+    const { failure } = lookupAmong({
+      [a]: respondWith(redirectTo(c)),
+      [b]: respondWith(connectTo(b)),
+      [c]: fails(rejection),
+    });
+    expect(await failure()).toBe(rejection);
   });
 });
 
@@ -141,9 +158,9 @@ describe("topic names with a common prefix", () => {
   const longer = `${topic}-eu`;
 
   test("accepts a redirect immediately for a topic that the client has just created", async () => {
-    for (const answer of [redirectTo(c), notFound]) {
+    for (const response of [redirectTo(c), notFound]) {
       const { find, warnings } = lookupAmong(
-        { [a]: says(redirectTo(c), [topic, "/default/other"]), [c]: says(answer) },
+        { [a]: respondWith(redirectTo(c), [topic, "/default/other"]), [c]: respondWith(response) },
         { isJustCreated: () => true },
       );
       expect((await find()).target.url).toBe(c);
@@ -152,23 +169,26 @@ describe("topic names with a common prefix", () => {
   });
 
   test("accepts a redirect after two seconds if the topic name is unambiguous", async () => {
-    const { find, warnings } = lookupAmong({ [a]: says(redirectTo(c), [topic]), [c]: says(redirectTo(c)) });
-    const result = watch(find());
+    const { find, warnings } = lookupAmong({
+      [a]: respondWith(redirectTo(c), [topic]),
+      [c]: respondWith(redirectTo(c)),
+    });
+    const result = trackPromise(find());
     await vi.advanceTimersByTimeAsync(1_900);
     expect(result.state).toBe("pending");
     await vi.advanceTimersByTimeAsync(100);
-    expect([result.value, warnings()]).toMatchObject([{ target: { url: c }, certain: false }, []]);
+    expect([result.value, warnings()]).toMatchObject([{ target: { url: c }, isAuthoritative: false }, []]);
   });
 
   test("polls all seed brokers if the topic name is ambiguous", async () => {
     let loaded = false;
     const { find } = lookupAmong({
       // The redirect points to the owner of orders-eu. The owner of orders is b, which has not loaded it yet.
-      [a]: says(redirectTo(c), [topic, longer]),
-      [b]: says(() => (loaded ? connectTo(b) : redirectTo(c))),
-      [c]: says(redirectTo(c)),
+      [a]: respondWith(redirectTo(c), [topic, longer]),
+      [b]: respondWith(() => (loaded ? connectTo(b) : redirectTo(c))),
+      [c]: respondWith(redirectTo(c)),
     });
-    const result = watch(find());
+    const result = trackPromise(find());
     await vi.advanceTimersByTimeAsync(500);
     expect(result.state).toBe("pending");
     loaded = true;
@@ -184,12 +204,12 @@ describe("topic names with a common prefix", () => {
           lookup: (name) => redirectTo(name === "/default/far" ? d : c),
           names: listing([topic, longer, "/default/far"]),
         },
-        [c]: says(redirectTo(c)),
-        [d]: says(connectTo(d)),
+        [c]: respondWith(redirectTo(c)),
+        [d]: respondWith(connectTo(d)),
       },
       { seeds: [a] },
     );
-    const result = watch(find());
+    const result = trackPromise(find());
     await vi.advanceTimersByTimeAsync(300);
     expect(result.value).toMatchObject({ target: { url: d } });
   });
@@ -209,45 +229,45 @@ describe("topic names with a common prefix", () => {
             return names(prefix);
           },
         },
-        [c]: says(redirectTo(c)),
-        [d]: says(connectTo(d)),
+        [c]: respondWith(redirectTo(c)),
+        [d]: respondWith(connectTo(d)),
       },
       { seeds: [a] },
     );
-    const result = watch(find());
+    const result = trackPromise(find());
     await vi.advanceTimersByTimeAsync(300);
     expect(result.value).toMatchObject({ target: { url: d } });
   });
 
   test("finds the topic owner without looking up all 1,000 topics in the namespace", async () => {
     const d = "http://d:1";
-    const many = Array.from({ length: 1_000 }, (_, i) => `/default/t${String(i).padStart(4, "0")}`);
-    const { find, asked } = lookupAmong(
+    const topics = Array.from({ length: 1_000 }, (_, i) => `/default/t${String(i).padStart(4, "0")}`);
+    const { find, lookups } = lookupAmong(
       {
         [a]: {
-          lookup: (name) => redirectTo(many.indexOf(name) in many && many.indexOf(name) < 100 ? d : c),
-          names: listing([topic, longer, ...many]),
+          lookup: (name) => redirectTo(topics.indexOf(name) in topics && topics.indexOf(name) < 100 ? d : c),
+          names: listing([topic, longer, ...topics]),
         },
-        [c]: says(redirectTo(c)),
-        [d]: says(connectTo(d)),
+        [c]: respondWith(redirectTo(c)),
+        [d]: respondWith(connectTo(d)),
       },
       { seeds: [a] },
     );
-    const result = watch(find());
+    const result = trackPromise(find());
     await vi.advanceTimersByTimeAsync(3_000);
     expect(result.value).toMatchObject({ target: { url: d } });
     // Topics are sampled a few dozen at a time, including the one with the common prefix.
-    expect(asked.length).toBeLessThan(500);
-    expect(asked).toContain(`${a} ${longer}`);
+    expect(lookups.length).toBeLessThan(500);
+    expect(lookups).toContain(`${a} ${longer}`);
   });
 
   test("queries all known brokers if the topic name may be a suffix of a longer topic name", async () => {
     const names = laterListing([topic]);
     const { find } = lookupAmong({
       // The broker of /plant/default/orders.
-      [a]: { ...says(redirectTo(c)), names },
-      [b]: says(connectTo(b)),
-      [c]: says(redirectTo(c)),
+      [a]: { ...respondWith(redirectTo(c)), names },
+      [b]: respondWith(connectTo(b)),
+      [c]: respondWith(redirectTo(c)),
     });
     expect((await find()).target.url).toBe(b);
   });
@@ -258,7 +278,7 @@ describe("topic names with a common prefix", () => {
     ["/iot/temp/10", "/iot/temp/1"],
   ])("distinguishes topic %s from %s on brokers that cannot list a namespace", async (name, other) => {
     const { find } = lookupAmong(
-      { [a]: { ...says(redirectTo(c)), names: laterListing([name, other]) }, [c]: says(redirectTo(c)) },
+      { [a]: { ...respondWith(redirectTo(c)), names: laterListing([name, other]) }, [c]: respondWith(redirectTo(c)) },
       { isJustCreated: () => true },
     );
     // The name is unambiguous, so the lookup does not wait.
@@ -267,11 +287,11 @@ describe("topic names with a common prefix", () => {
 
   test("follows the redirect if none of several seed brokers confirms topic ownership", async () => {
     const { find, warnings } = lookupAmong({
-      [a]: says(redirectTo(c), [topic, longer]),
-      [b]: says(redirectTo(c)),
-      [c]: says(redirectTo(c)),
+      [a]: respondWith(redirectTo(c), [topic, longer]),
+      [b]: respondWith(redirectTo(c)),
+      [c]: respondWith(redirectTo(c)),
     });
-    const result = watch(find());
+    const result = trackPromise(find());
     await vi.advanceTimersByTimeAsync(2_900);
     expect(result.state).toBe("pending");
     await vi.advanceTimersByTimeAsync(300);
@@ -281,7 +301,7 @@ describe("topic names with a common prefix", () => {
 
   test("fails the lookup of an ambiguous topic name if there is only one seed broker", async () => {
     const { failure, warnings } = lookupAmong(
-      { [a]: says(redirectTo(c), [topic, longer]), [c]: says(redirectTo(c)) },
+      { [a]: respondWith(redirectTo(c), [topic, longer]), [c]: respondWith(redirectTo(c)) },
       { seeds: [a] },
     );
     const reason = await failure();
@@ -291,8 +311,8 @@ describe("topic names with a common prefix", () => {
   });
 
   test("reports a nonexistent topic as unassigned if its name is a prefix of another topic", async () => {
-    const { find } = lookupAmong({ [a]: says(redirectTo(c), [longer]), [c]: says(redirectTo(c)) });
-    const result = watch(find());
+    const { find } = lookupAmong({ [a]: respondWith(redirectTo(c), [longer]), [c]: respondWith(redirectTo(c)) });
+    const result = trackPromise(find());
     await vi.advanceTimersByTimeAsync(100);
     expect(result.value).toMatchObject({ target: { url: a, behindProxy: undefined }, assigned: false });
   });
@@ -300,16 +320,16 @@ describe("topic names with a common prefix", () => {
   test("waits before following a redirect if topics cannot be listed", async () => {
     let loaded = false;
     const brokers = {
-      [a]: says(redirectTo(c)),
-      [b]: says(() => (loaded ? connectTo(b) : redirectTo(c))),
-      [c]: says(redirectTo(c)),
+      [a]: respondWith(redirectTo(c)),
+      [b]: respondWith(() => (loaded ? connectTo(b) : redirectTo(c))),
+      [c]: respondWith(redirectTo(c)),
     };
-    const never = watch(lookupAmong(brokers).find());
+    const pending = trackPromise(lookupAmong(brokers).find());
     await vi.advanceTimersByTimeAsync(2_900);
-    expect(never.state).toBe("pending");
+    expect(pending.state).toBe("pending");
     await vi.advanceTimersByTimeAsync(300);
-    expect(never.value).toMatchObject({ target: { url: c } });
-    const found = watch(lookupAmong(brokers).find());
+    expect(pending.value).toMatchObject({ target: { url: c } });
+    const found = trackPromise(lookupAmong(brokers).find());
     await vi.advanceTimersByTimeAsync(500);
     loaded = true;
     await vi.advanceTimersByTimeAsync(200);
@@ -318,12 +338,12 @@ describe("topic names with a common prefix", () => {
 
   test("stops polling without a warning when the signal aborts", async () => {
     const { find, warnings } = lookupAmong({
-      [a]: says(redirectTo(c), [topic, longer]),
-      [b]: says(redirectTo(c)),
-      [c]: says(redirectTo(c)),
+      [a]: respondWith(redirectTo(c), [topic, longer]),
+      [b]: respondWith(redirectTo(c)),
+      [c]: respondWith(redirectTo(c)),
     });
     const controller = new AbortController();
-    const result = watch(find(topic, controller.signal));
+    const result = trackPromise(find(topic, controller.signal));
     await vi.advanceTimersByTimeAsync(250);
     controller.abort();
     await settled();
@@ -342,24 +362,24 @@ describe("slow brokers and topic names with a common prefix", () => {
     const { find } = lookupAmong(
       {
         [a]: { lookup: (name) => (name === "/default/far" ? delayed(4_000, redirectTo(d)) : redirectTo(c)), names },
-        [c]: says(redirectTo(c)),
-        [d]: says(connectTo(d)),
+        [c]: respondWith(redirectTo(c)),
+        [d]: respondWith(connectTo(d)),
       },
       { seeds: [a] },
     );
-    const result = watch(find());
+    const result = trackPromise(find());
     await vi.advanceTimersByTimeAsync(60_000);
-    expect(result.value).toMatchObject({ target: { url: d }, certain: true });
+    expect(result.value).toMatchObject({ target: { url: d }, isAuthoritative: true });
   });
 
   test("waits for a slow topic owner instead of accepting an unconfirmed redirect", async () => {
     const { find } = lookupAmong({
       [a]: { lookup: () => redirectTo(c), names },
       [b]: { lookup: () => delayed(2_000, connectTo(b)) },
-      [c]: says(redirectTo(c)),
+      [c]: respondWith(redirectTo(c)),
     });
-    const result = watch(find());
+    const result = trackPromise(find());
     await vi.advanceTimersByTimeAsync(60_000);
-    expect(result.value).toMatchObject({ target: { url: b }, certain: true });
+    expect(result.value).toMatchObject({ target: { url: b }, isAuthoritative: true });
   });
 });

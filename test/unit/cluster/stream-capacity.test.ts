@@ -8,7 +8,7 @@ import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { createSweeper } from "../../../src/lib/timers.ts";
 import type { StreamListener } from "../../../src/transport/broker-transport.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
-import { prefixed } from "../../../src/transport/grpc/messages.ts";
+import { frameMessage } from "../../../src/transport/grpc/messages.ts";
 import { receiveMessages } from "../../../src/wire/delivered-message.ts";
 
 beforeEach(() => void vi.useFakeTimers());
@@ -50,13 +50,13 @@ function setUp({ url }: { url: string } = target) {
           if (isLost) {
             listener.onFailure(new CallFailure("lost", "it was lost"));
           } else {
-            listener.onAnswer(prefixed(healthCheck.output.encode({})));
+            listener.onResponse(frameMessage(healthCheck.output.encode({})));
           }
           return { cancel() {} };
         },
         stream(_, listener) {
           line.streams.add(listener);
-          return { taken() {}, cancel: () => void line.streams.delete(listener) };
+          return { release() {}, cancel: () => void line.streams.delete(listener) };
         },
         close() {
           line.closed = true;
@@ -67,12 +67,12 @@ function setUp({ url }: { url: string } = target) {
     credentials: createCredentials(undefined, { allowInsecure: true }),
     events: createEventLog((event) => events.push(event)),
     sweeper: createSweeper(60_000),
-    silentMs: 10_000,
+    maxUnresponsiveMs: 10_000,
   });
   const failures: unknown[] = [];
   const to = directTarget(url);
   const call = (at = to) => brokers.unary(at, healthCheck, {}, { timeoutMs: 5_000 });
-  /** Starts `count` streams, which stay pending until `answer` is called. */
+  /** Starts `count` streams, which stay pending until `respondToAll` is called. */
   const open = (count: number): BrokerStream[] =>
     Array.from({ length: count }, () =>
       openBrokerStream(
@@ -81,21 +81,21 @@ function setUp({ url }: { url: string } = target) {
         { onOpen() {}, onMessage() {}, onEnd() {}, onFailure: (reason) => void failures.push(reason) },
       ),
     );
-  const answer = () => lines.forEach(({ streams }) => void streams.forEach((stream) => void stream.onOpen()));
+  const respondToAll = () => lines.forEach(({ streams }) => void streams.forEach((stream) => void stream.onOpen()));
   /** The number of streams on each connection. */
   const spread = () => lines.map(({ streams }) => streams.size);
-  return { lines, events, brokers, call, open, answer, spread, failures };
+  return { lines, events, brokers, call, open, respondToAll, spread, failures };
 }
 
 /** Like `setUp`, but every connection advertises a limit of `count` streams. */
-async function allowing(count: number) {
+async function setUpWithLimit(count: number) {
   const all = setUp();
   await all.call();
   all.lines[0]?.allow(count);
   const open = (streams: number) => {
     const opened = all.open(streams);
     all.lines.slice(1).forEach(({ allow }) => void allow(count));
-    all.answer();
+    all.respondToAll();
     return opened;
   };
   return { ...all, open };
@@ -110,10 +110,10 @@ describe("distributing streams across connections", () => {
     { allowed: 100, streams: 150, spread: [99, 51] },
     { allowed: Number.POSITIVE_INFINITY, streams: 1_000, spread: [1_000] },
   ])("splits $streams streams into $spread if the stream limit is $allowed", async ({ allowed, streams, spread }) => {
-    const all = await allowing(allowed);
+    const all = await setUpWithLimit(allowed);
     const opened = all.open(streams);
     expect(all.spread()).toEqual(spread);
-    expect(opened.some((stream) => stream.isLeftBehind())).toBe(false);
+    expect(opened.some((stream) => stream.isConnectionReplaced())).toBe(false);
     expect(all.brokers.status()).toHaveLength(spread.length);
     all.lines.forEach((line) => {
       line.calls = 0;
@@ -127,7 +127,7 @@ describe("distributing streams across connections", () => {
   });
 
   test("redistributes streams when the broker advertises its stream limit", () => {
-    const { lines, open, answer, spread, failures, events } = setUp();
+    const { lines, open, respondToAll, spread, failures, events } = setUp();
     open(8);
     expect(spread()).toEqual([8]);
     lines[0]?.allow(4);
@@ -135,18 +135,18 @@ describe("distributing streams across connections", () => {
     // Other connections may reach a different proxy, with a different limit.
     lines[1]?.allow(2);
     expect(spread()).toEqual([3, 1, 3, 1]);
-    answer();
+    respondToAll();
     expect([failures, events.filter(({ type }) => type === "disconnected")]).toEqual([[], []]);
   });
 
   test("opens no additional connection for concurrent unary calls", async () => {
-    const { lines, brokers, call } = await allowing(1);
+    const { lines, brokers, call } = await setUpWithLimit(1);
     await Promise.all(Array.from({ length: 10_000 }, () => call()));
     expect([lines.length, brokers.status().length]).toEqual([1, 1]);
   });
 
   test("reuses freed stream capacity and closes unused connections", async () => {
-    const { lines, brokers, open, spread } = await allowing(4);
+    const { lines, brokers, open, spread } = await setUpWithLimit(4);
     const opened = open(7);
     expect(spread()).toEqual([3, 3, 1]);
     for (const stream of opened.slice(0, 5)) {
@@ -163,7 +163,7 @@ describe("distributing streams across connections", () => {
 
 describe("stream limit changes", () => {
   test("moves unary calls to a new connection when the stream limit drops", async () => {
-    const { lines, call, open, spread } = await allowing(4);
+    const { lines, call, open, spread } = await setUpWithLimit(4);
     const opened = open(3);
     lines[0]?.allow(2);
     await call();
@@ -171,13 +171,13 @@ describe("stream limit changes", () => {
       [3, 0],
       [1, 1],
     ]);
-    expect(opened.some((stream) => stream.isLeftBehind())).toBe(false);
+    expect(opened.some((stream) => stream.isConnectionReplaced())).toBe(false);
     open(1);
     expect(spread()).toEqual([3, 1]);
   });
 
   test("uses the additional capacity when the stream limit rises", async () => {
-    const { lines, open, spread } = await allowing(2);
+    const { lines, open, spread } = await setUpWithLimit(2);
     open(1);
     lines[0]?.allow(4);
     open(2);
@@ -201,35 +201,35 @@ describe("stream limit changes", () => {
 });
 
 test("sends each stream's health probe over that stream's connection", async () => {
-  const { lines, open, call, answer, spread } = await allowing(4);
+  const { lines, open, call, respondToAll, spread } = await setUpWithLimit(4);
   const opened = open(6);
   expect(spread()).toEqual([3, 3]);
-  for (const { probe } of opened) {
-    await call(probe);
+  for (const { probeTarget } of opened) {
+    await call(probeTarget);
   }
   expect(lines.map(({ calls }) => calls)).toEqual([4, 3]);
   for (const stream of lines[1]?.streams ?? []) {
     stream.onFailure(new CallFailure("lost", "it was lost"));
   }
-  answer();
-  expect(opened.map((stream) => stream.isLeftBehind())).toEqual([false, false, false, true, true, true]);
+  respondToAll();
+  expect(opened.map((stream) => stream.isConnectionReplaced())).toEqual([false, false, false, true, true, true]);
 });
 
 test("sends a health probe over another connection if the stream's connection is full", async () => {
-  const { lines, open, call, answer, spread } = await allowing(1);
+  const { lines, open, call, respondToAll, spread } = await setUpWithLimit(1);
   const [first, second] = open(2) as [BrokerStream, BrokerStream];
-  await call(first.probe);
+  await call(first.probeTarget);
   expect([spread(), lines.map(({ calls }) => calls)]).toEqual([
     [0, 1, 1],
     [2, 0, 0],
   ]);
-  expect([first.isLeftBehind(), second.isLeftBehind()]).toEqual([false, false]);
+  expect([first.isConnectionReplaced(), second.isConnectionReplaced()]).toEqual([false, false]);
   lines[0]?.lose();
   await expect(call()).rejects.toMatchObject({ kind: "lost" });
-  expect([first.isLeftBehind(), second.isLeftBehind()]).toEqual([true, true]);
+  expect([first.isConnectionReplaced(), second.isConnectionReplaced()]).toEqual([true, true]);
   first.cancel();
   open(1);
-  answer();
+  respondToAll();
   expect([spread(), lines[1]?.closed]).toEqual([[0, 0, 1, 0, 1], true]);
 });
 
@@ -240,15 +240,15 @@ describe("TOO_MANY_STREAMS warning when the server's limit is unknown", () => {
     ["http://a:6650", false, 100],
     ["https://a:6650", true, 100],
     ["http://a:6650", true, 6],
-  ])("warns about connections to %s (browser: %s) with %d open streams", async (url, isPage, most) => {
+  ])("warns about connections to %s (browser: %s) with %d open streams", async (url, isPage, maxStreams) => {
     vi.stubGlobal("location", isPage ? { origin: "http://b" } : undefined);
-    const { events, lines, call, open, answer } = setUp({ url });
+    const { events, lines, call, open, respondToAll } = setUp({ url });
     await call();
-    open(most - 1);
-    answer();
+    open(maxStreams - 1);
+    respondToAll();
     expect(warned(events)).toEqual([]);
     open(10);
-    const message = expect.stringContaining(`${most} streams are open to ${url}`);
+    const message = expect.stringContaining(`${maxStreams} streams are open to ${url}`);
     expect(warned(events)).toEqual([{ type: "warning", code: "TOO_MANY_STREAMS", message }]);
     expect(lines).toHaveLength(1);
     vi.unstubAllGlobals();

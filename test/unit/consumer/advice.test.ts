@@ -1,14 +1,14 @@
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { createStallMonitor } from "../../../src/cluster/health/stall-monitor.ts";
-import { createDeadLetters } from "../../../src/consumer/dead-letters/publisher.ts";
-import { stallsOf } from "../../../src/consumer/diagnostics/stalls.ts";
+import { createDeadLetterPublisher } from "../../../src/consumer/dead-letters/publisher.ts";
+import { detectStalls } from "../../../src/consumer/diagnostics/stalls.ts";
 import type { ResolvedSubscribeOptions } from "../../../src/consumer/options.ts";
 import { connect, type Message, type RunOptions, type SubscribeOptions } from "../../../src/entries/main.ts";
 import { createEventLog } from "../../../src/events.ts";
 import { generations } from "../../../src/testing/generations.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../src/testing/types.ts";
-import { fakePartition, readingTrial } from "./messages.ts";
+import { createDispatcherFixture, fakePartition } from "./messages.ts";
 
 // Warnings for common subscription mistakes, and the cases that must not trigger them.
 
@@ -50,7 +50,7 @@ describe('subscribe() with create.dispatch set to "reliable" on an existing topi
 });
 
 describe("run() with unused concurrency", () => {
-  async function told(
+  async function warningsFor(
     options: RunOptions,
     { partitions, key }: { partitions?: number; key?: (i: number) => string } = {},
   ) {
@@ -65,21 +65,21 @@ describe("run() with unused concurrency", () => {
   }
 
   test("warns once if concurrency is unused because messages have no key", async () => {
-    const warnings = await told({ concurrency: 8 });
+    const warnings = await warningsFor({ concurrency: 8 });
     expect(warnings).toEqual([
       expect.stringMatching(/^CONCURRENCY_UNUSED: .* limited to 1 instead of 8.*\{ concurrency: 8, order: "none" \}/),
     ]);
   });
 
-  test.each<[string, RunOptions, Parameters<typeof told>[1]]>([
+  test.each<[string, RunOptions, Parameters<typeof warningsFor>[1]]>([
     ["messages have keys", { concurrency: 8 }, { key: String }],
     ["all messages have the same key", { concurrency: 8 }, { key: () => "k" }],
     ["each partition has a handler", { concurrency: 4 }, { partitions: 4 }],
     ['order is explicitly "key"', { concurrency: 8, order: "key" }, {}],
     ['order is "none"', { concurrency: 8, order: "none" }, {}],
     ["concurrency is 1", {}, {}],
-  ])("does not warn if %s", async (_, options, more) => {
-    expect(await told(options, more)).toEqual([]);
+  ])("does not warn if %s", async (_, options, extraOptions) => {
+    expect(await warningsFor(options, extraOptions)).toEqual([]);
   });
 });
 
@@ -94,8 +94,8 @@ test("the MESSAGE_SET_ASIDE warning suggests the deadLetter option only if that 
     await broker.publish(topic, "x");
     await subscription.run(fail, { limit: 1, retries: 0 });
   }
-  const aside = warnings.filter((one) => one.startsWith("MESSAGE_SET_ASIDE"));
-  expect(aside).toEqual([
+  const parkedWarnings = warnings.filter((warning) => warning.startsWith("MESSAGE_SET_ASIDE"));
+  expect(parkedWarnings).toEqual([
     expect.stringContaining('set "deadLetter" in subscribe()'),
     expect.not.stringContaining("deadLetter"),
   ]);
@@ -106,40 +106,40 @@ describe("timed warnings", () => {
 
   test("limits repeated DEAD_LETTERED warnings to one summary per minute", async () => {
     vi.useFakeTimers();
-    const told: string[] = [];
-    const log = createEventLog((event) => event.type === "warning" && told.push(event.message));
+    const warnings: string[] = [];
+    const log = createEventLog((event) => event.type === "warning" && warnings.push(event.message));
     const options = { topic, deadLetter: "/default/dead" } as ResolvedSubscribeOptions;
-    const made = async () => ({ send() {}, close() {} }) as never;
-    const producers = { create: async () => ({ producer: await made() }) } as never;
-    const letters = createDeadLetters({ subscribe: made, producers }, log, options);
+    const createFakeProducer = async () => ({ send() {}, close() {} }) as never;
+    const producers = { create: async () => ({ producer: await createFakeProducer() }) } as never;
+    const letters = createDeadLetterPublisher({ subscribe: createFakeProducer, producers }, log, options);
     if (!letters) {
       throw new Error("expected a dead-letter handler");
     }
     const send = async (count: number) => {
       for (let i = 0; i < count; i++) {
-        await letters.take(
+        await letters.publish(
           {} as Message<unknown>,
-          fakePartition().give(7),
+          fakePartition().deliver(7),
           new Error("boom"),
           new AbortController().signal,
         );
       }
     };
     await send(3);
-    const how = 'subscribe({ topic: "/default/dead", subscription: "dead-letters" })';
-    expect(told.splice(0)).toEqual([expect.stringMatching(/Error: boom.* was dead-lettered to \/default\/dead; /)]);
-    expect(log.warnings()[0]?.message).toContain(how);
+    const hint = 'subscribe({ topic: "/default/dead", subscription: "dead-letters" })';
+    expect(warnings.splice(0)).toEqual([expect.stringMatching(/Error: boom.* was dead-lettered to \/default\/dead; /)]);
+    expect(log.warnings()[0]?.message).toContain(hint);
     for (let minute = 1; minute <= 150; minute++) {
       await vi.advanceTimersByTimeAsync(60_000);
-      expect(told.splice(0)).toEqual([expect.stringContaining(`(${2 * minute + 1} in total)`)]);
+      expect(warnings.splice(0)).toEqual([expect.stringContaining(`(${2 * minute + 1} in total)`)]);
       await send(2);
     }
     await vi.advanceTimersByTimeAsync(600_000);
-    expect(told.splice(0)).toEqual([expect.stringMatching(/^2 more .* \(303 in total\)$/)]);
+    expect(warnings.splice(0)).toEqual([expect.stringMatching(/^2 more .* \(303 in total\)$/)]);
     expect(vi.getTimerCount()).toBe(0);
     await send(1);
     await letters.close?.();
-    expect(told.splice(0)).toEqual([expect.stringMatching(/^1 more .* \(304 in total\)$/)]);
+    expect(warnings.splice(0)).toEqual([expect.stringMatching(/^1 more .* \(304 in total\)$/)]);
     expect(vi.getTimerCount()).toBe(0);
     expect(log.warnings()).toHaveLength(100);
   });
@@ -151,16 +151,16 @@ describe("timed warnings", () => {
     ["does not warn about late acks", 19_000, 10, 0],
   ])("ACK_MISSING: %s", async (_, ackAfterMs, count, warnings) => {
     vi.useFakeTimers();
-    const { dispatcher, partition, events } = readingTrial({ isManual: true });
+    const { dispatcher, partition, events } = createDispatcherFixture({ isManual: true });
     const monitor = createStallMonitor(dispatcher.config.events);
-    monitor.watch({ conditions: () => stallsOf(dispatcher.snapshot(), [], { topic, subscription: "s" }) });
+    monitor.watch({ conditions: () => detectStalls(dispatcher.snapshot(), [], { topic, subscription: "s" }) });
     const rounds = Number.isFinite(ackAfterMs) ? 3 : 1;
     for (let offset = 0; offset < rounds * count; offset += count) {
       for (let i = 0; i < count; i++) {
-        const one = dispatcher.startAttempt(partition.give(offset + i));
-        one.finish();
+        const attempt = dispatcher.startAttempt(partition.deliver(offset + i));
+        attempt.finish();
         if (Number.isFinite(ackAfterMs)) {
-          setTimeout(() => one.message.ack(), ackAfterMs);
+          setTimeout(() => attempt.message.ack(), ackAfterMs);
         }
       }
       await vi.advanceTimersByTimeAsync(30_000);

@@ -105,7 +105,7 @@ test("decodes a dead letter with the schema of the original message", async () =
   const subscription = await danube.subscribe({ topic, subscription: "billing", schema, deadLetter: dead });
   await send({ id: 7 });
   await subscription.run(poison, { limit: 1, retries: 0 });
-  let marks: unknown[] = [];
+  let definitions: unknown[] = [];
   const letters = await danube.subscribe({
     topic: dead,
     subscription: "dead-letters",
@@ -113,13 +113,13 @@ test("decodes a dead letter with the schema of the original message", async () =
     schema: {
       ...schema,
       decodeWith(definition) {
-        marks = [...marks, definition];
+        definitions = [...definitions, definition];
         return (bytes) => JSON.parse(new TextDecoder().decode(bytes));
       },
     },
   });
   expect((await take(letters, 1)).map(({ payload }) => payload)).toEqual([{ id: 7 }]);
-  expect(marks).toHaveLength(1);
+  expect(definitions).toHaveLength(1);
 });
 
 test("dead-letters an undecodable message without retrying it", async () => {
@@ -139,12 +139,12 @@ test("dead-letters an undecodable message without retrying it", async () => {
 
 test("passes the message and the last handler error to a deadLetter function", async () => {
   const { broker, danube } = await start();
-  const told: unknown[] = [];
+  const calls: unknown[] = [];
   const subscription = await danube.subscribe({
     topic,
     subscription: "billing",
     async deadLetter(message, error) {
-      told.push(message.text(), error);
+      calls.push(message.text(), error);
       await subscription.close();
     },
   });
@@ -152,21 +152,21 @@ test("passes the message and the last handler error to a deadLetter function", a
   await send("bad");
   const cause = new Error("poison");
   expect(await subscription.run(() => Promise.reject(cause), { retries: 0 })).toMatchObject({ failed: 1 });
-  expect(told).toEqual(["bad", cause]);
+  expect(calls).toEqual(["bad", cause]);
   expect(broker.topics().map(({ topic }) => topic)).toEqual([topic]);
 });
 
-test.each(["run", "loop"])("close() waits for a message that is being dead-lettered (%s)", async (how) => {
+test.each(["run", "loop"])("close() waits for a message that is being dead-lettered (%s)", async (mode) => {
   const { broker, danube } = await start();
   const failing = Promise.withResolvers<void>();
   const isClosing = Promise.withResolvers<void>();
-  let isTaken = false;
+  let isAccepted = false;
   const subscription = await danube.subscribe({
     topic,
     subscription: "billing",
     async deadLetter() {
       await new Promise((resolve) => setTimeout(resolve, 50));
-      isTaken = true;
+      isAccepted = true;
     },
   });
   await broker.publish(topic, "bad");
@@ -181,30 +181,30 @@ test.each(["run", "loop"])("close() waits for a message that is being dead-lette
       await (attempt === 4 && fail().catch(() => {}));
     }
   };
-  const reading = how === "run" ? subscription.run(fail, { retries: 0 }) : loop();
+  const readLoop = mode === "run" ? subscription.run(fail, { retries: 0 }) : loop();
   await failing.promise;
   const closed = subscription.close();
   isClosing.resolve();
   await closed;
-  expect(isTaken).toBe(true);
+  expect(isAccepted).toBe(true);
   await broker.acknowledged(topic, "billing");
-  await reading;
+  await readLoop;
 });
 
 test("parks a message until the next run() if dead-lettering fails", async () => {
   const { danube, events } = await start();
-  let isAway = true;
+  let isUnavailable = true;
   const subscription = await danube.subscribe({
     topic,
     subscription: "billing",
-    deadLetter: () => (isAway ? Promise.reject(new Error("away")) : undefined),
+    deadLetter: () => (isUnavailable ? Promise.reject(new Error("away")) : undefined),
   });
   const { send } = await danube.createProducer({ topic });
   await send("bad");
   expect(await subscription.run(poison, { limit: 1, retries: 0 })).toMatchObject({ failed: 1 });
   expect(codesOf(events)).toEqual(["DEAD_LETTER_FAILED", "MESSAGE_SET_ASIDE"]);
   expect(subscription.status()).toMatchObject({ deadLettered: 0, setAside: 1 });
-  isAway = false;
+  isUnavailable = false;
   await subscription.run(poison, { limit: 1, retries: 0 });
   expect(subscription.status()).toMatchObject({ deadLettered: 1 });
 });
@@ -250,12 +250,12 @@ test("does not count breaking out of a loop as a nack", async () => {
 
 test("does not dead-letter a message that another consumer has taken over", async () => {
   const { broker, danube, events } = await start();
-  const told: string[] = [];
+  const calls: string[] = [];
   const options = {
     topic,
     subscription: "billing",
     type: "exclusive",
-    deadLetter: () => void told.push("dead"),
+    deadLetter: () => void calls.push("dead"),
   } as const;
   const subscription = await danube.subscribe(options);
   await broker.publish(topic, "good");
@@ -272,7 +272,7 @@ test("does not dead-letter a message that another consumer has taken over", asyn
   await expect.poll(() => events.map(({ type }) => type)).toContain("handler-failed");
   subscription.stop();
   expect(await running).toMatchObject({ handled: 0, failed: 0 });
-  expect(told).toEqual([]);
+  expect(calls).toEqual([]);
 });
 
 test("warns if the dead-letter topic name starts with the source topic name", async () => {

@@ -90,14 +90,14 @@ test("a consumer that takes over in the same process receives only unhandled mes
   const { send } = await client(broker).createProducer({ topic, deduplicate: true });
   await Promise.all(["a", "b", "c"].map((text) => send(text)));
   const handled: string[] = [];
-  const begun = Promise.withResolvers<void>();
+  const started = Promise.withResolvers<void>();
   const finish = Promise.withResolvers<void>();
   const running = first.run(async ({ text }) => {
-    begun.resolve();
+    started.resolve();
     await finish.promise;
     handled.push(text());
   });
-  await begun.promise;
+  await started.promise;
   const second = await client(broker).subscribe(exclusive);
   const rest = read(second, 2);
   await expect.poll(() => first.status().partitions[0]?.state).toBe("standby");
@@ -127,7 +127,7 @@ test("does not discard a message that copies the attributes of another message",
   const { send } = await client(broker).createProducer({ topic, deduplicate: true });
   await send("a");
   const attributes = broker.messages(topic)[0]?.attributes ?? {};
-  expect(Object.keys(attributes)).toEqual([attribute.sentId]);
+  expect(Object.keys(attributes)).toEqual([attribute.generatedId]);
   // Simulates another client that copies the attributes.
   await expect.poll(() => Date.now()).toBeGreaterThan(Number(broker.messages(topic)[0]?.publishTime));
   await broker.publish(topic, "b", { attributes });
@@ -207,8 +207,8 @@ test("delivers messages that arrive after an aborted subscribe() to the next con
   await send("a");
   broker.fault({ rpc: "Subscribe", delayMs: 300 });
   const streams = broker.calls("ReceiveMessages");
-  const given = danube.subscribe({ ...exclusive, signal: AbortSignal.timeout(100) });
-  await expect(given).rejects.toMatchObject({ code: "CANCELED" });
+  const canceled = danube.subscribe({ ...exclusive, signal: AbortSignal.timeout(100) });
+  await expect(canceled).rejects.toMatchObject({ code: "CANCELED" });
   await expect.poll(() => broker.calls("ReceiveMessages")).toBe(streams + 2);
   expect(textsOf(await read(await danube.subscribe(exclusive), 1))).toEqual(["a"]);
 });

@@ -1,16 +1,16 @@
 import { describe, expect, test, vi } from "vitest";
 import { seek } from "../../../src/admin/seek.ts";
-import { numbered } from "../../contract/consumers/collect.ts";
-import { denied, failure, soon, texts, warningsOf, world } from "../support/fixture.ts";
+import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { createFixture, denied, failure, pollOptions, texts, warningsOf } from "../support/fixture.ts";
 
 const topic = "/default/orders";
 const late = { topic, subscription: "late", from: "beginning" } as const;
 
-async function filled(count: number, options?: Parameters<typeof world>[0]) {
-  const all = await world(options);
+async function filled(count: number, options?: Parameters<typeof createFixture>[0]) {
+  const all = await createFixture(options);
   await all.broker.createTopic(topic);
   const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() - 3_600_000);
-  for (const text of numbered(count)) {
+  for (const text of numberedTexts(count)) {
     await all.broker.publish(topic, text);
   }
   clock.mockRestore();
@@ -26,7 +26,7 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { time
       const { danube, broker } = await filled(600, options);
       const orders = await danube.subscribe({ ...late, type });
       await broker.publish(topic, "message 600");
-      expect(await texts(orders, 601)).toEqual(numbered(601));
+      expect(await texts(orders, 601)).toEqual(numberedTexts(601));
       expect(warningsOf(danube)).not.toContain("FROM_IGNORED");
     },
   );
@@ -39,7 +39,7 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { time
       await texts(first, 2);
       await first.close();
       await broker.moveTopic(topic, ((broker.topics()[0]?.owner as number) + 1) % 3);
-      expect(await texts(await danube.subscribe({ ...late, subscription }), 2)).toEqual(numbered(2, 2));
+      expect(await texts(await danube.subscribe({ ...late, subscription }), 2)).toEqual(numberedTexts(2, 2));
       expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([1, ["FROM_IGNORED"]]);
     },
   );
@@ -48,38 +48,38 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { time
     const { danube, client, broker } = await filled(30, options);
     broker.fault({ rpc: "SeekSubscription", delayMs: 700 });
     const slow = client().subscribe(late);
-    await expect.poll(() => broker.calls("SeekSubscription"), soon).toBe(1);
+    await expect.poll(() => broker.calls("SeekSubscription"), pollOptions).toBe(1);
     const fast = await danube.subscribe(late);
-    const got = await texts(fast, 5);
+    const received = await texts(fast, 5);
     await (await slow).close();
-    expect([...got, ...(await texts(fast, 25))].sort()).toEqual(numbered(30).sort());
+    expect([...received, ...(await texts(fast, 25))].sort()).toEqual(numberedTexts(30).sort());
   });
 });
 
 test("keeps the subscription's position across a broker restart", async () => {
   const { danube, broker } = await filled(40);
   const orders = await danube.subscribe({ ...late, type: "exclusive" });
-  const got = await texts(orders, 5);
+  const received = await texts(orders, 5);
   await broker.kill(0);
   await broker.restart(0);
-  expect([...got, ...(await texts(orders, 35))]).toEqual(numbered(40));
+  expect([...received, ...(await texts(orders, 35))]).toEqual(numberedTexts(40));
 });
 
 test.each(["SeekSubscription", "Subscribe"] as const)("a failed %s call does not corrupt the cursor", async (rpc) => {
   const { danube, broker } = await filled(2);
   broker.fault({ rpc, ...denied, times: 1 });
   await expect(danube.subscribe(late)).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
-  expect(await texts(await danube.subscribe(late), 2)).toEqual(numbered(2));
+  expect(await texts(await danube.subscribe(late), 2)).toEqual(numberedTexts(2));
 });
 
 test.each(["0.17", "0.19"] as const)("seeks only on newly created subscriptions (Danube %s)", async (generation) => {
   const { danube, admin, broker } = await filled(3, { generation });
   await danube.subscribe({ topic, subscription: "team/one" });
-  expect(await texts(await danube.subscribe({ ...late, subscription: "team" }), 3)).toEqual(numbered(3));
+  expect(await texts(await danube.subscribe({ ...late, subscription: "team" }), 3)).toEqual(numberedTexts(3));
   expect(warningsOf(danube)).toEqual([]);
 
   await admin.subscriptions.seek(topic, "sought", 2);
-  expect(await texts(await danube.subscribe({ ...late, subscription: "sought" }), 1)).toEqual(numbered(1, 2));
+  expect(await texts(await danube.subscribe({ ...late, subscription: "sought" }), 1)).toEqual(numberedTexts(1, 2));
   // After a restart, a subscription with a backlog looks the same.
   await admin.subscriptions.setFailurePolicy(topic, "late", {});
   await danube.subscribe(late);
@@ -93,7 +93,7 @@ test.each(["beginning", new Date()] as const)("keeps the backlog after a restart
   await first.close();
   await broker.restart(0);
   expect(await admin.subscriptions.exists(topic, "late")).toBe(true);
-  expect(await texts(await danube.subscribe({ ...late, from }), 1)).toEqual(numbered(1, 1));
+  expect(await texts(await danube.subscribe({ ...late, from }), 1)).toEqual(numberedTexts(1, 1));
 });
 
 describe("with storage too slow for the broker's timestamp search", () => {
@@ -102,7 +102,7 @@ describe("with storage too slow for the broker's timestamp search", () => {
     const from = new Date(Date.now() - 1_000);
     // The search reads pages of 1,000 messages, and the second page is cold.
     const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() - 60_000);
-    for (const text of numbered(1_000, 5)) {
+    for (const text of numberedTexts(1_000, 5)) {
       await all.broker.publish(topic, text);
     }
     clock.mockRestore();
@@ -123,12 +123,12 @@ describe("with storage too slow for the broker's timestamp search", () => {
     await expect(danube.subscribe({ ...late, from })).rejects.toMatchObject(
       failure("UNAVAILABLE", /moved to the beginning/),
     );
-    expect(await texts(await danube.subscribe({ ...late, from }), 1)).toEqual(numbered(1));
+    expect(await texts(await danube.subscribe({ ...late, from }), 1)).toEqual(numberedTexts(1));
   });
 
   test("peek() and timeRange() retry incomplete reads", async () => {
     const { admin } = await filled(5, { generation: "0.17", faults: ["cold-reads-give-up"] });
-    expect((await admin.topics.peek(topic, { from: 1 })).map(({ text }) => text())).toEqual(numbered(4, 1));
+    expect((await admin.topics.peek(topic, { from: 1 })).map(({ text }) => text())).toEqual(numberedTexts(4, 1));
     const [range] = await admin.topics.timeRange(topic);
     expect(range?.first?.publishedAt).toEqual(range?.last?.publishedAt);
   });
@@ -144,31 +144,33 @@ test.each([
   const { danube, broker } = await filled(3);
   const orders = await danube.subscribe({ ...late, from });
   await broker.publish(topic, "message 3");
-  expect(await texts(orders, 1)).toEqual(numbered(1, offset));
+  expect(await texts(orders, 1)).toEqual(numberedTexts(1, offset));
 });
 
 test("sends the seek timestamp in nanoseconds if the broker expects that unit", async () => {
   const times = [1_000, 2_000, 3_000];
-  const ask = async (_: unknown, { toTimestampNs }: { toTimestampNs?: bigint }) =>
+  const query = async (_: unknown, { toTimestampNs }: { toTimestampNs?: bigint }) =>
     toTimestampNs === undefined
       ? { hasMessages: true, minOffset: 0n, maxOffset: 2n, earliestPublishTime: 1_000n, latestPublishTime: 3_000n }
       : { resolvedOffset: BigInt(times.findIndex((ms) => BigInt(ms) * 1_000_000n >= toTimestampNs)) };
-  expect(await seek(ask as never, topic, "late", new Date(2_500))).toBe(2);
+  expect(await seek(query as never, topic, "late", new Date(2_500))).toBe(2);
 });
 
 test('creates no subscription if the "from" option cannot be applied', async () => {
   const { danube, broker, admin } = await filled(3);
   await broker.createTopic("/default/parts", { partitions: 2 });
   await broker.createTopic("/default/live", { dispatch: "non-reliable" });
-  const refusal = (more: object) => expect(danube.subscribe({ ...late, ...more })).rejects;
-  await refusal({ from: 4 }).toMatchObject(failure("TOPIC_CONFLICT", /offset 4 is out of range/));
-  await refusal({ topic: "/default/parts", from: 0 }).toMatchObject(failure("TOPIC_CONFLICT", /are per partition/));
-  await refusal({ topic: "/default/live" }).toMatchObject({ code: "DISPATCH_MISMATCH" });
+  const expectRejection = (overrides: object) => expect(danube.subscribe({ ...late, ...overrides })).rejects;
+  await expectRejection({ from: 4 }).toMatchObject(failure("TOPIC_CONFLICT", /offset 4 is out of range/));
+  await expectRejection({ topic: "/default/parts", from: 0 }).toMatchObject(
+    failure("TOPIC_CONFLICT", /are per partition/),
+  );
+  await expectRejection({ topic: "/default/live" }).toMatchObject({ code: "DISPATCH_MISMATCH" });
   for (const from of ["earliest", -1, 1.5, new Date(Number.NaN), null]) {
-    await refusal({ from }).toThrow(TypeError);
+    await expectRejection({ from }).toThrow(TypeError);
   }
   broker.fault({ rpc: "ListSubscriptions", ...denied, times: 1 });
-  await refusal({}).toMatchObject(failure("PERMISSION_DENIED", /ManageTopic on \/default\/orders/));
+  await expectRejection({}).toMatchObject(failure("PERMISSION_DENIED", /ManageTopic on \/default\/orders/));
   expect(await admin.subscriptions.list(topic)).toEqual([]);
   const old = await filled(1, { generation: "0.15" });
   await expect(old.danube.subscribe(late)).rejects.toMatchObject(failure("UNSUPPORTED", /0\.17.*createProducer/));

@@ -3,7 +3,7 @@ import * as api from "@opentelemetry/api";
 import { expect, test } from "vitest";
 import type { HandlerContext, Message } from "../../../src/entries/main.ts";
 import { openTelemetry } from "../../../src/entries/otel.ts";
-import { failure, world } from "../support/fixture.ts";
+import { createFixture, failure } from "../support/fixture.ts";
 
 const topic = "/default/orders";
 const dead = "/default/failed";
@@ -28,7 +28,7 @@ const names = Object.keys(thrown);
 test.each([false, true])(
   "dead-letters a request regardless of the value that its handler throws (telemetry: %s)",
   async (traced) => {
-    const { danube, client, broker } = await world();
+    const { danube, client, broker } = await createFixture();
     const service = client(traced ? { telemetry: openTelemetry(api) } : {});
     const orders = await service.subscribe({ ...billing, deadLetter: dead });
     const handler = ({ text }: Message) => {
@@ -50,7 +50,7 @@ test.each([false, true])(
 );
 
 test("dead-letters a message whose handler repeatedly exceeds handlerTimeoutMs", async () => {
-  const { danube, broker } = await world();
+  const { danube, broker } = await createFixture();
   const orders = await danube.subscribe({ ...billing, deadLetter: dead });
   await broker.publish(topic, "hangs");
   await broker.publish(topic, "fine");
@@ -69,7 +69,7 @@ test("dead-letters a message whose handler repeatedly exceeds handlerTimeoutMs",
 });
 
 test("ignores a late ack or checkpoint from a handler that has timed out", async () => {
-  const { danube, broker } = await world();
+  const { danube, broker } = await createFixture();
   const orders = await danube.subscribe(billing);
   await broker.publish(topic, "first", { key: "k" });
   await broker.publish(topic, "second", { key: "k" });

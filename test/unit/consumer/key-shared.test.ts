@@ -18,8 +18,8 @@ function client({ urls }: EmbeddedBroker, options: Partial<ConnectOptions> = {})
   const events: DanubeEvent[] = [];
   const danube = connect({ brokers: urls, onEvent: (event) => events.push(event), ...options });
   onTestFinished(() => danube.close({ timeoutMs: 0 }));
-  const subscribe = (more: Partial<SubscribeOptions> = {}) =>
-    danube.subscribe({ topic, subscription: "s", type: "key-shared", ...more });
+  const subscribe = (overrides: Partial<SubscribeOptions> = {}) =>
+    danube.subscribe({ topic, subscription: "s", type: "key-shared", ...overrides });
   const warnings = () => events.flatMap((event) => (event.type === "warning" ? [event.code] : []));
   return { danube, events, subscribe, warnings };
 }
@@ -56,13 +56,13 @@ test("warns about a key-shared subscription only if the topic is reliable", asyn
   const other = "/default/other";
   await broker.createTopic(other, { dispatch: "non-reliable" });
   const { subscribe, warnings } = client(broker);
-  const read = async (where: string) => {
-    const subscriptions = [await subscribe({ topic: where }), await subscribe({ topic: where })];
+  const read = async (topicName: string) => {
+    const subscriptions = [await subscribe({ topic: topicName }), await subscribe({ topic: topicName })];
     for (let i = 0; i < 20; i++) {
-      await broker.publish(where, "x", { key: String(i) });
+      await broker.publish(topicName, "x", { key: String(i) });
     }
     // At least 10 messages arrive before an acknowledgement, however the keys are distributed.
-    const received = () => subscriptions.reduce((sum, one) => sum + one.status().received, 0);
+    const received = () => subscriptions.reduce((sum, subscription) => sum + subscription.status().received, 0);
     await expect.poll(received).toBeGreaterThanOrEqual(10);
   };
   await read(other);
@@ -100,12 +100,12 @@ describe("a key-shared consumer that stops", () => {
 
   test("loses no messages when one of two key-shared consumers stops", async () => {
     const broker = await start();
-    const [leaving, staying] = [client(broker), client(broker)];
+    const [departing, staying] = [client(broker), client(broker)];
     const { send } = await staying.danube.createProducer({ topic });
-    const [first, second] = [await leaving.subscribe(), await staying.subscribe()];
+    const [first, second] = [await departing.subscribe(), await staying.subscribe()];
     const handled: string[] = [];
-    let goOn = () => {};
-    const allSent = new Promise<void>((resolve) => (goOn = resolve));
+    let resume = () => {};
+    const allSent = new Promise<void>((resolve) => (resume = resolve));
     const run = first.run(async ({ text }) => {
       first.stop();
       await allSent;
@@ -116,15 +116,15 @@ describe("a key-shared consumer that stops", () => {
       await send(text, { key: `k${i % 20}` });
     }
     await expect.poll(() => first.status().received).toBeGreaterThan(3);
-    goOn();
+    resume();
     expect(await run).toMatchObject({ reason: "stopped", failed: 0 });
-    await leaving.danube.close();
+    await departing.danube.close();
     await expect.poll(() => new Set(handled).size).toBe(texts.length);
     second.stop();
     await others;
     // One handled message may be redelivered.
     expect(handled.length).toBeLessThanOrEqual(texts.length + 1);
-    expect(leaving.warnings()).not.toContain("MESSAGES_MISSED");
+    expect(departing.warnings()).not.toContain("MESSAGES_MISSED");
   });
 
   test("emits MESSAGES_MISSED when a key-shared consumer closes with unhandled messages", async () => {

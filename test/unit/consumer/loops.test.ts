@@ -1,22 +1,22 @@
 import { describe, expect, test, vi } from "vitest";
-import { batchesOf, messagesOf } from "../../../src/consumer/dispatch/loops.ts";
+import { iterateBatches, iterateMessages } from "../../../src/consumer/dispatch/loops.ts";
 import type { BatchOptions, ReadOptions } from "../../../src/consumer/subscription.ts";
 import { DanubeError } from "../../../src/errors.ts";
-import { readingTrial } from "./messages.ts";
+import { createDispatcherFixture } from "./messages.ts";
 
-function setUp(options?: Parameters<typeof readingTrial>[0]) {
-  const trial = readingTrial(options);
+function setUp(options?: Parameters<typeof createDispatcherFixture>[0]) {
+  const trial = createDispatcherFixture(options);
   return {
     ...trial,
-    loop: (readOptions?: ReadOptions) => messagesOf(trial.dispatcher, readOptions),
-    batches: (batchOptions?: BatchOptions) => batchesOf(trial.dispatcher, () => false, batchOptions),
+    loop: (readOptions?: ReadOptions) => iterateMessages(trial.dispatcher, readOptions),
+    batches: (batchOptions?: BatchOptions) => iterateBatches(trial.dispatcher, () => false, batchOptions),
   };
 }
 
 describe("a message loop", () => {
   test("acknowledges a message as soon as the next one is requested", async () => {
-    const { loop, come, partition } = setUp();
-    come(0, 1);
+    const { loop, deliver, partition } = setUp();
+    deliver(0, 1);
     const messages = loop();
     expect((await messages.next()).value.payload).toBe("m0");
     expect(partition.handled).toEqual([]);
@@ -24,7 +24,7 @@ describe("a message loop", () => {
     expect(partition.handled).toEqual([0]);
     const third = messages.next();
     await vi.waitFor(() => expect(partition.handled).toEqual([0, 1]));
-    come(2);
+    deliver(2);
     expect((await third).value.payload).toBe("m2");
   });
 
@@ -33,8 +33,8 @@ describe("a message loop", () => {
     ["time", () => ({ forMs: 30 })],
     ["signal", () => ({ signal: AbortSignal.timeout(30) })],
   ])("acknowledges the last message when the loop ends (reason: %s)", async (_, options) => {
-    const { loop, come, partition } = setUp();
-    come(0, 1);
+    const { loop, deliver, partition } = setUp();
+    deliver(0, 1);
     const seen: string[] = [];
     for await (const { payload } of loop(options())) {
       seen.push(payload);
@@ -46,8 +46,8 @@ describe("a message loop", () => {
   });
 
   test("ends the loop after the current message when stop() is called", async () => {
-    const { loop, come, partition, dispatcher } = setUp();
-    come(0, 1);
+    const { loop, deliver, partition, dispatcher } = setUp();
+    deliver(0, 1);
     for await (const _ of loop()) {
       dispatcher.stop();
     }
@@ -55,8 +55,8 @@ describe("a message loop", () => {
   });
 
   test("requeues an incomplete batch after stop() instead of yielding it", async () => {
-    const { batches, come, partition, dispatcher } = setUp();
-    come(0, 1);
+    const { batches, deliver, partition, dispatcher } = setUp();
+    deliver(0, 1);
     const next = batches().next();
     await new Promise((resolve) => setImmediate(resolve));
     expect(dispatcher.snapshot().queued).toBe(0);
@@ -66,8 +66,8 @@ describe("a message loop", () => {
   });
 
   test("requeues the current message when the loop body breaks or throws", async () => {
-    const { loop, come, partition } = setUp();
-    come(0, 1);
+    const { loop, deliver, partition } = setUp();
+    deliver(0, 1);
     for await (const _ of loop()) {
       break;
     }
@@ -91,8 +91,8 @@ describe("a message loop", () => {
   });
 
   test("does not requeue a message that was acknowledged before a break statement", async () => {
-    const { loop, come, partition, dispatcher } = setUp();
-    come(0);
+    const { loop, deliver, partition, dispatcher } = setUp();
+    deliver(0);
     for await (const { ack } of loop()) {
       ack();
       break;
@@ -101,8 +101,8 @@ describe("a message loop", () => {
   });
 
   test("redelivers a nacked message after delayMs", async () => {
-    const { loop, come, partition } = setUp();
-    come(0, 1);
+    const { loop, deliver, partition } = setUp();
+    deliver(0, 1);
     const seen: string[] = [];
     for await (const { payload, attempt, nack, ack } of loop({ limit: 3 })) {
       seen.push(payload);
@@ -119,8 +119,8 @@ describe("a message loop", () => {
   });
 
   test("rejects a second concurrent loop", async () => {
-    const { loop, come } = setUp();
-    come(0, 1);
+    const { loop, deliver } = setUp();
+    deliver(0, 1);
     const first = loop();
     await first.next();
     await expect(loop().next()).rejects.toThrow(TypeError);
@@ -136,8 +136,8 @@ describe("a message loop", () => {
   });
 
   test("does not acknowledge automatically in manual mode", async () => {
-    const { loop, come, partition } = setUp({ isManual: true });
-    come(0, 1);
+    const { loop, deliver, partition } = setUp({ isManual: true });
+    deliver(0, 1);
     const acks: (() => void)[] = [];
     for await (const { ack } of loop({ limit: 2 })) {
       acks.push(ack);
@@ -150,8 +150,8 @@ describe("a message loop", () => {
 
 describe("batches", () => {
   test("acknowledges a batch when the next batch is requested", async () => {
-    const { batches, come, partition } = setUp();
-    come(0, 1, 2);
+    const { batches, deliver, partition } = setUp();
+    deliver(0, 1, 2);
     const all = batches({ limit: 2 });
     expect((await all.next()).value.map(({ payload }: { payload: string }) => payload)).toEqual(["m0", "m1"]);
     expect(partition.handled).toEqual([]);
@@ -160,13 +160,13 @@ describe("batches", () => {
   });
 
   test("redelivers a batch in order after a break statement", async () => {
-    const { batches, come, partition } = setUp();
-    come(0, 1, 2);
+    const { batches, deliver, partition } = setUp();
+    deliver(0, 1, 2);
     for await (const _ of batches()) {
       break;
     }
-    const again = await batches().next();
-    expect(again.value.map(({ payload }: { payload: string }) => payload)).toEqual(["m0", "m1", "m2"]);
+    const nextBatch = await batches().next();
+    expect(nextBatch.value.map(({ payload }: { payload: string }) => payload)).toEqual(["m0", "m1", "m2"]);
     expect(partition.handled).toEqual([]);
   });
 });

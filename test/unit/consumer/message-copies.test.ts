@@ -16,10 +16,10 @@ afterAll(async () => {
 });
 
 let topics = 0;
-async function withMessage<T = Uint8Array>(more: Partial<SubscribeOptions<T>> = {}) {
+async function withMessage<T = Uint8Array>(overrides: Partial<SubscribeOptions<T>> = {}) {
   const topic = `/default/copies${++topics}`;
   await broker.createTopic(topic);
-  const subscription = await danube.subscribe({ topic, subscription: "s", ...more });
+  const subscription = await danube.subscribe({ topic, subscription: "s", ...overrides });
   await broker.publish(topic, '{"n":[1]}', { key: "k", attributes: { step: "1" } });
   return { topic, subscription };
 }
@@ -34,7 +34,7 @@ const changes: Record<string, (message: Message) => unknown> = {
 };
 
 describe.each(Object.entries(changes))("a handler that %s and then fails", (_, change) => {
-  const whole = { text: '{"n":[1]}', step: "1", isRecent: true };
+  const expected = { text: '{"n":[1]}', step: "1", isRecent: true };
   const contentOf = ({ text, attributes: { step }, publishedAt }: Message) => ({
     text: text(),
     step,
@@ -51,8 +51,8 @@ describe.each(Object.entries(changes))("a handler that %s and then fails", (_, c
       throw new Error("away");
     };
     await subscription.run(handler, { retries: (_, attempt) => attempt < 3 && 0, limit: 1 });
-    expect(seen).toEqual([whole, whole, whole]);
-    expect(broker.messages(dead)).toMatchObject([{ text: whole.text, attributes: { step: "1" } }]);
+    expect(seen).toEqual([expected, expected, expected]);
+    expect(broker.messages(dead)).toMatchObject([{ text: expected.text, attributes: { step: "1" } }]);
   });
 
   test("passes the unmodified message to a deadLetter function and to a later loop", async () => {
@@ -68,11 +68,11 @@ describe.each(Object.entries(changes))("a handler that %s and then fails", (_, c
       throw new Error("away");
     };
     await subscription.run(failing, { retries: 0, limit: 1 });
-    const later: unknown[] = [];
+    const laterMessages: unknown[] = [];
     for await (const message of subscription.messages({ limit: 1 })) {
-      later.push(contentOf(message));
+      laterMessages.push(contentOf(message));
     }
-    expect([...letters, ...later]).toEqual([whole, whole]);
+    expect([...letters, ...laterMessages]).toEqual([expected, expected]);
   });
 });
 

@@ -1,13 +1,13 @@
 import { type Delivery, offsetOf } from "../../../src/consumer/delivery.ts";
 import { Dispatcher } from "../../../src/consumer/dispatch/dispatcher.ts";
-import { createTasks } from "../../../src/consumer/jobs/services.ts";
+import { createTaskServices } from "../../../src/consumer/jobs/services.ts";
 import { Ledger } from "../../../src/consumer/partition/ledger.ts";
 import type { DanubeError } from "../../../src/errors.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import type { DeliveredMessage } from "../../../src/wire/delivered-message.ts";
 
 /** A message as a broker delivers it. */
-export function delivered(offset: number, more: Partial<DeliveredMessage> = {}): DeliveredMessage {
+export function delivered(offset: number, overrides: Partial<DeliveredMessage> = {}): DeliveredMessage {
   return {
     requestId: BigInt(offset),
     msgId: { producerId: 7n, topicName: "/default/t", brokerAddr: "http://a:1", topicOffset: BigInt(offset) },
@@ -19,7 +19,7 @@ export function delivered(offset: number, more: Partial<DeliveredMessage> = {}):
     schemaId: undefined,
     schemaVersion: undefined,
     routingKey: undefined,
-    ...more,
+    ...overrides,
   };
 }
 
@@ -29,7 +29,7 @@ export interface FakePartition {
   handled: number[];
   forgotten: number[];
   /** Simulates the arrival of a message. */
-  give(offset: number, more?: Partial<DeliveredMessage>): Delivery;
+  deliver(offset: number, overrides?: Partial<DeliveredMessage>): Delivery;
 }
 
 export function fakePartition(partition?: number): FakePartition {
@@ -49,30 +49,30 @@ export function fakePartition(partition?: number): FakePartition {
     source,
     handled,
     forgotten,
-    give(offset, more) {
-      source.receive(delivered(offset, more), 0);
+    deliver(offset, overrides) {
+      source.receive(delivered(offset, overrides), 0);
       return latest as Delivery;
     },
   };
 }
 
-export interface ReadingTrial {
+export interface DispatcherFixture {
   dispatcher: Dispatcher<string>;
   partition: FakePartition;
   events: DanubeEvent[];
   /** Simulates the arrival of messages with these offsets. */
-  come(...offsets: number[]): void;
+  deliver(...offsets: number[]): void;
   /** Removes the queued messages and returns their offsets. */
   rest(): number[];
   fail(error: DanubeError): void;
 }
 
 /** Creates a dispatcher that decodes payloads as text. */
-export function readingTrial({ isManual = false }: { isManual?: boolean } = {}): ReadingTrial {
+export function createDispatcherFixture({ isManual = false }: { isManual?: boolean } = {}): DispatcherFixture {
   const partition = fakePartition();
   const events: DanubeEvent[] = [];
   const dispatcher = new Dispatcher<string>({
-    tasks: createTasks({ options: { sendTimeoutMs: 60_000 } } as never, () => ({}) as never),
+    tasks: createTaskServices({ options: { sendTimeoutMs: 60_000 } } as never, () => ({}) as never),
     events: createEventLog((event) => events.push(event)),
     options: { topic: "/default/t", subscription: "billing", type: "shared", ack: isManual ? "manual" : "auto" },
     clusterName: "test",
@@ -82,7 +82,7 @@ export function readingTrial({ isManual = false }: { isManual?: boolean } = {}):
     dispatcher,
     partition,
     events,
-    come: (...offsets) => offsets.forEach((offset) => void dispatcher.receive(partition.give(offset))),
+    deliver: (...offsets) => offsets.forEach((offset) => void dispatcher.receive(partition.deliver(offset))),
     rest: () =>
       Array.from({ length: dispatcher.snapshot().queued }, () => dispatcher.shift()).flatMap((delivery) =>
         delivery ? offsetOf(delivery.message) : [],

@@ -2,10 +2,10 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { run } from "../../../src/consumer/dispatch/run.ts";
 import type { Handler, RunOptions } from "../../../src/consumer/subscription.ts";
 import { DanubeError } from "../../../src/errors.ts";
-import { readingTrial } from "./messages.ts";
+import { createDispatcherFixture } from "./messages.ts";
 
 function setUp() {
-  const trial = readingTrial();
+  const trial = createDispatcherFixture();
   return {
     ...trial,
     stop() {
@@ -15,7 +15,7 @@ function setUp() {
     /** Enqueues messages with these keys at offsets 0, 1, … */
     comeWith(...keys: (string | undefined)[]) {
       keys.forEach((routingKey, offset) => {
-        trial.dispatcher.receive(trial.partition.give(offset, { routingKey }));
+        trial.dispatcher.receive(trial.partition.deliver(offset, { routingKey }));
       });
     },
   };
@@ -24,12 +24,12 @@ function setUp() {
 /** A handler whose calls stay pending until `end` is called. */
 function held() {
   const running = new Map<string, (error?: unknown) => void>();
-  const begun: string[] = [];
+  const started: string[] = [];
   return {
-    begun,
+    started,
     handler: ({ payload }: { payload: string }) =>
       new Promise<void>((resolve, reject) => {
-        begun.push(payload);
+        started.push(payload);
         running.set(payload, (error) => (error === undefined ? resolve() : reject(error)));
       }),
     end: (payload: string, error?: unknown) => running.get(payload)?.(error),
@@ -38,21 +38,21 @@ function held() {
 
 test("handles different keys concurrently while preserving the order within each key", async () => {
   const { run, comeWith, partition } = setUp();
-  const { begun, handler, end } = held();
+  const { started, handler, end } = held();
   comeWith("a", "a", "b", "c", undefined);
   const done = run(handler, { concurrency: 2, limit: 5 });
-  await vi.waitFor(() => expect(begun).toEqual(["m0", "m2"]));
+  await vi.waitFor(() => expect(started).toEqual(["m0", "m2"]));
   end("m2");
-  await vi.waitFor(() => expect(begun).toEqual(["m0", "m2", "m3"]));
+  await vi.waitFor(() => expect(started).toEqual(["m0", "m2", "m3"]));
   end("m0");
-  await vi.waitFor(() => expect(begun.slice(3)).toHaveLength(1));
+  await vi.waitFor(() => expect(started.slice(3)).toHaveLength(1));
   for (const payload of ["m3", "m4", "m1"]) {
-    await vi.waitFor(() => expect(begun).toContain(payload));
+    await vi.waitFor(() => expect(started).toContain(payload));
     end(payload);
   }
   expect(await done).toEqual({ handled: 5, failed: 0, reason: "limit" });
   expect([...partition.handled].sort()).toEqual([0, 1, 2, 3, 4]);
-  expect(begun.indexOf("m1")).toBeGreaterThan(begun.indexOf("m0"));
+  expect(started.indexOf("m1")).toBeGreaterThan(started.indexOf("m0"));
 });
 
 test('limits concurrency according to the "order" option', async () => {
@@ -61,10 +61,10 @@ test('limits concurrency according to the "order" option', async () => {
     ["none", ["m0", "m1", "m2"]],
   ] as const) {
     const { run, comeWith, stop } = setUp();
-    const { begun, handler, end } = held();
+    const { started, handler, end } = held();
     comeWith("a", "b", "b");
     const done = run(handler, { concurrency: 3, order });
-    await vi.waitFor(() => expect(begun).toEqual(expected));
+    await vi.waitFor(() => expect(started).toEqual(expected));
     stop();
     for (const payload of expected) {
       end(payload);
@@ -166,10 +166,10 @@ describe("when a handler fails", () => {
 
 test("stop() lets in-flight handlers finish and keeps queued messages in order", async () => {
   const { run, comeWith, partition, rest, stop } = setUp();
-  const { begun, handler, end } = held();
+  const { started, handler, end } = held();
   comeWith("a", "a", "a");
   const done = run(handler);
-  await vi.waitFor(() => expect(begun).toEqual(["m0"]));
+  await vi.waitFor(() => expect(started).toEqual(["m0"]));
   stop();
   end("m0");
   expect(await done).toEqual({ handled: 1, failed: 0, reason: "stopped" });
@@ -179,7 +179,7 @@ test("stop() lets in-flight handlers finish and keeps queued messages in order",
 
 test("aborts the handler when another process takes over the subscription", async () => {
   const { run, partition, dispatcher, events } = setUp();
-  const delivery = partition.give(0);
+  const delivery = partition.deliver(0);
   dispatcher.receive(delivery);
   let tried = 0;
   const done = run(
@@ -190,8 +190,8 @@ test("aborts the handler when another process takes over the subscription", asyn
     { limit: 1 },
   );
   await vi.waitFor(() => expect(tried).toBe(1));
-  partition.source.lose();
-  dispatcher.lose(partition.source, true);
+  partition.source.markLost();
+  dispatcher.dropLost(partition.source, true);
   expect(await done).toMatchObject({ handled: 0 });
   expect([tried, partition.forgotten, events.length]).toEqual([1, [0], 1]);
 });

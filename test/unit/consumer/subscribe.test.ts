@@ -13,11 +13,11 @@ beforeAll(async () => {
 afterAll(() => broker.close());
 
 let topics = 0;
-async function open(more: object = {}, events: DanubeEvent[] = []) {
+async function open(overrides: object = {}, events: DanubeEvent[] = []) {
   const topic = `/default/t${++topics}`;
   await broker.createTopic(topic);
   const danube = connect({ brokers: broker.urls, onEvent: (event) => events.push(event) });
-  const subscription = await danube.subscribe({ topic, subscription: "s", type: "exclusive", ...more });
+  const subscription = await danube.subscribe({ topic, subscription: "s", type: "exclusive", ...overrides });
   return { topic, danube, subscription };
 }
 

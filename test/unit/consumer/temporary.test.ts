@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { denied, failure, texts, world } from "../support/fixture.ts";
+import { createFixture, denied, failure, texts } from "../support/fixture.ts";
 
 const topic = "/default/news";
 const page = { topic, subscription: "page", temporary: true, create: { dispatch: "reliable", partitions: 3 } } as const;
@@ -8,7 +8,7 @@ test.each([
   ["0.19", false],
   ["0.15", true],
 ] as const)("deletes a temporary subscription on close (Danube %s, admin API: %s)", async (generation, byAdmin) => {
-  const { danube, admin } = await world({ generation, brokers: 3 });
+  const { danube, admin } = await createFixture({ generation, brokers: 3 });
   await danube.subscribe({ ...page, admin: byAdmin ? admin : undefined });
   await danube.subscribe({ topic, subscription: "lasting" });
   await danube.close();
@@ -18,11 +18,11 @@ test.each([
 test.each([
   ["0.19", "ManageTopic"],
   ["0.15", "Danube 0.17"],
-] as const)("on Danube %s, warns that deleting a temporary subscription requires %s", async (generation, why) => {
-  const { danube, broker } = await world({ generation });
+] as const)("on Danube %s, warns that deleting a temporary subscription requires %s", async (generation, reason) => {
+  const { danube, broker } = await createFixture({ generation });
   broker.fault({ rpc: "Unsubscribe", ...denied });
   await (await danube.subscribe(page)).close();
-  const message = expect.stringMatching(`${why}.*unsubscribe ${topic} page`);
+  const message = expect.stringMatching(`${reason}.*unsubscribe ${topic} page`);
   expect(danube.status().warnings).toMatchObject([{ code: "SUBSCRIPTION_LEFT", message }]);
 });
 
@@ -31,7 +31,7 @@ test.each([
   ["0.19", "shop/billing", false],
   ["0.15", "billing", true],
 ] as const)("keeps a pre-existing subscription (%s, %s, admin: %s)", async (generation, subscription, hasAdmin) => {
-  const { danube, broker, admin } = await world({ generation });
+  const { danube, broker, admin } = await createFixture({ generation });
   const durable = { topic: "/default/durable", subscription };
   await (await danube.subscribe({ ...durable, create: { dispatch: "reliable" } })).close();
   await broker.publish(durable.topic, "order");

@@ -20,10 +20,10 @@ import { rejection } from "../support/outcomes.ts";
 // Checks which features the publish-only build includes. It runs over Node sockets here.
 
 const full = "@danube-messaging/client/x/full";
-const own: BuiltInTransport = { create: socketTransport(dialNode), dials() {} };
+const builtIn: BuiltInTransport = { create: socketTransport(dialNode), checkDialOptions() {} };
 const transports: TransportTable = {
-  auto: own,
-  socket: own,
+  auto: builtIn,
+  socket: builtIn,
   node: "none",
   fetch: "none",
   adapt: `Connect is in ${full}`,
@@ -99,15 +99,15 @@ test("rejects danube.schemas calls and suggests the full entry point", async () 
 });
 
 describe("connect() in the publish-only build", () => {
-  const refuses = (options: Partial<ConnectOptions>) =>
+  const expectRejected = (options: Partial<ConnectOptions>) =>
     expect(() => connectWith({ brokers: "http://b", ...options }, build));
 
   test("rejects interceptors and custom transports", () => {
     const interceptor: Interceptor = (next) => next;
-    refuses({ interceptors: [interceptor] }).toThrow(
+    expectRejected({ interceptors: [interceptor] }).toThrow(
       /^"interceptors" is not supported in this entry point: Connect is in .*full$/,
     );
-    refuses({ transport: () => ({}) as Transport }).toThrow(
+    expectRejected({ transport: () => ({}) as Transport }).toThrow(
       /^"transport" cannot be a function in this entry point: .*full$/,
     );
   });
@@ -118,7 +118,7 @@ describe("connect() in the publish-only build", () => {
   });
 
   test('rejects a "protocol" option that specifies a version before 0.6', () => {
-    refuses({ protocol: "0.4" }).toThrow(/^"protocol" cannot be "0.4" in this entry point; .*full$/);
+    expectRejected({ protocol: "0.4" }).toThrow(/^"protocol" cannot be "0.4" in this entry point; .*full$/);
     expect(connectWith({ brokers: "http://b", protocol: "0.6" }, build).status().protocol).toBe("0.6");
   });
 });

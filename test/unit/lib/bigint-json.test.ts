@@ -22,7 +22,7 @@ afterAll(async () => {
   await broker.close();
 });
 
-const given: Record<string, object | undefined> = {
+const samples: Record<string, object | undefined> = {
   "a message ID": id,
   "status()": danube.status(),
   "status().counters": danube.status().counters,
@@ -49,7 +49,7 @@ function literal(value: unknown): unknown {
     : Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, literal(inner)]));
 }
 
-describe.each(Object.entries(given))("%s", (_, value) => {
+describe.each(Object.entries(samples))("%s", (_, value) => {
   test("serializes to JSON with bigints as decimal strings", () => {
     const parsed = JSON.parse(JSON.stringify(value));
     const expected = JSON.stringify(literal(value), (_key, inner) =>
@@ -59,15 +59,15 @@ describe.each(Object.entries(given))("%s", (_, value) => {
   });
 
   test("behaves like an object literal when compared, cloned or inspected", () => {
-    const same = literal(value);
-    assert.deepEqual(value, same);
-    assert.deepEqual(same, value);
-    expect(value).toStrictEqual(same);
-    expect(structuredClone(value)).toStrictEqual(same);
-    expect({ ...value }).toStrictEqual({ ...(same as object) });
+    const equivalent = literal(value);
+    assert.deepEqual(value, equivalent);
+    assert.deepEqual(equivalent, value);
+    expect(value).toStrictEqual(equivalent);
+    expect(structuredClone(value)).toStrictEqual(equivalent);
+    expect({ ...value }).toStrictEqual({ ...(equivalent as object) });
     // `text` is a getter on the embedded broker's messages.
-    const shown = (one: unknown) => inspect(one, { depth: 9 }).replace(/text: .*/, "");
-    expect(shown(value)).toBe(shown(same));
+    const format = (value: unknown) => inspect(value, { depth: 9 }).replace(/text: .*/, "");
+    expect(format(value)).toBe(format(equivalent));
   });
 });
 

@@ -50,15 +50,15 @@ const checks: [name: string, check: Check, right: unknown[], wrong: unknown[]][]
   ],
 ];
 
-describe.each(checks)("%s", (_, check, right, wrong) => {
+describe.each(checks)("%s", (_, check, valid, invalid) => {
   test("accepts valid values", () => {
-    for (const value of right) {
+    for (const value of valid) {
       expect(() => check(value)).not.toThrow();
     }
   });
 
   test("throws a TypeError that names the option if a value is invalid", () => {
-    for (const value of wrong) {
+    for (const value of invalid) {
       const error = thrown(() => check(value));
       expect(error).toBeInstanceOf(TypeError);
       expect((error as Error).message).toContain('"option"');
@@ -99,8 +99,8 @@ describe("checkOptions", () => {
   });
 
   test("rejects non-objects", () => {
-    for (const wrong of [null, undefined, [], "text", 1, () => {}]) {
-      expect(() => checkOptions("the options", wrong, ["a"])).toThrow(TypeError);
+    for (const invalid of [null, undefined, [], "text", 1, () => {}]) {
+      expect(() => checkOptions("the options", invalid, ["a"])).toThrow(TypeError);
     }
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { type ConnectOptions, connect, int64, json, type ProducerOptions, text } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
-import { classOf, isBytes, isError, isPlain, isTypeError } from "../../../src/lib/cross-realm.ts";
+import { classOf, isBytes, isError, isPlainObject, isTypeError } from "../../../src/lib/cross-realm.ts";
 import { avro } from "../../../src/schema/avro/avro.ts";
 import { foreign, polyfilledSignal } from "../support/foreign.ts";
 
@@ -26,9 +26,13 @@ describe("type guards", () => {
       isError({ message: "x" }),
     ]).toEqual([true, true, false]);
     expect([isTypeError(foreign("new TypeError('x')")), isTypeError(foreign("new Error('x')"))]).toEqual([true, false]);
-    expect([isPlain(foreign("{}")), isPlain(Object.create(null)), isPlain({})]).toEqual([true, true, true]);
+    expect([isPlainObject(foreign("{}")), isPlainObject(Object.create(null)), isPlainObject({})]).toEqual([
+      true,
+      true,
+      true,
+    ]);
     for (const other of ["new Map()", "new Date()", "[]", "new (class A {})()", "null", "() => {}"]) {
-      expect([other, isPlain(foreign(other))]).toEqual([other, false]);
+      expect([other, isPlainObject(foreign(other))]).toEqual([other, false]);
     }
     expect([classOf(foreign("new Map()")), classOf(foreign("Promise.resolve()"))]).toEqual(["Map", "Promise"]);
   });
@@ -37,13 +41,10 @@ describe("type guards", () => {
 describe("an application in another realm", () => {
   const topic = "/default/realms";
 
-  async function use<T>(
-    work: (danube: ReturnType<typeof connect>) => Promise<T>,
-    options: Partial<ConnectOptions> = {},
-  ) {
+  async function use<T>(fn: (danube: ReturnType<typeof connect>) => Promise<T>, options: Partial<ConnectOptions> = {}) {
     await using broker = await startBroker();
     await using danube = connect({ brokers: broker.urls, ...options });
-    const result = await work(danube);
+    const result = await fn(danube);
     return { result, sent: broker.messages(topic) };
   }
 
@@ -118,8 +119,8 @@ describe("an application in another realm", () => {
         code: "CANCELED",
         outcome: "not-sent",
       });
-      for (const wrong of [new AbortController(), {}, null, "signal", new EventTarget()]) {
-        await expect(send("x", { signal: wrong as AbortSignal })).rejects.toThrow('"signal" must be an AbortSignal');
+      for (const invalid of [new AbortController(), {}, null, "signal", new EventTarget()]) {
+        await expect(send("x", { signal: invalid as AbortSignal })).rejects.toThrow('"signal" must be an AbortSignal');
       }
     });
   });

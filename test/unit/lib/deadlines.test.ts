@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { createDeadlines, type Due } from "../../../src/lib/deadlines.ts";
+import { createDeadlines, type DeadlineItem } from "../../../src/lib/deadlines.ts";
 import { settled } from "../support/outcomes.ts";
 
-interface Item extends Due<Item> {
+interface Item extends DeadlineItem<Item> {
   name: string;
 }
 
@@ -23,7 +23,7 @@ afterEach(() => {
 /** Expiry waits one more event loop turn, so that pending I/O is processed first. */
 const turn = 1;
 
-const note = ({ name }: Item) => void expired.push({ name, at: performance.now() - start });
+const onExpire = ({ name }: Item) => void expired.push({ name, at: performance.now() - start });
 const due = (name: string, inMs: number): Item => ({
   name,
   deadline: start + inMs,
@@ -34,12 +34,12 @@ const due = (name: string, inMs: number): Item => ({
 /** Creates a deadline tracker with a single group. */
 function createGroup(expire: (item: Item) => void) {
   const deadlines = createDeadlines<Item>(expire);
-  return { ...deadlines.group(), close: deadlines.close };
+  return { ...deadlines.createGroup(), close: deadlines.close };
 }
 
 describe("createDeadlines", () => {
   test("expires each item at its deadline, regardless of insertion order", () => {
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     for (const item of [due("c", 300), due("a", 100), due("b", 200)]) {
       deadlines.add(item);
     }
@@ -53,7 +53,7 @@ describe("createDeadlines", () => {
   });
 
   test("expires each item shortly after its deadline", () => {
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     const times = [10, 11, 12, 29, 30, 31, 50, 55, 90, 91, 500];
     for (const inMs of times) {
       deadlines.add(due(String(inMs), inMs));
@@ -67,16 +67,16 @@ describe("createDeadlines", () => {
   });
 
   test("extends deadlines by the duration of an event loop stall", async () => {
-    const deadlines = createGroup(note);
-    const [answered, silent] = [due("answered", 100), due("silent", 100)];
-    deadlines.add(answered);
+    const deadlines = createGroup(onExpire);
+    const [completed, silent] = [due("answered", 100), due("silent", 100)];
+    deadlines.add(completed);
     deadlines.add(silent);
     // The timer fires late, before pending socket data is read.
     const real = performance.now.bind(performance);
     vi.spyOn(performance, "now").mockImplementation(() => real() + 3_000);
     vi.advanceTimersByTime(100);
     expect(expired).toEqual([]);
-    deadlines.delete(answered);
+    deadlines.delete(completed);
     vi.advanceTimersByTime(2_990);
     expect(expired).toEqual([]);
     vi.advanceTimersByTime(20);
@@ -84,7 +84,7 @@ describe("createDeadlines", () => {
   });
 
   test("batches deadlines that are close together", () => {
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     for (let i = 0; i < 15; i++) {
       deadlines.add(due(String(i), 100 + i));
     }
@@ -94,7 +94,7 @@ describe("createDeadlines", () => {
   });
 
   test("expires an overdue item asynchronously", () => {
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     deadlines.add(due("past", -5));
     expect(expired).toEqual([]);
     vi.advanceTimersByTime(turn);
@@ -102,7 +102,7 @@ describe("createDeadlines", () => {
   });
 
   test("does not expire a deleted item", () => {
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     const [a, b] = [due("a", 100), due("b", 200)];
     deadlines.add(a);
     deadlines.add(b);
@@ -117,28 +117,28 @@ describe("createDeadlines", () => {
   });
 
   test("keeps the process alive only while an item is pending", async () => {
-    const made: { ref: () => void; unref: () => void }[] = [];
-    const holds: boolean[] = [];
+    const timers: { ref: () => void; unref: () => void }[] = [];
+    const refStates: boolean[] = [];
     vi.stubGlobal("setTimeout", () => {
-      made.push({ ref: () => void holds.push(true), unref: () => void holds.push(false) });
-      return made.at(-1);
+      timers.push({ ref: () => void refStates.push(true), unref: () => void refStates.push(false) });
+      return timers.at(-1);
     });
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     for (let i = 0; i < 3; i++) {
       const item = due(String(i), 1_000 + i);
       deadlines.add(item);
       deadlines.delete(item);
       await settled();
     }
-    expect(made).toHaveLength(1);
-    expect(holds).toEqual([false, true, false, true, false]);
+    expect(timers).toHaveLength(1);
+    expect(refStates).toEqual([false, true, false, true, false]);
     vi.unstubAllGlobals();
   });
 
   test("unrefs the timer when the last pending item is deleted", async () => {
     const timers = vi.spyOn(globalThis, "setTimeout");
     const held = () => (timers.mock.results.at(-1)?.value as NodeJS.Timeout | undefined)?.hasRef();
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     deadlines.add(due("short", 50));
     vi.advanceTimersByTime(100);
     expect(expired).toHaveLength(1);
@@ -158,7 +158,7 @@ describe("createDeadlines", () => {
       return timers.size;
     });
     vi.stubGlobal("clearTimeout", (timer: number) => timers.delete(timer));
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     const item = due("a", 100);
     deadlines.add(item);
     expect(timers.size).toBe(1);
@@ -169,8 +169,8 @@ describe("createDeadlines", () => {
   });
 
   test("shares one timer between groups", () => {
-    const deadlines = createDeadlines<Item>(note);
-    const groups = [deadlines.group(), deadlines.group(), deadlines.group()];
+    const deadlines = createDeadlines<Item>(onExpire);
+    const groups = [deadlines.createGroup(), deadlines.createGroup(), deadlines.createGroup()];
     const items = groups.map((group, i) => {
       const item = due(String(i), 100 * (3 - i));
       group.add(item);
@@ -186,7 +186,7 @@ describe("createDeadlines", () => {
   });
 
   test("discards all items on close()", () => {
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     deadlines.add(due("a", 100));
     deadlines.close();
     expect(vi.getTimerCount()).toBe(0);
@@ -195,7 +195,7 @@ describe("createDeadlines", () => {
   });
 
   test("expires a new item after all earlier items were deleted", () => {
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     const first = due("first", 100);
     deadlines.add(first);
     deadlines.delete(first);
@@ -207,7 +207,7 @@ describe("createDeadlines", () => {
   });
 
   test("uses one timer for 10,000 items", () => {
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     for (let i = 0; i < 10_000; i++) {
       deadlines.add(due(String(i), 60_000 + i));
     }
@@ -215,7 +215,7 @@ describe("createDeadlines", () => {
   });
 
   test("expires each item exactly once when all items have the same deadline", () => {
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     const items = Array.from({ length: 10_000 }, (_, i) => due(String(i), 100));
     items.forEach(deadlines.add);
     vi.advanceTimersByTime(100 + turn);
@@ -226,7 +226,7 @@ describe("createDeadlines", () => {
   test("allows the expiry callback to delete and add items", () => {
     const items = { a: due("a", 100), b: due("b", 100), c: due("c", 150) };
     const deadlines = createGroup((item) => {
-      note(item);
+      onExpire(item);
       deadlines.delete(item);
       if (item === items.a) {
         deadlines.delete(items.b);
@@ -240,7 +240,7 @@ describe("createDeadlines", () => {
   });
 
   test("supports deadlines beyond the maximum timer delay", () => {
-    const deadlines = createGroup(note);
+    const deadlines = createGroup(onExpire);
     const inMs = 2 ** 31 + 5_000;
     deadlines.add(due("far", inMs));
     vi.advanceTimersByTime(2 ** 31);

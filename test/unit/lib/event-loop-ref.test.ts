@@ -4,7 +4,7 @@ import { settled } from "../support/outcomes.ts";
 
 function setUp() {
   const applied: boolean[] = [];
-  return { applied, hold: createEventLoopRef((on) => void applied.push(on)) };
+  return { applied, hold: createEventLoopRef((enabled) => void applied.push(enabled)) };
 }
 
 test("defers unref() but calls ref() immediately", async () => {

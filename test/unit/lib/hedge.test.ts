@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { inTurn } from "../../../src/lib/hedge.ts";
-import { settled, watch } from "../support/outcomes.ts";
+import { hedge } from "../../../src/lib/hedge.ts";
+import { settled, trackPromise } from "../support/outcomes.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -9,23 +9,23 @@ const final = new Error("final");
 
 /** Candidates a, b, c, … whose attempts the test settles manually. */
 function trial(names: string) {
-  const asked: string[] = [];
-  const answers = new Map<string, { resolve(value: string): void; reject(reason: unknown): void }>();
+  const calls: string[] = [];
+  const resolvers = new Map<string, { resolve(value: string): void; reject(reason: unknown): void }>();
   const attempt = (name: string) => {
-    asked.push(name);
-    return new Promise<string>((resolve, reject) => void answers.set(name, { resolve, reject }));
+    calls.push(name);
+    return new Promise<string>((resolve, reject) => void resolvers.set(name, { resolve, reject }));
   };
-  const options = { patienceMs: 1_000, isFinal: (reason: unknown) => reason === final };
-  const result = watch(inTurn([...names], attempt, options));
+  const options = { hedgeDelayMs: 1_000, isFinal: (reason: unknown) => reason === final };
+  const result = trackPromise(hedge([...names], attempt, options));
   return {
-    asked,
+    calls,
     result,
     resolve: async (name: string) => {
-      answers.get(name)?.resolve(`from ${name}`);
+      resolvers.get(name)?.resolve(`from ${name}`);
       await settled();
     },
     reject: async (name: string, reason: unknown = new Error(`of ${name}`)) => {
-      answers.get(name)?.reject(reason);
+      resolvers.get(name)?.reject(reason);
       await settled();
     },
   };
@@ -33,71 +33,71 @@ function trial(names: string) {
 
 describe("inTurn", () => {
   test("does not try other candidates if the first succeeds", async () => {
-    const { asked, result, resolve } = trial("abc");
-    expect(asked).toEqual(["a"]);
+    const { calls, result, resolve } = trial("abc");
+    expect(calls).toEqual(["a"]);
     await resolve("a");
     expect(result).toEqual({ state: "resolved", value: "from a" });
     expect(vi.getTimerCount()).toBe(0);
     await vi.advanceTimersByTimeAsync(10_000);
-    expect(asked).toEqual(["a"]);
+    expect(calls).toEqual(["a"]);
   });
 
   test("tries the next candidate immediately after a failure", async () => {
-    const { asked, result, resolve, reject } = trial("abc");
+    const { calls, result, resolve, reject } = trial("abc");
     await reject("a");
-    expect(asked).toEqual(["a", "b"]);
+    expect(calls).toEqual(["a", "b"]);
     await reject("b");
-    expect(asked).toEqual(["a", "b", "c"]);
+    expect(calls).toEqual(["a", "b", "c"]);
     await resolve("c");
     expect(result).toEqual({ state: "resolved", value: "from c" });
     expect(vi.getTimerCount()).toBe(0);
   });
 
   test("accepts a slow candidate's result after starting the next candidate", async () => {
-    const { asked, result, resolve } = trial("abc");
+    const { calls, result, resolve } = trial("abc");
     await vi.advanceTimersByTimeAsync(999);
-    expect(asked).toEqual(["a"]);
+    expect(calls).toEqual(["a"]);
     await vi.advanceTimersByTimeAsync(1);
-    expect(asked).toEqual(["a", "b"]);
+    expect(calls).toEqual(["a", "b"]);
     await vi.advanceTimersByTimeAsync(1_000);
-    expect(asked).toEqual(["a", "b", "c"]);
+    expect(calls).toEqual(["a", "b", "c"]);
     await resolve("a");
     expect(result).toEqual({ state: "resolved", value: "from a" });
     expect(vi.getTimerCount()).toBe(0);
   });
 
   test("restarts the patienceMs timer for each candidate", async () => {
-    const { asked, reject } = trial("abc");
+    const { calls, reject } = trial("abc");
     await vi.advanceTimersByTimeAsync(900);
     await reject("a");
     await vi.advanceTimersByTimeAsync(900);
-    expect(asked).toEqual(["a", "b"]);
+    expect(calls).toEqual(["a", "b"]);
     await vi.advanceTimersByTimeAsync(100);
-    expect(asked).toEqual(["a", "b", "c"]);
+    expect(calls).toEqual(["a", "b", "c"]);
   });
 
   test("ignores attempts that settle after the first success", async () => {
-    const { asked, result, resolve, reject } = trial("abcd");
+    const { calls, result, resolve, reject } = trial("abcd");
     await vi.advanceTimersByTimeAsync(2_000);
-    expect(asked).toEqual(["a", "b", "c"]);
+    expect(calls).toEqual(["a", "b", "c"]);
     await resolve("b");
     await reject("a");
     await reject("c", final);
     expect(result).toEqual({ state: "resolved", value: "from b" });
     await vi.advanceTimersByTimeAsync(10_000);
-    expect(asked).toEqual(["a", "b", "c"]);
+    expect(calls).toEqual(["a", "b", "c"]);
     expect(vi.getTimerCount()).toBe(0);
   });
 
   test("stops trying candidates after a permanent failure", async () => {
-    const { asked, result, resolve, reject } = trial("abc");
+    const { calls, result, resolve, reject } = trial("abc");
     await vi.advanceTimersByTimeAsync(1_000);
     await reject("b", final);
     expect(result).toEqual({ state: "rejected", value: final });
     expect(vi.getTimerCount()).toBe(0);
     await resolve("a");
     await vi.advanceTimersByTimeAsync(10_000);
-    expect(asked).toEqual(["a", "b"]);
+    expect(calls).toEqual(["a", "b"]);
     expect(result.value).toBe(final);
   });
 

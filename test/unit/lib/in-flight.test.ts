@@ -116,7 +116,7 @@ describe.each(["partition", "key", "none"] as const)("order %s, random schedules
       const limit = order === "partition" ? 1 : maxInFlight;
       const keys = [undefined, "", "a", "b", "c", "constructor"].slice(0, 1 + random.below(6));
       const { window, started } = setUp(order, maxInFlight);
-      const strandOf = ({ key, number }: Item) =>
+      const orderScopeOf = ({ key, number }: Item) =>
         order === "partition" ? "all" : order === "key" ? `key ${key ?? ""}` : `own ${number}`;
       const count = 1 + random.below(120);
       const waiting = new Set<Item>();
@@ -124,19 +124,21 @@ describe.each(["partition", "key", "none"] as const)("order %s, random schedules
       let added = 0;
       let seen = 0;
 
-      const look = () => {
+      const checkStarted = () => {
         for (; seen < started.length; seen++) {
           const item = started[seen] as Item;
           expect(waiting.delete(item)).toBe(true);
           // No item of the same strand is running, and no earlier item of that strand is waiting.
-          const strand = strandOf(item);
-          expect([...running].some((other) => strandOf(other) === strand)).toBe(false);
-          expect([...waiting].some((other) => strandOf(other) === strand && other.number < item.number)).toBe(false);
+          const orderKey = orderScopeOf(item);
+          expect([...running].some((other) => orderScopeOf(other) === orderKey)).toBe(false);
+          expect([...waiting].some((other) => orderScopeOf(other) === orderKey && other.number < item.number)).toBe(
+            false,
+          );
           running.add(item);
         }
         expect(running.size).toBeLessThanOrEqual(limit);
-        const busy = new Set([...running].map(strandOf));
-        const couldRun = [...waiting].some((item) => !busy.has(strandOf(item)));
+        const busy = new Set([...running].map(orderScopeOf));
+        const couldRun = [...waiting].some((item) => !busy.has(orderScopeOf(item)));
         expect(running.size === limit || !couldRun).toBe(true);
       };
 
@@ -158,7 +160,7 @@ describe.each(["partition", "key", "none"] as const)("order %s, random schedules
           running.delete(item);
           window.done(item);
         }
-        look();
+        checkStarted();
       }
       expect(waiting.size).toBe(0);
       expect(started).toHaveLength(count - removed);

@@ -4,33 +4,33 @@ import { createKeyedLock } from "../../../src/lib/keyed-lock.ts";
 test("runs tasks with the same key one at a time", async () => {
   const lock = createKeyedLock();
   const log: string[] = [];
-  const never = new AbortController().signal;
-  const ends: (() => void)[] = [];
-  const work = (name: string) => async () => {
+  const neverAborted = new AbortController().signal;
+  const resolvers: (() => void)[] = [];
+  const operation = (name: string) => async () => {
     log.push(name);
-    await new Promise<void>((resolve) => ends.push(resolve));
+    await new Promise<void>((resolve) => resolvers.push(resolve));
     if (name === "a") {
       throw new Error(name);
     }
     return name;
   };
-  const impatient = new AbortController();
-  const first = lock("k", never, work("a")).catch(({ message }) => `failed: ${message}`);
-  const second = lock("k", never, work("b"));
-  const third = lock("k", impatient.signal, work("c"));
-  const fourth = lock("k", never, work("d"));
-  const other = lock("l", never, work("e"));
+  const controller = new AbortController();
+  const first = lock("k", neverAborted, operation("a")).catch(({ message }) => `failed: ${message}`);
+  const second = lock("k", neverAborted, operation("b"));
+  const third = lock("k", controller.signal, operation("c"));
+  const fourth = lock("k", neverAborted, operation("d"));
+  const other = lock("l", neverAborted, operation("e"));
   await expect.poll(() => log).toEqual(["a", "e"]);
-  impatient.abort();
+  controller.abort();
   await expect.poll(() => log).toEqual(["a", "e", "c"]);
-  ends[0]?.();
+  resolvers[0]?.();
   await expect.poll(() => log).toEqual(["a", "e", "c", "b"]);
-  ends[2]?.();
+  resolvers[2]?.();
   expect(await third).toBe("c");
   expect(log).toHaveLength(4);
-  ends[3]?.();
+  resolvers[3]?.();
   await expect.poll(() => log).toEqual(["a", "e", "c", "b", "d"]);
-  ends[1]?.();
-  ends[4]?.();
+  resolvers[1]?.();
+  resolvers[4]?.();
   expect(await Promise.all([first, second, fourth, other])).toEqual(["failed: a", "b", "d", "e"]);
 });

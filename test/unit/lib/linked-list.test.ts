@@ -11,24 +11,24 @@ const item = (n: number): Item => ({ n, older: undefined, newer: undefined });
 test("preserves insertion order during 10,000 random operations", () => {
   const random = seeded(11);
   const chain = createLinkedList<Item>();
-  const right = new Set<Item>();
-  const gone: Item[] = [];
+  const model = new Set<Item>();
+  const removed: Item[] = [];
   for (let step = 0; step < 10_000; step++) {
-    const inIt = [...right];
-    if (inIt.length === 0 || random.below(100) < 52) {
-      const added = random.below(4) === 0 ? (gone.pop() ?? item(step)) : item(step);
+    const members = [...model];
+    if (members.length === 0 || random.below(100) < 52) {
+      const added = random.below(4) === 0 ? (removed.pop() ?? item(step)) : item(step);
       chain.add(added);
-      right.add(added);
+      model.add(added);
     } else {
-      const taken = random.pick([inIt[0], inIt.at(-1), random.pick(inIt)]) as Item;
-      expect(chain.delete(taken)).toBe(right.delete(taken));
-      gone.push(taken);
+      const picked = random.pick([members[0], members.at(-1), random.pick(members)]) as Item;
+      expect(chain.delete(picked)).toBe(model.delete(picked));
+      removed.push(picked);
     }
     if (step % 100 === 0) {
-      expect([...chain].map(({ n }) => n)).toEqual([...right].map(({ n }) => n));
+      expect([...chain].map(({ n }) => n)).toEqual([...model].map(({ n }) => n));
     }
-    expect(chain.size()).toBe(right.size);
-    expect(chain.oldest()).toBe(right.values().next().value);
+    expect(chain.size()).toBe(model.size);
+    expect(chain.oldest()).toBe(model.values().next().value);
   }
 });
 

@@ -1,14 +1,14 @@
 import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { sleep } from "../../../src/lib/timers.ts";
-import { settled, watch } from "../support/outcomes.ts";
+import { settled, trackPromise } from "../support/outcomes.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 describe("sleep", () => {
   test("resolves only after the delay has elapsed", async () => {
-    const slept = watch(sleep(100));
+    const slept = trackPromise(sleep(100));
     await vi.advanceTimersByTimeAsync(99);
     expect(slept.state).toBe("pending");
     await vi.advanceTimersByTimeAsync(1);
@@ -16,7 +16,7 @@ describe("sleep", () => {
   });
 
   test("resolves immediately if the signal is already aborted", async () => {
-    const slept = watch(sleep(1_000, AbortSignal.abort()));
+    const slept = trackPromise(sleep(1_000, AbortSignal.abort()));
     expect(vi.getTimerCount()).toBe(0);
     await settled();
     expect(slept.state).toBe("resolved");
@@ -24,7 +24,7 @@ describe("sleep", () => {
 
   test("resolves early when the signal aborts", async () => {
     const controller = new AbortController();
-    const slept = watch(sleep(1_000, controller.signal));
+    const slept = trackPromise(sleep(1_000, controller.signal));
     controller.abort(new Error("enough"));
     await settled();
     expect(slept.state).toBe("resolved");
@@ -43,7 +43,7 @@ describe("sleep", () => {
 
   // setTimeout treats delays above 2^31 - 1 ms as 1 ms, which would skip a long backoff.
   test("supports delays longer than the setTimeout() maximum", async () => {
-    const slept = watch(sleep(2 ** 31));
+    const slept = trackPromise(sleep(2 ** 31));
     await vi.advanceTimersByTimeAsync(60_000);
     expect(slept.state).toBe("pending");
   });

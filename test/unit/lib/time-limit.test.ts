@@ -5,46 +5,46 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 test("expires only after the timeout has elapsed", () => {
-  const { signal, isOver } = timeLimit(1_000, undefined);
+  const { signal, isExpired } = timeLimit(1_000, undefined);
   vi.advanceTimersByTime(999);
-  expect([signal.aborted, isOver()]).toEqual([false, false]);
+  expect([signal.aborted, isExpired()]).toEqual([false, false]);
   // One extra event loop turn lets pending I/O be processed first.
   vi.advanceTimersByTime(2);
-  expect([signal.aborted, isOver()]).toEqual([true, true]);
+  expect([signal.aborted, isExpired()]).toEqual([true, true]);
 });
 
 test("extends the timeout by the duration of an event loop stall", () => {
-  const { isOver, end } = timeLimit(1_000);
+  const { isExpired, end } = timeLimit(1_000);
   const real = performance.now.bind(performance);
   const held = vi.spyOn(performance, "now").mockImplementation(() => real() + 400);
   vi.advanceTimersByTime(1_399);
-  expect(isOver()).toBe(false);
+  expect(isExpired()).toBe(false);
   vi.advanceTimersByTime(1);
-  expect(isOver()).toBe(true);
+  expect(isExpired()).toBe(true);
   held.mockRestore();
   end();
 });
 
 test("does not report a timeout when a linked signal aborts", () => {
   const other = new AbortController();
-  const { signal, isOver, end } = timeLimit(1_000, undefined, other.signal);
+  const { signal, isExpired, end } = timeLimit(1_000, undefined, other.signal);
   other.abort();
-  expect([signal.aborted, isOver()]).toEqual([true, false]);
+  expect([signal.aborted, isExpired()]).toEqual([true, false]);
   end();
   expect(vi.getTimerCount()).toBe(0);
 });
 
 test("aborts the signal and cancels the timeout on end()", () => {
-  const { signal, isOver, end } = timeLimit(1_000);
+  const { signal, isExpired, end } = timeLimit(1_000);
   end();
   vi.advanceTimersByTime(10_000);
-  expect([signal.aborted, isOver()]).toEqual([true, false]);
+  expect([signal.aborted, isExpired()]).toEqual([true, false]);
   expect(vi.getTimerCount()).toBe(0);
 });
 
 test("supports timeouts longer than the setTimeout() maximum", () => {
-  const { isOver, end } = timeLimit(Number.MAX_SAFE_INTEGER);
+  const { isExpired, end } = timeLimit(Number.MAX_SAFE_INTEGER);
   vi.advanceTimersByTime(1_000);
-  expect(isOver()).toBe(false);
+  expect(isExpired()).toBe(false);
   end();
 });

@@ -47,11 +47,13 @@ beforeAll(async () => {
 
 /** Returns the series that match a selector. A dashboard variable matches any value of its label. */
 function find(name: string, matchers: string): Series[] {
-  const wanted = [...matchers.matchAll(/(\w+)(=~|!=|=)"([^"]*)"/g)].filter(([, label = ""]) => !added.includes(label));
+  const labelMatchers = [...matchers.matchAll(/(\w+)(=~|!=|=)"([^"]*)"/g)].filter(
+    ([, label = ""]) => !added.includes(label),
+  );
   return exported.filter(
     (series) =>
       (name === "" || series.name === name) &&
-      wanted.every(([, label = "", operator, value = ""]) => {
+      labelMatchers.every(([, label = "", operator, value = ""]) => {
         const actual = label === "__name__" ? series.name : series.labels.get(label);
         return (
           actual !== undefined &&
@@ -69,9 +71,9 @@ test.each(panels.flatMap(({ title, targets }) => targets.map((query): [string, Q
   (_, { expr, legendFormat }) => {
     const selectors = [...expr.matchAll(/(\w*)\{([^}]*)\}/g)];
     expect(selectors).not.toEqual([]);
-    const shown = [...legendFormat.matchAll(/\{\{(\w+)\}\}/g)].map(([, label = ""]) => label);
+    const legendLabels = [...legendFormat.matchAll(/\{\{(\w+)\}\}/g)].map(([, label = ""]) => label);
     const grouped = [...expr.matchAll(/by \(([^)]*)\)/g)].flatMap(([, labels = ""]) => labels.split(", "));
-    expect(grouped).toEqual(expect.arrayContaining(shown));
+    expect(grouped).toEqual(expect.arrayContaining(legendLabels));
     for (const [, name = "", matchers = ""] of selectors) {
       const found = find(name, matchers);
       expect(found.filter(({ labels }) => grouped.every((label) => labels.has(label)))).not.toEqual([]);

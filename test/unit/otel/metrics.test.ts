@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { connect, type Danube } from "../../../src/entries/main.ts";
 import { openTelemetry } from "../../../src/entries/otel.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
-import { ClientReadings } from "../../../src/otel/metric-readings.ts";
+import { ClientMetrics } from "../../../src/otel/metric-readings.ts";
 import { startSdk } from "./sdk.ts";
 
 const sdk = startSdk();
@@ -105,7 +105,7 @@ test("records the age of a message only on the first handler attempt", async () 
 test("sets the stall metric to 1 during a stall and to 0 afterwards", () => {
   const stall = { code: "RUN_FAILED", topic: "/default/orders", subscription, message: "" };
   const stalls = [stall];
-  const readings = new ClientReadings({ status: () => ({ counters: {}, stalls }) } as unknown as Danube);
+  const readings = new ClientMetrics({ status: () => ({ counters: {}, stalls }) } as unknown as Danube);
   const read = () => readings.read().filter(({ name }) => name === "stalls");
   const attributes = expect.objectContaining({ "messaging.danube.stall.code": "RUN_FAILED" });
   expect(read()).toContainEqual({ name: "stalls", value: 1, attributes });

@@ -1,7 +1,7 @@
 import * as api from "@opentelemetry/api";
 import { expect, test } from "vitest";
 import { openTelemetry } from "../../../src/entries/otel.ts";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 import { startSdk } from "./sdk.ts";
 
 const [topic, replies] = ["/default/prices", "/default/_replies"];
@@ -9,13 +9,13 @@ const service = { topic, subscription: "service", create: { dispatch: "reliable"
 
 test("records the request, handler and reply spans in one trace", async () => {
   const sdk = startSdk();
-  const danube = (await world()).client({ telemetry: openTelemetry(api) });
+  const danube = (await createFixture()).client({ telemetry: openTelemetry(api) });
   void (await danube.subscribe(service)).run(({ reply, json }) => reply(json()), { retries: 0 });
   const { request } = await danube.createRequester({ topic });
   await request(3);
   await expect(request("no JSON")).rejects.toThrow();
   await danube.close();
-  const [sent, handled, answered] = [sdk.ended("send", topic), sdk.ended("process", topic), sdk.ended("send", replies)];
+  const [sent, handled, replied] = [sdk.ended("send", topic), sdk.ended("process", topic), sdk.ended("send", replies)];
   expect(handled.map(({ parent }) => parent)).toEqual(sent.map(({ own }) => own));
-  expect([answered[0]?.parent, answered[1]?.links]).toEqual([handled[0]?.own, [sent[1]?.own]]);
+  expect([replied[0]?.parent, replied[1]?.links]).toEqual([handled[0]?.own, [sent[1]?.own]]);
 });

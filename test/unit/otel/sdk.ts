@@ -20,7 +20,7 @@ interface Sdk {
   /** Returns the full Prometheus exposition text. */
   exported(): Promise<string>;
   /** All spans. */
-  everything(): string;
+  dump(): string;
 }
 
 /** Starts the process-wide OpenTelemetry SDK with its defaults for Node. */
@@ -45,7 +45,7 @@ export function startSdk(): Sdk {
       spans
         .getFinishedSpans()
         .filter(({ name }) => name === `${operation} ${topic}`)
-        .map(plain),
+        .map(toPlainSpan),
     async metrics(topic) {
       const lines = (await exported()).split("\n");
       return Object.fromEntries(
@@ -57,29 +57,29 @@ export function startSdk(): Sdk {
           }),
       );
     },
-    everything: () => JSON.stringify(spans.getFinishedSpans().map((span) => [plain(span), span.events])),
+    dump: () => JSON.stringify(spans.getFinishedSpans().map((span) => [toPlainSpan(span), span.events])),
   };
 }
 
 const withoutScope = (series: string) =>
   series.replaceAll(/(otel_scope_\w+|messaging_destination_name|messaging_system)="[^"]*",?/g, "").replace(",}", "}");
 
-const named = ({ traceId, spanId }: api.SpanContext) => `${traceId}-${spanId}`;
+const spanKeyOf = ({ traceId, spanId }: api.SpanContext) => `${traceId}-${spanId}`;
 
-function plain(span: ReadableSpan): PlainSpan {
+function toPlainSpan(span: ReadableSpan): PlainSpan {
   const { kind, attributes, links, status, parentSpanContext } = span;
   return {
-    own: named(span.spanContext()),
-    parent: parentSpanContext && named(parentSpanContext),
+    own: spanKeyOf(span.spanContext()),
+    parent: parentSpanContext && spanKeyOf(parentSpanContext),
     kind: String(api.SpanKind[kind]),
     attributes,
-    links: links.map(({ context }) => named(context)),
+    links: links.map(({ context }) => spanKeyOf(context)),
     status,
   };
 }
 
-/** Returns the ID of the active span, in the format that `plain` uses. */
+/** Returns the ID of the active span, in the format that `toPlainSpan` uses. */
 export function activeSpan(): string | undefined {
   const context = api.trace.getActiveSpan()?.spanContext();
-  return context && named(context);
+  return context && spanKeyOf(context);
 }

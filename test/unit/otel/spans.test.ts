@@ -57,15 +57,15 @@ describe("send", () => {
   test("creates a send span as a child of the active span", async () => {
     const topic = newTopic();
     const { send } = await danube.createProducer({ topic, name: "web", partitions: 1 });
-    let around: string | undefined;
+    let outerSpan: string | undefined;
     await api.trace.getTracer("test").startActiveSpan("a request", async (span) => {
-      around = activeSpan();
+      outerSpan = activeSpan();
       await send("abc", { attributes: { own: "1", tracestate: "mine=1" } });
       span.end();
     });
     const [span, ...others] = sdk.ended("send", topic);
     expect(others).toEqual([]);
-    expect(span).toMatchObject({ kind: "PRODUCER", parent: around, links: [], status: { code: 0 } });
+    expect(span).toMatchObject({ kind: "PRODUCER", parent: outerSpan, links: [], status: { code: 0 } });
     expect(span?.attributes).toEqual({
       "messaging.system": "danube",
       "messaging.operation.name": "send",
@@ -125,8 +125,8 @@ describe("send", () => {
 describe("process and ack", () => {
   test("runs the handler in a process span that continues the producer's trace", async () => {
     const { topic, orders } = await subscribed("abc");
-    const inside: unknown[] = [];
-    await orders.run(({ id }) => inside.push(activeSpan(), id), { limit: 1 });
+    const innerSpans: unknown[] = [];
+    await orders.run(({ id }) => innerSpans.push(activeSpan(), id), { limit: 1 });
     await orders.flush();
     const [[sent], [processed], [settled]] = [
       sdk.ended("send", topic),
@@ -141,11 +141,11 @@ describe("process and ack", () => {
       "messaging.destination.name": topic,
       "messaging.destination.subscription.name": "billing",
       "messaging.client.id": orders.name,
-      "messaging.message.id": inside[1],
+      "messaging.message.id": innerSpans[1],
       "messaging.message.body.size": 3,
       ...server(),
     });
-    expect(inside[0]).toBe(processed?.own);
+    expect(innerSpans[0]).toBe(processed?.own);
     expect(settled).toMatchObject({ kind: "CLIENT", parent: processed?.own, attributes: server() });
   });
 
@@ -164,16 +164,16 @@ describe("process and ack", () => {
 
   test("makes the process span a child of the active span", async () => {
     const { topic, orders } = await subscribed("a", "b");
-    let around: string | undefined;
+    let outerSpan: string | undefined;
     await api.trace.getTracer("test").startActiveSpan("a job", async (span) => {
-      around = activeSpan();
+      outerSpan = activeSpan();
       for await (const _ of orders.messages({ limit: 2 })) {
         // Nothing to do.
       }
-      expect(activeSpan()).toBe(around);
+      expect(activeSpan()).toBe(outerSpan);
       span.end();
     });
-    const links = sdk.ended("send", topic).map(({ own }) => ({ parent: around, links: [own] }));
+    const links = sdk.ended("send", topic).map(({ own }) => ({ parent: outerSpan, links: [own] }));
     expect(sdk.ended("process", topic)).toMatchObject(links);
   });
 
@@ -267,13 +267,13 @@ describe("a message loop", () => {
 
   test("propagates the trace context to background work started in a loop body", async () => {
     const { orders } = await subscribed("a", "b");
-    const begun: Promise<[unknown, unknown]>[] = [];
+    const started: Promise<[unknown, unknown]>[] = [];
     for await (const _ of orders.messages({ limit: 2 })) {
       const span = activeSpan();
-      begun.push(new Promise((resolve) => setTimeout(() => resolve([span, activeSpan()]), 50)));
+      started.push(new Promise((resolve) => setTimeout(() => resolve([span, activeSpan()]), 50)));
     }
     expect(activeSpan()).toBeUndefined();
-    for (const [before, after] of await Promise.all(begun)) {
+    for (const [before, after] of await Promise.all(started)) {
       expect(before).toBeDefined();
       expect(after).toBe(before);
     }
@@ -282,7 +282,7 @@ describe("a message loop", () => {
 
 test("does not record payloads, tokens or user attributes", async () => {
   const [secret, topic] = ["hunter2", newTopic()];
-  const watched = connect({
+  const instrumented = connect({
     brokers: broker.urls,
     telemetry,
     token: `token-${secret}`,
@@ -290,22 +290,22 @@ test("does not record payloads, tokens or user attributes", async () => {
     onEvent() {},
   });
   const schema = json<{ password: string }>("passwords", { schema: { type: "object", required: ["name"] } });
-  const orders = await watched.subscribe({ topic, subscription: "billing", create: { dispatch: "reliable" } });
-  const plain = await watched.createProducer({ topic });
-  await plain.send(secret, { key: secret, attributes: { password: secret } });
+  const orders = await instrumented.subscribe({ topic, subscription: "billing", create: { dispatch: "reliable" } });
+  const plainProducer = await instrumented.createProducer({ topic });
+  await plainProducer.send(secret, { key: secret, attributes: { password: secret } });
   const quoting = (text: string) => {
     throw new Error(`${text} is no good`);
   };
-  const strict = await watched.createProducer({ topic: newTopic(), schema: { subject: "s", encode: quoting } });
+  const strict = await instrumented.createProducer({ topic: newTopic(), schema: { subject: "s", encode: quoting } });
   await expect(strict.send(secret)).rejects.toThrow(secret);
-  const checked = await watched.createProducer({ topic: newTopic(), schema });
+  const checked = await instrumented.createProducer({ topic: newTopic(), schema });
   await expect(checked.send({ password: secret })).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
   // The SyntaxError quotes the payload.
   await orders.run((message) => message.json(), { limit: 1, retries: 0 });
-  await watched.close();
+  await instrumented.close();
   expect(sdk.ended("process", topic)).toMatchObject([{ attributes: { "error.type": "SyntaxError" } }]);
-  expect(sdk.everything()).toContain("SCHEMA_REJECTED");
-  expect(sdk.everything()).not.toContain(secret);
+  expect(sdk.dump()).toContain("SCHEMA_REJECTED");
+  expect(sdk.dump()).not.toContain(secret);
   expect(JSON.stringify(await sdk.metrics(topic))).not.toContain(secret);
 });
 
@@ -313,20 +313,20 @@ test("sends and consumes messages even if telemetry hooks throw", async () => {
   const fail = () => {
     throw new Error("no");
   };
-  const complaints: unknown[] = [];
+  const loggedErrors: unknown[] = [];
   const { error } = console;
-  console.error = (...words) => complaints.push(words[0]);
+  console.error = (...args) => loggedErrors.push(args[0]);
   try {
-    const failing = { instrument: (one: Danube) => one, sending: fail, acknowledging: fail };
-    await using watched = connect({ brokers: broker.urls, telemetry: failing });
+    const failing = { instrument: (client: Danube) => client, sending: fail, acknowledging: fail };
+    await using instrumented = connect({ brokers: broker.urls, telemetry: failing });
     const topic = newTopic();
-    const orders = await watched.subscribe({ topic, subscription: "billing", create: { dispatch: "reliable" } });
-    await (await watched.createProducer({ topic })).send("a");
+    const orders = await instrumented.subscribe({ topic, subscription: "billing", create: { dispatch: "reliable" } });
+    await (await instrumented.createProducer({ topic })).send("a");
     expect(await orders.run(() => {}, { limit: 1 })).toMatchObject({ handled: 1 });
   } finally {
     console.error = error;
   }
-  expect(complaints).toEqual(Array(2).fill("danube: telemetry failed"));
+  expect(loggedErrors).toEqual(Array(2).fill("danube: telemetry failed"));
 });
 
 test("connect() validates the telemetry option", async () => {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { CallFailure, type ProducerOptions } from "../../../src/entries/main.ts";
-import { rejection, settled, watch } from "../support/outcomes.ts";
+import { rejection, settled, trackPromise } from "../support/outcomes.ts";
 import { type Handler, scriptedClient } from "../support/scripted-cluster.ts";
 
 beforeEach(() => void vi.useFakeTimers());
@@ -9,7 +9,7 @@ afterEach(() => void vi.useRealTimers());
 const topic = "/default/t";
 const unreachable = new CallFailure("unreachable", "cannot connect to http://a:1");
 /** The client's own timer, which sweeps idle connections. */
-const ofClient = 1;
+const clientListeners = 1;
 const hanging: Handler = () => new Promise(() => {});
 
 function setUp(handlers: Record<string, Handler> = {}) {
@@ -23,37 +23,37 @@ function setUp(handlers: Record<string, Handler> = {}) {
 
 describe("createProducer", () => {
   test("times out after createTimeoutMs and sets the last failure as the error's cause", async () => {
-    const { create, place } = setUp();
-    place.failure = unreachable;
-    const result = watch(create({ createTimeoutMs: 1_000 }));
+    const { create, placement } = setUp();
+    placement.failure = unreachable;
+    const result = trackPromise(create({ createTimeoutMs: 1_000 }));
     await vi.advanceTimersByTimeAsync(999);
     expect(result.state).toBe("pending");
     await vi.advanceTimersByTimeAsync(2);
     expect(result.value).toMatchObject({ code: "TIMEOUT", retryable: true, cause: { code: "UNAVAILABLE" } });
     expect(String(result.value)).toContain("cannot connect");
-    expect(vi.getTimerCount()).toBeLessThanOrEqual(ofClient);
+    expect(vi.getTimerCount()).toBeLessThanOrEqual(clientListeners);
   });
 
   test("rejects if the signal aborts or the client closes", async () => {
     const { create, danube } = setUp({ createProducer: hanging });
     const controller = new AbortController();
-    const [mine, theirs] = [watch(create({ signal: controller.signal })), watch(create())];
+    const [first, second] = [trackPromise(create({ signal: controller.signal })), trackPromise(create())];
     const reason = new Error("mine");
     controller.abort(reason);
     await settled();
-    expect(mine.value).toMatchObject({ code: "CANCELED", cause: reason });
-    expect(theirs.state).toBe("pending");
+    expect(first.value).toMatchObject({ code: "CANCELED", cause: reason });
+    expect(second.state).toBe("pending");
     void danube.close();
     await settled();
-    expect(theirs.value).toMatchObject({ code: "CLOSED" });
-    expect(vi.getTimerCount()).toBeLessThanOrEqual(ofClient);
+    expect(second.value).toMatchObject({ code: "CLOSED" });
+    expect(vi.getTimerCount()).toBeLessThanOrEqual(clientListeners);
   });
 
   test("leaves no timer after the producer is created", async () => {
     const { create } = setUp();
     const { producer } = await create({ name: "n" });
     expect(producer).toMatchObject({ topic, name: "n", partitions: 0, dispatch: "non-reliable" });
-    expect(vi.getTimerCount()).toBeLessThanOrEqual(ofClient);
+    expect(vi.getTimerCount()).toBeLessThanOrEqual(clientListeners);
   });
 });
 
@@ -98,8 +98,8 @@ describe("send", () => {
     const { create } = setUp({ sendMessage: hanging });
     const { producer } = await create();
     const [first, second] = [
-      watch(producer.send("1", { timeoutMs: 1_000 })),
-      watch(producer.send("2", { timeoutMs: 900 })),
+      trackPromise(producer.send("1", { timeoutMs: 1_000 })),
+      trackPromise(producer.send("2", { timeoutMs: 900 })),
     ];
     await vi.advanceTimersByTimeAsync(899);
     expect([first.state, second.state]).toEqual(["pending", "pending"]);
@@ -108,14 +108,14 @@ describe("send", () => {
     expect(second.value).toMatchObject({ code: "TIMEOUT", outcome: "not-sent" });
     // The partition's stall detection runs a little longer.
     await vi.advanceTimersByTimeAsync(11_000);
-    expect(vi.getTimerCount()).toBeLessThanOrEqual(ofClient);
+    expect(vi.getTimerCount()).toBeLessThanOrEqual(clientListeners);
   });
 
   test("sets the connection failure as the cause of a send timeout", async () => {
-    const { create, place } = setUp({ sendMessage: () => Promise.reject(unreachable) });
+    const { create, placement } = setUp({ sendMessage: () => Promise.reject(unreachable) });
     const { producer } = await create({ sendTimeoutMs: 500 });
-    place.failure = unreachable;
-    const sent = watch(producer.send("x"));
+    placement.failure = unreachable;
+    const sent = trackPromise(producer.send("x"));
     await vi.advanceTimersByTimeAsync(600);
     expect(sent.value).toMatchObject({ code: "TIMEOUT", outcome: "not-sent", cause: { code: "UNAVAILABLE" } });
   });
@@ -138,7 +138,7 @@ describe("send", () => {
     const { create, count } = setUp({ sendMessage: hanging });
     const { producer } = await create();
     const controller = new AbortController();
-    const [first, second] = [1, 2].map((n) => watch(producer.send(String(n), { signal: controller.signal })));
+    const [first, second] = [1, 2].map((n) => trackPromise(producer.send(String(n), { signal: controller.signal })));
     await settled();
     controller.abort("enough");
     await settled();
@@ -155,14 +155,14 @@ describe("send", () => {
     for (const limit of [{ maxQueuedMessages: 2 }, { maxQueuedBytes: 300 }]) {
       const { create } = setUp({ sendMessage: hanging });
       const { producer, status } = await create(limit);
-      const sent = [1, 2].map(() => watch(producer.send(new Uint8Array(80), { timeoutMs: 100 })));
-      const refused = await rejection(producer.send(new Uint8Array(80)));
-      expect(refused).toMatchObject({ code: "QUEUE_FULL", outcome: "not-sent", retryable: true });
+      const sent = [1, 2].map(() => trackPromise(producer.send(new Uint8Array(80), { timeoutMs: 100 })));
+      const rejected = await rejection(producer.send(new Uint8Array(80)));
+      expect(rejected).toMatchObject({ code: "QUEUE_FULL", outcome: "not-sent", retryable: true });
       expect(status()).toMatchObject({ queuedMessages: 2, failed: 0n });
       await vi.advanceTimersByTimeAsync(200);
       expect(sent.map(({ state }) => state)).toEqual(["rejected", "rejected"]);
       expect(status()).toMatchObject({ queuedMessages: 0, queuedBytes: 0, failed: 2n, acknowledged: 0n });
-      expect(watch(producer.send("x")).state).toBe("pending");
+      expect(trackPromise(producer.send("x")).state).toBe("pending");
     }
   });
 });
@@ -175,7 +175,7 @@ describe("flush", () => {
     await producer.flush();
     const failing = producer.send("1", { timeoutMs: 100 }).catch(() => {});
     void producer.send("2");
-    const flushed = watch(producer.flush());
+    const flushed = trackPromise(producer.flush());
     void producer.send("3");
     await settled();
     open[2]?.();
@@ -195,23 +195,30 @@ test("preserves the sequence number after a long idle period", async () => {
   await vi.advanceTimersByTimeAsync(200_000);
   expect(await producer.send("2")).toMatchObject({ sequence: 2n });
   handlers["sendMessage"] = hanging;
-  const slow = watch(producer.send("3", { timeoutMs: 200_000 }));
+  const slow = trackPromise(producer.send("3", { timeoutMs: 200_000 }));
   await vi.advanceTimersByTimeAsync(400_000);
   expect([slow.value, status()]).toMatchObject([{ code: "TIMEOUT" }, { acknowledged: 2n, failed: 1n }]);
 });
 
 describe("failed send attempts", () => {
-  const said = (status: number, words: string) => new CallFailure("status", words, { status });
+  const statusFailure = (status: number, message: string) => new CallFailure("status", message, { status });
   const lost = new CallFailure("lost", "the connection was lost");
-  const gone = said(5, "The producer with id 1 does not exist");
-  const novel = said(7, "words that are new");
+  const unknownProducer = statusFailure(5, "The producer with id 1 does not exist");
+  const unknownFailure = statusFailure(7, "words that are new");
 
   test.each<[string, Partial<ProducerOptions>, CallFailure[], isAlive: boolean, result: object, attempts: number]>([
-    ["fails on an unrecognized error if the producer still exists", {}, [novel], true, { outcome: "rejected" }, 1],
+    [
+      "fails on an unrecognized error if the producer still exists",
+      {},
+      [unknownFailure],
+      true,
+      { outcome: "rejected" },
+      1,
+    ],
     [
       "retries the send after an unrecognized error if the producer no longer exists",
       {},
-      [novel],
+      [unknownFailure],
       false,
       { sequence: 1n },
       2,
@@ -219,7 +226,7 @@ describe("failed send attempts", () => {
     [
       'reports the outcome "rejected" if no earlier attempt reached the broker',
       {},
-      [unreachable, novel],
+      [unreachable, unknownFailure],
       true,
       { outcome: "rejected" },
       2,
@@ -227,7 +234,7 @@ describe("failed send attempts", () => {
     [
       'reports the outcome "unknown" if an earlier attempt may have reached the broker',
       {},
-      [lost, unreachable, novel],
+      [lost, unreachable, unknownFailure],
       true,
       { outcome: "unknown" },
       3,
@@ -243,7 +250,7 @@ describe("failed send attempts", () => {
     [
       'retries a message that the broker did not accept even if resend is "never"',
       { resend: "never" },
-      [gone, unreachable],
+      [unknownProducer, unreachable],
       true,
       { sequence: 1n },
       3,
@@ -251,7 +258,7 @@ describe("failed send attempts", () => {
     [
       'does not retry after an unrecognized error if resend is "never"',
       { resend: "never" },
-      [novel],
+      [unknownFailure],
       false,
       { outcome: "unknown" },
       1,
@@ -262,18 +269,18 @@ describe("failed send attempts", () => {
       healthCheck: () => ({ status: isAlive ? 0 : 1 }),
     });
     const { producer } = await create(options);
-    const [first, next] = [watch(producer.send("1")), watch(producer.send("2"))];
+    const [first, next] = [trackPromise(producer.send("1")), trackPromise(producer.send("2"))];
     await vi.advanceTimersByTimeAsync(10_000);
     expect([first.value, next.state, count("sendMessage")]).toMatchObject([result, "resolved", attempts + 1]);
   });
 
   test("recreates the producer only once after the topic moves to another broker", async () => {
-    const { create, place, count, events } = setUp({
-      sendMessage: (_, url) => (url === "http://a:1" ? Promise.reject(gone) : {}),
+    const { create, placement, count, events } = setUp({
+      sendMessage: (_, url) => (url === "http://a:1" ? Promise.reject(unknownProducer) : {}),
     });
     const { producer } = await create({ order: "none" });
-    place.url = `http://${"b".repeat(60)}:1`;
-    const [large, ...others] = [9_930, 1, 1, 1].map((bytes) => watch(producer.send(new Uint8Array(bytes))));
+    placement.url = `http://${"b".repeat(60)}:1`;
+    const [large, ...others] = [9_930, 1, 1, 1].map((bytes) => trackPromise(producer.send(new Uint8Array(bytes))));
     await vi.advanceTimersByTimeAsync(10_000);
     expect(large?.value).toMatchObject({ code: "MESSAGE_TOO_LARGE" });
     expect(others).toMatchObject(Array(3).fill({ state: "resolved" }));
@@ -287,10 +294,10 @@ describe("close", () => {
     const open: (() => void)[] = [];
     const { create, danube } = setUp({ sendMessage: () => new Promise((resolve) => open.push(() => resolve({}))) });
     const { producer } = await create({ maxQueuedMessages: 1 });
-    const sent = watch(producer.send("x"));
-    const ready = watch(producer.ready());
+    const sent = trackPromise(producer.send("x"));
+    const ready = trackPromise(producer.ready());
     await settled();
-    const closed = [watch(producer.close()), watch(producer.close())];
+    const closed = [trackPromise(producer.close()), trackPromise(producer.close())];
     await settled();
     expect([ready.state, closed[0]?.state]).toEqual(["resolved", "pending"]);
     expect(await rejection(producer.send("y"))).toMatchObject({ code: "CLOSED", outcome: "not-sent" });
@@ -307,8 +314,8 @@ describe("close", () => {
   test("rejects pending sends with CLOSED when a second close() call times out", async () => {
     const { create, danube } = setUp({ sendMessage: hanging });
     const { producer } = await create();
-    const [first, second] = [watch(producer.send("1")), watch(producer.send("2"))];
-    const closed = watch(producer.close());
+    const [first, second] = [trackPromise(producer.send("1")), trackPromise(producer.send("2"))];
+    const closed = trackPromise(producer.close());
     await vi.advanceTimersByTimeAsync(5_000);
     expect(closed.state).toBe("pending");
     void producer.close({ timeoutMs: 100 });

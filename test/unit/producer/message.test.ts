@@ -6,12 +6,12 @@ import {
   type EncodedMessage,
   encodeMessage,
   payloadOf,
-  readdressed,
+  readdress,
   release,
   sizeOf,
 } from "../../../src/producer/message.ts";
 import { encodedSize, type MessageAddress, type MessageFields } from "../../../src/producer/message-encoder.ts";
-import { anything, int64 } from "../../../src/schema/plain.ts";
+import { defaultSchema, int64 } from "../../../src/schema/plain.ts";
 import { utf8Length } from "../../../src/wire/bytes.ts";
 import { check, choices } from "../support/property.ts";
 import type { Random } from "../support/random.ts";
@@ -53,22 +53,22 @@ const address: MessageAddress = {
 
 function message(
   options: Partial<MessageFields> = {},
-  where: MessageAddress = address,
+  destination: MessageAddress = address,
   payload: Uint8Array = new Uint8Array(),
 ): EncodedMessage {
-  return encodeMessage(fields({ payloadLength: payload.length, ...options }), payload, anything, where);
+  return encodeMessage(fields({ payloadLength: payload.length, ...options }), payload, defaultSchema, destination);
 }
 
 /** Decodes the request as a broker would. */
 const read = ({ request }: EncodedMessage): StreamMessage => fromBinary(StreamMessageSchema, request.subarray(5));
 
 /** The reference encoding, from protobuf-es. */
-function right(what: EncodedMessage): Uint8Array {
-  const { fields, address } = what;
+function referenceEncode(encoded: EncodedMessage): Uint8Array {
+  const { fields, address } = encoded;
   const message = create(StreamMessageSchema, {
     requestId: BigInt(fields.sequence),
     msgId: { producerId: address.producerId, topicName: address.topic, brokerAddr: address.brokerUrl },
-    payload: payloadOf(what),
+    payload: payloadOf(encoded),
     publishTime: BigInt(fields.publishTime),
     producerName: address.producerName,
     attributes: { ...fields.attributes },
@@ -108,26 +108,26 @@ describe("encodeMessage", () => {
         sequence: Math.min(Number.MAX_SAFE_INTEGER, Number(uint64(random))),
         publishTime: random.pick([0, 1, 127, 128, 1_790_000_000_000, Number.MAX_SAFE_INTEGER]),
       };
-      const where: MessageAddress = {
+      const destination: MessageAddress = {
         topic: text(random),
         producerName: text(random),
         producerId: uint64(random),
         brokerUrl: text(random),
         schema: random.pick([undefined, { schemaId: uint64(random), version: random.below(2 ** 32) }]),
       };
-      const what = message(options, where, payload);
-      const size = encodedSize(what.fields, where);
-      const told = { size: sizeOf(what), request: [...what.request], payload: [...payloadOf(what)] };
+      const encoded = message(options, destination, payload);
+      const size = encodedSize(encoded.fields, destination);
+      const actual = { size: sizeOf(encoded), request: [...encoded.request], payload: [...payloadOf(encoded)] };
       const prefix = [0, size >>> 24, (size >>> 16) & 255, (size >>> 8) & 255, size & 255];
-      const bytes = right(what);
-      if (size !== bytes.length || Buffer.compare(what.request.subarray(5), bytes) !== 0) {
-        expect(told).toEqual({ size: bytes.length, request: [...prefix, ...bytes], payload: [...payload] });
+      const bytes = referenceEncode(encoded);
+      if (size !== bytes.length || Buffer.compare(encoded.request.subarray(5), bytes) !== 0) {
+        expect(actual).toEqual({ size: bytes.length, request: [...prefix, ...bytes], payload: [...payload] });
       }
-      expect(told.request.slice(0, 5)).toEqual(prefix);
-      expect(Buffer.compare(payloadOf(what), payload)).toBe(0);
+      expect(actual.request.slice(0, 5)).toEqual(prefix);
+      expect(Buffer.compare(payloadOf(encoded), payload)).toBe(0);
       // Later messages reuse the released buffers.
       if (random.below(4) !== 0) {
-        release(what);
+        release(encoded);
       }
     });
     await check(property, 3_000);
@@ -135,22 +135,24 @@ describe("encodeMessage", () => {
 
   test("computes the size of payloads near the broker's limit", () => {
     for (const length of [2_097_151, 2_097_152, 4_194_000, 4_194_304, 5_000_000]) {
-      const what = message({}, address, new Uint8Array(length));
-      expect(sizeOf(what)).toBe(right(what).length);
+      const encoded = message({}, address, new Uint8Array(length));
+      expect(sizeOf(encoded)).toBe(referenceEncode(encoded).length);
     }
   });
 
   test("encodes a message with only default values", () => {
-    const where = { topic: "", producerName: "", producerId: 0n, brokerUrl: "", schema: undefined };
-    const what = message({ sequence: 0 }, where);
-    expect([...what.request.subarray(5)]).toEqual([...right(what)]);
+    const destination = { topic: "", producerName: "", producerId: 0n, brokerUrl: "", schema: undefined };
+    const encoded = message({ sequence: 0 }, destination);
+    expect([...encoded.request.subarray(5)]).toEqual([...referenceEncode(encoded)]);
   });
 
   test("encodes attributes with special names such as __proto__", () => {
     for (const name of ["constructor", "toString", "0", "__proto__"]) {
-      const what = message({ attributes: JSON.parse(`{${JSON.stringify(name)}: "value"}`) as Record<string, string> });
-      expect([...what.request.subarray(5)]).toEqual([...right(what)]);
-      expect(sizeOf(what)).toBeGreaterThan(sizeOf(message()));
+      const encoded = message({
+        attributes: JSON.parse(`{${JSON.stringify(name)}: "value"}`) as Record<string, string>,
+      });
+      expect([...encoded.request.subarray(5)]).toEqual([...referenceEncode(encoded)]);
+      expect(sizeOf(encoded)).toBeGreaterThan(sizeOf(message()));
     }
   });
 
@@ -167,33 +169,35 @@ describe("encodeMessage", () => {
         messages[i] = message({ sequence: i }, address, new Uint8Array(i % 200).fill(i));
       }
     }
-    expect(messages.every((one, i) => payloadOf(one).every((byte) => byte === (i & 255)))).toBe(true);
-    expect(messages.every((one) => Buffer.compare(one.request.subarray(5), right(one)) === 0)).toBe(true);
+    expect(messages.every((message, i) => payloadOf(message).every((byte) => byte === (i & 255)))).toBe(true);
+    expect(
+      messages.every((message) => Buffer.compare(message.request.subarray(5), referenceEncode(message)) === 0),
+    ).toBe(true);
   });
 });
 
 describe("readdressed", () => {
   const moved = { ...address, brokerUrl: "http://another:6650", producerId: 7n };
-  const what = message({ key: "k" }, address, new Uint8Array([1, 2, 3]));
+  const encoded = message({ key: "k" }, address, new Uint8Array([1, 2, 3]));
 
   test("returns the same message if the address is unchanged", () => {
-    expect(readdressed(what, address, anything)).toBe(what);
+    expect(readdress(encoded, address, defaultSchema)).toBe(encoded);
   });
 
   test("updates only the broker address and producer ID", () => {
-    const there = readdressed(what, moved, anything);
-    expect(read(there)).toEqual({
-      ...read(what),
-      msgId: { ...read(what).msgId, producerId: 7n, brokerAddr: "http://another:6650" },
+    const movedMessage = readdress(encoded, moved, defaultSchema);
+    expect(read(movedMessage)).toEqual({
+      ...read(encoded),
+      msgId: { ...read(encoded).msgId, producerId: 7n, brokerAddr: "http://another:6650" },
     });
   });
 
   test("re-encodes the payload with the new broker's codec", () => {
     const { beforeRegistry: digits, ...eight } = int64("n");
     const number = encodeMessage(fields({ payloadLength: 8 }), eight.encode(12_345n), eight as never, address);
-    const there = readdressed(number, moved, digits as never);
-    expect(new TextDecoder().decode(payloadOf(there))).toBe("12345");
-    expect([...there.request.subarray(5)]).toEqual([...right(there)]);
+    const movedMessage = readdress(number, moved, digits as never);
+    expect(new TextDecoder().decode(payloadOf(movedMessage))).toBe("12345");
+    expect([...movedMessage.request.subarray(5)]).toEqual([...referenceEncode(movedMessage)]);
   });
 });
 
@@ -205,8 +209,8 @@ describe("SendMessage requests", () => {
       sequence: Number.MAX_SAFE_INTEGER,
       publishTime: 1_790_000_000_000,
     };
-    const where = { ...address, producerId: 9n, encoded: undefined };
-    expect(read(message(options, where, new Uint8Array([1, 2])))).toMatchObject({
+    const destination = { ...address, producerId: 9n, encoded: undefined };
+    expect(read(message(options, destination, new Uint8Array([1, 2])))).toMatchObject({
       requestId: BigInt(Number.MAX_SAFE_INTEGER),
       msgId: { producerId: 9n, topicName: "/default/t", brokerAddr: "http://b:1" },
       payload: new Uint8Array([1, 2]),
@@ -227,7 +231,7 @@ describe("utf8Length", () => {
   test("matches TextEncoder for boundary characters and 2,000 random strings", async () => {
     const encoder = new TextEncoder();
     const texts = fc.string({ unit: fc.constantFrom(...characters), maxLength: 200 });
-    const property = fc.property(texts, (one) => void expect(utf8Length(one)).toBe(encoder.encode(one).length));
+    const property = fc.property(texts, (value) => void expect(utf8Length(value)).toBe(encoder.encode(value).length));
     await check(
       property,
       2_000,

@@ -7,25 +7,26 @@ import {
   type SendOptions,
 } from "../../../src/producer/options.ts";
 import { reliable } from "../../../src/protocol/dispatch.ts";
-import { anything, text } from "../../../src/schema/plain.ts";
+import { defaultSchema, text } from "../../../src/schema/plain.ts";
 import { thrown } from "../support/outcomes.ts";
 
 const topic = "/default/topic";
 const defaults = { createTimeoutMs: 111, sendTimeoutMs: 222 };
 
-function typeError(work: () => unknown): string {
-  const error = thrown(work);
+function typeError(fn: () => unknown): string {
+  const error = thrown(fn);
   expect(error).toBeInstanceOf(TypeError);
   return (error as Error).message;
 }
 
-const complaint = (options: unknown) => typeError(() => resolveProducerOptions(options as ProducerOptions, defaults));
-const sendComplaint = (options: unknown) => typeError(() => checkSendOptions(options as SendOptions));
+const errorMessageFor = (options: unknown) =>
+  typeError(() => resolveProducerOptions(options as ProducerOptions, defaults));
+const findSendProblem = (options: unknown) => typeError(() => checkSendOptions(options as SendOptions));
 
-const wholeNumbers = [0, -1, 1.5, "1", Number.NaN, null, 1n, Number.POSITIVE_INFINITY];
+const invalidIntegers = [0, -1, 1.5, "1", Number.NaN, null, 1n, Number.POSITIVE_INFINITY];
 
 describe("producer option validation", () => {
-  const wrong: [keyof ProducerOptions, unknown[]][] = [
+  const invalidCases: [keyof ProducerOptions, unknown[]][] = [
     ["topic", [undefined, null, "", 1, {}, "/default/\ud800"]],
     ["name", ["", 1, null, "\udc00"]],
     ["schema", [null, "text", {}, { subject: "s" }, { encode: 1 }]],
@@ -33,25 +34,25 @@ describe("producer option validation", () => {
     ["access", ["", "shared ", null, 1]],
     ["order", ["", "keys", null, 1]],
     ["resend", ["", "once", null, true]],
-    ["maxInFlight", wholeNumbers],
-    ["maxQueuedMessages", wholeNumbers],
-    ["maxQueuedBytes", wholeNumbers],
-    ["failoverHoldMs", wholeNumbers.filter((value) => value !== 0)],
-    ["createTimeoutMs", wholeNumbers],
-    ["sendTimeoutMs", wholeNumbers],
+    ["maxInFlight", invalidIntegers],
+    ["maxQueuedMessages", invalidIntegers],
+    ["maxQueuedBytes", invalidIntegers],
+    ["failoverHoldMs", invalidIntegers.filter((value) => value !== 0)],
+    ["createTimeoutMs", invalidIntegers],
+    ["sendTimeoutMs", invalidIntegers],
     ["signal", [null, {}, new AbortController(), "abort"]],
   ];
 
-  test.each(wrong)("throws a TypeError for an invalid %s option", (name, values) => {
+  test.each(invalidCases)("throws a TypeError for an invalid %s option", (name, values) => {
     for (const value of values) {
-      expect(complaint({ topic, [name]: value })).toContain(`"${name}"`);
+      expect(errorMessageFor({ topic, [name]: value })).toContain(`"${name}"`);
     }
   });
 
   test("rejects unknown producer options and non-object arguments", () => {
-    expect(complaint({ topic, partition: 3 })).toContain('"partition"');
+    expect(errorMessageFor({ topic, partition: 3 })).toContain('"partition"');
     for (const value of [undefined, null, topic, [topic]]) {
-      complaint(value);
+      errorMessageFor(value);
     }
   });
 });
@@ -61,7 +62,7 @@ describe("resolveProducerOptions", () => {
     expect(resolveProducerOptions({ topic }, defaults)).toEqual({
       topic,
       name: "danube-js",
-      schema: anything,
+      schema: defaultSchema,
       partitions: undefined,
       grow: false,
       route: expect.any(Function),
@@ -83,7 +84,7 @@ describe("resolveProducerOptions", () => {
 
   test("uses the provided values without mutating the options object", () => {
     const { signal } = new AbortController();
-    const given = {
+    const options = {
       topic,
       name: "n",
       schema: text("s"),
@@ -103,7 +104,7 @@ describe("resolveProducerOptions", () => {
       sendTimeoutMs: 5,
       signal,
     } as const;
-    expect(resolveProducerOptions(Object.freeze({ ...given }), defaults)).toEqual(given);
+    expect(resolveProducerOptions(Object.freeze({ ...options }), defaults)).toEqual(options);
   });
 
   test("converts the result of reliable() to dispatch and retention options", () => {
@@ -168,40 +169,40 @@ describe("topic names", () => {
 });
 
 describe("send option validation", () => {
-  const wrong: [keyof SendOptions, unknown[]][] = [
+  const invalidCases: [keyof SendOptions, unknown[]][] = [
     ["attributes", [null, "a=b", 1, true]],
     ["key", [null, 1, {}, "\ud83d"]],
     ["signal", [null, {}, "x"]],
-    ["timeoutMs", wholeNumbers],
+    ["timeoutMs", invalidIntegers],
   ];
 
-  test.each(wrong)("throws a TypeError for an invalid %s option", (name, values) => {
+  test.each(invalidCases)("throws a TypeError for an invalid %s option", (name, values) => {
     for (const value of values) {
-      expect(sendComplaint({ [name]: value })).toContain(`"${name}"`);
+      expect(findSendProblem({ [name]: value })).toContain(`"${name}"`);
     }
   });
 
   test("rejects an attribute value that is not a well-formed string", () => {
     for (const value of [1, null, undefined, {}, [], true, "\ud800", "x\udfffy"]) {
-      expect(sendComplaint({ attributes: { fine: "x", source: value } })).toContain('"attributes.source"');
+      expect(findSendProblem({ attributes: { fine: "x", source: value } })).toContain('"attributes.source"');
     }
   });
 
   test("rejects an attribute name that is not well-formed Unicode", () => {
-    expect(sendComplaint({ attributes: { "a\ud800": "x" } })).toContain('"attributes');
+    expect(findSendProblem({ attributes: { "a\ud800": "x" } })).toContain('"attributes');
   });
 
   // Object.entries would silently drop their entries, or name them "0", "1", ….
   test("rejects attributes passed as a Map, a Headers object or an array", () => {
     for (const attributes of [new Map([["a", "b"]]), new Headers({ a: "b" }), ["a", "b"], [["a", "b"]]]) {
-      expect(sendComplaint({ attributes })).toContain('"attributes"');
+      expect(findSendProblem({ attributes })).toContain('"attributes"');
     }
   });
 
   test("rejects unknown send options and non-object arguments", () => {
-    expect(sendComplaint({ atributes: {} })).toContain('"atributes"');
+    expect(findSendProblem({ atributes: {} })).toContain('"atributes"');
     for (const value of [null, "key", []]) {
-      sendComplaint(value);
+      findSendProblem(value);
     }
   });
 

@@ -2,7 +2,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { type ConnectOptions, connect, type DanubeEvent, type ProducerOptions } from "../../../src/entries/main.ts";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
-import { texts as nextTexts, world } from "../support/fixture.ts";
+import { createFixture, texts as nextTexts } from "../support/fixture.ts";
 
 // Covers producers that start before the consumers of a reliable topic.
 
@@ -25,7 +25,7 @@ function client({ urls }: EmbeddedBroker, options: Partial<ConnectOptions> = {})
   return { danube, events, warnings };
 }
 
-function administration({ urls, adminUrl }: EmbeddedBroker) {
+function createAdmin({ urls, adminUrl }: EmbeddedBroker) {
   const admin = connectAdmin({ url: adminUrl ?? (urls[0] as string) });
   onTestFinished(() => admin.close());
   return admin;
@@ -49,7 +49,11 @@ async function publishAndRead(broker: EmbeddedBroker, options: Partial<ProducerO
       return found.toSorted((a, b) => Number(a.slice(6)) - Number(b.slice(6)));
     }),
   );
-  return { producer, read, warnings: [...warnings(), ...worker.warnings()].filter((one) => !/^KEY_SHARED/.test(one)) };
+  return {
+    producer,
+    read,
+    warnings: [...warnings(), ...worker.warnings()].filter((warning) => !/^KEY_SHARED/.test(warning)),
+  };
 }
 
 describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
@@ -108,7 +112,7 @@ describe("an existing topic with one of two subscriptions missing", () => {
     const { events, count } = await running(broker);
     const { danube, warnings } = client(broker);
     await danube.createProducer({ topic, subscriptions });
-    expect(await administration(broker).subscriptions.list(topic)).toEqual(["billing", "mail"]);
+    expect(await createAdmin(broker).subscriptions.list(topic)).toEqual(["billing", "mail"]);
     expect([warnings(), events.slice(count)]).toEqual([[], []]);
   });
 
@@ -126,7 +130,7 @@ describe("an existing topic with one of two subscriptions missing", () => {
       const { danube, warnings } = client(broker);
       await danube.createProducer({ topic, subscriptions });
       heal();
-      expect(await administration(broker).subscriptions.list(topic)).toEqual(["billing"]);
+      expect(await createAdmin(broker).subscriptions.list(topic)).toEqual(["billing"]);
       expect(warnings()).toEqual([
         expect.stringMatching(/^SUBSCRIPTION_MISSING: .*`danube subscriptions create \/default\/orders mail`/),
       ]);
@@ -136,7 +140,7 @@ describe("an existing topic with one of two subscriptions missing", () => {
   test("creates the missing subscription through the admin client", async () => {
     const broker = await start();
     const { events, count } = await running(broker);
-    const admin = administration(broker);
+    const admin = createAdmin(broker);
     await admin.subscriptions.setFailurePolicy(topic, "mail", { ackTimeoutMs: 60_000 });
     expect(await Promise.all(["billing", "mail"].map((name) => admin.subscriptions.exists(topic, name)))).toEqual([
       true,
@@ -241,9 +245,9 @@ test.each([
   [{ subscriptions: [{ name: "a" }], topic: "orders" }, /"topic"/],
 ])("rejects the options %j with a TypeError before connecting", async (options, message) => {
   const { danube } = client(await start());
-  const wrong = danube.createProducer({ topic, ...options } as ProducerOptions);
-  await expect(wrong).rejects.toThrow(TypeError);
-  await expect(wrong).rejects.toThrow(message);
+  const invalid = danube.createProducer({ topic, ...options } as ProducerOptions);
+  await expect(invalid).rejects.toThrow(TypeError);
+  await expect(invalid).rejects.toThrow(message);
   expect(danube.status().connections).toEqual([]);
 });
 
@@ -334,14 +338,14 @@ test.each<Partial<ConnectOptions>>([{ transport: "node" }, { interceptors: [(nex
     const broker = await start({ generation: "0.19" });
     await broker.createTopic(topic);
     await client(broker, options).danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
-    expect(await administration(broker).subscriptions.list(topic)).toEqual(["billing"]);
+    expect(await createAdmin(broker).subscriptions.list(topic)).toEqual(["billing"]);
   },
 );
 
 test.each(["0.17", "0.19"] as const)(
   "creates a missing subscription on Danube %s even if its failure policy exists",
   async (generation) => {
-    const { danube, broker, admin } = await world({ generation });
+    const { danube, broker, admin } = await createFixture({ generation });
     await broker.createTopic(topic);
     await broker.publish(topic, "earlier");
     await admin.subscriptions.setFailurePolicy(topic, "billing", {});

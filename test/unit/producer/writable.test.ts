@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
 import { createWritable } from "../../../src/producer/writable.ts";
-import { rejection, settled, watch } from "../support/outcomes.ts";
+import { rejection, settled, trackPromise } from "../support/outcomes.ts";
 
 const id = { topic: "/default/t", producer: "p", session: "s", sequence: 1n };
 
-/** A fake producer whose sends are settled manually, or rejected immediately with `refusal`. */
-function setUp(refusal?: Error) {
+/** A fake producer whose sends are settled manually, or rejected immediately with `rejection`. */
+function setUp(rejection?: Error) {
   const sends: { value: string; key: string | undefined; resolve(): void; reject(reason: unknown): void }[] = [];
   const sink = {
     ready: async () => {},
@@ -13,7 +13,7 @@ function setUp(refusal?: Error) {
     send: (value: string, { key }: { key?: string | undefined }) => {
       const { promise, resolve, reject } = Promise.withResolvers<typeof id>();
       sends.push({ value, key, resolve: () => resolve(id), reject });
-      return refusal ? Promise.reject(refusal) : promise;
+      return rejection ? Promise.reject(rejection) : promise;
     },
   };
   const writer = createWritable<string>(sink, { key: (value) => value.slice(0, 1) }).getWriter();
@@ -36,16 +36,16 @@ describe("writable", () => {
   });
 
   test("rejects write() when the send fails immediately", async () => {
-    const refusal = new TypeError('"payload" must be something else');
-    const { writer } = setUp(refusal);
+    const expectedError = new TypeError('"payload" must be something else');
+    const { writer } = setUp(expectedError);
     writer.closed.catch(() => {});
-    expect(await rejection(writer.write("a"))).toBe(refusal);
-    expect(await rejection(writer.write("b"))).toBe(refusal);
+    expect(await rejection(writer.write("a"))).toBe(expectedError);
+    expect(await rejection(writer.write("b"))).toBe(expectedError);
   });
 
   test("errors the stream when a send fails after write() has resolved", async () => {
     const { writer, sends } = setUp();
-    const closed = watch(writer.closed);
+    const closed = trackPromise(writer.closed);
     await writer.write("a");
     const reason = new Error("no");
     sends[0]?.reject(reason);

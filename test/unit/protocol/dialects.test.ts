@@ -7,11 +7,11 @@ import { ProducerRequestSchema as V04 } from "../../../gen/danube_0_4/danube_api
 import { ProducerRequestSchema as V05 } from "../../../gen/danube_0_5/danube_api_pb.ts";
 import type { WarningEvent } from "../../../src/events.ts";
 import { createProducerCall } from "../../../src/producer/setup/registration-call.ts";
-import type { WantedProducer } from "../../../src/protocol/dialect.ts";
+import type { ProducerSettings } from "../../../src/protocol/dialect.ts";
 import { reliable } from "../../../src/protocol/dispatch.ts";
 import { createRegistryClient } from "../../../src/registry/registry-client.ts";
 import { json } from "../../../src/schema/json/json.ts";
-import { anything, bytes, double, int64, text } from "../../../src/schema/plain.ts";
+import { bytes, defaultSchema, double, int64, text } from "../../../src/schema/plain.ts";
 import type { Schema, SchemaVersion } from "../../../src/schema/schema.ts";
 import { decode } from "../../../src/testing/prost.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
@@ -21,23 +21,23 @@ import { type Handler, protocolOf, scriptedCluster } from "../support/scripted-c
 
 const target = { url: "http://a:1", behindProxy: undefined };
 const limits = { timeoutMs: 1_000, signal: new AbortController().signal };
-const plain: WantedProducer = {
+const baseProducer: ProducerSettings = {
   topic: "/default/t",
   name: "p",
   access: "shared",
   dispatch: "non-reliable",
-  dispatchIsKnown: false,
+  isDispatchKnown: false,
   retention: reliable(),
   isNew: true,
 };
 
-function setUp(told: Generation, handlers: Record<string, Handler> = {}) {
+function setUp(pinnedVersion: Generation, handlers: Record<string, Handler> = {}) {
   const fake = scriptedCluster(handlers);
-  const protocol = protocolOf(fake.cluster, told);
-  const produce = (schema: Schema<never, unknown> = anything, wanted: Partial<WantedProducer> = {}) =>
+  const protocol = protocolOf(fake.cluster, pinnedVersion);
+  const produce = (schema: Schema<never, unknown> = defaultSchema, options: Partial<ProducerSettings> = {}) =>
     createProducerCall(protocol, schema, schema.subject ? createRegistryClient(fake.cluster) : undefined)(
       target,
-      { ...plain, ...wanted },
+      { ...baseProducer, ...options },
       limits,
     );
   const request = () => fake.calls.findLast(({ method }) => method === "createProducer")?.request;
@@ -66,7 +66,7 @@ describe("protocol 0.4", () => {
 
   test("sends default retention options if none are configured", async () => {
     const { produce, request } = setUp("0.4");
-    await produce(anything, { dispatch: "reliable" });
+    await produce(defaultSchema, { dispatch: "reliable" });
     expect(request()?.["dispatchStrategy"]).toEqual({
       strategy: 1,
       reliableOptions: { segmentSize: 20n, retentionPolicy: 0, retentionPeriod: 86_400n },
@@ -87,20 +87,24 @@ describe("protocol 0.4", () => {
 
   test("sends explicit GetSchema calls one at a time", async () => {
     let open = 0;
-    let most = 0;
+    let maxInFlight = 0;
     const { protocol } = setUp("0.4", {
       async getSchema() {
-        most = Math.max(most, ++open);
+        maxInFlight = Math.max(maxInFlight, ++open);
         await new Promise((resolve) => setTimeout(resolve, 2));
         open--;
         return { schema: { name: "s", typeSchema: 1, schemaData: new Uint8Array() } };
       },
     });
-    const ask = () =>
-      protocol.speak(target, async (dialect) => dialect.topicSchema?.(target, "/default/t", limits), limits.signal);
-    const answers = await Promise.all([ask(), ask(), ask(), ask()]);
-    expect(answers).toEqual(Array.from({ length: 4 }, () => ({ subject: "s", type: "string", definition: "" })));
-    expect(most).toBe(1);
+    const query = () =>
+      protocol.withDialect(
+        target,
+        async (dialect) => dialect.topicSchema?.(target, "/default/t", limits),
+        limits.signal,
+      );
+    const responses = await Promise.all([query(), query(), query(), query()]);
+    expect(responses).toEqual(Array.from({ length: 4 }, () => ({ subject: "s", type: "string", definition: "" })));
+    expect(maxInFlight).toBe(1);
   });
 });
 
@@ -108,9 +112,9 @@ describe("protocol 0.5", () => {
   test("sends the dispatch strategy as an enum and warns once about ignored retention options", async () => {
     const { produce, request, warnings } = setUp("0.5");
     const retention = reliable({ segmentSizeMb: 5 });
-    await produce(anything, { access: "exclusive", retention });
+    await produce(defaultSchema, { access: "exclusive", retention });
     expect(request()).toMatchObject({ dispatchStrategy: 0, producerAccessMode: 1 });
-    await produce(anything, { name: "q", dispatch: "reliable", retention });
+    await produce(defaultSchema, { name: "q", dispatch: "reliable", retention });
     expect(request()).toMatchObject({
       schema: { name: "bytes_schema", typeSchema: 0 },
       dispatchStrategy: 1,
@@ -120,15 +124,15 @@ describe("protocol 0.5", () => {
     expect(warnings()[0]?.message).toContain("wal_cloud.wal.retention");
   });
 
-  const keeps = (name: string, typeSchema: number, data = ""): Record<string, Handler> => ({
+  const schemaHandlers = (name: string, typeSchema: number, data = ""): Record<string, Handler> => ({
     getSchema: () => ({ schema: { name, typeSchema, schemaData: new TextEncoder().encode(data) } }),
   });
   const existing = { isNew: false };
 
   test("rejects with SCHEMA_MISMATCH if the topic has a different schema", async () => {
     for (const [handlers, schema] of [
-      [keeps("other", 1), text("mine")],
-      [keeps("mine", 2), text("mine")],
+      [schemaHandlers("other", 1), text("mine")],
+      [schemaHandlers("mine", 2), text("mine")],
     ] as const) {
       const { produce, count } = setUp("0.5", handlers);
       expect(await rejection(produce(schema, existing))).toMatchObject({ code: "SCHEMA_MISMATCH" });
@@ -138,8 +142,8 @@ describe("protocol 0.5", () => {
 
   test("accepts a topic that has a matching schema or no schema", async () => {
     for (const [handlers, expected] of [
-      [keeps("mine", 1), []],
-      [keeps("bytes_schema", 0), ["SCHEMA_DIFFERS"]],
+      [schemaHandlers("mine", 1), []],
+      [schemaHandlers("bytes_schema", 0), ["SCHEMA_DIFFERS"]],
     ] as const) {
       const { produce, warnings } = setUp("0.5", handlers);
       await produce(text("mine"), existing);
@@ -148,7 +152,7 @@ describe("protocol 0.5", () => {
   });
 
   test("warns if the producer's JSON Schema differs from the topic's schema", async () => {
-    const handlers = keeps("orders", 3, '{ "type": "object" }');
+    const handlers = schemaHandlers("orders", 3, '{ "type": "object" }');
     const { produce, warnings } = setUp("0.5", handlers);
     await produce(json("orders", { schema: { type: "object" } }), existing);
     await produce(json("orders"), existing);
@@ -165,7 +169,7 @@ describe("protocol 0.5", () => {
       exact: true,
       encode: () => new Uint8Array(),
     });
-    const { produce } = setUp("0.5", keeps("rows", 0, '"string"'));
+    const { produce } = setUp("0.5", schemaHandlers("rows", 0, '"string"'));
     await produce(exact('"string"'), existing);
     expect(await rejection(produce(exact('"long"'), existing))).toMatchObject({ code: "SCHEMA_MISMATCH" });
   });
@@ -181,8 +185,8 @@ describe("protocol 0.5", () => {
   });
 
   test("does not call GetSchema for a producer without a schema", async () => {
-    const { produce, count } = setUp("0.5", keeps("other", 1));
-    await produce(anything, existing);
+    const { produce, count } = setUp("0.5", schemaHandlers("other", 1));
+    await produce(defaultSchema, existing);
     expect(count("getSchema")).toBe(0);
   });
 });
@@ -195,13 +199,13 @@ describe("protocol 0.6", () => {
     schemaType: "string",
     schemaDefinition: new Uint8Array(),
   };
-  const known: Record<string, Handler> = { getLatestSchema: () => ({ ...registered, tags: [] }) };
+  const handlers: Record<string, Handler> = { getLatestSchema: () => ({ ...registered, tags: [] }) };
 
   test("warns once that the options of reliable() are ignored", async () => {
     const { produce, warnings } = setUp("0.6");
     const retention = reliable({ retentionSeconds: 5 });
-    await produce(anything, { dispatch: "reliable", retention });
-    await produce(anything, { name: "q", dispatch: "reliable", retention });
+    await produce(defaultSchema, { dispatch: "reliable", retention });
+    await produce(defaultSchema, { name: "q", dispatch: "reliable", retention });
     expect(warnings().map(({ code }) => code)).toEqual(["RETENTION_IGNORED"]);
   });
 
@@ -209,9 +213,9 @@ describe("protocol 0.6", () => {
     for (const [schema, isNew, calls] of [
       [text("s"), true, 2],
       [text("s"), false, 1],
-      [anything, true, 1],
+      [defaultSchema, true, 1],
     ] as const) {
-      const { produce, count } = setUp("0.6", known);
+      const { produce, count } = setUp("0.6", handlers);
       await produce(schema, { isNew });
       expect(count("createProducer")).toBe(calls);
     }
@@ -220,7 +224,7 @@ describe("protocol 0.6", () => {
   test("caches the schema until a schema-related failure occurs", async () => {
     let fails = 0;
     const { cluster, count } = setUp("0.6", {
-      ...known,
+      ...handlers,
       createProducer() {
         if (fails-- > 0) {
           throw new CallFailure("status", "Failed to assign schema 's' to topic", { status: Code.FailedPrecondition });
@@ -229,20 +233,20 @@ describe("protocol 0.6", () => {
       },
     });
     const createProducer = createProducerCall(protocolOf(cluster, "0.6"), text("s"), createRegistryClient(cluster));
-    const wanted = { ...plain, isNew: false };
-    await createProducer(target, wanted, limits);
-    await createProducer(target, wanted, limits);
+    const options = { ...baseProducer, isNew: false };
+    await createProducer(target, options, limits);
+    await createProducer(target, options, limits);
     expect(count("getLatestSchema")).toBe(1);
     fails = 1;
-    await rejection(createProducer(target, wanted, limits));
-    await createProducer(target, wanted, limits);
+    await rejection(createProducer(target, options, limits));
+    await createProducer(target, options, limits);
     expect(count("getLatestSchema")).toBe(2);
   });
 });
 
 describe.each(["0.4", "0.5"] as const)("inline schemas in protocol %s", (generation) => {
   test.each<[string, Schema<never, unknown>, [name: string, type: number, data: string]]>([
-    ["default", anything, ["bytes_schema", 0, ""]],
+    ["default", defaultSchema, ["bytes_schema", 0, ""]],
     ["bytes", bytes("b"), ["b", 0, ""]],
     ["text", text("t"), ["t", 1, ""]],
     ["int64", int64("n"), ["n", 2, ""]],
@@ -251,9 +255,9 @@ describe.each(["0.4", "0.5"] as const)("inline schemas in protocol %s", (generat
     ["custom", { subject: "own", encode: () => new Uint8Array() }, ["own", 0, ""]],
   ])("sends the %s schema inline", async (_, schema, [name, typeSchema, data]) => {
     const { produce, request, warnings } = setUp(generation);
-    const { mark } = await produce(schema);
+    const { schemaTag } = await produce(schema);
     expect(request()?.["schema"]).toEqual({ name, typeSchema, schemaData: new TextEncoder().encode(data) });
-    expect(mark).toBeUndefined();
+    expect(schemaTag).toBeUndefined();
     expect(warnings()).toEqual([]);
   });
 
@@ -287,7 +291,7 @@ describe("CreateProducer requests across protocol versions", () => {
   const v04 = (init: MessageInitShape<typeof V04>) => toBinary(V04, create(V04, init));
   const v05 = (init: MessageInitShape<typeof V05>) => toBinary(V05, create(V05, init));
   const names = { producerName: "p", topicName: "/default/t" };
-  const refusal = (schema: DescMessage, request: Uint8Array) => {
+  const rejectionOf = (schema: DescMessage, request: Uint8Array) => {
     try {
       decode(schema, request);
       return "read";
@@ -299,7 +303,7 @@ describe("CreateProducer requests across protocol versions", () => {
   test("later protocol versions cannot decode a 0.4 request", () => {
     const request = v04({ ...names, schema: { name: "s" }, dispatchStrategy: { strategy: 0 } });
     for (const schema of [V05, Current]) {
-      expect(refusal(schema, request)).toBe(
+      expect(rejectionOf(schema, request)).toBe(
         "ProducerRequest.dispatch_strategy: invalid wire type: LengthDelimited (expected Varint)",
       );
     }
@@ -307,8 +311,8 @@ describe("CreateProducer requests across protocol versions", () => {
 
   test("other protocol versions cannot decode a 0.5 request", () => {
     const request = v05({ ...names, schema: { name: "s", schemaData: new Uint8Array() }, dispatchStrategy: 0 });
-    expect(refusal(V04, request)).toContain("dispatch_strategy: invalid wire type: Varint");
-    expect(refusal(Current, request)).toContain("version_ref: ProducerRequest.schema_ref: invalid wire type");
+    expect(rejectionOf(V04, request)).toContain("dispatch_strategy: invalid wire type: Varint");
+    expect(rejectionOf(Current, request)).toContain("version_ref: ProducerRequest.schema_ref: invalid wire type");
   });
 
   test.each([
@@ -328,19 +332,19 @@ describe("CreateProducer requests across protocol versions", () => {
     };
     for (const dispatch of ["reliable", "non-reliable"] as const) {
       const { produce, request } = setUp("0.6", { getLatestSchema: () => registered });
-      await produce(schema ?? anything, { dispatch, isNew: false });
+      await produce(schema ?? defaultSchema, { dispatch, isNew: false });
       const bytes = createProducer.input.encode(request() as never);
-      expect(refusal(V04, bytes)).toContain("invalid wire type: Varint");
+      expect(rejectionOf(V04, bytes)).toContain("invalid wire type: Varint");
       if (schema) {
-        expect(refusal(V05, bytes)).toContain("schema_data: ProducerRequest.schema: invalid wire type: Varint");
+        expect(rejectionOf(V05, bytes)).toContain("schema_data: ProducerRequest.schema: invalid wire type: Varint");
       } else {
         // 0.5 reads this request correctly: no schema, and the same dispatch.
         expect(decode(V05, bytes)).toMatchObject({ dispatchStrategy: dispatch === "reliable" ? 1 : 0 });
         expect(decode(V05, bytes)).not.toHaveProperty("schema");
       }
-      const means = schema && { subject: "s", versionRef: referenceOf(schema.version) };
-      if (means) {
-        expect(decode(Current, bytes).schemaRef).toMatchObject(means);
+      const expectedRef = schema && { subject: "s", versionRef: referenceOf(schema.version) };
+      if (expectedRef) {
+        expect(decode(Current, bytes).schemaRef).toMatchObject(expectedRef);
       }
     }
   });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { connect } from "../../../src/entries/main.ts";
-import { has } from "../../../src/protocol/features.ts";
+import { hasFeature } from "../../../src/protocol/features.ts";
 import { generations, versionOf } from "../../../src/testing/generations.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../src/testing/types.ts";
@@ -9,7 +9,7 @@ import { rejection } from "../support/outcomes.ts";
 
 // Brokers reveal a topic's dispatch strategy only by rejecting a mismatch. Covers all versions that check it.
 
-const telling = generations.filter((generation) => has(versionOf(generation), "dispatchCompared"));
+const reportingVersions = generations.filter((generation) => hasFeature(versionOf(generation), "dispatchCompared"));
 const dispatches = ["reliable", "non-reliable"] as const;
 const topic = "/default/t";
 
@@ -26,24 +26,24 @@ async function setUp(options: BrokerOptions) {
   };
 }
 
-describe.each(telling)("dispatch strategy on Danube %s", (generation) => {
+describe.each(reportingVersions)("dispatch strategy on Danube %s", (generation) => {
   test("defaults to the dispatch strategy of an existing topic", async () => {
-    await using world = await setUp({ generation });
-    const { broker, danube } = world;
+    await using fixture = await setUp({ generation });
+    const { broker, danube } = fixture;
     for (const dispatch of dispatches) {
       await broker.createTopic(`/default/${dispatch}`, { dispatch });
       expect(await danube.createProducer({ topic: `/default/${dispatch}` })).toMatchObject({ dispatch });
     }
     expect(await danube.createProducer({ topic })).toMatchObject({ dispatch: "non-reliable" });
-    expect(broker.topics().find((one) => one.topic === topic)).toMatchObject({ dispatch: "non-reliable" });
+    expect(broker.topics().find((info) => info.topic === topic)).toMatchObject({ dispatch: "non-reliable" });
   });
 
   test("rejects with DISPATCH_MISMATCH if the topic uses a different strategy", async () => {
-    await using world = await setUp({ generation });
+    await using fixture = await setUp({ generation });
     for (const [dispatch, other] of [dispatches, dispatches.toReversed()] as const) {
       const name = `/default/${dispatch}`;
-      await world.broker.createTopic(name, { dispatch });
-      expect(await rejection(world.danube.createProducer({ topic: name, dispatch: other }))).toMatchObject({
+      await fixture.broker.createTopic(name, { dispatch });
+      expect(await rejection(fixture.danube.createProducer({ topic: name, dispatch: other }))).toMatchObject({
         code: "DISPATCH_MISMATCH",
         message: expect.stringContaining(`dispatch mismatch for ${name}: requested ${other}, found ${dispatch}`),
       });
@@ -53,8 +53,8 @@ describe.each(telling)("dispatch strategy on Danube %s", (generation) => {
 
 describe.each(["0.15", "0.17"] as const)("topic creation races on Danube %s", (generation) => {
   test("recreates a topic that is deleted during producer creation", async () => {
-    await using world = await setUp({ generation });
-    const { broker, danube } = world;
+    await using fixture = await setUp({ generation });
+    const { broker, danube } = fixture;
     await broker.createTopic(topic, { dispatch: "reliable" });
     broker.fault({ rpc: "CreateProducer", delayMs: 300 });
     const producer = danube.createProducer({ topic });
@@ -65,8 +65,8 @@ describe.each(["0.15", "0.17"] as const)("topic creation races on Danube %s", (g
   });
 
   test("clients that create a topic concurrently agree on its dispatch strategy", async () => {
-    await using world = await setUp({ generation, brokers: 3 });
-    const { broker } = world;
+    await using fixture = await setUp({ generation, brokers: 3 });
+    const { broker } = fixture;
     const clients = Array.from({ length: 4 }, () => connect({ brokers: broker.urls }));
     const created = new Set<string>();
     for (let i = 0; i < 20; i++) {
@@ -76,15 +76,15 @@ describe.each(["0.15", "0.17"] as const)("topic creation races on Danube %s", (g
         danube.createProducer({ topic: name, dispatch: k === i ? "reliable" : undefined }),
       );
       const all = await Promise.allSettled(others);
-      const made = broker.topics().find((one) => one.topic === name)?.dispatch;
-      for (const [k, one] of all.entries()) {
-        expect(one).toMatchObject(
-          k === i && made === "non-reliable"
+      const actualDispatch = broker.topics().find((info) => info.topic === name)?.dispatch;
+      for (const [k, result] of all.entries()) {
+        expect(result).toMatchObject(
+          k === i && actualDispatch === "non-reliable"
             ? { reason: { code: "DISPATCH_MISMATCH" } }
-            : { value: { dispatch: made } },
+            : { value: { dispatch: actualDispatch } },
         );
       }
-      created.add(`${i < 4} ${made}`);
+      created.add(`${i < 4} ${actualDispatch}`);
     }
     expect(created).not.toContain("false reliable");
     await Promise.all(clients.map((danube) => danube.close()));
@@ -100,8 +100,8 @@ test.each([
 ] as const)(
   "on Danube %s, a producer for a %s topic needs one lookup and %i CreateProducer call(s)",
   async (generation, dispatch, times) => {
-    await using world = await setUp({ generation });
-    const { broker, danube } = world;
+    await using fixture = await setUp({ generation });
+    const { broker, danube } = fixture;
     for (const i of [0, 1, 2]) {
       await broker.createTopic(`/default/t${i}`, { dispatch });
     }

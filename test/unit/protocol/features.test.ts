@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Feature, has, type Version } from "../../../src/protocol/features.ts";
+import { type Feature, hasFeature, type Version } from "../../../src/protocol/features.ts";
 
 const versions = ["0.4.0", "0.5.2", "0.6.0", "0.6.2", "0.7.1", "0.7.2", "0.8.0", "0.10.3", "0.11.0", "0.15.1"] as const;
 
@@ -13,6 +13,6 @@ test.each<[Feature, Version[]]>([
   ["apiKeys", ["0.4.0", "0.5.2", "0.6.0", "0.6.2", "0.7.1", "0.7.2", "0.8.0", "0.10.3"]],
   ["standalone", ["0.15.1"]],
   ["listSubjects", ["0.15.1"]],
-])("reports which versions have the %s feature", (feature, those) => {
-  expect(versions.filter((version) => has(version, feature))).toEqual(those);
+])("reports which versions have the %s feature", (feature, expected) => {
+  expect(versions.filter((version) => hasFeature(version, feature))).toEqual(expected);
 });

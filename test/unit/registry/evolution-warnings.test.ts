@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { json } from "../../../src/entries/main.ts";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 
-const of = (type: string) => ({ type: "object", properties: { a: { type: "array", items: { type } } } });
+const schemaFor = (type: string) => ({ type: "object", properties: { a: { type: "array", items: { type } } } });
 
 test.each([
   ["integer", undefined, /^SCHEMA_DIFFERS .* at \/properties\/a\/items\/type: consumers of that version can read/],
@@ -12,9 +12,9 @@ test.each([
 ] as const)(
   "reports the impact of changing array items from number to %s (register: %s)",
   async (type, register, warning) => {
-    const { danube } = await world();
-    await danube.schemas.register("s", { type: "json_schema", definition: of("number") });
-    await danube.createProducer({ topic: "/default/t", schema: json("s", { schema: of(type), register }) });
+    const { danube } = await createFixture();
+    await danube.schemas.register("s", { type: "json_schema", definition: schemaFor("number") });
+    await danube.createProducer({ topic: "/default/t", schema: json("s", { schema: schemaFor(type), register }) });
     expect(
       danube
         .status()

@@ -3,9 +3,9 @@ import { beforeEach, describe, expect, test, vi } from "vitest";
 import { createRegistry } from "../../../src/registry/registry.ts";
 import { createSchemaResolver } from "../../../src/registry/resolve.ts";
 import type { Schema } from "../../../src/schema/schema.ts";
-import { canonical, sha256 } from "../../../src/testing/schema/json.ts";
+import { sha256, toCanonicalJson } from "../../../src/testing/schema/json.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
-import { rejection, settled, watch } from "../support/outcomes.ts";
+import { rejection, settled, trackPromise } from "../support/outcomes.ts";
 import { type Handler, scriptedCluster } from "../support/scripted-cluster.ts";
 
 beforeEach(() => void vi.useRealTimers());
@@ -28,7 +28,7 @@ function registryOf(...definitions: string[]) {
     compatibilityMode: "backward",
     tags: [],
   });
-  const fingerprintIn = (version: number) => sha256(canonical(JSON.parse(state.definitions[version - 1] || "0")));
+  const fingerprintIn = (version: number) => sha256(toCanonicalJson(JSON.parse(state.definitions[version - 1] || "0")));
   const missing = () => {
     throw status(Code.NotFound, "Schema not found for subject: orders");
   };
@@ -49,13 +49,13 @@ function registryOf(...definitions: string[]) {
           "Failed to register schema: Schema is not compatible with subject 'orders' (mode: Backward): no",
         );
       }
-      const fingerprint = sha256(canonical(JSON.parse(definition || "0")));
-      const known = state.definitions.indexOf(definition) + 1;
-      if (known === 0) {
+      const fingerprint = sha256(toCanonicalJson(JSON.parse(definition || "0")));
+      const existingVersion = state.definitions.indexOf(definition) + 1;
+      if (existingVersion === 0) {
         state.type = schemaType;
       }
-      const version = known || state.definitions.push(definition);
-      return { schemaId: state.id, version, isNewVersion: known === 0, fingerprint };
+      const version = existingVersion || state.definitions.push(definition);
+      return { schemaId: state.id, version, isNewVersion: existingVersion === 0, fingerprint };
     },
   });
   const resolver = createSchemaResolver(createRegistry(fake.cluster), fake.cluster.events, fake.cluster.sweeper);
@@ -169,8 +169,8 @@ describe("a broker that denies GetSchema", () => {
     const { resolve, count, warnings } = guarded(...versions);
     expect(await resolve({ definition: '{"d":1}' })).toMatchObject({ version: 3 });
     expect([count("getSchema"), warnings()]).toEqual([1, ["SCHEMA_DIFFERS"]]);
-    const wrong = resolve({ version: 2, definition: '{"d":1}', exact: true });
-    expect(await rejection(wrong)).toMatchObject({ code: "SCHEMA_MISMATCH" });
+    const mismatched = resolve({ version: 2, definition: '{"d":1}', exact: true });
+    expect(await rejection(mismatched)).toMatchObject({ code: "SCHEMA_MISMATCH" });
   });
 
   test("reports the required permission if the subject lookup is also denied", async () => {
@@ -227,7 +227,7 @@ describe("a subject that does not exist", () => {
   test("registers the schema only once for concurrent producers", async () => {
     const { resolve, count } = registryOf();
     const all = await Promise.all(Array.from({ length: 10 }, () => resolve({ definition: '{"a":1}' })));
-    expect(new Set(all.map((one) => one?.version))).toEqual(new Set([1]));
+    expect(new Set(all.map((entry) => entry?.version))).toEqual(new Set([1]));
     expect(count("registerSchema")).toBe(1);
   });
 });
@@ -253,12 +253,12 @@ describe("evolve", () => {
     const { resolve, state, handlers, count } = registryOf('{"a":1}');
     const register = handlers["registerSchema"] as Handler;
     handlers["registerSchema"] = (request, url) => {
-      const answer = register(request, url);
+      const response = register(request, url);
       if (count("registerSchema") <= 2) {
         // The other client's definition overwrites this one, despite the successful response.
         state.definitions[state.definitions.length - 1] = `{"theirs":${count("registerSchema")}}`;
       }
-      return answer;
+      return response;
     };
     expect(await resolve({ register: "evolve", definition: '{"b":1}' })).toMatchObject({ version: 4 });
     expect(state.definitions).toEqual(['{"a":1}', '{"theirs":1}', '{"theirs":2}', '{"b":1}']);
@@ -280,7 +280,7 @@ test("rejects with the last failure when aborted during retries", async () => {
   };
   const controller = new AbortController();
   const schema = { subject: "orders", encode };
-  const result = watch(resolver.resolve(schema, controller.signal));
+  const result = trackPromise(resolver.resolve(schema, controller.signal));
   await vi.advanceTimersByTimeAsync(10);
   controller.abort();
   await settled();
@@ -312,7 +312,7 @@ describe("caching", () => {
     const { resolve, resolver, state } = registryOf('{"a":1}', '{"b":1}');
     expect(await resolve({ version: 1 })).toMatchObject({ version: 1 });
     state.deleted.add(1);
-    resolver.changed("orders");
+    resolver.invalidate("orders");
     expect(await rejection(resolve({ version: 1 }))).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
   });
 
@@ -326,7 +326,7 @@ describe("caching", () => {
     await settled();
     handlers["getLatestSchema"] = latest;
     state.definitions.push('{"b":1}');
-    resolver.changed("orders");
+    resolver.invalidate("orders");
     // Neither joins the in-flight request nor caches its result.
     expect(await resolve({})).toMatchObject({ version: 2 });
     slow.resolve();
@@ -341,7 +341,7 @@ describe("caching", () => {
     await resolve({});
     expect(count("getLatestSchema")).toBe(1);
     state.definitions.push('{"b":1}');
-    resolver.changed("orders");
+    resolver.invalidate("orders");
     expect(await resolve({})).toMatchObject({ version: 2 });
     state.definitions.push('{"c":1}');
     expect(await resolve({})).toMatchObject({ version: 2 });

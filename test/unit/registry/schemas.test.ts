@@ -1,12 +1,12 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { createSeeds } from "../../../src/cluster/routing/seed-selector.ts";
-import type { TopicShape } from "../../../src/cluster/topics/partition-layout.ts";
+import type { TopicLayout } from "../../../src/cluster/topics/partition-layout.ts";
 import { createSchemas } from "../../../src/registry/create-schemas.ts";
 import { createRegistryClient } from "../../../src/registry/registry-client.ts";
 import type { Schemas } from "../../../src/registry/schemas.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
-import { rejection, watch } from "../support/outcomes.ts";
+import { rejection, trackPromise } from "../support/outcomes.ts";
 import { type Handler, protocolOf, scriptedCluster } from "../support/scripted-cluster.ts";
 
 beforeEach(() => void vi.useFakeTimers());
@@ -15,9 +15,9 @@ afterEach(() => void vi.useRealTimers());
 const topic = "/default/t";
 const status = (code: Code, text: string) => new CallFailure("status", text, { status: code });
 
-function setUp(handlers: Record<string, Handler> = {}, shape: TopicShape = { kind: "plain" }) {
+function setUp(handlers: Record<string, Handler> = {}, layout: TopicLayout = { kind: "plain" }) {
   const fake = scriptedCluster(handlers);
-  const cluster = { ...fake.cluster, shape: async () => shape, backoff: () => 50 };
+  const cluster = { ...fake.cluster, queryLayout: async () => layout, backoff: () => 50 };
   const closing = new AbortController();
   const schemas = createSchemas({
     cluster,
@@ -30,7 +30,7 @@ function setUp(handlers: Record<string, Handler> = {}, shape: TopicShape = { kin
 }
 
 describe("argument validation", () => {
-  const wrong: [string, (schemas: Schemas) => Promise<unknown>][] = [
+  const invalidCases: [string, (schemas: Schemas) => Promise<unknown>][] = [
     ["subject", (schemas) => schemas.register("/a", { type: "string" })],
     ["type", (schemas) => schemas.register("s", { type: "text" as "string" })],
     ["definition", (schemas) => schemas.register("s", { type: "avro" })],
@@ -58,7 +58,7 @@ describe("argument validation", () => {
     ["topic", (schemas) => schemas.topicConfig("/default/t-part-0")],
   ];
 
-  test.each(wrong)("rejects an invalid %s with a TypeError before any call", async (name, call) => {
+  test.each(invalidCases)("rejects an invalid %s with a TypeError before any call", async (name, call) => {
     const { schemas, calls } = setUp();
     const error = await rejection(call(schemas));
     expect(error).toBeInstanceOf(TypeError);
@@ -76,7 +76,7 @@ describe("registry calls", () => {
         throw new CallFailure("unreachable", "cannot connect");
       },
     });
-    const result = watch(schemas.latest("s"));
+    const result = trackPromise(schemas.latest("s"));
     await vi.advanceTimersByTimeAsync(999);
     expect(result.state).toBe("pending");
     expect(failures).toBeGreaterThan(5);
@@ -88,7 +88,7 @@ describe("registry calls", () => {
 
   test("rejects pending and new calls with CLOSED when the client closes", async () => {
     const { schemas, closing } = setUp({ listSubjects: () => new Promise(() => {}) });
-    const result = watch(schemas.subjects());
+    const result = trackPromise(schemas.subjects());
     await vi.advanceTimersByTimeAsync(10);
     closing.abort();
     await vi.advanceTimersByTimeAsync(0);
@@ -130,10 +130,10 @@ const latest = () => ({
 
 describe("seed brokers", () => {
   test("fails over to the next seed broker", async () => {
-    const asked: string[] = [];
+    const queriedUrls: string[] = [];
     const fake = scriptedCluster({
       registerSchema: (_, url) => {
-        asked.push(url);
+        queriedUrls.push(url);
         if (url === "http://a:1") {
           throw status(Code.Internal, "Failed to register schema: Unknown error occurred: leader unknown");
         }
@@ -153,7 +153,7 @@ describe("seed brokers", () => {
       );
     await register();
     await register();
-    expect(asked).toEqual(["http://a:1", "http://b:1", "http://b:1"]);
+    expect(queriedUrls).toEqual(["http://a:1", "http://b:1", "http://b:1"]);
   });
 });
 
@@ -166,17 +166,17 @@ describe("topic schema calls", () => {
   });
 
   test("retries on the new owner after the topic moves", async () => {
-    const elsewhere = status(Code.NotFound, "Topic '/default/t' not found on this broker");
-    const { schemas, place, calls } = setUp({
+    const notOwnerError = status(Code.NotFound, "Topic '/default/t' not found on this broker");
+    const { schemas, placement, calls } = setUp({
       updateTopicValidationPolicy: (_, url) => {
         if (url === "http://a:1") {
-          place.url = "http://b:1";
-          throw elsewhere;
+          placement.url = "http://b:1";
+          throw notOwnerError;
         }
         return {};
       },
     });
-    const result = watch(schemas.validationPolicy(topic, { policy: "enforce", payloadValidation: true }));
+    const result = trackPromise(schemas.validationPolicy(topic, { policy: "enforce", payloadValidation: true }));
     await vi.advanceTimersByTimeAsync(100);
     expect(result.state).toBe("resolved");
     expect(calls.map(({ target }) => target.url)).toEqual(["http://a:1", "http://b:1"]);
@@ -188,8 +188,8 @@ describe("topic schema calls", () => {
   });
 
   test("configures every partition", async () => {
-    const shape = { kind: "partitioned", partitions: 3 } as const;
-    const { schemas, calls } = setUp({ configureTopicSchema: () => ({}), getLatestSchema: latest }, shape);
+    const layout = { kind: "partitioned", partitions: 3 } as const;
+    const { schemas, calls } = setUp({ configureTopicSchema: () => ({}), getLatestSchema: latest }, layout);
     await schemas.configureTopic(topic, { subject: "s", policy: "warn" });
     const configured = calls.filter(({ method }) => method === "configureTopicSchema");
     expect(configured.map(({ request }) => request["topicName"])).toEqual([0, 1, 2].map((i) => `${topic}-part-${i}`));
@@ -206,7 +206,7 @@ describe("topic schema calls", () => {
   });
 
   test("stops retrying all partitions after the first permanent failure", async () => {
-    const shape = { kind: "partitioned", partitions: 3 } as const;
+    const layout = { kind: "partitioned", partitions: 3 } as const;
     const { schemas, count } = setUp(
       {
         updateTopicValidationPolicy: ({ topicName }) => {
@@ -215,10 +215,10 @@ describe("topic schema calls", () => {
             : status(Code.Unavailable, "not now");
         },
       },
-      shape,
+      layout,
     );
-    const refused = schemas.validationPolicy(topic, { policy: "warn" });
-    expect(await rejection(refused)).toMatchObject({ code: "PERMISSION_DENIED" });
+    const rejected = schemas.validationPolicy(topic, { policy: "warn" });
+    expect(await rejection(rejected)).toMatchObject({ code: "PERMISSION_DENIED" });
     const before = count("updateTopicValidationPolicy");
     await vi.advanceTimersByTimeAsync(5_000);
     expect(count("updateTopicValidationPolicy")).toBe(before);
@@ -238,8 +238,10 @@ describe("topic schema calls", () => {
       policy: "enforce",
       payloadValidation: true,
     });
-    const none = setUp({ getTopicSchemaConfig: () => ({ ...config(), schemaSubject: "", validationPolicy: "warn" }) });
-    expect(await none.schemas.topicConfig(topic)).toMatchObject({ subject: undefined, schemaId: undefined });
+    const withoutSchema = setUp({
+      getTopicSchemaConfig: () => ({ ...config(), schemaSubject: "", validationPolicy: "warn" }),
+    });
+    expect(await withoutSchema.schemas.topicConfig(topic)).toMatchObject({ subject: undefined, schemaId: undefined });
   });
 });
 
@@ -255,7 +257,7 @@ describe("read-after-write consistency", () => {
         return latest();
       },
     });
-    const result = watch(schemas.register("s", { type: "string" }));
+    const result = trackPromise(schemas.register("s", { type: "string" }));
     await vi.advanceTimersByTimeAsync(100);
     expect(result.state).toBe("pending");
     seen = true;
@@ -289,19 +291,19 @@ describe("read-after-write consistency", () => {
       setCompatibilityMode: () => ({}),
       getLatestSchema: () => ({ ...latest(), compatibilityMode: mode }),
     });
-    const first = watch(schemas.setCompatibility("s", "none"));
+    const first = trackPromise(schemas.setCompatibility("s", "none"));
     await vi.advanceTimersByTimeAsync(100);
     expect(first.state).toBe("pending");
     mode = "none";
     await vi.advanceTimersByTimeAsync(20);
     expect(first.state).toBe("resolved");
     // The call timeout is 1 s here, which is shorter than the 2 s visibility wait.
-    const never = watch(schemas.setCompatibility("s", "full"));
+    const pending = trackPromise(schemas.setCompatibility("s", "full"));
     await vi.advanceTimersByTimeAsync(990);
-    expect(never.state).toBe("pending");
+    expect(pending.state).toBe("pending");
     // The write succeeded, even though it never became visible.
     await vi.advanceTimersByTimeAsync(11);
-    expect(never.state).toBe("resolved");
+    expect(pending.state).toBe("resolved");
   });
 
   test("delete() waits until the deleted version is no longer listed", async () => {
@@ -311,7 +313,7 @@ describe("read-after-write consistency", () => {
       getLatestSchema: latest,
       listVersions: () => ({ versions }),
     });
-    const result = watch(schemas.delete("s", 1));
+    const result = trackPromise(schemas.delete("s", 1));
     await vi.advanceTimersByTimeAsync(100);
     expect(result.state).toBe("pending");
     versions = [{ version: 2 }];

@@ -2,14 +2,14 @@ import type { Interceptor } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { expect, test } from "vitest";
 import { cacheIn, type ProducerOptions, type TransportFactory } from "../../../src/entries/main.ts";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 import { stored } from "../support/released.ts";
 
-type Stored = { brokers: string[]; producers: ProducerOptions[]; entries: Record<string, string> };
-const { brokers, producers, entries } = stored<Stored>("a3eb78c", "cache.json");
+type StoredCache = { brokers: string[]; producers: ProducerOptions[]; entries: Record<string, string> };
+const { brokers, producers, entries } = stored<StoredCache>("a3eb78c", "cache.json");
 
 test.each(producers)("creates a producer of $topic from the cache entry of a3eb78c without a call", async (options) => {
-  const { broker, client } = await world({ generation: "0.15" });
+  const { broker, client } = await createFixture({ generation: "0.15" });
   const calls: { name: string; message: unknown }[] = [];
   const record: Interceptor = (next) => (request) => {
     calls.push({ name: request.method.name, message: request.message });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { json } from "../../../src/entries/main.ts";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 import { restore, restoreSchemas, type StoredTopic, stored, take } from "../support/released.ts";
 
 const deadLetterTopic = "/default/failed";
@@ -51,24 +51,24 @@ describe.each([
 ])("dead letters of $commit", ({ commit, letters, origin: { topic, partition, subscription } }) => {
   const { schemas, messages } = stored<StoredTopic>(commit, "dead-letters.json");
   const schema = json(String(schemas[0]?.subject));
-  const expectedAgain = letters.map(({ payload, key, checkpoint, origin: { attributes } }) => {
+  const expectedRedeliveries = letters.map(({ payload, key, checkpoint, origin: { attributes } }) => {
     return { payload, key, checkpoint, attributes };
   });
 
   /** Restores the dead letters, and subscribes to them and to their original topic. */
   async function restored() {
-    const { broker, danube, admin } = await world();
+    const { broker, danube, admin } = await createFixture();
     await restoreSchemas(danube, schemas);
     const partitions = partition === undefined ? undefined : 2;
     const { send } = await danube.createProducer({ topic, schema, partitions, ...create });
     const source = await danube.subscribe({ topic, subscription, schema });
     const failed = await danube.subscribe({ topic: deadLetterTopic, subscription: "dead-letters", schema, create });
     await restore(broker, ...messages);
-    const receivedAgain = async () =>
+    const redelivered = async () =>
       (await take(source, letters.length)).map(({ payload, key, checkpoint, attributes }) => {
         return { payload, key, checkpoint: checkpoint?.json(), attributes };
       });
-    return { broker, admin, send, failed, receivedAgain };
+    return { broker, admin, send, failed, redelivered };
   }
 
   test("have their payload, key, origin and schema version", async () => {
@@ -80,18 +80,18 @@ describe.each([
   });
 
   test("keep their attributes and checkpoint when an application republishes them", async () => {
-    const { failed, send, receivedAgain } = await restored();
+    const { failed, send, redelivered } = await restored();
     for (const { payload, key, deadLetter } of await take(failed, letters.length)) {
       await send(payload, { key, attributes: deadLetter?.attributes });
     }
-    expect(await receivedAgain()).toMatchObject(expectedAgain);
+    expect(await redelivered()).toMatchObject(expectedRedeliveries);
   });
 
   test("keep their key, attributes, checkpoint and schema version in replayDeadLetters", async () => {
-    const { broker, admin, receivedAgain } = await restored();
+    const { broker, admin, redelivered } = await restored();
     const target = partition === undefined ? topic : `${topic}-part-${partition}`;
     await admin.subscriptions.replayDeadLetters(target, subscription, { deadLetterTopic });
-    expect(await receivedAgain()).toMatchObject(expectedAgain);
+    expect(await redelivered()).toMatchObject(expectedRedeliveries);
     expect(
       broker.messages(target).map(({ schemaId, schemaVersion }) => ({ schemaId, version: schemaVersion })),
     ).toEqual(letters.map(({ origin }) => origin.schema));
@@ -100,7 +100,7 @@ describe.each([
 
 test("retains new dead letters in the subscription that 2cb5fb5 created", async () => {
   const { subscriptions } = stored<{ subscriptions: string[] }>("2cb5fb5", "dead-letters.json");
-  const { broker, danube, admin } = await world();
+  const { broker, danube, admin } = await createFixture();
   const topic = "/default/orders";
   const orders = await danube.subscribe({ topic, subscription: "billing", create, deadLetter: deadLetterTopic });
   await broker.publish(topic, "order");

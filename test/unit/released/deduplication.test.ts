@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 import { restore, type StoredMessage, stored, take } from "../support/released.ts";
 
 const create = { dispatch: "reliable" } as const;
-const given = stored<Record<"messages" | "partitioned", StoredMessage[]>>("b97d5b85", "deduplication-ids.json");
+const recorded = stored<Record<"messages" | "partitioned", StoredMessage[]>>("b97d5b85", "deduplication-ids.json");
 
 test("discards a retry that 2cb5fb5 sent with deduplicate, and reports the same message IDs", async () => {
   const { ids, messages } = stored<{ ids: string[]; messages: StoredMessage[] }>("2cb5fb5", "deduplicate.json");
-  const { broker, danube } = await world();
+  const { broker, danube } = await createFixture();
   const payments = await danube.subscribe({ topic: "/default/payments", subscription: "billing", create });
   await restore(broker, ...messages);
   expect((await take(payments, 2)).map(({ id, text }) => [id, text()])).toEqual([
@@ -19,9 +19,9 @@ test("discards a retry that 2cb5fb5 sent with deduplicate, and reports the same 
 
 test("reads the deduplicationId of b97d5b85, and discards duplicates from that commit and from this one", async () => {
   const topic = "/default/outbox";
-  const { broker, danube } = await world();
+  const { broker, danube } = await createFixture();
   const outbox = await danube.subscribe({ topic, subscription: "billing", create });
-  await restore(broker, ...given.messages);
+  await restore(broker, ...recorded.messages);
   const { send } = await danube.createProducer({ topic });
   await send("second again", { deduplicationId: "row 2 ✓" });
   await send("third", { deduplicationId: "row-4" });
@@ -34,13 +34,13 @@ test("reads the deduplicationId of b97d5b85, and discards duplicates from that c
 });
 
 test("discards a duplicate that b97d5b85 sent to another partition", async () => {
-  const { broker, danube } = await world();
+  const { broker, danube } = await createFixture();
   const rows = await danube.subscribe({
     topic: "/default/rows",
     subscription: "s",
     create: { ...create, partitions: 2 },
   });
-  await restore(broker, ...given.partitioned);
+  await restore(broker, ...recorded.partitioned);
   const ids: string[] = [];
   const running = rows.run(({ id }) => ids.push(id));
   await expect.poll(() => rows.status().duplicates).toBe(1);

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
 import { avro } from "../../../src/entries/avro.ts";
 import { run } from "../support/command.ts";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 import { storedText, take } from "../support/released.ts";
 
 const topic = "/default/copy";
 
 /** Publishes a stored `consume --json` dump to an empty cluster, and checks every payload, key and attribute. */
 async function copy(commit: string, file: string) {
-  const { broker, danube } = await world();
+  const { broker, danube } = await createFixture();
   await broker.createTopic(topic);
   const dump = storedText(commit, file);
   const { code, stderr } = await run(["produce", topic, "--json", "--quiet", "--broker", broker.urls.join()], dump);

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
 import { avro } from "../../../src/entries/avro.ts";
 import { json, type StandardSchema } from "../../../src/entries/main.ts";
-import { warningsOf, world } from "../support/fixture.ts";
+import { createFixture, warningsOf } from "../support/fixture.ts";
 import { restore, restoreSchemas, type StoredTopic, stored, take } from "../support/released.ts";
 
 const create = { dispatch: "reliable" } as const;
 
 test('decodes every field of the "plain-json" Avro messages of b97d5b85', async () => {
   const { schemas, messages } = stored<StoredTopic>("b97d5b85", "plain-json.json");
-  const { broker, danube } = await world();
+  const { broker, danube } = await createFixture();
   await restoreSchemas(danube, schemas);
   const schema = avro("payments", { schema: String(schemas[0]?.definition), encoding: "plain-json" });
   const payments = await danube.subscribe({ topic: "/default/payments", subscription: "s", schema, create });
@@ -57,7 +57,7 @@ test.each(Object.entries(definitions))(
   "publishes and consumes with the definition that b97d5b85 registered for %s",
   async (subject, { definition, text }) => {
     const [standard, input, output] = schemas[subject] as Row;
-    const { broker, danube } = await world();
+    const { broker, danube } = await createFixture();
     const topic = `/default/${subject}`;
     const { schemaId } = await danube.schemas.register(subject, { type: "json_schema", definition });
     const schema = json(subject, { schema: standard });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { failure, texts, world } from "../support/fixture.ts";
+import { createFixture, failure, texts } from "../support/fixture.ts";
 import {
-  answer,
+  respond,
   restore,
   type StoredExchange,
   type StoredMessage,
@@ -14,7 +14,7 @@ const create = { dispatch: "reliable" } as const;
 
 test.each(["1631781", "b97d5b85"])("reads the JSON, text and binary checkpoints of %s", async (commit) => {
   const { json, text, bytes } = stored<Record<"json" | "text" | "bytes", StoredMessage>>(commit, "checkpoints.json");
-  const { broker, danube } = await world();
+  const { broker, danube } = await createFixture();
   async function checkpointOf(message: StoredMessage) {
     const jobs = await danube.subscribe({ topic: message.topic, subscription: "render", create });
     await restore(broker, message);
@@ -26,15 +26,15 @@ test.each(["1631781", "b97d5b85"])("reads the JSON, text and binary checkpoints 
 });
 
 describe("task and deadline attributes of 1631781", () => {
-  type Stored = Record<"root" | "child" | "numeric" | "expiring", StoredMessage>;
-  const { root, child, numeric, expiring } = stored<Stored>("1631781", "tasks.json");
+  type StoredTasks = Record<"root" | "child" | "numeric" | "expiring", StoredMessage>;
+  const { root, child, numeric, expiring } = stored<StoredTasks>("1631781", "tasks.json");
   const { topic } = root;
 
   test.each([
     ["report", ["numeric", "expiring"]],
     ["42", ["root", "child", "expiring"]],
   ])("cancelling task %s drops only its messages", async (task, remaining) => {
-    const { broker, danube } = await world();
+    const { broker, danube } = await createFixture();
     await danube.createProducer({ topic, subscriptions: [{ name: "s" }], ...create });
     await restore(broker, root, child, numeric, expiring);
     await danube.cancel({ topics: [topic], task });
@@ -43,7 +43,7 @@ describe("task and deadline attributes of 1631781", () => {
   });
 
   test("a new child message inherits the task of a stored message", async () => {
-    const { broker, danube } = await world();
+    const { broker, danube } = await createFixture();
     const steps = await danube.subscribe({ topic, subscription: "s", create });
     await restore(broker, child);
     const [parent] = await take(steps, 1);
@@ -56,7 +56,7 @@ describe("task and deadline attributes of 1631781", () => {
     [59, "expiring", 0],
     [63, "next", 1],
   ])("%i s after a message with a time to live of 60 s, the consumer receives %j", async (seconds, text, expired) => {
-    const { broker, danube } = await world({ generation: "0.15" });
+    const { broker, danube } = await createFixture({ generation: "0.15" });
     const steps = await danube.subscribe({ topic, subscription: "s", create });
     await restore(broker, expiring);
     setTime(Number(expiring.publishTime) + 1_000 * seconds);
@@ -72,7 +72,7 @@ describe("requests and replies of 1631781", () => {
 
   test.each(["success", "failure"] as const)("a service reports %s in the stored reply format", async (outcome) => {
     const { request, reply } = exchanges[outcome];
-    const { broker, danube } = await world();
+    const { broker, danube } = await createFixture();
     await broker.createTopic(reply.topic);
     const prices = await danube.subscribe({ topic, subscription: "service", create });
     await restore(broker, request);
@@ -88,23 +88,23 @@ describe("requests and replies of 1631781", () => {
     expect(broker.messages(reply.topic)).toMatchObject([{ text: reply.text, attributes: reply.attributes }]);
   });
 
-  async function ask(exchange: StoredExchange) {
-    const { broker, danube } = await world();
+  async function sendRequest(exchange: StoredExchange) {
+    const { broker, danube } = await createFixture();
     setTime(exchange.request.publishTime);
     await broker.createTopic(topic);
     const { request } = await danube.createRequester({ topic });
-    const [reply] = await Promise.all([request(JSON.parse(exchange.request.text)), answer(broker, exchange)]);
+    const [reply] = await Promise.all([request(JSON.parse(exchange.request.text)), respond(broker, exchange)]);
     return { reply, sent: broker.messages(topic)[0] };
   }
 
   test("a requester sends the stored request format, and reads the stored reply from _replies", async () => {
-    const { reply, sent } = await ask(exchanges.success);
+    const { reply, sent } = await sendRequest(exchanges.success);
     const { text, attributes } = exchanges.success.request;
     expect(sent).toMatchObject({ text, attributes: { ...attributes, "x-danube-correlation-id": expect.any(String) } });
     expect([reply.json(), reply.attributes["currency"]]).toEqual([{ price: 3 }, "EUR"]);
   });
 
   test("a requester reads the stored failure", async () => {
-    await expect(ask(exchanges.failure)).rejects.toMatchObject(failure("HANDLER_FAILED", /no such SKU/));
+    await expect(sendRequest(exchanges.failure)).rejects.toMatchObject(failure("HANDLER_FAILED", /no such SKU/));
   });
 });

@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { avroText } from "../../../src/cli/consume/avro-text.ts";
-import { avroOfJson } from "../../../src/cli/produce/avro-lines.ts";
+import { createAvroTextDecoder } from "../../../src/cli/consume/avro-text.ts";
+import { createAvroJsonEncoder } from "../../../src/cli/produce/avro-lines.ts";
 import { avro } from "../../../src/entries/avro.ts";
-import { warningsOf, world } from "../support/fixture.ts";
+import { createFixture, warningsOf } from "../support/fixture.ts";
 import { check } from "../support/property.ts";
 
 const record = (fields: object, name = "R") => ({
@@ -50,7 +50,7 @@ describe("dates", () => {
 
   test("emits DATE_AMBIGUOUS once per field", async () => {
     vi.stubEnv("TZ", "Asia/Tokyo");
-    const { danube } = await world();
+    const { danube } = await createFixture();
     const schema = avro("s", { schema: record({ born: date }), encoding: "datum" });
     const { send } = await danube.createProducer({ topic: "/default/t", schema });
     await send({ born: "1990-07-01" });
@@ -77,8 +77,8 @@ describe("dates", () => {
 describe("decimals as strings", () => {
   const amounts = fc
     .tuple(fc.oneof(fc.bigInt(-300n, 300n), fc.bigInt(-(10n ** 27n), 10n ** 27n)), fc.nat(99))
-    .map(([whole, cents]) => `${whole}.${String(cents).padStart(2, "0")}`);
-  const everywhere = JSON.stringify(
+    .map(([units, cents]) => `${units}.${String(cents).padStart(2, "0")}`);
+  const nestedDecimals = JSON.stringify(
     record({
       plain: decimal(2),
       fixed: { ...decimal(2), type: "fixed", name: "Money", size: 16 },
@@ -103,8 +103,12 @@ describe("decimals as strings", () => {
     "%s: decodes, prints and republishes every amount as it was sent",
     (encoding) => {
       const warn = vi.fn();
-      const { schema, fromJson } = avroOfJson("s", { schema: everywhere, encoding, decimals: "string" }, warn);
-      const printer = avroText("s", everywhere, "string");
+      const { schema, fromJson } = createAvroJsonEncoder(
+        "s",
+        { schema: nestedDecimals, encoding, decimals: "string" },
+        warn,
+      );
+      const printer = createAvroTextDecoder("s", nestedDecimals, "string");
       return check(
         fc.property(amounts, fc.constantFrom("any", "dump"), (amount, origin) => {
           const value = filled(amount, filled(amount));
@@ -126,7 +130,7 @@ describe("decimals as strings", () => {
         [0, ["5", "53", "12594"]],
       ] as const) {
         const schema = JSON.stringify(record({ total: decimal(scale) }));
-        const { decode } = avroText("s", schema, "string");
+        const { decode } = createAvroTextDecoder("s", schema, "string");
         for (const total of totals) {
           expect(decode?.(avro("s", { schema, encoding }).encode({ total }))).toBe(`{"total":"${total}"}`);
         }
@@ -155,7 +159,7 @@ describe("a string for a decimal in JSON input", () => {
   function sender(type: unknown) {
     const warnings: string[] = [];
     const options = { schema: JSON.stringify(record({ total: type })), encoding: "plain-json" } as const;
-    const { schema, fromJson } = avroOfJson("s", options, (text) => warnings.push(text));
+    const { schema, fromJson } = createAvroJsonEncoder("s", options, (text) => warnings.push(text));
     const send = (total: string, origin: "any" | "dump" = "any"): string =>
       JSON.parse(Buffer.from(schema.encode(fromJson(JSON.stringify({ total }), origin))).toString()).total;
     return { send, warnings };

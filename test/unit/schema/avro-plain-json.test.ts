@@ -12,7 +12,7 @@ const schema = {
     { name: "labels", type: ["null", "string", { type: "map", values: "string" }] },
   ],
 };
-const plain = avro("s", { schema, encoding: "plain-json" });
+const plainJson = avro("s", { schema, encoding: "plain-json" });
 const wrapped = avro("s", { schema, encoding: "json" });
 const utf8 = (text: string) => new TextEncoder().encode(text);
 
@@ -20,12 +20,12 @@ test("encodes union values without a wrapper object", () => {
   const visit = { referrer: "mail", id: 2n ** 60n, price: "-12.3", user: { name: "Ada" }, labels: { string: "x" } };
   const text =
     '{"referrer":"mail","id":1152921504606846976,"price":"-12.30","user":{"name":"Ada"},"labels":{"string":"x"}}';
-  expect(new TextDecoder().decode(plain.encode(visit))).toBe(text);
-  expect(plain.decode?.(utf8(text))).toEqual(wrapped.decode?.(wrapped.encode(visit)));
+  expect(new TextDecoder().decode(plainJson.encode(visit))).toBe(text);
+  expect(plainJson.decode?.(utf8(text))).toEqual(wrapped.decode?.(wrapped.encode(visit)));
 });
 
 test("reads missing optional fields as null and ignores unknown fields", () => {
-  expect(plain.decode?.(utf8('{"added":1}'))).toEqual({
+  expect(plainJson.decode?.(utf8('{"added":1}'))).toEqual({
     referrer: null,
     id: null,
     price: null,
@@ -39,7 +39,7 @@ test.each([
   ['{"price":"N/A"}', /price must be .+, received string/],
   ['{"user":{}}', /user\.name must be "string", received undefined/],
 ])("rejects %s", (text, problem) => {
-  expect(() => plain.decode?.(utf8(text))).toThrow(problem);
+  expect(() => plainJson.decode?.(utf8(text))).toThrow(problem);
 });
 
 test.each(['{"referrer":"mail"}', '{"id":null,"price":null,"user":{"name":"Ada"}}'])(

@@ -9,88 +9,88 @@ import type { Random } from "../support/random.ts";
 interface Sample {
   schema: unknown;
   /** Generates a value to send and the value expected after decoding. */
-  make(): { sent: unknown; read: unknown };
+  generate(): { sent: unknown; read: unknown };
 }
 
-function samples({ next: random, below, pick: one }: Random) {
-  const same = (value: unknown) => ({ sent: value, read: value });
-  const plain = (schema: unknown, value: () => unknown): Sample => ({ schema, make: () => same(value()) });
+function samples({ next: random, below, pick }: Random) {
+  const unchanged = (value: unknown) => ({ sent: value, read: value });
+  const primitive = (schema: unknown, value: () => unknown): Sample => ({ schema, generate: () => unchanged(value()) });
   let names = 0;
 
   const bits = new DataView(new ArrayBuffer(8));
   const double = () => {
     bits.setUint32(0, below(2 ** 32));
     bits.setUint32(4, below(2 ** 32));
-    return one([0, -0, 5, 0.1 + 0.2, 1e21, 2 ** 53, -1e-7, random(), bits.getFloat64(0) || 0]);
+    return pick([0, -0, 5, 0.1 + 0.2, 1e21, 2 ** 53, -1e-7, random(), bits.getFloat64(0) || 0]);
   };
   const finite = () => {
     const value = double();
     return Number.isFinite(value) ? value : 1.5;
   };
   const long = () => {
-    const value = one([0n, -1n, 2n ** 63n - 1n, -(2n ** 63n), 2n ** 53n, BigInt(below(2 ** 32)) ** 2n / 4n]);
+    const value = pick([0n, -1n, 2n ** 63n - 1n, -(2n ** 63n), 2n ** 53n, BigInt(below(2 ** 32)) ** 2n / 4n]);
     return BigInt(Number(value)) === value && Number.isSafeInteger(Number(value)) ? Number(value) : value;
   };
-  const text = () => one(["", "a", "漢😀", '"\\\n', "12345678901234567890", "long 99999999999999999", "\u0000", "é"]);
+  const text = () => pick(["", "a", "漢😀", '"\\\n', "12345678901234567890", "long 99999999999999999", "\u0000", "é"]);
   const bytes = (size = below(5)) => Buffer.from(Array.from({ length: size }, () => below(256)));
 
   const leaves: (() => Sample)[] = [
-    () => plain("null", () => null),
-    () => plain("boolean", () => random() < 0.5),
-    () => plain("int", () => one([0, -1, 2 ** 31 - 1, -(2 ** 31), below(1000)])),
+    () => primitive("null", () => null),
+    () => primitive("boolean", () => random() < 0.5),
+    () => primitive("int", () => pick([0, -1, 2 ** 31 - 1, -(2 ** 31), below(1000)])),
     () =>
-      plain(
-        one(["long", { type: "long" }, { type: "long", logicalType: one(["timestamp-micros", "timestamp-nanos"]) }]),
+      primitive(
+        pick(["long", { type: "long" }, { type: "long", logicalType: pick(["timestamp-micros", "timestamp-nanos"]) }]),
         long,
       ),
-    () => plain("float", () => Math.fround(one([0, -0, 0.5, below(1000) / 7]))),
-    () => plain("double", finite),
-    () => plain("string", text),
-    () => plain("bytes", bytes),
+    () => primitive("float", () => Math.fround(pick([0, -0, 0.5, below(1000) / 7]))),
+    () => primitive("double", finite),
+    () => primitive("string", text),
+    () => primitive("bytes", bytes),
     () => {
       const size = below(4);
-      return plain({ type: "fixed", name: `F${names++}`, size }, () => bytes(size));
+      return primitive({ type: "fixed", name: `F${names++}`, size }, () => bytes(size));
     },
-    () => plain({ type: "enum", name: `E${names++}`, symbols: ["A", "B", "C"] }, () => one(["A", "C"])),
-    () => plain({ type: "int", logicalType: "date" }, () => below(50_000) - 20_000),
+    () => primitive({ type: "enum", name: `E${names++}`, symbols: ["A", "B", "C"] }, () => pick(["A", "C"])),
+    () => primitive({ type: "int", logicalType: "date" }, () => below(50_000) - 20_000),
   ];
 
-  function any(depth: number): Sample {
+  function randomSample(depth: number): Sample {
     const kind = depth === 0 ? 9 : below(10);
     if (kind < 2) {
-      const item = any(depth - 1);
+      const item = randomSample(depth - 1);
       return {
         schema: { type: "array", items: item.schema },
-        make() {
-          const items = Array.from({ length: below(4) }, () => item.make());
+        generate() {
+          const items = Array.from({ length: below(4) }, () => item.generate());
           return { sent: items.map(({ sent }) => sent), read: items.map(({ read }) => read) };
         },
       };
     }
     if (kind < 4) {
-      return members({ type: "map" }, any(depth - 1));
+      return members({ type: "map" }, randomSample(depth - 1));
     }
     if (kind < 6) {
-      return record(Array.from({ length: below(4) }, () => any(depth - 1)));
+      return record(Array.from({ length: below(4) }, () => randomSample(depth - 1)));
     }
-    return kind < 8 ? union(Array.from({ length: 1 + below(4) }, () => any(depth - 1))) : one(leaves)();
+    return kind < 8 ? union(Array.from({ length: 1 + below(4) }, () => randomSample(depth - 1))) : pick(leaves)();
   }
 
   function members(schema: object, value: Sample): Sample {
     return {
       schema: { ...schema, values: value.schema },
-      make() {
-        const made = ["a", "漢 x", "constructor"].slice(below(4)).map((name) => [name, value.make()] as const);
+      generate() {
+        const entries = ["a", "漢 x", "constructor"].slice(below(4)).map((name) => [name, value.generate()] as const);
         return {
-          sent: Object.fromEntries(made.map(([name, { sent }]) => [name, sent])),
-          read: Object.fromEntries(made.map(([name, { read }]) => [name, read])),
+          sent: Object.fromEntries(entries.map(([name, { sent }]) => [name, sent])),
+          read: Object.fromEntries(entries.map(([name, { read }]) => [name, read])),
         };
       },
     };
   }
 
   function record(fields: Sample[]): Sample {
-    const namespace = one([undefined, "com.shop"]);
+    const namespace = pick([undefined, "com.shop"]);
     const name = (i: number) => ["a", "b", "constructor", "toString"][i] as string;
     return {
       schema: {
@@ -99,11 +99,11 @@ function samples({ next: random, below, pick: one }: Random) {
         ...(namespace && { namespace }),
         fields: fields.map(({ schema }, i) => ({ name: name(i), type: schema })),
       },
-      make() {
-        const made = fields.map((field, i) => [name(i), field.make()] as const);
+      generate() {
+        const entries = fields.map((field, i) => [name(i), field.generate()] as const);
         return {
-          sent: Object.fromEntries(made.map(([field, { sent }]) => [field, sent])),
-          read: Object.fromEntries(made.map(([field, { read }]) => [field, read])),
+          sent: Object.fromEntries(entries.map(([field, { sent }]) => [field, sent])),
+          read: Object.fromEntries(entries.map(([field, { read }]) => [field, read])),
         };
       },
     };
@@ -129,15 +129,15 @@ function samples({ next: random, below, pick: one }: Random) {
         found.findIndex((other) => nameOf(other) === nameOf(branch)) === i,
     );
     if (branches.length === 0) {
-      return one(leaves)();
+      return pick(leaves)();
     }
     return {
       schema: branches.map(({ schema }) => schema),
-      make() {
-        const branch = one(branches);
-        const { sent, read } = branch.make();
+      generate() {
+        const branch = pick(branches);
+        const { sent, read } = branch.generate();
         if (read === null) {
-          return same(null);
+          return unchanged(null);
         }
         const isNamed = !hasMap && (hasRecord || random() < 0.5);
         return isNamed
@@ -147,7 +147,7 @@ function samples({ next: random, below, pick: one }: Random) {
     };
   }
 
-  return any;
+  return randomSample;
 }
 
 /** A union branch value, with or without the branch name. */
@@ -161,24 +161,24 @@ class Branch {
   }
 }
 
-function isSame(read: unknown, wanted: unknown): boolean {
-  if (wanted instanceof Branch) {
-    const [name = "", ...more] = Object.keys(Object(read));
+function isSame(read: unknown, expected: unknown): boolean {
+  if (expected instanceof Branch) {
+    const [name = "", ...rest] = Object.keys(Object(read));
     // If avsc can distinguish branches only by name, decoded values include the name, qualified by its namespace.
-    const isNamed = name !== "" && more.length === 0 && `.${name}`.endsWith(wanted.name);
-    return isSame(read, wanted.value) || (isNamed && isSame((read as Record<string, unknown>)[name], wanted.value));
+    const isNamed = name !== "" && rest.length === 0 && `.${name}`.endsWith(expected.name);
+    return isSame(read, expected.value) || (isNamed && isSame((read as Record<string, unknown>)[name], expected.value));
   }
-  if (Buffer.isBuffer(wanted)) {
-    return Buffer.isBuffer(read) && read.equals(wanted);
+  if (Buffer.isBuffer(expected)) {
+    return Buffer.isBuffer(read) && read.equals(expected);
   }
-  if (typeof wanted !== "object" || wanted === null) {
-    return Object.is(read, wanted);
+  if (typeof expected !== "object" || expected === null) {
+    return Object.is(read, expected);
   }
-  const members = Object.entries(wanted);
+  const members = Object.entries(expected);
   return (
     typeof read === "object" &&
     read !== null &&
-    Array.isArray(read) === Array.isArray(wanted) &&
+    Array.isArray(read) === Array.isArray(expected) &&
     Object.keys(read).length === members.length &&
     members.every(([name, inner]) => isSame((read as Record<string, unknown>)[name], inner))
   );
@@ -187,12 +187,12 @@ function isSame(read: unknown, wanted: unknown): boolean {
 test("random values of random schemas round-trip in every encoding", async () => {
   const property = fc.property(choices, (replay) => {
     const random = replay();
-    const { schema, make } = samples(random)(3);
+    const { schema, generate } = samples(random)(3);
     for (const encoding of ["datum", "container", "json"] satisfies AvroEncoding[]) {
       const definition = JSON.stringify(schema);
       const { encode, decode, decodeWith } = avro<unknown>("s", { schema: definition, encoding });
       for (let i = 0; i < 5; i++) {
-        const { sent, read } = make();
+        const { sent, read } = generate();
         const encoded = encode(sent);
         // Also decode with the definition as a separate writer schema.
         for (const found of [decode?.(encoded), ...(decodeWith ? [decodeWith(definition)(encoded)] : [])]) {

@@ -89,12 +89,12 @@ describe("avro", () => {
     [{ name: "Ann", age: 2 ** 40 }, /: age must be /],
     [null, /the value must be .+, received null/],
     ["Ann", /the value must be .+, received string/],
-  ])("rejects the value %j and reports the error path", (value, why) => {
+  ])("rejects the value %j and reports the error path", (value, reason) => {
     for (const encoding of ["datum", "container", "json"] as const) {
       expect(thrown(() => users(encoding).encode(value))).toMatchObject({
         code: "SCHEMA_REJECTED",
         outcome: "not-sent",
-        message: expect.stringMatching(why),
+        message: expect.stringMatching(reason),
       });
     }
   });
@@ -123,8 +123,8 @@ describe("avro", () => {
           expect(longs.decode?.(longs.encode(value))).toEqual(value);
         }
         expect(longs.decode?.(longs.encode(7n))).toBe(7);
-        for (const wrong of [2 ** 53, 0.5, highest + 1n, lowest - 1n, "5", Number.NaN]) {
-          expect(thrown(() => longs.encode(wrong))).toMatchObject({ code: "SCHEMA_REJECTED" });
+        for (const invalid of [2 ** 53, 0.5, highest + 1n, lowest - 1n, "5", Number.NaN]) {
+          expect(thrown(() => longs.encode(invalid))).toMatchObject({ code: "SCHEMA_REJECTED" });
         }
       }
     }
@@ -138,7 +138,7 @@ describe("avro", () => {
 
   const record = (name: string, ...fields: object[]) => ({ type: "record", name, fields });
   /** Encodes a value with Avro's JSON encoding, which names union branches. */
-  const inJson = (schema: unknown, value: unknown) =>
+  const encodeAsJson = (schema: unknown, value: unknown) =>
     JSON.parse(new TextDecoder().decode(avro("s", { schema: JSON.stringify(schema), encoding: "json" }).encode(value)));
 
   test.each<[schema: unknown, value: unknown, sent: unknown]>([
@@ -163,7 +163,7 @@ describe("avro", () => {
       { B: { a: 1, b: 2 } },
     ],
   ])("for the union %j, encodes %o as %j", (schema, value, sent) => {
-    expect(inJson(schema, value)).toEqual(sent);
+    expect(encodeAsJson(schema, value)).toEqual(sent);
   });
 
   test("reports the closest branch when no union branch matches", () => {
@@ -181,18 +181,18 @@ describe("avro", () => {
 
   test("omits unknown fields with a warning unless strict mode is enabled", () => {
     const value = { id: "1", totl: 5, gone: undefined, items: [{ sku: "a" }, { sku: "b", price: 1 }] };
-    const heard: string[] = [];
+    const warnings: string[] = [];
     const orders = avro<unknown>("orders", { schema: order, encoding: "datum" });
-    const told = orders.warning?.(orders as never, (code, message) => heard.push(`${code}: ${message}`));
-    const encoded = (told as typeof orders).encode(value);
+    const withWarnings = orders.warning?.(orders as never, (code, message) => warnings.push(`${code}: ${message}`));
+    const encoded = (withWarnings as typeof orders).encode(value);
     expect(encoded).toEqual(orders.encode({ id: "1", items: [{ sku: "a" }, { sku: "b" }] }));
-    expect(heard).toEqual([
+    expect(warnings).toEqual([
       expect.stringMatching(/^FIELD_LEFT_OUT: unknown field "totl" omitted from Order \(schema orders\)/),
       expect.stringMatching(/^FIELD_LEFT_OUT: unknown field "price" omitted from Item \(schema orders\)/),
     ]);
     // The original schema has no warning listener.
     orders.encode(value);
-    expect(heard).toHaveLength(2);
+    expect(warnings).toHaveLength(2);
 
     const strict = avro<unknown>("orders", { schema: order, encoding: "datum", strict: true });
     expect(thrown(() => strict.encode(value))).toMatchObject({
@@ -206,10 +206,10 @@ describe("avro", () => {
   });
 
   test("accepts both JavaScript values and underlying Avro values for logical types", () => {
-    const logical = (type: string | object, logicalType: string, more = {}) => ({
+    const logical = (type: string | object, logicalType: string, overrides = {}) => ({
       ...(typeof type === "string" ? { type } : type),
       logicalType,
-      ...more,
+      ...overrides,
     });
     const at = new Date("1969-12-31T23:59:59.999Z");
     const uuid = "00112233-4455-6677-8899-aabbccddeeff";
@@ -235,15 +235,15 @@ describe("avro", () => {
       ],
     ];
     for (const [schema, value, raw] of sent) {
-      expect([schema, inJson(schema, value)]).toEqual([schema, raw]);
+      expect([schema, encodeAsJson(schema, value)]).toEqual([schema, raw]);
     }
-    for (const [schema, wrong] of [
+    for (const [schema, invalid] of [
       [money, "12.345"],
       [money, "much"],
       [logical("long", "timestamp-millis"), new Date(Number.NaN)],
       [{ type: "long" }, at],
     ]) {
-      expect(() => inJson(schema, wrong)).toThrow(/must be .+, received /);
+      expect(() => encodeAsJson(schema, invalid)).toThrow(/must be .+, received /);
     }
   });
 
@@ -259,10 +259,10 @@ describe("avro", () => {
       [0, 1e21, [0x36, 0x35, 0xc9, 0xad, 0xc5, 0xde, 0xa0, 0, 0]],
     ];
     for (const [scale, value, unscaled] of sent) {
-      expect([value, [...Buffer.from(inJson(money(scale), value), "latin1")]]).toEqual([value, unscaled]);
+      expect([value, [...Buffer.from(encodeAsJson(money(scale), value), "latin1")]]).toEqual([value, unscaled]);
     }
-    for (const wrong of ["0.5", "5e-1", "1e999999999", "", ".", "e5"]) {
-      expect(() => inJson(money(0), wrong)).toThrow("a number with at most 0 decimal places");
+    for (const invalid of ["0.5", "5e-1", "1e999999999", "", ".", "e5"]) {
+      expect(() => encodeAsJson(money(0), invalid)).toThrow("a number with at most 0 decimal places");
     }
   });
 
@@ -276,9 +276,9 @@ describe("avro", () => {
     ];
     const typeOf = (logicalType: string) => ({ type: logicalType === "date" ? "int" : "long", logicalType });
     for (const [logicalType, text, value] of sent) {
-      expect([text, inJson(typeOf(logicalType), text)]).toEqual([text, value]);
+      expect([text, encodeAsJson(typeOf(logicalType), text)]).toEqual([text, value]);
     }
-    for (const [logicalType, wrong] of [
+    for (const [logicalType, invalid] of [
       ["date", "2026-02-31"],
       ["date", "2026-07-01T10:00:00Z"],
       ["timestamp-millis", "2026-07-01T10:00:00"],
@@ -286,34 +286,34 @@ describe("avro", () => {
       ["local-timestamp-millis", "2026-07-01T10:00:00Z"],
       ["timestamp-millis", "yesterday"],
     ] as const) {
-      expect(() => inJson(typeOf(logicalType), wrong)).toThrow(
+      expect(() => encodeAsJson(typeOf(logicalType), invalid)).toThrow(
         /must be a Date, a string like "2026.+ \(Avro type "(int|long)"\), received (string|a date|a time)/,
       );
     }
     // In a union, a string prefers the string branch, and a Date prefers the branch that keeps its time of day.
-    expect(inJson([typeOf("date"), "string"], "2026-07-01")).toEqual({ string: "2026-07-01" });
-    expect(inJson([typeOf("date"), typeOf("timestamp-millis")], new Date(5))).toEqual({ long: 5 });
+    expect(encodeAsJson([typeOf("date"), "string"], "2026-07-01")).toEqual({ string: "2026-07-01" });
+    expect(encodeAsJson([typeOf("date"), typeOf("timestamp-millis")], new Date(5))).toEqual({ long: 5 });
   });
 
   test("encodes a union value with or without an explicit branch name", () => {
     const user = { ...record("User", { name: "age", type: "int", default: 0 }), namespace: "com.shop" };
-    const named = { "com.shop.User": { age: 7 } };
-    for (const value of [{ age: 7 }, { User: { age: 7 } }, named]) {
-      expect(inJson(["null", user], value)).toEqual(named);
+    const wrappedUser = { "com.shop.User": { age: 7 } };
+    for (const value of [{ age: 7 }, { User: { age: 7 } }, wrappedUser]) {
+      expect(encodeAsJson(["null", user], value)).toEqual(wrappedUser);
     }
     expect(() =>
-      inJson(record("O", { name: "buyer", type: ["null", user] }), { buyer: { User: { age: "x" } } }),
+      encodeAsJson(record("O", { name: "buyer", type: ["null", user] }), { buyer: { User: { age: "x" } } }),
     ).toThrow('buyer.age must be "int", received string');
   });
 
   test("rejects values that the Avro type or encoding cannot represent", () => {
-    expect(() => inJson("string", "\ud800")).toThrow('must be "string", received ');
-    expect(() => inJson("float", 1e300)).toThrow('must be "float", received ');
+    expect(() => encodeAsJson("string", "\ud800")).toThrow('must be "string", received ');
+    expect(() => encodeAsJson("float", 1e300)).toThrow('must be "float", received ');
     for (const other of ["toString", ["A"]]) {
-      expect(() => inJson({ type: "enum", name: "E", symbols: ["A"] }, other)).toThrow(/must be .+, received /);
+      expect(() => encodeAsJson({ type: "enum", name: "E", symbols: ["A"] }, other)).toThrow(/must be .+, received /);
     }
     const numbers = record("N", { name: "n", type: { type: "array", items: "double" } });
-    expect(() => inJson(numbers, { n: [1, Number.NaN] })).toThrow(
+    expect(() => encodeAsJson(numbers, { n: [1, Number.NaN] })).toThrow(
       "n.1 is NaN, which Avro's JSON encoding cannot represent",
     );
   });
@@ -401,29 +401,31 @@ describe("avro", () => {
       { a: "x" },
       'a must be ["null","int"], but was written as string',
     ],
-  ])("fails to resolve the writer schema %j against the reader schema %j", (writer, reader, sent, why) => {
+  ])("fails to resolve the writer schema %j against the reader schema %j", (writer, reader, sent, reason) => {
     const written = avro<unknown>("s", { schema: JSON.stringify(writer), encoding: "container" }).encode(sent);
-    expect(() => avro("s", { schema: JSON.stringify(reader), encoding: "container" }).decode?.(written)).toThrow(why);
+    expect(() => avro("s", { schema: JSON.stringify(reader), encoding: "container" }).decode?.(written)).toThrow(
+      reason,
+    );
   });
 
   test("decodes size-prefixed array blocks and arbitrary map keys", () => {
     const items = avro("s", { schema: { type: "array", items: "int" }, encoding: "datum" });
     expect(items.decode?.(new Uint8Array([3, 4, 2, 4, 2, 6, 0]))).toEqual([1, 2, 3]);
     const map = avro<object>("s", { schema: { type: "map", values: "int" }, encoding: "datum" });
-    const named = JSON.parse('{"__proto__":1,"constructor":2}') as object;
-    expect(Object.entries(map.decode?.(map.encode(named)) ?? {})).toEqual(Object.entries(named));
+    const reservedKeys = JSON.parse('{"__proto__":1,"constructor":2}') as object;
+    expect(Object.entries(map.decode?.(map.encode(reservedKeys)) ?? {})).toEqual(Object.entries(reservedKeys));
   });
 
   test("accepts Map objects as maps and class instances as records", () => {
     const map = { type: "map", values: "int" };
-    expect(inJson(map, new Map([["a", 1]]))).toEqual({ a: 1 });
-    expect(() => inJson(map, new Date())).toThrow(/the value must be .+, received object/);
+    expect(encodeAsJson(map, new Map([["a", 1]]))).toEqual({ a: 1 });
+    expect(() => encodeAsJson(map, new Date())).toThrow(/the value must be .+, received object/);
     class Order {
       get id(): string {
         return "7";
       }
     }
-    expect(inJson(order, new Order())).toEqual({ id: "7", items: [] });
+    expect(encodeAsJson(order, new Order())).toEqual({ id: "7", items: [] });
   });
 
   test("accepts a union default that matches any branch", () => {
@@ -435,15 +437,15 @@ describe("avro", () => {
       { name: "c", type: ["null", inner], default: null },
       { name: "d", type: { type: "array", items: "I" }, default: [] },
     );
-    expect(inJson(schema, {})).toEqual({ a: null, b: { bytes: "\u00ff" }, c: null, d: [] });
-    expect(inJson(schema, { a: "x", c: {}, d: [{ n: 1 }] })).toEqual({
+    expect(encodeAsJson(schema, {})).toEqual({ a: null, b: { bytes: "\u00ff" }, c: null, d: [] });
+    expect(encodeAsJson(schema, { a: "x", c: {}, d: [{ n: 1 }] })).toEqual({
       a: { string: "x" },
       b: { bytes: "\u00ff" },
       c: { I: { n: null } },
       d: [{ n: { int: 1 } }],
     });
-    const wrong = record("W", { name: "a", type: ["string", "null"], default: 5 });
-    expect(() => avro("w", { schema: wrong, encoding: "datum" })).toThrow("incompatible field default 5");
+    const invalid = record("W", { name: "a", type: ["string", "null"], default: 5 });
+    expect(() => avro("w", { schema: invalid, encoding: "datum" })).toThrow("incompatible field default 5");
   });
 
   test.each<[string, schema: string, sent: unknown, read: unknown]>([
@@ -524,14 +526,19 @@ describe("avro", () => {
   });
 
   test("throws when decoding malformed input", () => {
-    const rubbish = new Uint8Array([0x4f, 0x62, 0x6a, 1, 2, 3]);
+    const malformed = new Uint8Array([0x4f, 0x62, 0x6a, 1, 2, 3]);
     for (const encoding of ["datum", "container", "json"] as const) {
-      expect(() => users(encoding).decode?.(rubbish)).toThrow();
+      expect(() => users(encoding).decode?.(malformed)).toThrow();
       expect(() => users(encoding).decode?.(new Uint8Array())).toThrow();
     }
     const datum = users("datum").encode(bob);
-    for (const wrong of [datum.subarray(0, -1), Buffer.concat([datum, Buffer.of(0)]), Buffer.of(0, 9), Buffer.of(1)]) {
-      expect(() => users("datum").decode?.(wrong)).toThrow(TypeError);
+    for (const invalid of [
+      datum.subarray(0, -1),
+      Buffer.concat([datum, Buffer.of(0)]),
+      Buffer.of(0, 9),
+      Buffer.of(1),
+    ]) {
+      expect(() => users("datum").decode?.(invalid)).toThrow(TypeError);
     }
     const file = users("container").encode(bob);
     for (const length of [10, file.length - 20, file.length - 1]) {

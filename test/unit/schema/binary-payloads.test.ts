@@ -2,7 +2,7 @@ import { BytesValueSchema } from "@bufbuild/protobuf/wkt";
 import { expect, test } from "vitest";
 import { bytes, json } from "../../../src/entries/main.ts";
 import { protobuf } from "../../../src/entries/protobuf.ts";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 
 const topic = "/default/t";
 const buffer = () => new TextEncoder().encode("abcd").buffer;
@@ -13,7 +13,7 @@ const binary = [
 ] as const;
 
 test.each(binary)("accepts %s as a binary payload", async (_, payload, text) => {
-  const { broker, danube } = await world();
+  const { broker, danube } = await createFixture();
   const service = await danube.subscribe({ topic, subscription: "s", create: { dispatch: "reliable" } });
   await (await danube.createProducer({ topic })).send(payload);
   await (await danube.createProducer({ topic, schema: bytes() })).send(payload);
@@ -23,7 +23,7 @@ test.each(binary)("accepts %s as a binary payload", async (_, payload, text) => 
     request(payload),
     service.run((message) => message.offset === 3 && message.reply(payload), { limit: 4 }),
   ]);
-  expect([...broker.messages(topic).map((one) => one.text), reply.text()]).toEqual(Array(5).fill(text));
+  expect([...broker.messages(topic).map((message) => message.text), reply.text()]).toEqual(Array(5).fill(text));
 
   const wrapper = protobuf("s", BytesValueSchema);
   expect(wrapper.decode?.(wrapper.encode({ value: payload as never })).value).toEqual(new TextEncoder().encode(text));

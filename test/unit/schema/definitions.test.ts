@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { sameDefinition, unwrapDefinition } from "../../../src/schema/definitions.ts";
+import { isSameDefinition, unwrapDefinition } from "../../../src/schema/definitions.ts";
 
-const answer = (value: unknown) =>
+const unwrap = (value: unknown) =>
   unwrapDefinition(new TextEncoder().encode(typeof value === "string" ? value : JSON.stringify(value)));
 
 describe("unwrapDefinition", () => {
@@ -15,7 +15,7 @@ describe("unwrapDefinition", () => {
       '{"Protobuf":{"raw_proto":"message A {}","message_name":"DefaultMessage","fingerprint":"sha256:1"}}',
       "message A {}",
     ],
-  ])("unwraps %s", (given, expected) => expect(answer(given)).toBe(expected));
+  ])("unwraps %s", (input, expected) => expect(unwrap(input)).toBe(expected));
 
   test.each([
     "",
@@ -28,25 +28,27 @@ describe("unwrapDefinition", () => {
     '"Text"',
     "[]",
     "null",
-  ])("returns %s unchanged", (given) => expect(answer(given)).toBe(given));
+  ])("returns %s unchanged", (input) => expect(unwrap(input)).toBe(input));
 });
 
 describe("sameDefinition", () => {
   test("falls back to string comparison for definitions that are nested too deeply", () => {
     const deep = "[".repeat(200_000) + "]".repeat(200_000);
-    expect(sameDefinition(deep, "{}")).toBe(false);
-    expect(sameDefinition(deep, deep)).toBe(true);
+    expect(isSameDefinition(deep, "{}")).toBe(false);
+    expect(isSameDefinition(deep, deep)).toBe(true);
   });
 
   test("ignores whitespace and property order in JSON", () => {
-    expect(sameDefinition('{"a":1,"b":{"c":[1,2],"d":null}}', '{ "b": {"d": null, "c": [1, 2]}, "a": 1 }')).toBe(true);
-    expect(sameDefinition('{"a":[1,2]}', '{"a":[2,1]}')).toBe(false);
-    expect(sameDefinition('{"a":1}', '{"a":1,"b":1}')).toBe(false);
-    expect(sameDefinition('{"__proto__":1}', "{}")).toBe(false);
+    expect(isSameDefinition('{"a":1,"b":{"c":[1,2],"d":null}}', '{ "b": {"d": null, "c": [1, 2]}, "a": 1 }')).toBe(
+      true,
+    );
+    expect(isSameDefinition('{"a":[1,2]}', '{"a":[2,1]}')).toBe(false);
+    expect(isSameDefinition('{"a":1}', '{"a":1,"b":1}')).toBe(false);
+    expect(isSameDefinition('{"__proto__":1}', "{}")).toBe(false);
   });
 
   test("compares non-JSON definitions exactly", () => {
-    expect(sameDefinition("message A {}", "message A {}")).toBe(true);
-    expect(sameDefinition("message A {}", "message  A {}")).toBe(false);
+    expect(isSameDefinition("message A {}", "message A {}")).toBe(true);
+    expect(isSameDefinition("message A {}", "message  A {}")).toBe(false);
   });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { fingerprinted, fingerprintOf } from "../../../src/schema/fingerprint.ts";
+import { fingerprintOf, toCanonicalText } from "../../../src/schema/fingerprint.ts";
 import type { SchemaType } from "../../../src/schema/schema.ts";
 
 // The first 16 digits of the fingerprints that Danube 0.15.1 returned for these definitions.
@@ -36,5 +36,5 @@ test("returns undefined for an invalid definition", async () => {
 
 test("runs in linear time on long input", () => {
   const definition = JSON.stringify({ title: '\\"1.0 '.repeat(300_000) });
-  expect(fingerprinted("json_schema", definition)).toBe(definition);
+  expect(toCanonicalText("json_schema", definition)).toBe(definition);
 });

@@ -2,8 +2,8 @@ import * as library from "@cfworker/json-schema";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { json } from "../../../src/schema/json/json.ts";
-import { jsonSchemaValidator } from "../../../src/schema/json/validator.ts";
-import { validationBudget } from "../../../src/schema/limits.ts";
+import { createJsonSchemaValidator } from "../../../src/schema/json/validator.ts";
+import { createValidationBudget } from "../../../src/schema/limits.ts";
 import { rejection, thrown } from "../support/outcomes.ts";
 
 const order = {
@@ -13,8 +13,8 @@ const order = {
   additionalProperties: false,
 };
 function validatorOf(definition: string): (value: unknown) => string | undefined {
-  const validate = jsonSchemaValidator(library, definition);
-  return (value) => validate(value, validationBudget(0));
+  const validate = createJsonSchemaValidator(library, definition);
+  return (value) => validate(value, createValidationBudget(0));
 }
 const textOf = (data: Uint8Array) => new TextDecoder().decode(data);
 
@@ -66,13 +66,13 @@ describe("json with a schema", () => {
     [{ id: "o-1", more: 1 }, /#\/more/],
     ["o-1", /Expected "object"/],
     [null, /Expected "object"/],
-  ])("rejects the value %j and reports the error path", async (value, why) => {
+  ])("rejects the value %j and reports the error path", async (value, reason) => {
     const schema = await prepared({ schema: order });
     expect(thrown(() => schema.encode(value))).toMatchObject({
       code: "SCHEMA_REJECTED",
       outcome: "not-sent",
       retryable: false,
-      message: expect.stringMatching(why),
+      message: expect.stringMatching(reason),
     });
   });
 
@@ -101,8 +101,8 @@ describe("json with a schema", () => {
   });
 
   test("prepare() rejects with a TypeError if the schema has a duplicate $id", async () => {
-    const twice = { $id: "http://x/a", $defs: { b: { $id: "http://x/a" } } };
-    expect(await rejection(prepared({ schema: twice }))).toBeInstanceOf(TypeError);
+    const duplicateIds = { $id: "http://x/a", $defs: { b: { $id: "http://x/a" } } };
+    expect(await rejection(prepared({ schema: duplicateIds }))).toBeInstanceOf(TypeError);
   });
 
   test("allows prepare() to be called twice", async () => {
@@ -153,37 +153,39 @@ describe("parity with broker validation", () => {
     2020: "https://json-schema.org/draft/2020-12/schema",
     none: undefined,
   };
-  const complaint = (draft: keyof typeof drafts, schema: object, value: unknown) =>
+  const errorMessageFor = (draft: keyof typeof drafts, schema: object, value: unknown) =>
     validatorOf(JSON.stringify({ ...(drafts[draft] && { $schema: drafts[draft] }), ...schema }))(value);
 
   test('validates the "format" keyword only in draft 7 and earlier', () => {
     for (const draft of [4, 6, 7] as const) {
-      expect(complaint(draft, { format: "email" }, "nobody")).toMatch(/email/);
+      expect(errorMessageFor(draft, { format: "email" }, "nobody")).toMatch(/email/);
       for (const format of ["uuid", "duration", "url", "color"]) {
-        expect([draft, format, complaint(draft, { format }, "?")]).toEqual([draft, format, undefined]);
+        expect([draft, format, errorMessageFor(draft, { format }, "?")]).toEqual([draft, format, undefined]);
       }
     }
-    expect([complaint(4, { format: "json-pointer" }, "a"), complaint(6, { format: "json-pointer" }, "a")]).toEqual([
-      undefined,
-      expect.stringMatching(/json-pointer/),
-    ]);
+    expect([
+      errorMessageFor(4, { format: "json-pointer" }, "a"),
+      errorMessageFor(6, { format: "json-pointer" }, "a"),
+    ]).toEqual([undefined, expect.stringMatching(/json-pointer/)]);
     for (const draft of [2019, 2020, "none"] as const) {
-      expect(complaint(draft, { properties: { a: { format: "email" } } }, { a: "nobody" })).toBeUndefined();
+      expect(errorMessageFor(draft, { properties: { a: { format: "email" } } }, { a: "nobody" })).toBeUndefined();
     }
   });
 
   test('preserves properties and constants named "format"', () => {
-    expect(complaint("none", { properties: { format: { type: "string" } } }, { format: 5 })).toMatch(/#\/format/);
-    expect(complaint("none", { const: { format: "email" } }, {})).toBeDefined();
-    expect(complaint("none", { const: { format: "email" } }, { format: "email" })).toBeUndefined();
+    expect(errorMessageFor("none", { properties: { format: { type: "string" } } }, { format: 5 })).toMatch(/#\/format/);
+    expect(errorMessageFor("none", { const: { format: "email" } }, {})).toBeDefined();
+    expect(errorMessageFor("none", { const: { format: "email" } }, { format: "email" })).toBeUndefined();
   });
 
   test("ignores keywords that were introduced after the schema's draft", () => {
-    expect(complaint(4, { const: 1 }, 2)).toBeUndefined();
-    expect(complaint(6, { const: 1, if: false, else: false }, 1)).toBeUndefined();
-    expect(complaint(7, { dependentRequired: { a: ["b"] }, unevaluatedProperties: false }, { a: 1 })).toBeUndefined();
-    expect(complaint(2019, { prefixItems: [false] }, [1])).toBeUndefined();
-    expect(complaint(2020, { prefixItems: [false] }, [1])).toBeDefined();
+    expect(errorMessageFor(4, { const: 1 }, 2)).toBeUndefined();
+    expect(errorMessageFor(6, { const: 1, if: false, else: false }, 1)).toBeUndefined();
+    expect(
+      errorMessageFor(7, { dependentRequired: { a: ["b"] }, unevaluatedProperties: false }, { a: 1 }),
+    ).toBeUndefined();
+    expect(errorMessageFor(2019, { prefixItems: [false] }, [1])).toBeUndefined();
+    expect(errorMessageFor(2020, { prefixItems: [false] }, [1])).toBeDefined();
   });
 
   test("allows unnecessary escapes in patterns", () => {
@@ -191,10 +193,10 @@ describe("parity with broker validation", () => {
       { pattern: "^\\d\\-[\\w\\-\\@]$" },
       { propertyNames: {}, patternProperties: { "\\-": false } },
     ]) {
-      expect(complaint("none", schema, "1-@")).toBeUndefined();
+      expect(errorMessageFor("none", schema, "1-@")).toBeUndefined();
     }
-    expect(complaint("none", { pattern: "^\\d\\-$" }, "1_")).toMatch(/pattern/);
-    expect(complaint("none", { patternProperties: { "\\-": false } }, { "a-b": 1 })).toBeDefined();
+    expect(errorMessageFor("none", { pattern: "^\\d\\-$" }, "1_")).toMatch(/pattern/);
+    expect(errorMessageFor("none", { patternProperties: { "\\-": false } }, { "a-b": 1 })).toBeDefined();
   });
 });
 
@@ -265,13 +267,13 @@ describe("consumer-side validation", () => {
   });
 
   test("delivers invalid messages by default and warns only once", async () => {
-    const plain = json("orders", { schema });
-    await plain.prepare?.();
-    const told: string[] = [];
-    const { decode } = plain.warning?.(plain, (code, text) => told.push(`${code} ${text}`)) ?? {};
+    const plainSchema = json("orders", { schema });
+    await plainSchema.prepare?.();
+    const warnings: string[] = [];
+    const { decode } = plainSchema.warning?.(plainSchema, (code, text) => warnings.push(`${code} ${text}`)) ?? {};
     const values = [{ id: "a" }, { id: 5 }, { nonsense: true }];
     expect(values.map((value) => decode?.(bytes(value)))).toEqual(values);
-    expect(told).toEqual([
+    expect(warnings).toEqual([
       expect.stringMatching(/^MESSAGE_INVALID does not match schema orders but was delivered .*#\/id/),
     ]);
   });
@@ -314,8 +316,8 @@ describe("Standard Schema", () => {
     expect(JSON.parse(schema.definition ?? "")).toEqual(jsonSchema);
     const at = new Date(0);
     expect(schema.decode?.(schema.encode({ at }))).toEqual({ at });
-    const plain = { "~standard": { validate: (value: unknown) => ({ value }) } };
-    expect(json("orders", { schema: plain }).definition).toBeUndefined();
+    const plainSchema = { "~standard": { validate: (value: unknown) => ({ value }) } };
+    expect(json("orders", { schema: plainSchema }).definition).toBeUndefined();
     expect(() => json("orders", { schema: {}, jsonSchema })).toThrow(
       '"jsonSchema" requires "schema" to be a Standard Schema',
     );

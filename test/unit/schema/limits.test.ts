@@ -5,13 +5,13 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { avro } from "../../../src/entries/avro.ts";
 import { json, type Schema } from "../../../src/entries/main.ts";
-import { failure, warningsOf, world } from "../support/fixture.ts";
+import { createFixture, failure, warningsOf } from "../support/fixture.ts";
 
 // Without its limit, each of these inputs takes minutes or exhausts memory, so a regression times out.
 
 const utf8 = (value: unknown) => new TextEncoder().encode(typeof value === "string" ? value : JSON.stringify(value));
 const long = (value: number) => avsc.Type.forSchema("long").toBuffer(value);
-const sized = (bytes: Uint8Array) => Buffer.concat([long(bytes.length), bytes]);
+const lengthPrefixed = (bytes: Uint8Array) => Buffer.concat([long(bytes.length), bytes]);
 const record = (name: string, fields: object) => ({
   type: "record",
   name,
@@ -19,9 +19,11 @@ const record = (name: string, fields: object) => ({
 });
 
 function container(schema: unknown, data: Uint8Array, codec = "null"): Buffer {
-  const entries = ["avro.schema", JSON.stringify(schema), "avro.codec", codec].map((text) => sized(utf8(text)));
+  const entries = ["avro.schema", JSON.stringify(schema), "avro.codec", codec].map((text) =>
+    lengthPrefixed(utf8(text)),
+  );
   const sync = Buffer.alloc(16);
-  return Buffer.concat([utf8("Obj\x01"), long(2), ...entries, long(0), sync, long(1), sized(data), sync]);
+  return Buffer.concat([utf8("Obj\x01"), long(2), ...entries, long(0), sync, long(1), lengthPrefixed(data), sync]);
 }
 
 function nested(levels: number, wrap: (inner: unknown) => unknown, leaf: unknown): unknown {
@@ -74,7 +76,7 @@ describe("Avro", () => {
   });
 
   test("rejects a container file that has more than one block", () => {
-    const block = Buffer.concat([long(1), sized(long(2)), Buffer.alloc(16)]);
+    const block = Buffer.concat([long(1), lengthPrefixed(long(2)), Buffer.alloc(16)]);
     expect(() => decode(Buffer.concat([container("int", long(1)), block]), { type: "int" })).toThrow(
       "more than one block",
     );
@@ -206,7 +208,7 @@ describe("JSON", () => {
   });
 
   test("delivers messages that exceed the validation limits if the consumer does not enforce validation", async () => {
-    const { broker, danube } = await world();
+    const { broker, danube } = await createFixture();
     await broker.createTopic("/default/t");
     const schema = json("s", { schema: undiscriminated });
     const subscription = await danube.subscribe({ topic: "/default/t", subscription: "s", schema });
@@ -227,7 +229,7 @@ describe("JSON", () => {
     ["JSON Schema", { items: { $ref: "#" } }, 100],
     ["Zod", zodList, 600],
   ])("%s: rejects excessive nesting with SCHEMA_REJECTED", async (_, definition, levels) => {
-    const { broker, danube } = await world();
+    const { broker, danube } = await createFixture();
     const options = { topic: "/default/t", schema: json("s", { schema: definition, validate: true }) };
     const subscription = await danube.subscribe({ ...options, subscription: "s", create: { dispatch: "reliable" } });
     const { send } = await danube.createProducer(options);

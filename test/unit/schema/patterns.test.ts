@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { readable } from "../../../src/schema/json/patterns.ts";
+import { toJsPattern } from "../../../src/schema/json/patterns.ts";
 
-const fits = (pattern: string, text: string) => new RegExp(readable(pattern), "u").test(text);
+const matches = (pattern: string, text: string) => new RegExp(toJsPattern(pattern), "u").test(text);
 
 // The results observed from Danube 0.15.1.
 // biome-ignore format: a table
-const judged: [pattern: string, good: string[], bad: string[]][] = [
+const patternCases: [pattern: string, good: string[], bad: string[]][] = [
   ["^a.b$", ["a\rb", "a\u2028b", "a😀b"], ["a\nb"]],
   ["^[.]\\.$", [".."], ["a.", ".a"]],
   ["\\Aabc\\z", ["abc"], ["abc\n", "xabc"]],
@@ -21,8 +21,8 @@ const judged: [pattern: string, good: string[], bad: string[]][] = [
   ["(?u)^a$", ["a"], ["A"]],
 ];
 
-test.each(judged)("evaluates the pattern %s in the same way as the broker", (pattern, good, bad) => {
-  expect([good.map((text) => fits(pattern, text)), bad.map((text) => fits(pattern, text))]).toEqual([
+test.each(patternCases)("evaluates the pattern %s in the same way as the broker", (pattern, good, bad) => {
+  expect([good.map((text) => matches(pattern, text)), bad.map((text) => matches(pattern, text))]).toEqual([
     good.map(() => true),
     bad.map(() => false),
   ]);
@@ -30,26 +30,26 @@ test.each(judged)("evaluates the pattern %s in the same way as the broker", (pat
 
 test("supports inline regular expression flags if the runtime supports pattern modifiers", () => {
   const flagged = "(?i:a)";
-  const isThere = (() => {
+  const isSupported = (() => {
     try {
       return new RegExp(flagged).test("A");
     } catch {
       return false;
     }
   })();
-  const judge = () => [
-    fits("(?i)^abc$", "ABC"),
-    fits("(?i)^abc$", "abd"),
-    fits("(?s)a.b", "a\nb"),
-    fits("(?m)^b$", "a\nb"),
+  const evaluate = () => [
+    matches("(?i)^abc$", "ABC"),
+    matches("(?i)^abc$", "abd"),
+    matches("(?s)a.b", "a\nb"),
+    matches("(?m)^b$", "a\nb"),
   ];
-  if (isThere) {
-    expect(judge()).toEqual([true, false, true, true]);
+  if (isSupported) {
+    expect(evaluate()).toEqual([true, false, true, true]);
   } else {
-    expect(judge).toThrow(TypeError);
+    expect(evaluate).toThrow(TypeError);
   }
 });
 
 test.each(["(", "[", "a++", "^[a[bc]]$", "[a-z&&[^b]]"])("throws a TypeError for the pattern %s", (pattern) => {
-  expect(() => readable(pattern)).toThrow(/"schema" has a pattern that JavaScript does not support/);
+  expect(() => toJsPattern(pattern)).toThrow(/"schema" has a pattern that JavaScript does not support/);
 });

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { anything, bytes, double, int64, text } from "../../../src/schema/plain.ts";
+import { bytes, defaultSchema, double, int64, text } from "../../../src/schema/plain.ts";
 import type { Schema } from "../../../src/schema/schema.ts";
 import { thrown } from "../support/outcomes.ts";
 
-const typeError = (work: () => unknown) => {
-  const error = thrown(work);
+const typeError = (fn: () => unknown) => {
+  const error = thrown(fn);
   expect(error).toBeInstanceOf(TypeError);
   return (error as Error).message;
 };
@@ -22,7 +22,7 @@ describe("registration", () => {
 
   test("the default schema and bytes() without arguments have no subject", () => {
     expect(bytes().subject).toBeUndefined();
-    expect(anything.subject).toBeUndefined();
+    expect(defaultSchema.subject).toBeUndefined();
   });
 
   test("validates schema options and names the invalid option in the error", () => {
@@ -31,7 +31,7 @@ describe("registration", () => {
       register: "evolve",
     });
     expect(text("s", { version: 3, register: false })).toMatchObject({ version: 3, register: false });
-    const wrong: [string, unknown][] = [
+    const invalidCases: [string, unknown][] = [
       ["version", { version: 0 }],
       ["version", { version: "newest" }],
       ["version", { version: 2 ** 32 }],
@@ -41,9 +41,9 @@ describe("registration", () => {
       ["register", { register: "always" }],
       ["versions", { versions: 1 }],
     ];
-    for (const [name, options] of wrong) {
-      for (const make of [text, int64, double, bytes]) {
-        expect(typeError(() => make("s", options as never))).toContain(`"${name}"`);
+    for (const [name, options] of invalidCases) {
+      for (const create of [text, int64, double, bytes]) {
+        expect(typeError(() => create("s", options as never))).toContain(`"${name}"`);
       }
     }
   });
@@ -60,12 +60,12 @@ describe("registration", () => {
 
 describe("bytes", () => {
   test("encodes bytes unchanged and returns a copy when decoding", () => {
-    for (const schema of [bytes("s"), anything]) {
-      for (const given of [new Uint8Array([1, 2, 3, 4]).subarray(1, 3), Buffer.from([1, 2, 3, 4]).subarray(1, 3)]) {
-        const encoded = schema.encode(given);
+    for (const schema of [bytes("s"), defaultSchema]) {
+      for (const input of [new Uint8Array([1, 2, 3, 4]).subarray(1, 3), Buffer.from([1, 2, 3, 4]).subarray(1, 3)]) {
+        const encoded = schema.encode(input);
         expect([...encoded]).toEqual([2, 3]);
         const decoded = schema.decode?.(encoded);
-        given.fill(9);
+        input.fill(9);
         expect([...(decoded ?? [])]).toEqual([2, 3]);
       }
     }
@@ -73,9 +73,9 @@ describe("bytes", () => {
 
   test("rejects non-binary payloads", () => {
     const others = [null, undefined, 1, {}, [1], new Blob([])];
-    for (const wrong of others) {
-      expect(typeError(() => bytes("s").encode(wrong as never))).toContain('"payload"');
-      expect(typeError(() => anything.encode(wrong as never))).toContain('"payload"');
+    for (const invalid of others) {
+      expect(typeError(() => bytes("s").encode(invalid as never))).toContain('"payload"');
+      expect(typeError(() => defaultSchema.encode(invalid as never))).toContain('"payload"');
     }
     expect(typeError(() => bytes("s").encode("text" as never))).toContain('"payload"');
   });
@@ -83,7 +83,7 @@ describe("bytes", () => {
 
 describe("text", () => {
   test("round-trips strings as UTF-8", () => {
-    for (const schema of [text("s"), anything]) {
+    for (const schema of [text("s"), defaultSchema]) {
       expect([...schema.encode("é😀")]).toEqual([0xc3, 0xa9, 0xf0, 0x9f, 0x98, 0x80]);
       expect(schema.encode("")).toHaveLength(0);
       expect(typeError(() => schema.encode("half: \ud83d"))).toContain('"payload"');
@@ -111,8 +111,8 @@ describe("int64", () => {
   });
 
   test("rejects values that are not 64-bit integers", () => {
-    for (const wrong of [2n ** 63n, -(2n ** 63n) - 1n, 0.5, Number.NaN, 2 ** 53, "1", null, undefined, {}]) {
-      expect(typeError(() => int64("s").encode(wrong as never))).toContain('"payload"');
+    for (const invalid of [2n ** 63n, -(2n ** 63n) - 1n, 0.5, Number.NaN, 2 ** 53, "1", null, undefined, {}]) {
+      expect(typeError(() => int64("s").encode(invalid as never))).toContain('"payload"');
     }
     expect(() => int64("s").decode?.(new Uint8Array(4))).toThrow(/8 bytes/);
   });
@@ -127,8 +127,8 @@ describe("double", () => {
       padded.set(double("s").encode(value), 5);
       expect(double("s").decode?.(padded.subarray(5, 13))).toBe(value);
     }
-    for (const wrong of ["1", 1n, null, undefined]) {
-      expect(typeError(() => double("s").encode(wrong as never))).toContain('"payload"');
+    for (const invalid of ["1", 1n, null, undefined]) {
+      expect(typeError(() => double("s").encode(invalid as never))).toContain('"payload"');
     }
   });
 });

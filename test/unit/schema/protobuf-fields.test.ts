@@ -21,16 +21,16 @@ const imports = {
   "google/protobuf/struct.proto": file_google_protobuf_struct,
 };
 
-const field = (name: string, number: number, type: string, more = {}) => ({
+const field = (name: string, number: number, type: string, overrides = {}) => ({
   name,
   jsonName: name,
   number,
   label: "LABEL_OPTIONAL",
   type: `TYPE_${type}`,
-  ...more,
+  ...overrides,
 });
-const message = (name: string, number: number, typeName: string, more = {}) =>
-  field(name, number, "MESSAGE", { typeName, ...more });
+const message = (name: string, number: number, typeName: string, overrides = {}) =>
+  field(name, number, "MESSAGE", { typeName, ...overrides });
 const repeated = { label: "LABEL_REPEATED" };
 
 const file = fromJson(FileDescriptorProtoSchema, {
@@ -107,8 +107,8 @@ test.each<[what: string, sent: object, arrives: object]>([
     { address: null, email: undefined, other: undefined },
     { contact: { case: undefined } },
   ],
-])("round-trips %s", (_, sent, arrives) => {
-  expect(arrived(sent)).toMatchObject(arrives);
+])("round-trips %s", (_, sent, expected) => {
+  expect(arrived(sent)).toMatchObject(expected);
 });
 
 test("encodes a Date as a Timestamp in singular and repeated fields", () => {
@@ -148,8 +148,8 @@ test.each<[sent: object, why: string]>([
   [{ count: 1.5 }, "shop.User.count"],
   [{ total: 2n ** 63n }, "shop.User.total"],
   [{ rate: 1e300 }, "shop.User.rate"],
-])("rejects %o", (sent, why) => {
-  expect(() => arrived(sent)).toThrow(why);
+])("rejects %o", (sent, reason) => {
+  expect(() => arrived(sent)).toThrow(reason);
 });
 
 test("round-trips random values", async () => {

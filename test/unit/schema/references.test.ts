@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { json } from "../../../src/entries/main.ts";
 import { avro } from "../../../src/schema/avro/avro.ts";
 import { run } from "../support/command.ts";
-import { world } from "../support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 import { folderWith } from "../support/folder.ts";
 
 const record = (name: string, fields: object) => ({
@@ -27,13 +27,13 @@ const protos = {
     'syntax = "proto3"; package shop; import "pay/unit.proto"; message Money { pay.Unit unit = 1; } message Other {}',
   "lib/pay/unit.proto": 'syntax = "proto3"; package pay; enum Unit { NONE = 0; EUR = 1; }',
 };
-const [right, wrong] = [{ total: { unit: "EUR" } }, { total: { unit: "USD" } }];
+const [valid, invalid] = [{ total: { unit: "EUR" } }, { total: { unit: "USD" } }];
 
 test.each(Object.entries({ avro: avros, json: jsons, protobuf: protos }))(
   "the CLI registers a multi-file %s schema",
   { timeout: 60_000 },
   async (type, files) => {
-    const { broker } = await world();
+    const { broker } = await createFixture();
     const folder = folderWith(files);
     const danube = (...args: string[]) => run(args, "", { DANUBE_URL: broker.adminUrl });
     const main = join(folder, Object.keys(files)[0] as string);
@@ -47,9 +47,9 @@ test.each(Object.entries({ avro: avros, json: jsons, protobuf: protos }))(
       "--schema",
       `${type}:s`,
       "-m",
-      JSON.stringify(right),
+      JSON.stringify(valid),
       "-m",
-      JSON.stringify(wrong),
+      JSON.stringify(invalid),
     );
     expect([stderr, broker.messages("/default/t").length]).toEqual([
       expect.stringContaining("message 2: SCHEMA_REJECTED"),
@@ -64,7 +64,7 @@ test("json() and avro() accept references to other schemas", async () => {
     avro("s", { schema: avros["order.avsc"], references: Object.values(avros), encoding: "datum" }),
   ]) {
     await schema.prepare?.();
-    expect(schema.decode?.(schema.encode(right))).toMatchObject(right);
-    expect(() => schema.encode(wrong)).toThrow("does not match");
+    expect(schema.decode?.(schema.encode(valid))).toMatchObject(valid);
+    expect(() => schema.encode(invalid)).toThrow("does not match");
   }
 });

@@ -24,13 +24,15 @@ describe("custom schema validation", () => {
     ["schema.beforeRegistry.decode", { beforeRegistry: { type: "Int64", encode, decode: 1 } }],
     ["schema.decode", { decode: "utf-8" }],
     ["schema.prepare", { prepare: true }],
-  ])("throws a TypeError that names %s for the invalid custom schema %o", async (name, wrong) => {
-    const schema = { subject: "s", encode, ...wrong };
-    const complaint = expect.objectContaining({
+  ])("throws a TypeError that names %s for the invalid custom schema %o", async (name, invalid) => {
+    const schema = { subject: "s", encode, ...invalid };
+    const expectedError = expect.objectContaining({
       constructor: TypeError,
       message: expect.stringContaining(`"${name}"`),
     });
-    await expect(connect(brokers).createProducer({ topic, schema })).rejects.toEqual(complaint);
-    await expect(connectSmall(brokers).createProducer({ topic, schema: ownSchema(schema) })).rejects.toEqual(complaint);
+    await expect(connect(brokers).createProducer({ topic, schema })).rejects.toEqual(expectedError);
+    await expect(connectSmall(brokers).createProducer({ topic, schema: ownSchema(schema) })).rejects.toEqual(
+      expectedError,
+    );
   });
 });

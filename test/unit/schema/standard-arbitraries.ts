@@ -6,7 +6,7 @@ import * as v from "valibot";
 import { z } from "zod";
 import type { StandardSchema } from "../../../src/entries/main.ts";
 
-export interface Generated {
+export interface GeneratedSchema {
   /** An expression for the schema, which makes a counterexample readable. */
   source: string;
   values: fc.Arbitrary<unknown>;
@@ -132,7 +132,7 @@ export const grammars: Record<string, Grammar> = {
   },
 };
 
-export function schemasOf(grammar: Grammar, depth = 3): fc.Arbitrary<Generated> {
+export function schemasOf(grammar: Grammar, depth = 3): fc.Arbitrary<GeneratedSchema> {
   const leaf = fc.constantFrom(
     ...grammar.leaves.flatMap(([values, ...sources]) => sources.map((source) => ({ source, values }))),
   );

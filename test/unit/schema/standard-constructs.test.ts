@@ -3,7 +3,7 @@ import { type } from "arktype";
 import * as v from "valibot";
 import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
-import { jsonSchemaColumns } from "../../../src/cli/produce/json-schema-columns.ts";
+import { jsonSchemaColumnTypes } from "../../../src/cli/produce/json-schema-columns.ts";
 import { json, type StandardSchema } from "../../../src/entries/main.ts";
 
 const at = new Date("2026-07-01T10:00:00Z");
@@ -275,5 +275,5 @@ test.each<[string, () => StandardSchema]>([
   ["z.preprocess", () => z.preprocess((value) => value, z.object({ field: z.boolean() }))],
   ["v.fallback", valibot(v.fallback(v.boolean(), true))],
 ])("a CSV column keeps its declared type with %s", (_, create) => {
-  expect(jsonSchemaColumns(schemaOf(create).definition as string)("field")).toEqual(["boolean"]);
+  expect(jsonSchemaColumnTypes(schemaOf(create).definition as string)("field")).toEqual(["boolean"]);
 });

@@ -2,15 +2,15 @@ import * as library from "@cfworker/json-schema";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { json } from "../../../src/entries/main.ts";
-import { portablePattern } from "../../../src/schema/json/standard/portable-pattern.ts";
-import { jsonSchemaValidator } from "../../../src/schema/json/validator.ts";
-import { validationBudget } from "../../../src/schema/limits.ts";
+import { toPortablePattern } from "../../../src/schema/json/standard/portable-pattern.ts";
+import { createJsonSchemaValidator } from "../../../src/schema/json/validator.ts";
+import { createValidationBudget } from "../../../src/schema/limits.ts";
 import { check } from "../support/property.ts";
 import { build, grammars, schemasOf } from "./standard-arbitraries.ts";
 
 const at = (parent: unknown, key: string) => Object(parent)[key];
 /** Valibot and ArkType accept an array for an object. The definition deliberately does not. */
-const allowingArrays = (definition = "") => definition.replaceAll('"type":"object"', '"type":["object","array"]');
+const allowArrays = (definition = "") => definition.replaceAll('"type":"object"', '"type":["object","array"]');
 const isNested = (value: unknown) => typeof value === "object" && value !== null && !(value instanceof Date);
 const isNonFinite = (value: unknown) =>
   (typeof value === "number" || value instanceof Date) && !Number.isFinite(+value);
@@ -40,9 +40,9 @@ test.each(Object.entries(grammars))(
         const validate = (value: unknown) =>
           standard["~standard"].validate(value) as { value?: unknown; issues?: unknown };
         const schema = json("s", { schema: standard });
-        const enforce = jsonSchemaValidator(
+        const enforce = createJsonSchemaValidator(
           library,
-          source.includes("v.record") ? allowingArrays(schema.definition) : (schema.definition as string),
+          source.includes("v.record") ? allowArrays(schema.definition) : (schema.definition as string),
         );
         for (const value of structuredClone(values)) {
           const expected = validate(value);
@@ -57,7 +57,9 @@ test.each(Object.entries(grammars))(
             }
             continue;
           }
-          expect(enforce(JSON.parse(new TextDecoder().decode(bytes)), validationBudget(bytes.length))).toBeUndefined();
+          expect(
+            enforce(JSON.parse(new TextDecoder().decode(bytes)), createValidationBudget(bytes.length)),
+          ).toBeUndefined();
           const received = schema.decode?.(bytes);
           if (!expected.issues) {
             expect(received).toBeOneOf([expected.value, validate(withStrings(value, received)).value]);
@@ -93,15 +95,15 @@ test("a rewritten pattern matches the same strings as its regular expression", (
   const texts = fc.array(text, { minLength: 100, maxLength: 100 });
   return check(
     fc.property(
-      fc.uniqueArray(term, { maxLength: 3, selector: (one) => one.slice(0, 4) }),
+      fc.uniqueArray(term, { maxLength: 3, selector: (value) => value.slice(0, 4) }),
       fc.constantFrom("", "i", "m", "s", "is"),
       texts,
       (terms, flags, texts) => {
         const expression = new RegExp(`^${terms.join("")}$`, flags);
-        const portable = new RegExp(portablePattern(expression) ?? "unsupported", "u");
+        const portable = new RegExp(toPortablePattern(expression) ?? "unsupported", "u");
         // A string with an astral character may match only the rewritten pattern.
-        const comparable = texts.filter((one) => expression.test(one) || !one.includes("😀"));
-        expect(comparable.filter((one) => portable.test(one) !== expression.test(one))).toEqual([]);
+        const comparable = texts.filter((candidate) => expression.test(candidate) || !candidate.includes("😀"));
+        expect(comparable.filter((candidate) => portable.test(candidate) !== expression.test(candidate))).toEqual([]);
       },
     ),
     100,

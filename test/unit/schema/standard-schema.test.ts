@@ -5,7 +5,7 @@ import * as v from "valibot";
 import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import { json } from "../../../src/entries/main.ts";
-import { warningsOf, world } from "../support/fixture.ts";
+import { createFixture, warningsOf } from "../support/fixture.ts";
 
 const topic = "/default/orders";
 const billing = { topic, subscription: "billing", create: { dispatch: "reliable" } } as const;
@@ -21,7 +21,7 @@ const schemas = {
 test.each(Object.entries(schemas))(
   "%s: applies a transform only once between publishing and consuming",
   async (_, schema) => {
-    const { danube, broker } = await world();
+    const { danube, broker } = await createFixture();
     const orders = await danube.subscribe({ ...billing, schema, deadLetter: () => {} });
     const { request } = await danube.createRequester({ topic, schema, replySchema: schema });
     await expect(request({ total: "3" as never })).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
@@ -59,7 +59,7 @@ test("rejects an asynchronous Standard Schema when json() is called", () => {
 });
 
 test("registers a new version only if the schema differs semantically", async () => {
-  const { danube } = await world();
+  const { danube } = await createFixture();
   const properties = {
     title: { anyOf: [{ type: "null" }, { type: "string" }] },
     kind: { enum: ["a"], type: "string" },
@@ -87,7 +87,7 @@ test("registers a new version only if the schema differs semantically", async ()
 test("treats the result of z.toJSONSchema() as a JSON Schema", async () => {
   const definition = z.toJSONSchema(z.object({ id: z.string() }));
   const schema = json<{ id: string; extra?: number }>("orders", { schema: definition });
-  const { danube, broker } = await world();
+  const { danube, broker } = await createFixture();
   const orders = await danube.subscribe({ ...billing, schema });
   const { send } = await danube.createProducer({ topic, schema });
 
@@ -109,7 +109,7 @@ test.each([
 });
 
 test("uses and evolves the definition that an earlier release registered, without a warning", async () => {
-  const { danube, broker } = await world();
+  const { danube, broker } = await createFixture();
   const schema = z.object({
     code: z.string().regex(/^[a-z]+$/i),
     count: z.coerce.number(),

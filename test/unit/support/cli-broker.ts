@@ -2,7 +2,7 @@
 import { afterAll, expect } from "vitest";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
-import { type Running, start } from "./command.ts";
+import { type RunningCommand, start } from "./command.ts";
 
 export const broker: EmbeddedBroker = await startBroker();
 afterAll(() => broker.close());
@@ -25,7 +25,7 @@ export function texts(topic: string): string[] {
 }
 
 /** Starts `danube consume` and waits for its subscription, so that it receives whatever is published next. */
-export async function consuming(topic: string, ...args: string[]): Promise<Running> {
+export async function consuming(topic: string, ...args: string[]): Promise<RunningCommand> {
   const running = start(["consume", topic, ...args], environment());
   await subscribed(topic);
   return running;

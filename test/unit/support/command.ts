@@ -4,25 +4,25 @@ import { fileURLToPath } from "node:url";
 // Runs the built CLI. The tests start it hundreds of times, and starting from source takes twice as long.
 const main = fileURLToPath(new URL("../../../dist/src/cli/main.js", import.meta.url));
 
-export interface Ended {
+export interface CommandResult {
   /** The exit code, or the signal that ended it. */
   code: number | NodeJS.Signals | null;
   stdout: string;
   stderr: string;
 }
 
-export interface Running {
+export interface RunningCommand {
   readonly child: ChildProcessWithoutNullStreams;
-  readonly ended: Promise<Ended>;
+  readonly ended: Promise<CommandResult>;
 }
 
 /** Starts the CLI as a child process. The caller must close its standard input. */
-export function start(args: readonly string[], environment: Record<string, string> = {}, cwd?: string): Running {
+export function start(args: readonly string[], environment: Record<string, string> = {}, cwd?: string): RunningCommand {
   return startProgram(process.execPath, [main, ...args], environment, cwd);
 }
 
 /** Runs a bash command line in which `danube` invokes the CLI. */
-export function shell(line: string, environment: Record<string, string> = {}): Promise<Ended> {
+export function shell(line: string, environment: Record<string, string> = {}): Promise<CommandResult> {
   const { child, ended } = startProgram("bash", ["-c", `danube() { "$NODE" "$MAIN" "$@"; }\n${line}`], {
     NODE: process.execPath,
     MAIN: main,
@@ -37,7 +37,7 @@ function startProgram(
   args: readonly string[],
   environment: Record<string, string>,
   cwd?: string,
-): Running {
+): RunningCommand {
   // Drop the test runner's variables. Otherwise the CLI could conclude, for example, that npx started it.
   const { NODE_OPTIONS: _, npm_lifecycle_event: __, ...inherited } = process.env;
   const child = spawn(program, args, { cwd, env: { ...inherited, ...environment } });
@@ -46,7 +46,7 @@ function startProgram(
   child.stderr.setEncoding("utf8").on("data", (text: string) => (output.stderr += text));
   // The CLI may exit before it has read all input.
   child.stdin.on("error", () => {});
-  const ended = new Promise<Ended>((resolve, reject) => {
+  const ended = new Promise<CommandResult>((resolve, reject) => {
     child.once("error", reject);
     child.once("close", (code, signal) => resolve({ code: code ?? signal, ...output }));
   });
@@ -59,7 +59,7 @@ export function run(
   input: string | Uint8Array = "",
   environment: Record<string, string> = {},
   cwd?: string,
-): Promise<Ended> {
+): Promise<CommandResult> {
   const { child, ended } = start(args, environment, cwd);
   child.stdin.end(input);
   return ended;

@@ -5,22 +5,22 @@ import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../s
 
 export { denied, failure, texts, warningsOf } from "./helpers.ts";
 
-type More = Partial<Exclude<Parameters<typeof connect>[0], string>>;
-type World = { broker: EmbeddedBroker; admin: Admin; client(more?: More): Danube; danube: Danube };
+type ClientOverrides = Partial<Exclude<Parameters<typeof connect>[0], string>>;
+type Fixture = { broker: EmbeddedBroker; admin: Admin; client(overrides?: ClientOverrides): Danube; danube: Danube };
 
 /**
  * Starts embedded brokers (Danube 0.19 by default) and clients, which are closed when the test ends. `client` creates
  * an additional client, to simulate another process. Concurrent tests must pass their own `onTestFinished`.
  */
-export async function world(
+export async function createFixture(
   options: BrokerOptions = {},
   onFinished: typeof onTestFinished = onTestFinished,
-): Promise<World> {
+): Promise<Fixture> {
   const broker = await startBroker({ generation: "0.19", ...options });
   const admin = connectAdmin(broker.adminUrl);
   const clients: Danube[] = [];
-  function client(more: More = {}): Danube {
-    const danube = connect({ brokers: broker.urls, onEvent: () => {}, ...more });
+  function client(overrides: ClientOverrides = {}): Danube {
+    const danube = connect({ brokers: broker.urls, onEvent: () => {}, ...overrides });
     clients.push(danube);
     return danube;
   }
@@ -31,4 +31,4 @@ export async function world(
   return { broker, admin, client, danube: client() };
 }
 
-export const soon = { timeout: 10_000 };
+export const pollOptions = { timeout: 10_000 };

@@ -21,7 +21,7 @@ export interface Connection {
   sleep(ms: number): Promise<void>;
 }
 
-export function connectionOver(transport: Transport, { cut, sleep }: Pick<Connection, "cut" | "sleep">): Connection {
+export function createConnection(transport: Transport, { cut, sleep }: Pick<Connection, "cut" | "sleep">): Connection {
   return {
     producers: createClient(ProducerService, transport),
     consumers: createClient(ConsumerService, transport),
@@ -38,7 +38,7 @@ export function numbered(n: number, from = 0): string[] {
   return Array.from({ length: n }, (_, i) => String(from + i));
 }
 
-export interface Subscribing {
+export interface SubscriberOptions {
   topic: string;
   subscription?: string;
   name?: string;
@@ -51,7 +51,7 @@ export interface Subscribing {
 export interface Subscriber {
   readonly id: bigint;
   /** Opens a stream, optionally over another connection. */
-  receive(over?: Connection): Stream;
+  receive(connection?: Connection): Stream;
   ack(...messages: StreamMessage[]): Promise<void>;
   nack(message: StreamMessage, delayMs?: number): Promise<void>;
   /** `"OK"` or `"CLOSE"`. */
@@ -73,24 +73,24 @@ export interface Stream {
   leave(): void;
 }
 
-export async function subscriber(options: Subscribing): Promise<Subscriber> {
+export async function subscriber(options: SubscriberOptions): Promise<Subscriber> {
   const { topic, subscription = "s", name = "c", type = Type.Exclusive, keyFilters = [], over } = options;
   const { consumerId: id } = await over.consumers.subscribe(
     { topicName: topic, subscription, consumerName: name, subscriptionType: type, keyFilters },
     { timeoutMs: 20_000 },
   );
-  const named = ({ msgId }: StreamMessage) => ({ subscriptionName: subscription, ...(msgId && { msgId }) });
+  const ackFieldsOf = ({ msgId }: StreamMessage) => ({ subscriptionName: subscription, ...(msgId && { msgId }) });
   return {
     id,
     receive: (other = over) => receive(other, id),
     async ack(...messages) {
       for (const message of messages) {
-        await over.consumers.ack(named(message), { timeoutMs: 20_000 });
+        await over.consumers.ack(ackFieldsOf(message), { timeoutMs: 20_000 });
       }
     },
     async nack(message, delayMs) {
       const delay = delayMs === undefined ? {} : { delayMs: BigInt(delayMs) };
-      await over.consumers.nack({ ...named(message), ...delay }, { timeoutMs: 20_000 });
+      await over.consumers.nack({ ...ackFieldsOf(message), ...delay }, { timeoutMs: 20_000 });
     },
     async health() {
       const { status } = await over.health.healthCheck({ client: ClientType.Consumer, id });
@@ -101,14 +101,14 @@ export async function subscriber(options: Subscribing): Promise<Subscriber> {
 
 function receive({ consumers, sleep }: Connection, consumerId: bigint): Stream {
   const messages: StreamMessage[] = [];
-  const leaving = new AbortController();
+  const controller = new AbortController();
   let arrived = () => {};
   let accept = () => {};
   const accepted = new Promise<void>((resolve) => (accept = resolve));
 
   async function read(): Promise<string> {
     try {
-      const call = { signal: leaving.signal, onHeader: accept };
+      const call = { signal: controller.signal, onHeader: accept };
       for await (const message of consumers.receiveMessages({ consumerId }, call)) {
         messages.push(message);
         arrived();
@@ -134,7 +134,7 @@ function receive({ consumers, sleep }: Connection, consumerId: bigint): Stream {
     },
     accepted,
     ended: read(),
-    leave: () => leaving.abort(),
+    leave: () => controller.abort(),
   };
 }
 

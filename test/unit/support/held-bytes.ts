@@ -19,12 +19,12 @@ let collect: (() => void) | undefined;
 
 /** Returns a function that forces a full collection. Node can enable this at runtime, without a command-line flag. */
 function findCollect(): () => void {
-  const here = globalThis as { gc?: () => void; Bun?: { gc(full: boolean): void } };
-  if (here.Bun) {
-    return () => here.Bun?.gc(true);
+  const globals = globalThis as { gc?: () => void; Bun?: { gc(full: boolean): void } };
+  if (globals.Bun) {
+    return () => globals.Bun?.gc(true);
   }
-  if (here.gc) {
-    return here.gc;
+  if (globals.gc) {
+    return globals.gc;
   }
   setFlagsFromString("--expose-gc");
   return runInNewContext("gc") as () => void;

@@ -101,7 +101,8 @@ export function memoryBrokers(
 
   return {
     transport,
-    calls: (method) => (method ? (counts.get(method) ?? 0) : [...counts.values()].reduce((sum, one) => sum + one, 0)),
+    calls: (method) =>
+      method ? (counts.get(method) ?? 0) : [...counts.values()].reduce((sum, count) => sum + count, 0),
   };
 }
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, type Danube, type Producer, type Subscription } from "../../../src/entries/main.ts";
 import type { Rpc } from "../../../src/entries/testing.ts";
 import { heldBytes } from "./held-bytes.ts";
-import type { Question } from "./idle-broker.ts";
+import type { BrokerQuery } from "./idle-broker.ts";
 import { type MemoryBrokers, memoryBrokers } from "./memory-brokers.ts";
 
 // Memory measurements, shared by the tests and by the longer runs in bench/.
@@ -61,7 +61,7 @@ export function growth(held: readonly number[]): number {
   return (held.at(-1) as number) / (held[1] as number);
 }
 
-export interface Idle {
+export interface IdleFixture {
   danube: Danube;
   broker: MemoryBrokers;
   /** Measures the retained bytes per producer. */
@@ -69,14 +69,14 @@ export interface Idle {
 }
 
 /** Creates `count` producers on `topics` topics, sends `messages` messages with each, and leaves them idle. */
-export async function idleProducers(count: number, topics: number, messages = 0): Promise<Idle> {
+export async function idleProducers(count: number, topics: number, messages = 0): Promise<IdleFixture> {
   const broker = memoryBrokers();
   const danube = connect({ brokers: "http://memory:1", transport: broker.transport });
   // Keep only `send`, as applications do. An unreferenced producer would be garbage collected.
-  const kept: Producer["send"][] = [];
+  const retained: Producer["send"][] = [];
   const start = async (topic: string, name: string) => {
     const producer = await danube.createProducer({ topic, name });
-    kept.push(producer.send);
+    retained.push(producer.send);
     for (let i = 0; i < messages; i++) {
       await producer.send(payload);
     }
@@ -89,7 +89,7 @@ export async function idleProducers(count: number, topics: number, messages = 0)
     const group = Array.from({ length: Math.min(100, count - i) }, (_, j) => i + j);
     await Promise.all(group.map((n) => start(`/default/topic-${n % topics}`, `producer-${n}`)));
   }
-  return { danube, broker, bytesEach: async () => ((await heldBytes()) - before) / (kept.length - 1) };
+  return { danube, broker, bytesEach: async () => ((await heldBytes()) - before) / (retained.length - 1) };
 }
 
 /** Creates and immediately closes `count` producers, one per topic. Returns the retained bytes per producer. */
@@ -101,9 +101,9 @@ export async function leftByClosedProducers(count: number): Promise<number> {
   for (let i = 0; i < count; i++) {
     await createAndClose(`/default/topic-${i}`);
   }
-  const left = (await heldBytes()) - before;
+  const retainedBytes = (await heldBytes()) - before;
   await danube.close();
-  return left / count;
+  return retainedBytes / count;
 }
 
 export interface IdleSubscriptions {
@@ -121,16 +121,16 @@ export interface IdleSubscriptions {
  */
 export async function idleSubscriptions(count: number, isRead = false): Promise<IdleSubscriptions> {
   const child = fork(new URL("./idle-broker.ts", import.meta.url), { execArgv: [] });
-  const ask = async (question: Question): Promise<unknown> => {
-    child.send(question);
+  const query = async (query: BrokerQuery): Promise<unknown> => {
+    child.send(query);
     return (await once(child, "message"))[0];
   };
   const topics = Array.from({ length: count + 1 }, (_, i) => `/default/topic-${i}`);
-  const danube = connect((await ask({ topics })) as string);
-  const kept: Subscription[] = [];
+  const danube = connect((await query({ topics })) as string);
+  const retained: Subscription[] = [];
   const start = async (topic: string) => {
     const subscription = await danube.subscribe({ topic, subscription: "s" });
-    kept.push(subscription);
+    retained.push(subscription);
     if (isRead) {
       void subscription[Symbol.asyncIterator]().next();
     }
@@ -144,7 +144,7 @@ export async function idleSubscriptions(count: number, isRead = false): Promise<
   return {
     danube,
     bytesEach: async () => ((await heldBytes()) - before) / count,
-    calls: async (callsOf) => (await ask({ callsOf })) as number,
+    calls: async (callsOf) => (await query({ callsOf })) as number,
     async end() {
       await danube.close();
       child.disconnect();

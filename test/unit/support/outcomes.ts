@@ -9,10 +9,10 @@ export async function rejection(promise: Promise<unknown>): Promise<unknown> {
   throw new Error(`expected a rejection, but the promise resolved with ${String(value)}`);
 }
 
-/** Returns the value that `work` throws. Throws if it returns normally. */
-export function thrown(work: () => unknown): unknown {
+/** Returns the value that `fn` throws. Throws if it returns normally. */
+export function thrown(fn: () => unknown): unknown {
   try {
-    work();
+    fn();
   } catch (reason) {
     return reason;
   }
@@ -27,14 +27,14 @@ export async function settled(): Promise<void> {
 }
 
 /** Tracks the state and result of `promise`. */
-export function watch<T>(promise: Promise<T>): { state: "pending" | "resolved" | "rejected"; value: unknown } {
-  const watched: { state: "pending" | "resolved" | "rejected"; value: unknown } = {
+export function trackPromise<T>(promise: Promise<T>): { state: "pending" | "resolved" | "rejected"; value: unknown } {
+  const tracked: { state: "pending" | "resolved" | "rejected"; value: unknown } = {
     state: "pending",
     value: undefined,
   };
   promise.then(
-    (value) => Object.assign(watched, { state: "resolved", value }),
-    (reason: unknown) => Object.assign(watched, { state: "rejected", value: reason }),
+    (value) => Object.assign(tracked, { state: "resolved", value }),
+    (reason: unknown) => Object.assign(tracked, { state: "rejected", value: reason }),
   );
-  return watched;
+  return tracked;
 }

@@ -15,7 +15,7 @@ export function check<T>(property: fc.Property<T>, runs: number, examples: T[] =
 /** Any 64-bit unsigned integer. Half of them are at a power of two, where the length of a varint changes. */
 export const uint64: fc.Arbitrary<bigint> = fc.oneof(
   fc.bigInt(0n, 2n ** 64n - 1n),
-  fc.tuple(fc.bigInt(0n, 64n), fc.bigInt(0n, 1n)).map(([bits, less]) => BigInt.asUintN(64, 2n ** bits - less)),
+  fc.tuple(fc.bigInt(0n, 64n), fc.bigInt(0n, 1n)).map(([bits, delta]) => BigInt.asUintN(64, 2n ** bits - delta)),
 );
 
 /** Well-formed strings, some of them longer than the 127 bytes that a one-byte length holds. */

@@ -1,19 +1,19 @@
 import type { MessageStream, StreamingTransport } from "../../../src/transport/broker-transport.ts";
 import type { CallFailure } from "../../../src/transport/call-failure.ts";
-import { prefixed } from "../../../src/transport/grpc/messages.ts";
+import { frameMessage } from "../../../src/transport/grpc/messages.ts";
 import { receiveMessages } from "../../../src/wire/delivered-message.ts";
 
 /** A stream and the listener events recorded so far. */
-export interface Reading {
+export interface StreamReader {
   /** `open`, the length of each message without its prefix, and `end` or the kind of the failure. */
-  readonly told: (string | number)[];
+  readonly events: (string | number)[];
   failure: CallFailure | undefined;
   readonly stream: MessageStream;
   /** Resolves when the stream ends or fails. */
-  readonly over: Promise<void>;
+  readonly ended: Promise<void>;
 }
 
-export interface ReadingOptions {
+export interface ReadOptions {
   consumerId?: bigint;
   header?: Headers;
   timeoutMs?: number;
@@ -22,40 +22,40 @@ export interface ReadingOptions {
 }
 
 /** Opens a stream of messages. */
-export function read(transport: StreamingTransport, options: ReadingOptions = {}): Reading {
+export function read(transport: StreamingTransport, options: ReadOptions = {}): StreamReader {
   const {
     consumerId = 1n,
     header = new Headers(),
     timeoutMs,
-    onMessage = ({ length }, stream) => stream.taken(length),
+    onMessage = ({ length }, stream) => stream.release(length),
   } = options;
-  const told: Reading["told"] = [];
+  const events: StreamReader["events"] = [];
   let resolve = () => {};
-  const over = new Promise<void>((done) => {
+  const ended = new Promise<void>((done) => {
     resolve = done;
   });
-  const reading = { told, failure: undefined as CallFailure | undefined, over };
-  const request = prefixed(receiveMessages.input.encode({ consumerId }));
+  const reader = { events, failure: undefined as CallFailure | undefined, ended };
+  const request = frameMessage(receiveMessages.input.encode({ consumerId }));
   const stream = transport.stream(
     { rpc: receiveMessages, request, header, timeoutMs },
     {
-      onOpen: () => void told.push("open"),
+      onOpen: () => void events.push("open"),
       onMessage(message) {
-        told.push(message.length - 5);
+        events.push(message.length - 5);
         onMessage(message, stream);
       },
       onEnd() {
-        told.push("end");
+        events.push("end");
         resolve();
       },
       onFailure(failure) {
-        told.push(failure.kind);
-        reading.failure = failure;
+        events.push(failure.kind);
+        reader.failure = failure;
         resolve();
       },
     },
   );
-  return Object.assign(reading, { stream });
+  return Object.assign(reader, { stream });
 }
 
 /** Returns a message of `length` zero bytes, with its gRPC prefix. */

@@ -69,7 +69,7 @@ export async function restoreSchemas({ schemas }: Danube, versions: StoredSchema
 }
 
 /** Waits for a request on the topic of a stored exchange, and publishes the stored reply with its correlation ID. */
-export async function answer(broker: EmbeddedBroker, { request, reply }: StoredExchange): Promise<void> {
+export async function respond(broker: EmbeddedBroker, { request, reply }: StoredExchange): Promise<void> {
   const correlation = "x-danube-correlation-id";
   await expect.poll(() => broker.messages(request.topic)).toHaveLength(1);
   const id = String(broker.messages(request.topic)[0]?.attributes[correlation]);

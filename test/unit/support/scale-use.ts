@@ -40,22 +40,22 @@ async function scaledClient(cluster: MemoryCluster): Promise<ScaledClient> {
   const topics = cluster.topics.length;
   const danube = connect({ brokers: cluster.seeds, transport: cluster.transport, onEvent() {} });
   const producers: Producer[] = [];
-  for (let i = 0; i < topics; i += atOnce) {
-    const some = cluster.topics.slice(i, i + atOnce);
-    producers.push(...(await Promise.all(some.map((topic) => danube.createProducer({ topic })))));
+  for (let i = 0; i < topics; i += concurrency) {
+    const batch = cluster.topics.slice(i, i + concurrency);
+    producers.push(...(await Promise.all(batch.map((topic) => danube.createProducer({ topic })))));
   }
-  await sendInTurn(producers, topics);
+  await sendSequentially(producers, topics);
   return { danube, producers };
 }
 
 /** Number of messages in flight. Independent of the topic count, so that it does not affect the comparison. */
-const atOnce = 100;
+const concurrency = 100;
 
 /** Sends `messages` messages round-robin, starting with the first producer. */
-async function sendInTurn(producers: readonly Producer[], messages: number): Promise<void> {
-  for (let i = 0; i < messages; i += atOnce) {
+async function sendSequentially(producers: readonly Producer[], messages: number): Promise<void> {
+  for (let i = 0; i < messages; i += concurrency) {
     const from = i % producers.length;
-    await Promise.all(producers.slice(from, from + atOnce).map(({ send }) => send(payload)));
+    await Promise.all(producers.slice(from, from + concurrency).map(({ send }) => send(payload)));
   }
 }
 
@@ -64,7 +64,7 @@ const payload = new Uint8Array(1024);
 /** Sends `messages` messages and returns the CPU time per send, in microseconds. */
 export async function cpuMicros(producers: readonly Producer[], messages: number): Promise<number> {
   const before = process.cpuUsage();
-  await sendInTurn(producers, messages);
+  await sendSequentially(producers, messages);
   const { user, system } = process.cpuUsage(before);
   return (user + system) / messages;
 }

@@ -1,11 +1,11 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { StreamMessageSchema } from "../../../gen/danube/danube_api_pb.ts";
-import { createCredentials, type TokenSource, tokensOf } from "../../../src/cluster/auth/credentials.ts";
+import { createCredentials, type TokenSource, toTokenProvider } from "../../../src/cluster/auth/credentials.ts";
 import { type BrokerClient, createBrokerClient } from "../../../src/cluster/connections/broker-client.ts";
 import { createEventLog } from "../../../src/events.ts";
 import { type CreateTransport, prefixBytes } from "../../../src/transport/broker-transport.ts";
 import type { CallFailure } from "../../../src/transport/call-failure.ts";
-import { prefixed } from "../../../src/transport/grpc/messages.ts";
+import { frameMessage } from "../../../src/transport/grpc/messages.ts";
 import type { BrokerTransportOptions } from "../../../src/transport/transport-options.ts";
 import type { RpcMethod } from "../../../src/wire/rpc.ts";
 
@@ -23,13 +23,13 @@ export interface ArrivedCall {
 }
 
 /**
- * Creates in-memory transports. `answer` returns the response message or throws the call's failure. Timeouts are not
+ * Creates in-memory transports. `respond` returns the response message or throws the call's failure. Timeouts are not
  * enforced.
  */
-export function answeringTransports(answer: (call: ArrivedCall) => unknown): CreateTransport {
+export function respondingTransports(respond: (call: ArrivedCall) => unknown): CreateTransport {
   return (url) => ({
     unary({ rpc, request, header, timeoutMs }, listener) {
-      const given = new AbortController();
+      const controller = new AbortController();
       const message = decoded(rpc, request.slice(prefixBytes));
       const call: ArrivedCall = {
         url,
@@ -37,13 +37,13 @@ export function answeringTransports(answer: (call: ArrivedCall) => unknown): Cre
         request: message,
         header: new Headers([...header]),
         timeoutMs,
-        signal: given.signal,
+        signal: controller.signal,
       };
-      new Promise((resolve) => resolve(answer(call))).then(
-        (message) => given.signal.aborted || listener.onAnswer(prefixed(rpc.output.encode(message ?? {}))),
-        (reason: CallFailure) => given.signal.aborted || listener.onFailure(reason),
+      new Promise((resolve) => resolve(respond(call))).then(
+        (message) => controller.signal.aborted || listener.onResponse(frameMessage(rpc.output.encode(message ?? {}))),
+        (reason: CallFailure) => controller.signal.aborted || listener.onFailure(reason),
       );
-      return { cancel: () => given.abort() };
+      return { cancel: () => controller.abort() };
     },
     close() {},
   });
@@ -54,45 +54,45 @@ function decoded({ name, input }: RpcMethod, bytes: Uint8Array): unknown {
   return name === "SendMessage" ? fromBinary(StreamMessageSchema, bytes) : input.decode(bytes);
 }
 
-/** Creates a broker client backed by `answer`. See {@link answeringTransports}. */
-export function brokerClient(answer: (call: ArrivedCall) => unknown, token?: TokenSource): BrokerClient {
+/** Creates a broker client backed by `respond`. See {@link respondingTransports}. */
+export function brokerClient(respond: (call: ArrivedCall) => unknown, token?: TokenSource): BrokerClient {
   return createBrokerClient({
-    createTransport: answeringTransports(answer),
+    createTransport: respondingTransports(respond),
     transportOptions: { interceptors: [] },
-    credentials: createCredentials(token && tokensOf(token), { allowInsecure: true }),
+    credentials: createCredentials(token && toTokenProvider(token), { allowInsecure: true }),
     // Connection events are ignored, and idle connections are never closed.
     events: createEventLog(() => {}),
     sweeper: { add() {}, close() {} },
-    silentMs: 10_000,
+    maxUnresponsiveMs: 10_000,
   });
 }
 
 /** A pending call that the test must settle. */
 export interface FakeCall extends ArrivedCall {
-  answer(message?: Record<string, unknown>): void;
+  respond(message?: Record<string, unknown>): void;
   fail(reason: unknown): void;
 }
 
 export interface FakeTransports {
   readonly createTransport: CreateTransport;
-  readonly made: { url: string; options: BrokerTransportOptions; closed: number }[];
+  readonly created: { url: string; options: BrokerTransportOptions; closed: number }[];
   readonly calls: FakeCall[];
 }
 
 /** Creates in-memory transports whose calls the test settles manually. */
 export function fakeTransports(): FakeTransports {
-  const made: FakeTransports["made"] = [];
+  const created: FakeTransports["created"] = [];
   const calls: FakeCall[] = [];
-  const connect = answeringTransports(
+  const connect = respondingTransports(
     (call) =>
       new Promise((resolve, reject) => {
-        calls.push({ ...call, answer: (message = {}) => resolve(message), fail: reject });
+        calls.push({ ...call, respond: (message = {}) => resolve(message), fail: reject });
       }),
   );
   const createTransport: CreateTransport = (url, options) => {
-    const one = { url, options, closed: 0 };
-    made.push(one);
-    return { ...connect(url, options), close: () => void one.closed++ };
+    const entry = { url, options, closed: 0 };
+    created.push(entry);
+    return { ...connect(url, options), close: () => void entry.closed++ };
   };
-  return { createTransport, made, calls };
+  return { createTransport, created, calls };
 }

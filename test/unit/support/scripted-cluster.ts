@@ -8,14 +8,14 @@ import { createOwnership, type Owner } from "../../../src/cluster/routing/owners
 import { createSeeds } from "../../../src/cluster/routing/seed-selector.ts";
 import { createTopicCreations } from "../../../src/cluster/topics/topic-creations.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
-import { everyGeneration } from "../../../src/protocol/all-dialects.ts";
+import { createMultiVersionProtocol } from "../../../src/protocol/all-dialects.ts";
 import type { Protocol } from "../../../src/protocol/protocol.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { builtInFetch } from "../../../src/transport/fetch/transport.ts";
 import { nodeTransports } from "../../../src/transport/tables/node.ts";
 import * as Code from "../../../src/wire/code.ts";
 import type { Generation } from "../../../src/wire/generation.ts";
-import { type ArrivedCall, answeringTransports, brokerClient } from "./scripted-brokers.ts";
+import { type ArrivedCall, brokerClient, respondingTransports } from "./scripted-brokers.ts";
 
 /** Handles a call, given its request and the broker URL. */
 // biome-ignore lint/suspicious/noExplicitAny: requests of every method come through here
@@ -27,7 +27,7 @@ export interface ScriptedCluster {
   /** Keyed by method name, such as `sendMessage`. May be changed at any time. */
   readonly handlers: Record<string, Handler>;
   /** The result of topic lookups. */
-  readonly place: { url: string; assigned: boolean; failure: CallFailure | undefined };
+  readonly placement: { url: string; assigned: boolean; failure: CallFailure | undefined };
   /** All calls in order, except the once-a-minute probe for ExtendVisibility support. */
   readonly calls: { method: string; request: Record<string, unknown>; target: Target; timeoutMs: number }[];
   /** The number of calls of a method. */
@@ -38,27 +38,33 @@ export interface ScriptedCluster {
 export function scriptedCluster(handlers: Record<string, Handler> = {}): ScriptedCluster {
   const events: DanubeEvent[] = [];
   const log = createEventLog((event) => events.push(event));
-  const { answer, ...script } = scriptOf(handlers);
-  const { place } = script;
-  const brokers = brokerClient(answer);
+  const { handleRequest, ...script } = scriptOf(handlers);
+  const { placement } = script;
+  const brokers = brokerClient(handleRequest);
   const lookup = async (topic: string): Promise<Owner> => {
-    if (place.failure) {
-      throw place.failure;
+    if (placement.failure) {
+      throw placement.failure;
     }
-    const { url, assigned } = place;
-    return { topic, target: { url, behindProxy: undefined }, brokerUrl: `${url}/self`, assigned, certain: assigned };
+    const { url, assigned } = placement;
+    return {
+      topic,
+      target: { url, behindProxy: undefined },
+      brokerUrl: `${url}/self`,
+      assigned,
+      isAuthoritative: assigned,
+    };
   };
   // Nothing is swept, unless a test does it.
   const sweeper = { add() {}, close() {} };
   const cluster: Cluster = {
     seeds: createSeeds(["http://a:1"]),
     tokenOutage: () => undefined,
-    untilNewOwner: async () => undefined,
+    waitForNewOwner: async () => undefined,
     failovers: new Map(),
-    outages: { trying: () => () => {}, doubt() {}, close() {} },
+    outages: { trackOperation: () => () => {}, probe() {}, close() {} },
     stalls: createStallMonitor(log),
     ownership: createOwnership(lookup, log, sweeper),
-    shape: async () => ({ kind: "none" }),
+    queryLayout: async () => ({ kind: "none" }),
     creations: createTopicCreations(),
     brokers,
     events: log,
@@ -72,14 +78,14 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
 }
 
 /** The real protocol, over the calls of a fake cluster. */
-export function protocolOf(cluster: Cluster, told?: Generation): Protocol {
+export function protocolOf(cluster: Cluster, pinnedVersion?: Generation): Protocol {
   const { brokers, events, attemptTimeoutMs } = cluster;
-  return everyGeneration({ brokers, events, told, attemptTimeoutMs });
+  return createMultiVersionProtocol({ brokers, events, fixedGeneration: pinnedVersion, attemptTimeoutMs });
 }
 
 function scriptOf(handlers: Record<string, Handler>) {
   const calls: ScriptedCluster["calls"] = [];
-  const place: ScriptedCluster["place"] = { url: "http://a:1", assigned: true, failure: undefined };
+  const placement: ScriptedCluster["placement"] = { url: "http://a:1", assigned: true, failure: undefined };
   let producers = 0n;
   const all: Record<string, Handler> = {
     createProducer: () => ({ producerId: ++producers }),
@@ -90,7 +96,7 @@ function scriptOf(handlers: Record<string, Handler>) {
     },
     ...handlers,
   };
-  const answer = ({ url, method, request, header, timeoutMs }: ArrivedCall) => {
+  const handleRequest = ({ url, method, request, header, timeoutMs }: ArrivedCall) => {
     const name = `${method.charAt(0).toLowerCase()}${method.slice(1)}`;
     const target = { url, behindProxy: header.get("x-danube-broker-url") ?? undefined };
     if (name !== "extendVisibility") {
@@ -99,9 +105,9 @@ function scriptOf(handlers: Record<string, Handler>) {
     return all[name]?.(request, url);
   };
   return {
-    answer,
+    handleRequest,
     handlers: all,
-    place,
+    placement,
     calls,
     count: (name: string) => calls.filter(({ method }) => method === name).length,
   };
@@ -112,12 +118,17 @@ export function scriptedClient(
   handlers: Record<string, Handler> = {},
 ): Omit<ScriptedCluster, "cluster"> & { danube: Danube } {
   const events: DanubeEvent[] = [];
-  const { answer, ...script } = scriptOf({ topicPartitions: ({ topic }) => ({ partitions: [topic] }), ...handlers });
-  script.handlers["topicLookup"] = (_, asked) => {
-    const { url, failure } = script.place;
-    return failure ? Promise.reject(failure) : { responseType: url === asked ? 1 : 0, connectUrl: url, brokerUrl: url };
+  const { handleRequest, ...script } = scriptOf({
+    topicPartitions: ({ topic }) => ({ partitions: [topic] }),
+    ...handlers,
+  });
+  script.handlers["topicLookup"] = (_, requestUrl) => {
+    const { url, failure } = script.placement;
+    return failure
+      ? Promise.reject(failure)
+      : { responseType: url === requestUrl ? 1 : 0, connectUrl: url, brokerUrl: url };
   };
-  const auto = { ...builtInFetch, create: answeringTransports(answer) };
+  const auto = { ...builtInFetch, create: respondingTransports(handleRequest) };
   const options = {
     brokers: "http://a:1",
     maxMessageBytes: 10_000,

@@ -8,6 +8,6 @@ export const anyRpc: RpcMethod = rpcMethod("a.B", "C", messageType<unknown>({}),
 /** Makes a unary call and resolves to the response message, without its gRPC prefix. */
 export function unaryBytes(transport: BrokerTransport, call: UnaryRequest): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
-    transport.unary(call, { onAnswer: (answer) => resolve(answer.subarray(5)), onFailure: reject });
+    transport.unary(call, { onResponse: (response) => resolve(response.subarray(5)), onFailure: reject });
   });
 }

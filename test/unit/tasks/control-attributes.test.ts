@@ -2,9 +2,9 @@ import { readFileSync } from "node:fs";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { avro } from "../../../src/entries/avro.ts";
 import type { Message, SendOptions } from "../../../src/entries/main.ts";
-import { type ControlKind, type ControlOperation, keptOn } from "../../../src/wire/control-attributes.ts";
+import { type ControlKind, type ControlOperation, preservedKinds } from "../../../src/wire/control-attributes.ts";
 import { run } from "../support/command.ts";
-import { denied, failure, soon, warningsOf, world } from "../support/fixture.ts";
+import { createFixture, denied, failure, pollOptions, warningsOf } from "../support/fixture.ts";
 
 const topic = "/default/orders";
 const [events, replies, dead] = ["/default/events", "/default/answers", "/default/dead"];
@@ -12,7 +12,7 @@ const service = { topic, subscription: "service", create: { dispatch: "reliable"
 const reject = () => Promise.reject(new Error("no"));
 type Attributes = Readonly<Record<string, string>>;
 
-const marks: Record<ControlKind, string> = {
+const controlAttributes: Record<ControlKind, string> = {
   deadline: "x-danube-deadline-ms",
   replyAddress: "x-danube-reply-to",
   correlation: "x-danube-correlation-id",
@@ -24,24 +24,24 @@ const marks: Record<ControlKind, string> = {
 
 /** A topic with one request that has every control attribute, and a subscription that has not read it yet. */
 async function withRequest() {
-  const context = await world({ generation: "0.17", faults: ["replay-drops-key-and-schema"] });
+  const context = await createFixture({ generation: "0.17", faults: ["replay-drops-key-and-schema"] });
   const { broker, danube } = context;
   await Promise.all([events, replies].map((name) => broker.createTopic(name)));
   const orders = await danube.subscribe({ ...service, deadLetter: dead });
   const attributes = {
     tenant: "north",
-    [marks.replyAddress]: replies,
-    [marks.correlation]: crypto.randomUUID(),
-    [marks.checkpoint]: btoa("page 2"),
-    [marks.trace]: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
+    [controlAttributes.replyAddress]: replies,
+    [controlAttributes.correlation]: crypto.randomUUID(),
+    [controlAttributes.checkpoint]: btoa("page 2"),
+    [controlAttributes.trace]: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
   };
   const options = { attributes, ttlMs: 60_000, task: crypto.randomUUID(), deduplicationId: "row 1" };
   await (await danube.createProducer({ topic })).send("order", { ...options, controlAttributes: "keep" });
   const last = (name: string) => broker.messages(name).at(-1)?.attributes ?? {};
   const handle = (handler: (message: Message) => unknown, retries = 0) => orders.run(handler, { limit: 1, retries });
-  async function forward(more: (message: Message) => SendOptions): Promise<Attributes> {
+  async function forward(getOptions: (message: Message) => SendOptions): Promise<Attributes> {
     const { send } = await danube.createProducer({ topic: events });
-    await handle((message) => send("event", { attributes: { ...message.attributes }, ...more(message) }));
+    await handle((message) => send("event", { attributes: { ...message.attributes }, ...getOptions(message) }));
     return last(events);
   }
   return { ...context, last, handle, forward };
@@ -56,8 +56,8 @@ const operations: Record<ControlOperation, (context: Awaited<ReturnType<typeof w
       await handle(({ attempt, attributes, checkpoint, id }) => {
         // These two are members of the message.
         const members = {
-          ...(checkpoint && { [marks.checkpoint]: "" }),
-          ...(id === "row 1" && { [marks.deduplication]: "" }),
+          ...(checkpoint && { [controlAttributes.checkpoint]: "" }),
+          ...(id === "row 1" && { [controlAttributes.deduplication]: "" }),
         };
         seen = { ...attributes, ...members };
         return attempt === 1 && reject();
@@ -98,8 +98,10 @@ describe.each(Object.keys(operations) as ControlOperation[])("%s", (operation) =
   test("keeps only application attributes and the documented control attributes", async () => {
     const context = await withRequest();
     const attributes = await operations[operation](context);
-    const kept = Object.entries(marks).flatMap(([kind, name]) => (name in attributes ? [kind] : []));
-    expect([attributes["tenant"], kept.sort()]).toEqual(["north", keptOn[operation].toSorted()]);
+    const retainedKinds = Object.entries(controlAttributes).flatMap(([kind, name]) =>
+      name in attributes ? [kind] : [],
+    );
+    expect([attributes["tenant"], retainedKinds.sort()]).toEqual(["north", preservedKinds[operation].toSorted()]);
     expect(warningsOf(context.danube)).not.toContain("ATTRIBUTES_FORWARDED");
   });
 });
@@ -107,7 +109,7 @@ describe.each(Object.keys(operations) as ControlOperation[])("%s", (operation) =
 test("the control attribute table in docs/tasks.md matches the implementation", () => {
   const [, section = ""] = readFileSync("docs/tasks.md", "utf8").split("## Control attributes");
   const rows = section.split("\n").filter((line) => /\| (kept|dropped) \|/.test(line));
-  const columns = Object.values(keptOn);
+  const columns = Object.values(preservedKinds);
   expect(
     rows.map((row) =>
       row
@@ -115,24 +117,28 @@ test("the control attribute table in docs/tasks.md matches the implementation", 
         .slice(2)
         .map((cell) => cell.startsWith("kept")),
     ),
-  ).toEqual((Object.keys(marks) as ControlKind[]).map((kind) => columns.map((kept) => kept.includes(kind))));
+  ).toEqual(
+    (Object.keys(controlAttributes) as ControlKind[]).map((kind) =>
+      columns.map((retainedKinds) => retainedKinds.includes(kind)),
+    ),
+  );
 });
 
 describe("without the controlAttributes option", () => {
   test("warns once when control attributes are forwarded", async () => {
     const { forward, danube } = await withRequest();
-    expect(await forward(() => ({}))).toHaveProperty([marks.deadline]);
+    expect(await forward(() => ({}))).toHaveProperty([controlAttributes.deadline]);
     expect(warningsOf(danube)).toEqual(["ATTRIBUTES_FORWARDED"]);
   });
 
   test("does not warn about control attributes that are set manually", async () => {
-    const { danube } = await world();
+    const { danube } = await createFixture();
     const orders = await danube.subscribe(service);
     const { send } = await danube.createProducer({ topic });
     const attributes = {
-      [marks.deadline]: String(Date.now() + 77_777),
-      [marks.task]: "by hand",
-      [marks.replyAddress]: replies,
+      [controlAttributes.deadline]: String(Date.now() + 77_777),
+      [controlAttributes.task]: "by hand",
+      [controlAttributes.replyAddress]: replies,
     };
     for (let i = 0; i < 2; i++) {
       await send("order", { attributes });
@@ -144,7 +150,7 @@ describe("without the controlAttributes option", () => {
   test("does not warn about a manually constructed reply", async () => {
     const { forward, danube } = await withRequest();
     await forward(({ attributes }) => ({
-      attributes: { [marks.correlation]: attributes[marks.correlation] as string },
+      attributes: { [controlAttributes.correlation]: attributes[controlAttributes.correlation] as string },
     }));
     expect(warningsOf(danube)).toEqual([]);
   });
@@ -153,8 +159,8 @@ describe("without the controlAttributes option", () => {
 test('controlAttributes: "drop" does not affect the ttlMs and parent options', async () => {
   const { forward, broker } = await withRequest();
   const attributes = await forward((parent) => ({ controlAttributes: "drop", ttlMs: 600_000, parent }));
-  expect(Number(attributes[marks.deadline])).toBeGreaterThan(Date.now() + 500_000);
-  expect(attributes[marks.task]).toBe(broker.messages(topic)[0]?.attributes[marks.task]);
+  expect(Number(attributes[controlAttributes.deadline])).toBeGreaterThan(Date.now() + 500_000);
+  expect(attributes[controlAttributes.task]).toBe(broker.messages(topic)[0]?.attributes[controlAttributes.task]);
 });
 
 describe("replayDeadLetters on a broker that drops keys and schemas", () => {
@@ -165,7 +171,7 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
   };
 
   test.each([1, 3])("preserves message order, keys and schema versions with %i broker(s)", async (brokers) => {
-    const { danube, admin, broker } = await world({ ...options, brokers });
+    const { danube, admin, broker } = await createFixture({ ...options, brokers });
     const orders = await danube.subscribe({ ...service, deadLetter: dead });
     const old = await danube.createProducer({ topic, name: "old", schema: schemaOf("a") });
     const current = await danube.createProducer({ topic, name: "new", schema: schemaOf("b", "a") });
@@ -184,7 +190,7 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
   });
 
   test("resumes a failed replay without reordering the dead letters", async () => {
-    const { admin, broker } = await world(options);
+    const { admin, broker } = await createFixture(options);
     await Promise.all([topic, dead].map((name) => broker.createTopic(name)));
     const keys = [undefined, undefined, "a", undefined, "b"];
     for (const key of keys) {
@@ -201,17 +207,17 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
   });
 
   test("replays a broker-generated dead letter with its key but without its deadline", async () => {
-    const { danube, admin, broker } = await world({ ...options, redeliveryMs: 50 });
+    const { danube, admin, broker } = await createFixture({ ...options, redeliveryMs: 50 });
     await danube.subscribe({ ...service, create: { intent: "task_queue" } });
     await (await danube.createProducer({ topic })).send("job", { key: "k", ttlMs: 60_000 });
-    await expect.poll(() => admin.topics.peek(`${topic}-dlq`), soon).toHaveLength(1);
+    await expect.poll(() => admin.topics.peek(`${topic}-dlq`), pollOptions).toHaveLength(1);
     await admin.subscriptions.replayDeadLetters(topic, "service");
     const replayed = broker.messages(topic)[1];
-    expect([replayed?.key, replayed?.attributes[marks.deadline]]).toEqual(["k", undefined]);
+    expect([replayed?.key, replayed?.attributes[controlAttributes.deadline]]).toEqual(["k", undefined]);
   });
 
   test("infers a missing schema version only if the schema has exactly one version", async () => {
-    const { danube, admin, broker } = await world(options);
+    const { danube, admin, broker } = await createFixture(options);
     await danube.createProducer({ topic, name: "old", dispatch: "reliable", schema: schemaOf("a") });
     await broker.createTopic(dead);
     await broker.publish(dead, schemaOf("a").encode({}));

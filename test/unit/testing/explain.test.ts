@@ -24,8 +24,8 @@ test("ExplainConsumerStall reports a subscription's consumers and backlog", asyn
 
   await messages.close({ timeoutMs: 0 });
   await danube.close();
-  const left = { status: "no_active_consumers", consumerCount: 0n, backlog: 12n, inFlightCount: 0n };
-  await expect.poll(explain).toMatchObject(left);
+  const abandoned = { status: "no_active_consumers", consumerCount: 0n, backlog: 12n, inFlightCount: 0n };
+  await expect.poll(explain).toMatchObject(abandoned);
 });
 
 test("ExplainConsumerStall is unimplemented before Danube 0.17", async () => {

@@ -41,8 +41,8 @@ test("does not dead-letter a message while the dead-letter topic is non-reliable
     poisonPolicy: "dead-letter",
     deadLetterTopic: letters,
   } as const;
-  const { broker, admin } = await start(policy, { redeliveryMs: 600 }, (one) =>
-    one.createTopic(letters, { dispatch: "non-reliable" }),
+  const { broker, admin } = await start(policy, { redeliveryMs: 600 }, (broker) =>
+    broker.createTopic(letters, { dispatch: "non-reliable" }),
   );
   await expect(broker.acknowledged(topic, "s", 200)).rejects.toMatchObject({ code: "TIMEOUT" });
   await admin.topics.delete(letters);

@@ -9,22 +9,22 @@ import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/testing/types.ts";
 
 /** An embedded broker that emulates one Danube version, with clients for all protocol versions. */
-export interface OldWorld extends AsyncDisposable {
+export interface LegacyFixture extends AsyncDisposable {
   readonly broker: EmbeddedBroker;
   readonly calls: Calls;
   /** Returns clients that use a token or connect to another broker. */
   callsWith(options: { token?: string; at?: number }): Calls;
   /** Retries creating a producer until the topic is served. */
-  settle(create: () => Promise<Created>): Promise<bigint>;
+  settle(create: () => Promise<CreatedProducer>): Promise<bigint>;
 }
 
-type Created = { producerId: bigint; producerName: string };
+type CreatedProducer = { producerId: bigint; producerName: string };
 
 interface Calls {
   /** CreateProducer in each of the three request formats. */
-  create04(request: MessageInitShape<typeof v04.ProducerRequestSchema>): Promise<Created>;
-  create05(request: MessageInitShape<typeof v05.ProducerRequestSchema>): Promise<Created>;
-  create06(request: MessageInitShape<typeof current.ProducerRequestSchema>): Promise<Created>;
+  create04(request: MessageInitShape<typeof v04.ProducerRequestSchema>): Promise<CreatedProducer>;
+  create05(request: MessageInitShape<typeof v05.ProducerRequestSchema>): Promise<CreatedProducer>;
+  create06(request: MessageInitShape<typeof current.ProducerRequestSchema>): Promise<CreatedProducer>;
   readonly producers: Client<typeof current.ProducerService>;
   readonly consumers: Client<typeof current.ConsumerService>;
   readonly discovery: Client<typeof current.Discovery>;
@@ -34,7 +34,7 @@ interface Calls {
   readonly registry: Client<typeof SchemaRegistry>;
 }
 
-export async function startOld(options: BrokerOptions): Promise<OldWorld> {
+export async function startLegacyBroker(options: BrokerOptions): Promise<LegacyFixture> {
   const broker = await startBroker({ loadMs: 1, ...options });
   const callsWith = ({ token, at = 0 }: { token?: string; at?: number }): Calls =>
     callsOf(

@@ -3,7 +3,7 @@ import { type ClientHttp2Stream, connect, constants, type IncomingHttpHeaders } 
 import { connect as connectTcp } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { soon } from "../../../src/testing/http2/connection.ts";
+import { scheduleNextTick } from "../../../src/testing/http2/connection.ts";
 import { headerOf, type RequestHandler } from "../../../src/testing/http2/exchange.ts";
 import { createHttp2Server } from "../../../src/testing/server.ts";
 import { createFrameWriter } from "../../../src/transport/http2/frame-writer.ts";
@@ -64,28 +64,28 @@ test("matches out-of-order responses to concurrent requests", async () => {
       exchange.end(["x-end", "1"]);
     });
     if (waiting.length === 300) {
-      for (const answer of waiting.reverse()) {
-        answer();
+      for (const respond of waiting.reverse()) {
+        respond();
       }
     }
   });
-  const answers = Array.from({ length: 300 }, async (_, i) => {
+  const responses = Array.from({ length: 300 }, async (_, i) => {
     const stream = request(Buffer.from(`body ${i}`), { "x-id": String(i) });
     const [[headers], body] = await Promise.all([once(stream, "response"), buffer(stream)]);
     return `${headers["x-id"]} ${body}`;
   });
-  expect(await Promise.all(answers)).toEqual(answers.map((_, i) => `${i} body ${i}`));
+  expect(await Promise.all(responses)).toEqual(responses.map((_, i) => `${i} body ${i}`));
 });
 
 test("applies backpressure to an unread stream without blocking other streams", async () => {
-  const taken: boolean[] = [];
+  const writeResults: boolean[] = [];
   const onSent = vi.fn();
   const { request } = await client(
     (exchange) => {
       exchange.respond(ok);
       if (headerOf(exchange, "x-long")) {
         exchange.onSent = onSent;
-        taken.push(exchange.write(bytes(10_000)), exchange.write(bytes(30_000)), exchange.write(bytes(30_000)));
+        writeResults.push(exchange.write(bytes(10_000)), exchange.write(bytes(30_000)), exchange.write(bytes(30_000)));
         onSent.mockClear();
       } else {
         exchange.end(["x-end", "1"]);
@@ -95,7 +95,7 @@ test("applies backpressure to an unread stream without blocking other streams", 
   );
   const long = request(undefined, { "x-long": "1" });
   await once(long, "response");
-  expect(taken).toEqual([true, false, false]);
+  expect(writeResults).toEqual([true, false, false]);
   await once(request().resume(), "end");
   expect(onSent).not.toHaveBeenCalled();
   let length = 0;
@@ -104,22 +104,22 @@ test("applies backpressure to an unread stream without blocking other streams", 
 });
 
 test("notifies the handler when the client resets the stream or disconnects", async () => {
-  const gone: string[] = [];
+  const disconnected: string[] = [];
   const { session, request } = await client((exchange) => {
     exchange.respond(ok);
-    exchange.onGone = () => gone.push(`${headerOf(exchange, "x-id")} ${exchange.isOver()}`);
+    exchange.onAbort = () => disconnected.push(`${headerOf(exchange, "x-id")} ${exchange.isEnded()}`);
   });
   const [first, second] = ["first", "second"].map((id) => request(undefined, { "x-id": id }));
   await Promise.all([once(first as ClientHttp2Stream, "response"), once(second as ClientHttp2Stream, "response")]);
   first?.close(constants.NGHTTP2_CANCEL);
-  await vi.waitFor(() => expect(gone).toEqual(["first true"]));
+  await vi.waitFor(() => expect(disconnected).toEqual(["first true"]));
   session.destroy();
-  await vi.waitFor(() => expect(gone).toEqual(["first true", "second true"]));
+  await vi.waitFor(() => expect(disconnected).toEqual(["first true", "second true"]));
 });
 
 test("reset() closes the stream, and cut() closes the connection", async () => {
   const { session, request } = await client((exchange) =>
-    headerOf(exchange, "x-cut") ? exchange.cut() : exchange.reset(),
+    headerOf(exchange, "x-cut") ? exchange.dropConnection() : exchange.reset(),
   );
   const stream = request();
   await once(stream, "close");
@@ -129,7 +129,7 @@ test("reset() closes the stream, and cut() closes the connection", async () => {
 });
 
 /** Sends raw bytes and returns everything that the server writes until it closes the connection. */
-async function answerTo(port: number, text: string): Promise<Buffer> {
+async function sendRaw(port: number, text: string): Promise<Buffer> {
   const socket = connectTcp(port, "127.0.0.1");
   socket.write(Buffer.from(text, "latin1"));
   return buffer(socket);
@@ -144,8 +144,8 @@ test.each([
   { what: "an oversized frame", frame: "\x01\0\0\0\0\0\0\0\x01", code: 6 },
 ])("sends GOAWAY and closes the connection on $what", async ({ frame, code }) => {
   const port = await serve(() => {});
-  const answer = await answerTo(port, preface + settings + frame);
-  const goaway = answer.subarray(-17);
+  const response = await sendRaw(port, preface + settings + frame);
+  const goaway = response.subarray(-17);
   expect([goaway[3], goaway.readUint32BE(13)]).toEqual([7, code]);
 });
 
@@ -154,28 +154,28 @@ test("resets only the affected stream when request headers exceed the size limit
   const port = await serve((exchange) => paths.push(exchange.path));
   const encoder = createEncoder({ maxTableSize: 0 });
   const sent: Uint8Array[] = [];
-  const writer = createFrameWriter({ send: (bytes) => sent.push(bytes), isTaken: () => false, schedule() {} });
+  const writer = createFrameWriter({ send: (bytes) => sent.push(bytes), isFlushed: () => false, schedule() {} });
   const head = [":method", "POST", ":path"];
   writer.headers(1, encoder.encode([...head, "/long", "x-long", "x".repeat(70_000)]), true, 16_384);
   writer.headers(3, encoder.encode([...head, "/short"]), true, 16_384);
   writer.flush();
   const notFrames = "\x01\0\0\0\0\0\0\0\x01";
-  const answer = await answerTo(port, preface + settings + Buffer.concat(sent).toString("latin1") + notFrames);
+  const response = await sendRaw(port, preface + settings + Buffer.concat(sent).toString("latin1") + notFrames);
   const enhanceYourCalm = [0, 0, 4, 3, 0, 0, 0, 0, 1, 0, 0, 0, 11];
-  expect(answer.includes(Buffer.from(enhanceYourCalm))).toBe(true);
+  expect(response.includes(Buffer.from(enhanceYourCalm))).toBe(true);
   expect(paths).toEqual(["/short"]);
 });
 
 test("closes the connection on non-HTTP/2 data", async () => {
   const port = await serve(() => {});
-  expect((await answerTo(port, "GET / HTTP/1.1\r\nhost: x\r\n\r\n")).toString("latin1")).not.toContain("HTTP/1");
+  expect((await sendRaw(port, "GET / HTTP/1.1\r\nhost: x\r\n\r\n")).toString("latin1")).not.toContain("HTTP/1");
 });
 
 test("schedules responses even if process.nextTick is faked", async () => {
   const { nextTick } = process;
   const done = new Promise<void>((resolve) => {
     process.nextTick = () => {};
-    soon(resolve);
+    scheduleNextTick(resolve);
   });
   process.nextTick = nextTick;
   await done;

@@ -17,7 +17,7 @@ afterAll(async () => {
 });
 
 /** Sends a call with this body and returns the response headers. */
-async function answerTo(path: string, body: number[], fields = {}): Promise<IncomingHttpHeaders> {
+async function sendRaw(path: string, body: number[], fields = {}): Promise<IncomingHttpHeaders> {
   const common = { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" };
   const stream = session.request({ ...common, ...fields });
   stream.end(Uint8Array.from(body));
@@ -26,7 +26,7 @@ async function answerTo(path: string, body: number[], fields = {}): Promise<Inco
   return headers;
 }
 
-const refusals = [
+const rejections = [
   { what: "no message", body: [], status: "13", message: "Missing request message." },
   {
     what: "a compressed message",
@@ -55,16 +55,16 @@ const paths = [
   "/danube.ConsumerService/ReceiveMessages",
 ];
 
-test.each(paths.flatMap((path) => refusals.map((refusal) => ({ path, ...refusal }))))(
+test.each(paths.flatMap((path) => rejections.map((rejection) => ({ path, ...rejection }))))(
   "rejects a request to $path that contains $what",
   async ({ path, body, fields, status, message }) => {
-    const answer = await answerTo(path, body, fields);
-    const words = decodeURIComponent(String(answer["grpc-message"]));
-    expect({ status: answer["grpc-status"], words }).toEqual({ status, words: message });
+    const response = await sendRaw(path, body, fields);
+    const text = decodeURIComponent(String(response["grpc-message"]));
+    expect({ status: response["grpc-status"], words: text }).toEqual({ status, words: message });
   },
 );
 
 test.each(paths)("rejects %s over gRPC-Web", async (path) => {
-  const answer = await answerTo(path, [0, 0, 0, 0, 0], { "content-type": "application/grpc-web+proto" });
-  expect(answer[":status"]).toBe(415);
+  const response = await sendRaw(path, [0, 0, 0, 0, 0], { "content-type": "application/grpc-web+proto" });
+  expect(response[":status"]).toBe(415);
 });

@@ -27,9 +27,9 @@ test("acknowledged() reports why messages are not acknowledged", async () => {
     new RangeError("topic /default/orders not found; create it with createTopic()"),
   );
   await broker.createTopic(topic);
-  const none = await rejection(broker.acknowledged(topic, "billing", 10));
-  expect(none).toMatchObject({ code: "TIMEOUT" });
-  expect((none as DanubeError).message).toContain(
+  const error = await rejection(broker.acknowledged(topic, "billing", 10));
+  expect(error).toMatchObject({ code: "TIMEOUT" });
+  expect((error as DanubeError).message).toContain(
     "subscription billing not found on /default/orders (existing subscriptions: none)",
   );
 
@@ -60,7 +60,9 @@ test("publish() routes keys to the same partitions as the client", async () => {
   for (let i = 0; i < 22; i++) {
     await broker.publish(topic, "each in turn");
   }
-  const counts = broker.topics().map((one) => broker.messages(one.topic).filter(({ key }) => key === undefined).length);
+  const counts = broker
+    .topics()
+    .map((info) => broker.messages(info.topic).filter(({ key }) => key === undefined).length);
   expect(counts).toEqual(Array(11).fill(2));
 });
 

@@ -6,7 +6,7 @@ import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/testing/types.ts";
 
 /** An embedded broker with schema registry clients and helpers. */
-export interface World extends AsyncDisposable {
+export interface Fixture extends AsyncDisposable {
   readonly broker: EmbeddedBroker;
   readonly registry: Client<typeof SchemaRegistry>;
   /** Returns the registry client for broker `i`. */
@@ -26,7 +26,7 @@ interface ProduceOptions {
 
 export type Send = (payload: string | Uint8Array, schemaId?: bigint, schemaVersion?: number) => Promise<unknown>;
 
-export async function startWorld(options: BrokerOptions = {}): Promise<World> {
+export async function startFixture(options: BrokerOptions = {}): Promise<Fixture> {
   const broker = await startBroker(options);
   const transports = broker.urls.map((baseUrl) => createGrpcTransport({ baseUrl }));
   const at = <T extends typeof SchemaRegistry | typeof ProducerService>(service: T, i: number) =>
@@ -93,8 +93,8 @@ export function object(properties: Record<string, unknown>, required: string[] =
 }
 
 /** An Avro record. */
-export function record(fields: unknown[], more: Record<string, unknown> = {}): Record<string, unknown> {
-  return { type: "record", name: "User", fields, ...more };
+export function record(fields: unknown[], overrides: Record<string, unknown> = {}): Record<string, unknown> {
+  return { type: "record", name: "User", fields, ...overrides };
 }
 
 export const text = { type: "string" } as const;

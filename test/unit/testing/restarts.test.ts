@@ -40,11 +40,11 @@ test("keeps messages if the topic owner is killed during a call", async () => {
   await broker.kill(owner);
   await publishing;
   const after = await danube.subscribe({ topic, subscription: "s" });
-  const got: string[] = [];
+  const received: string[] = [];
   for await (const { text } of after.messages({ limit: 2, forMs: 5_000 })) {
-    got.push(text());
+    received.push(text());
   }
-  expect(got).toEqual(["here", "there"]);
+  expect(received).toEqual(["here", "there"]);
 });
 
 test.each([

@@ -1,18 +1,18 @@
 import { Code } from "@connectrpc/connect";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { failure, record, startWorld, type World } from "./registry.ts";
+import { type Fixture, failure, record, startFixture } from "./registry.ts";
 
 // Expected values are the responses of a real Danube 0.15.1 to the same calls.
 
-let world: World;
+let fixture: Fixture;
 
 beforeAll(async () => {
-  world = await startWorld();
+  fixture = await startFixture();
 });
-afterAll(() => world[Symbol.asyncDispose]());
+afterAll(() => fixture[Symbol.asyncDispose]());
 
 const latest = async (subject: string) => {
-  const { schemaDefinition, ...rest } = await world.registry.getLatestSchema({ subject });
+  const { schemaDefinition, ...rest } = await fixture.registry.getLatestSchema({ subject });
   return { ...rest, definition: JSON.parse(new TextDecoder().decode(schemaDefinition)) as unknown };
 };
 
@@ -26,7 +26,7 @@ test.each([
   ["Double", "number", "number", "Number"],
 ])("ignores the definition for the schema type %s", async (type, schemaType, fingerprint, definition) => {
   const subject = `type-${type}`;
-  expect(await world.register(subject, type, "whatever")).toMatchObject({
+  expect(await fixture.register(subject, type, "whatever")).toMatchObject({
     version: 1,
     isNewVersion: true,
     fingerprint,
@@ -36,7 +36,7 @@ test.each([
 
 test("json: returns the definition exactly as registered", async () => {
   const raw_schema = '{ "type": "object", "properties": { "name": {"type": "string"} }, "required": ["name"] }';
-  await world.register("json", "json", raw_schema);
+  await fixture.register("json", "json", raw_schema);
   const { definition, ...rest } = await latest("json");
   expect(rest.schemaType).toBe("json_schema");
   expect(definition).toEqual({ JsonSchema: { raw_schema, fingerprint: rest.fingerprint } });
@@ -58,30 +58,30 @@ test.each([
   ],
   ["protobuf", 'syntax = "proto3"; message A {}', "b8d7704624de4983405141642055ceacc96e2dd44d2f3f9fef0a9595674c45d9"],
 ])("matches the real broker's fingerprint for %s %o", async (type, definition, hash) => {
-  const registered = await world.register(`hash-${hash}`, type, definition);
+  const registered = await fixture.register(`hash-${hash}`, type, definition);
   expect(registered).toMatchObject({ fingerprint: `sha256:${hash}` });
 });
 
 test("avro: the fingerprint does not depend on whitespace or property order", async () => {
   const schema = record([{ name: "a", type: "int" }]);
-  const { fingerprint } = (await world.register("layout", "avro", schema)) as unknown as { fingerprint: string };
+  const { fingerprint } = (await fixture.register("layout", "avro", schema)) as unknown as { fingerprint: string };
   expect(fingerprint).toMatch(/^sha256:[0-9a-f]{64}$/);
   const spaced = '{ "fields": [{"type": "int",\n "name": "a"}], "name": "User", "type": "record" }';
-  expect(await world.register("layout", "avro", spaced)).toMatchObject({
+  expect(await fixture.register("layout", "avro", spaced)).toMatchObject({
     version: 1,
     isNewVersion: false,
     fingerprint,
   });
-  const told = await world.register("layout", "avro", { ...schema, doc: "of users" });
-  expect(told).toMatchObject({ version: 2, isNewVersion: true });
+  const result = await fixture.register("layout", "avro", { ...schema, doc: "of users" });
+  expect(result).toMatchObject({ version: 2, isNewVersion: true });
 });
 
 test("wraps Avro and Protobuf definitions like the real broker", async () => {
-  const avro = await world.register("avro", "avro", record([{ name: "a", type: "int" }]));
+  const avro = await fixture.register("avro", "avro", record([{ name: "a", type: "int" }]));
   const raw_schema = '{"type":"record","name":"User","fields":[{"name":"a","type":"int"}]}';
   const { fingerprint } = avro as unknown as { fingerprint: string };
   expect((await latest("avro")).definition).toEqual({ Avro: { raw_schema, fingerprint } });
-  await world.register("proto", "Proto", "not a proto file, which nobody looks at");
+  await fixture.register("proto", "Proto", "not a proto file, which nobody looks at");
   const proto = await latest("proto");
   expect(proto.definition).toEqual({
     Protobuf: {
@@ -96,8 +96,8 @@ test.each([
   ["jsonschema", "{}"],
   ["", "{}"],
 ])("rejects the schema type %j", async (type, definition) => {
-  const why = `Failed to register schema: Unknown schema type: ${type}`;
-  expect(await failure(world.register("refused", type, definition))).toEqual([Code.Internal, why]);
+  const reason = `Failed to register schema: Unknown schema type: ${type}`;
+  expect(await failure(fixture.register("refused", type, definition))).toEqual([Code.Internal, reason]);
 });
 
 // Only the prefix is compared. The rest comes from JSON.parse, avsc and others, and differs on a real broker.
@@ -145,10 +145,10 @@ test.each([
   ["avro", { type: "enum", name: "E", symbols: ["A", "A"] }, "Invalid Avro schema"],
   ["avro", { type: "fixed", name: "F" }, "Invalid Avro schema"],
   ["avro", { type: "array" }, "Invalid Avro schema"],
-])("rejects the %s definition %o", async (type, definition, why) => {
-  const [code, words] = await failure(world.register("refused", type, definition));
-  const beginning = `Failed to register schema: ${why}`;
-  expect([code, words.slice(0, beginning.length)]).toEqual([Code.Internal, beginning]);
+])("rejects the %s definition %o", async (type, definition, reason) => {
+  const [code, message] = await failure(fixture.register("refused", type, definition));
+  const prefix = `Failed to register schema: ${reason}`;
+  expect([code, message.slice(0, prefix.length)]).toEqual([Code.Internal, prefix]);
 });
 
 test.each([
@@ -161,8 +161,8 @@ test.each([
   ["2019-09", { $schema: "https://json-schema.org/draft/2019-09/schema", properties: { format: { type: "string" } } }],
   ["references", { $ref: "#/$defs/a~1b", $defs: { "a/b": { items: { $ref: "#" } } } }],
   ["unknown keywords named after Object.prototype members", { constructor: 5, toString: "x" }],
-])("accepts a JSON Schema with %s", async (what, definition) => {
-  await world.register(`takes ${what}`, "json", definition);
+])("accepts a JSON Schema with %s", async (label, definition) => {
+  await fixture.register(`takes ${label}`, "json", definition);
 });
 
 test.each([
@@ -175,15 +175,15 @@ test.each([
       { name: "b", type: { type: "E" } },
     ]),
   ],
-])("accepts an Avro schema with %s", async (what, definition) => {
-  await world.register(`takes ${what}`, "avro", definition);
+])("accepts an Avro schema with %s", async (label, definition) => {
+  await fixture.register(`takes ${label}`, "avro", definition);
 });
 
 // A real broker resets the call instead.
 test("rejects an invalid Avro name", async () => {
   const definition = { type: "record", name: "a-b", fields: [] };
-  const [code, words] = await failure(world.register("avsc", "avro", definition));
-  expect([code, words]).toEqual([
+  const [code, message] = await failure(fixture.register("avsc", "avro", definition));
+  expect([code, message]).toEqual([
     Code.Internal,
     expect.stringMatching(/^Failed to register schema: Invalid Avro schema: /),
   ]);

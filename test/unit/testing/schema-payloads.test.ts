@@ -3,44 +3,44 @@ import { Code } from "@connectrpc/connect";
 import avsc from "avsc";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { openReader } from "../../../src/entries/testing.ts";
-import { failure, integer, object, record, type Send, startWorld, text, type World } from "./registry.ts";
+import { type Fixture, failure, integer, object, record, type Send, startFixture, text } from "./registry.ts";
 
 // The rejected payloads and the error prefixes match a real Danube 0.15.1. The rest of each error message comes from
 // JSON.parse, avsc or @cfworker/json-schema.
 
-let world: World;
+let fixture: Fixture;
 let count = 0;
 
 beforeAll(async () => {
-  world = await startWorld();
+  fixture = await startFixture();
 });
-afterAll(() => world[Symbol.asyncDispose]());
+afterAll(() => fixture[Symbol.asyncDispose]());
 
-interface Checked {
+interface ValidatedTopic {
   topic: string;
   schemaId: bigint;
   send(payload: string | Uint8Array, version?: number): Promise<unknown>;
   /** Returns the error message for a rejected payload, without the common prefix. */
-  refusal(payload: string | Uint8Array, version?: number): Promise<string>;
+  rejectionOf(payload: string | Uint8Array, version?: number): Promise<string>;
 }
 
 /** Creates a topic with payload validation enabled. */
-async function checked(type: string, definition: unknown, validationPolicy = "enforce"): Promise<Checked> {
+async function checked(type: string, definition: unknown, validationPolicy = "enforce"): Promise<ValidatedTopic> {
   const [topic, subject] = [`/default/topic-${count}`, `subject-${count++}`];
-  const { schemaId } = await world.register(subject, type, definition);
-  const publish: Send = await world.produce(topic);
+  const { schemaId } = await fixture.register(subject, type, definition);
+  const publish: Send = await fixture.produce(topic);
   const settings = { topicName: topic, schemaSubject: subject, validationPolicy, enablePayloadValidation: true };
-  await world.registry.configureTopicSchema(settings);
+  await fixture.registry.configureTopicSchema(settings);
   const send = (payload: string | Uint8Array, version = 1) => publish(payload, schemaId, version);
   return {
     topic,
     schemaId,
     send,
-    async refusal(payload, version) {
-      const [code, why] = await failure(send(payload, version));
-      const beginning = "Unable to publish the message: ";
-      expect([code, why.slice(0, beginning.length)]).toEqual([Code.PermissionDenied, beginning]);
-      return why.slice(beginning.length);
+    async rejectionOf(payload, version) {
+      const [code, reason] = await failure(send(payload, version));
+      const prefix = "Unable to publish the message: ";
+      expect([code, reason.slice(0, prefix.length)]).toEqual([Code.PermissionDenied, prefix]);
+      return reason.slice(prefix.length);
     },
   };
 }
@@ -51,31 +51,31 @@ test("bytes: accepts any payload", async () => {
 });
 
 test("string: requires valid UTF-8", async () => {
-  const { send, refusal } = await checked("string", "");
+  const { send, rejectionOf } = await checked("string", "");
   await send("żółw");
   for (const bytes of [
     [0x61, 0xff],
     [0x61, 0xe2, 0x82],
     [0xed, 0xa0, 0x80],
   ]) {
-    expect(await refusal(new Uint8Array(bytes))).toMatch(/^Payload validation failed: Invalid UTF-8 string: /);
+    expect(await rejectionOf(new Uint8Array(bytes))).toMatch(/^Payload validation failed: Invalid UTF-8 string: /);
   }
 });
 
 test("number: requires a payload of 4 or 8 bytes", async () => {
-  const { send, refusal } = await checked("number", "");
+  const { send, rejectionOf } = await checked("number", "");
   await send(new Uint8Array(4));
   await send(new Uint8Array(8));
-  const why = "Payload validation failed: Invalid number: expected 4 or 8 bytes, got ";
-  expect(await refusal("")).toBe(`${why}0`);
-  expect(await refusal("12345")).toBe(`${why}5`);
+  const reason = "Payload validation failed: Invalid number: expected 4 or 8 bytes, got ";
+  expect(await rejectionOf("")).toBe(`${reason}0`);
+  expect(await rejectionOf("12345")).toBe(`${reason}5`);
 });
 
 test("validates later messages against the schema version that the first message used", async () => {
-  const { send, refusal } = await checked("json", object({ name: text }, ["name"]));
-  const why = /^Schema version not found: subject-\d+\/9 - Schema version 9 not found for subject: subject-\d+$/;
-  expect(await refusal('{"name":"x"}', 9)).toMatch(why);
-  expect(await refusal('{"name":"x"}', 1)).toMatch(why);
+  const { send, rejectionOf } = await checked("json", object({ name: text }, ["name"]));
+  const reason = /^Schema version not found: subject-\d+\/9 - Schema version 9 not found for subject: subject-\d+$/;
+  expect(await rejectionOf('{"name":"x"}', 9)).toMatch(reason);
+  expect(await rejectionOf('{"name":"x"}', 1)).toMatch(reason);
   const other = await checked("json", object({ name: text }, ["name"]));
   await other.send('{"name":"x"}', 1);
   await other.send('{"name":"x"}', 9);
@@ -129,17 +129,17 @@ describe("json", () => {
     ['{"name":"x","not":"y"}', "#/not"],
     ['{"name":"x","strict":{"z":1,"y":2}}', "#/strict/z"],
     ['{"age":"x"}', "#"],
-  ])("rejects %s", async (payload, where) => {
-    const { refusal } = await checked("json", rules);
-    const what = where === undefined ? "Invalid JSON data: " : `JSON Schema validation failed: ${where}: `;
-    expect(await refusal(payload)).toContain(`Payload validation failed: ${what}`);
+  ])("rejects %s", async (payload, path) => {
+    const { rejectionOf } = await checked("json", rules);
+    const prefix = path === undefined ? "Invalid JSON data: " : `JSON Schema validation failed: ${path}: `;
+    expect(await rejectionOf(payload)).toContain(`Payload validation failed: ${prefix}`);
   });
 
   test('validates the "format" keyword in older JSON Schema drafts', async () => {
     const $schema = "http://json-schema.org/draft-07/schema#";
-    const { send, refusal } = await checked("json", { $schema, format: "email" });
+    const { send, rejectionOf } = await checked("json", { $schema, format: "email" });
     await send('"a@b.c"');
-    expect(await refusal('"x"')).toMatch(/^Payload validation failed: JSON Schema validation failed: /);
+    expect(await rejectionOf('"x"')).toMatch(/^Payload validation failed: JSON Schema validation failed: /);
   });
 });
 
@@ -150,7 +150,7 @@ describe("avro", () => {
     { name: "b", type: "long", default: 0 },
   ]);
   const datum = avsc.Type.forSchema(writer as never).toBuffer({ a: "hello" });
-  const why = /^Payload validation failed: Avro validation failed: /;
+  const reason = /^Payload validation failed: Avro validation failed: /;
   const long = (value: number) => avsc.Type.forSchema("long").toBuffer(value);
 
   function file(schema: unknown, data: Buffer | undefined, { codec = "null", marker = 7, count = 1 } = {}): Uint8Array {
@@ -164,10 +164,10 @@ describe("avro", () => {
     const { send } = await checked("avro", reader);
     await send(file(writer, datum));
     await send(file(writer, deflateRawSync(datum), { codec: "deflate" }));
-    const whole = { type: "record", name: "User", fields: reader["fields"] };
+    const fullSchema = { type: "record", name: "User", fields: reader["fields"] };
     // A long beyond the safe integer range.
     const big = Buffer.from([2, 0x78, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1]);
-    await send(file(whole, big));
+    await send(file(fullSchema, big));
     // The writer's record name is ignored.
     await send(file({ ...writer, name: "Other" }, datum));
     // Only the first of several records is validated.
@@ -175,10 +175,10 @@ describe("avro", () => {
   });
 
   test("accepts a different writer schema if the value matches the registered schema", async () => {
-    const { send, refusal } = await checked("avro", record([{ name: "a", type: "string" }]));
+    const { send, rejectionOf } = await checked("avro", record([{ name: "a", type: "string" }]));
     const wider = record([{ name: "a", type: ["null", "string"] }]);
     await send(file(wider, Buffer.concat([Buffer.from([2]), datum])));
-    expect(await refusal(file(wider, Buffer.from([0])))).toMatch(why);
+    expect(await rejectionOf(file(wider, Buffer.from([0])))).toMatch(reason);
     const numbers = await checked("avro", record([{ name: "a", type: "double" }]));
     await numbers.send(file(record([{ name: "a", type: "long" }]), long(3)));
     await numbers.send(file(record([{ name: "a", type: "int" }]), long(3)));
@@ -197,9 +197,11 @@ describe("avro", () => {
   });
 
   test("rejects malformed container files and values that do not match the schema", async () => {
-    const { refusal } = await checked("avro", reader);
+    const { rejectionOf } = await checked("avro", reader);
     for (const payload of ['{"a":"x"}', datum, ""]) {
-      expect(await refusal(payload)).toBe("Payload validation failed: Avro validation failed: wrong magic in header");
+      expect(await rejectionOf(payload)).toBe(
+        "Payload validation failed: Avro validation failed: wrong magic in header",
+      );
     }
     const other = record([{ name: "b", type: "int" }]);
     for (const payload of [
@@ -213,7 +215,7 @@ describe("avro", () => {
       file({ type: "nope" }, datum),
       file(other, long(3)),
     ]) {
-      expect(await refusal(payload)).toMatch(why);
+      expect(await rejectionOf(payload)).toMatch(reason);
     }
   });
 });
@@ -223,12 +225,12 @@ test("protobuf: emulates a broker panic by resetting the stream", async () => {
   const reset = [Code.Canceled, "http/2 stream closed with error code CANCEL (0x8)"];
   expect(await failure(send("x"))).toEqual(reset);
   expect(await failure(send("x"))).toEqual(reset);
-  await world.register("afterwards", "string");
+  await fixture.register("afterwards", "string");
 });
 
 test("delivers the schema ID and version to readers", async () => {
   const { topic, send, schemaId } = await checked("string", "");
-  const reader = await openReader({ brokers: world.broker.urls }, topic);
+  const reader = await openReader({ brokers: fixture.broker.urls }, topic);
   await send("hello", 1);
   expect(await reader.take(1)).toMatchObject([{ text: "hello", schemaId, schemaVersion: 1 }]);
   reader.close();

@@ -1,7 +1,7 @@
 import { createServer } from "node:net";
 import { expect, test } from "vitest";
 import { createHttp2Server } from "../../../src/testing/server.ts";
-import { settled, watch } from "../support/outcomes.ts";
+import { settled, trackPromise } from "../support/outcomes.ts";
 
 const options = { host: "127.0.0.1", tls: undefined, handler() {} };
 
@@ -17,14 +17,14 @@ test("waits for the port to become free on restart", async () => {
   await server.start();
   const port = server.port();
   await server.stop();
-  const leave = await occupy(port);
-  const started = watch(server.start());
+  const release = await occupy(port);
+  const started = trackPromise(server.start());
   await new Promise((resolve) => setTimeout(resolve, 150));
   await settled();
   expect(started.state).toBe("pending");
-  leave();
+  release();
   await expect.poll(() => started.state).toBe("resolved");
-  expect([server.port(), server.listening()]).toEqual([port, true]);
+  expect([server.port(), server.isListening()]).toEqual([port, true]);
   await server.stop();
 });
 
@@ -33,12 +33,12 @@ test("does not start listening if the server is stopped while the port is in use
   await server.start();
   const port = server.port();
   await server.stop();
-  const leave = await occupy(port);
+  const release = await occupy(port);
   const started = server.start();
   await server.stop();
-  leave();
+  release();
   await started;
-  expect(server.listening()).toBe(false);
+  expect(server.isListening()).toBe(false);
   (await occupy(port))();
 });
 

@@ -63,8 +63,8 @@ test("a web client recovers when the topic's owner is killed", async () => {
 
 test("forwards broker errors to the client, including stream errors", async () => {
   const { broker, danube, url } = await start({ tokens: ["right"] }, { token: "right" });
-  await using stranger = connectWeb({ brokers: url, token: "wrong" });
-  await expect(stranger.createProducer({ topic })).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
+  await using unauthorized = connectWeb({ brokers: url, token: "wrong" });
+  await expect(unauthorized.createProducer({ topic })).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
   await expect(danube.createProducer({ topic: "/nowhere/orders" })).rejects.toMatchObject({
     code: "NAMESPACE_NOT_FOUND",
   });

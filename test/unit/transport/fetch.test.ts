@@ -13,7 +13,7 @@ import { sendMessage } from "../../../gen/danube/danube_api_wire.ts";
 import type { BrokerTransport } from "../../../src/transport/broker-transport.ts";
 import type { CallFailure } from "../../../src/transport/call-failure.ts";
 import type { ConnectTransport } from "../../../src/transport/connect/adapter.ts";
-import { fetchConnect } from "../../../src/transport/fetch/intercepted.ts";
+import { createFetchConnectTransport } from "../../../src/transport/fetch/intercepted.ts";
 import { fetchTransport } from "../../../src/transport/fetch/transport.ts";
 import { unaryBytes } from "../support/unary-bytes.ts";
 
@@ -28,21 +28,21 @@ afterEach(() => {
 });
 
 /** The native transport and the Connect transport for one URL. */
-interface Ways {
-  own: BrokerTransport;
+interface Transports {
+  native: BrokerTransport;
   connect: ConnectTransport;
   close(): void;
 }
 
-function open(url: string, interceptors: Interceptor[] = []): Ways {
-  const own = fetchTransport(url, {});
-  const connect = fetchConnect(url, { interceptors });
+function open(url: string, interceptors: Interceptor[] = []): Transports {
+  const native = fetchTransport(url, {});
+  const connect = createFetchConnectTransport(url, { interceptors });
   const close = () => {
-    own.close();
+    native.close();
     connect.close();
   };
   closing.push(close);
-  return { own, connect, close };
+  return { native, connect, close };
 }
 
 async function listening(server: Server): Promise<string> {
@@ -52,22 +52,22 @@ async function listening(server: Server): Promise<string> {
 }
 
 /** Starts an HTTP/1.1 server and returns its URL. */
-function serving(answer: (request: IncomingMessage, body: Buffer, response: ServerResponse) => void): Promise<string> {
+function serving(respond: (request: IncomingMessage, body: Buffer, response: ServerResponse) => void): Promise<string> {
   const server = createServer((request, response) => {
     const chunks: Buffer[] = [];
     request.on("data", (chunk) => chunks.push(chunk));
-    request.on("end", () => answer(request, Buffer.concat(chunks), response));
+    request.on("end", () => respond(request, Buffer.concat(chunks), response));
   });
   closing.push(() => void server.closeAllConnections());
   return listening(server);
 }
 
-/** Starts a TCP server that calls `say` when it first receives data, and returns its URL. */
-function saying(say: (socket: Socket) => void): Promise<string> {
+/** Starts a TCP server that calls `respond` when it first receives data, and returns its URL. */
+function serveRaw(respond: (socket: Socket) => void): Promise<string> {
   return listening(
     createTcpServer((socket) => {
       socket.on("error", () => {});
-      socket.once("data", () => say(socket));
+      socket.once("data", () => respond(socket));
     }),
   );
 }
@@ -77,13 +77,13 @@ const message = Buffer.from([0, 0, 0, 0, response.length, ...response]);
 const trailer = (text: string) => Buffer.concat([Buffer.from([0x80, 0, 0, 0, text.length]), Buffer.from(text)]);
 const good = trailer("grpc-status:0\r\n");
 
-interface Answer {
+interface FakeResponse {
   status?: number;
   header?: Record<string, string>;
   body?: (Uint8Array | string)[];
 }
 
-const answering = ({ status = 200, header = {}, body = [] }: Answer) =>
+const serveResponse = ({ status = 200, header = {}, body = [] }: FakeResponse) =>
   serving((_request, _body, out) => {
     out.writeHead(status, { "content-type": "application/grpc-web+proto", ...header });
     out.end(Buffer.concat(body.map((piece) => Buffer.from(piece))));
@@ -92,16 +92,16 @@ const answering = ({ status = 200, header = {}, body = [] }: Answer) =>
 const request = Uint8Array.of(0, 0, 0, 0, 2, 8, 1);
 
 /** Makes a call on the native call path. */
-const short = ({ own }: Ways, header = new Headers(), timeoutMs = 10_000) =>
-  unaryBytes(own, { rpc: sendMessage, request, header, timeoutMs });
+const short = ({ native }: Transports, header = new Headers(), timeoutMs = 10_000) =>
+  unaryBytes(native, { rpc: sendMessage, request, header, timeoutMs });
 
 /** Makes the same call through Connect and returns the encoded response. */
-const long = async ({ connect }: Ways, header = new Headers(), timeoutMs = 10_000) => {
-  const answer = await createClient(ProducerService, connect).sendMessage(
+const long = async ({ connect }: Transports, header = new Headers(), timeoutMs = 10_000) => {
+  const response = await createClient(ProducerService, connect).sendMessage(
     { requestId: 1n },
     { headers: header, timeoutMs },
   );
-  return toBinary(MessageResponseSchema, answer);
+  return toBinary(MessageResponseSchema, response);
 };
 
 const failureOf = (call: Promise<unknown>) =>
@@ -115,10 +115,10 @@ describe.each([
   ["Connect calls", long],
 ])("%s", (_, call) => {
   test("sends a gRPC-Web request and reads a response that arrives byte by byte", async () => {
-    const got: unknown[] = [];
-    const url = await serving((asked, body, out) => {
-      const { "content-type": type, "x-grpc-web": web, "grpc-timeout": timeout, authorization } = asked.headers;
-      got.push([asked.method, asked.url, type, web, timeout, authorization, [...body]]);
+    const received: unknown[] = [];
+    const url = await serving((request, body, out) => {
+      const { "content-type": type, "x-grpc-web": web, "grpc-timeout": timeout, authorization } = request.headers;
+      received.push([request.method, request.url, type, web, timeout, authorization, [...body]]);
       out.writeHead(200, { "content-type": "application/grpc-web+proto" });
       const bytes = [...message, ...good];
       const next = () => {
@@ -129,12 +129,14 @@ describe.each([
     });
     const header = new Headers({ authorization: "Bearer x" });
     expect([...(await call(open(url), header))]).toEqual([...response]);
-    const [, , , , , , body] = got[0] as [...unknown[], number[]];
-    expect(got).toEqual([["POST", sendMessage.path, "application/grpc-web+proto", "1", "10000m", "Bearer x", body]]);
+    const [, , , , , , body] = received[0] as [...unknown[], number[]];
+    expect(received).toEqual([
+      ["POST", sendMessage.path, "application/grpc-web+proto", "1", "10000m", "Bearer x", body],
+    ]);
     expect(body).toEqual([...request]);
   });
 
-  test.each<[name: string, answer: Answer, status: Code, words: string, metadata: string]>([
+  test.each<[name: string, answer: FakeResponse, status: Code, words: string, metadata: string]>([
     [
       "in the trailer",
       { header: { "x-a": "1" }, body: [trailer("grpc-message:not%20here\r\ngrpc-status:5\r\n")] },
@@ -157,13 +159,13 @@ describe.each([
       "upstream",
       "14",
     ],
-  ])("reports a gRPC status %s", async (_name, answer, status, words, code) => {
-    const failure = await failureOf(call(open(await answering(answer))));
-    expect(failure).toMatchObject({ name: "CallFailure", kind: "status", status, message: words });
+  ])("reports a gRPC status %s", async (_name, response, status, message, code) => {
+    const failure = await failureOf(call(open(await serveResponse(response))));
+    expect(failure).toMatchObject({ name: "CallFailure", kind: "status", status, message });
     expect(failure.metadata?.get("grpc-status")).toBe(code);
   });
 
-  test.each<[name: string, answer: Answer, kind: string, words: RegExp]>([
+  test.each<[name: string, answer: FakeResponse, kind: string, words: RegExp]>([
     [
       "a truncated message",
       { body: [message.subarray(0, -1)] },
@@ -232,9 +234,9 @@ describe.each([
     ],
     ["HTTP status 404", { status: 404, header: { "content-type": "text/html" } }, "garbled", /HTTP 404/],
     ["a redirect", { status: 307, header: { location: "http://127.0.0.1:9/" } }, "garbled", /a redirect/],
-  ])("rejects a response with %s", async (_name, answer, kind, words) => {
-    const failure = await failureOf(call(open(await answering(answer))));
-    expect(failure).toMatchObject({ name: "CallFailure", kind, message: expect.stringMatching(words) });
+  ])("rejects a response with %s", async (_name, response, kind, pattern) => {
+    const failure = await failureOf(call(open(await serveResponse(response))));
+    expect(failure).toMatchObject({ name: "CallFailure", kind, message: expect.stringMatching(pattern) });
   });
 
   test.each([
@@ -244,8 +246,8 @@ describe.each([
     [403, Code.PermissionDenied],
     [401, Code.Unauthenticated],
   ])("maps HTTP %d from a proxy to a gRPC status", async (status, code) => {
-    const words = { status, header: { "content-type": "text/plain", "content-length": "4" }, body: ["away"] };
-    expect(await failureOf(call(open(await answering(words))))).toMatchObject({
+    const textResponse = { status, header: { "content-type": "text/plain", "content-length": "4" }, body: ["away"] };
+    expect(await failureOf(call(open(await serveResponse(textResponse))))).toMatchObject({
       kind: "status",
       status: code,
       message: expect.stringMatching(
@@ -255,7 +257,7 @@ describe.each([
   });
 
   test('reports a closed port or an unknown host as "unreachable"', async () => {
-    const url = await saying(() => {});
+    const url = await serveRaw(() => {});
     closing.pop()?.();
     await new Promise((resolve) => setTimeout(resolve, 20));
     expect(await failureOf(call(open(url)))).toMatchObject({
@@ -266,18 +268,18 @@ describe.each([
   });
 
   test("explains that brokers require HTTP/2 if fetch connects directly to a broker", async () => {
-    const url = await saying((socket) => socket.end(Uint8Array.of(0, 0, 0, 4, 0, 0, 0, 0, 0)));
+    const url = await serveRaw((socket) => socket.end(Uint8Array.of(0, 0, 0, 4, 0, 0, 0, 0, 0)));
     const failure = await failureOf(call(open(url)));
     expect(failure).toMatchObject({ kind: "garbled", message: expect.stringMatching(/support only HTTP\/2/) });
   });
 
   test('reports a dropped connection as "lost" only if the server has responded before', async () => {
-    let answers = 0;
-    const url = await serving((asked, _body, out) => {
-      if (answers-- > 0) {
+    let remainingResponses = 0;
+    const url = await serving((request, _body, out) => {
+      if (remainingResponses-- > 0) {
         out.writeHead(200, { "content-type": "application/grpc-web+proto" }).end(Buffer.concat([message, good]));
       } else {
-        asked.socket.destroy();
+        request.socket.destroy();
       }
     });
     const transport = open(url);
@@ -285,7 +287,7 @@ describe.each([
       kind: "silent",
       message: expect.stringMatching(/requires an Envoy proxy with gRPC-Web/),
     });
-    answers = 1;
+    remainingResponses = 1;
     await call(transport);
     expect(await failureOf(call(transport))).toMatchObject({
       kind: "lost",
@@ -296,7 +298,7 @@ describe.each([
   test('reports an interrupted response as "lost"', async () => {
     const head =
       "HTTP/1.1 200 OK\r\ncontent-type: application/grpc-web+proto\r\ntransfer-encoding: chunked\r\n\r\n3\r\n\0\0\0\r\n";
-    const url = await saying((socket) => socket.end(head));
+    const url = await serveRaw((socket) => socket.end(head));
     expect(await failureOf(call(open(url)))).toMatchObject({
       kind: "lost",
       message: expect.stringMatching(/was interrupted/),
@@ -304,15 +306,18 @@ describe.each([
   });
 
   test("fails a call when its timeout expires or the transport closes", async () => {
-    const url = await serving((_asked, _body, out) => {
+    const url = await serving((_request, _body, out) => {
       out.writeHead(200, { "content-type": "application/grpc-web+proto" }).write(message);
     });
     expect(await failureOf(call(open(url), new Headers(), 50))).toMatchObject({ kind: "deadline" });
     const transport = open(url);
-    const under = failureOf(call(transport));
+    const transportFailure = failureOf(call(transport));
     await new Promise((resolve) => setTimeout(resolve, 50));
     transport.close();
-    expect(await under).toMatchObject({ kind: "lost", message: expect.stringMatching(/closed by the client/) });
+    expect(await transportFailure).toMatchObject({
+      kind: "lost",
+      message: expect.stringMatching(/closed by the client/),
+    });
     expect(await failureOf(call(transport))).toMatchObject({
       kind: "lost",
       message: expect.stringMatching(/closed by the client/),
@@ -341,39 +346,39 @@ test.each([
 });
 
 test("cancel() aborts the request without notifying the listener", async () => {
-  const came = Promise.withResolvers<void>();
-  const over = Promise.withResolvers<void>();
-  const url = await serving((asked) => {
-    asked.socket.once("close", () => over.resolve());
-    came.resolve();
+  const arrived = Promise.withResolvers<void>();
+  const ended = Promise.withResolvers<void>();
+  const url = await serving((request) => {
+    request.socket.once("close", () => ended.resolve());
+    arrived.resolve();
   });
-  const told: unknown[] = [];
-  const tell = (what: unknown) => void told.push(what);
+  const events: unknown[] = [];
+  const record = (event: unknown) => void events.push(event);
   const call = { rpc: sendMessage, request, header: new Headers(), timeoutMs: 10_000 };
-  const running = open(url).own.unary(call, { onAnswer: tell, onFailure: tell });
-  await came.promise;
+  const running = open(url).native.unary(call, { onResponse: record, onFailure: record });
+  await arrived.promise;
   running.cancel();
-  await over.promise;
-  expect(told).toEqual([]);
+  await ended.promise;
+  expect(events).toEqual([]);
 });
 
 test("interceptors see each call and its gRPC status", async () => {
   const seen: unknown[] = [];
-  const interceptor: Interceptor = (next) => async (asked) => {
-    seen.push(asked.method.name);
-    return next(asked).catch((reason: unknown) => {
+  const interceptor: Interceptor = (next) => async (request) => {
+    seen.push(request.method.name);
+    return next(request).catch((reason: unknown) => {
       seen.push(reason instanceof ConnectError && Code[reason.code]);
       throw reason;
     });
   };
-  const transport = open(await saying((socket) => socket.destroy()), [interceptor]);
+  const transport = open(await serveRaw((socket) => socket.destroy()), [interceptor]);
   expect(await failureOf(long(transport))).toMatchObject({ kind: "silent" });
   expect(seen).toEqual(["SendMessage", "Unavailable"]);
 });
 
 describe("server streams", () => {
   const bytes = toBinary(StreamMessageSchema, create(StreamMessageSchema, { requestId: 7n }));
-  const one = Buffer.from([0, 0, 0, 0, bytes.length, ...bytes]);
+  const message = Buffer.from([0, 0, 0, 0, bytes.length, ...bytes]);
   const received = async (url: string, signal?: AbortSignal) => {
     const ids: bigint[] = [];
     const failure = await (async () => {
@@ -388,27 +393,30 @@ describe("server streams", () => {
   };
 
   test("yields the received messages before reporting the stream's status", async () => {
-    expect(await received(await answering({ body: [one, one, good] }))).toEqual({ ids: [7n, 7n], failure: undefined });
-    const status = await received(await answering({ body: [one, trailer("grpc-status:14\r\n")] }));
+    expect(await received(await serveResponse({ body: [message, message, good] }))).toEqual({
+      ids: [7n, 7n],
+      failure: undefined,
+    });
+    const status = await received(await serveResponse({ body: [message, trailer("grpc-status:14\r\n")] }));
     expect(status).toMatchObject({ ids: [7n], failure: { kind: "status", status: Code.Unavailable } });
-    const cut = await received(await answering({ body: [one, one.subarray(0, 6)] }));
+    const cut = await received(await serveResponse({ body: [message, message.subarray(0, 6)] }));
     expect(cut).toMatchObject({ ids: [7n], failure: { kind: "garbled" } });
-    const refused = await received(await answering({ status: 403, header: { "grpc-status": "7" } }));
-    expect(refused).toMatchObject({ ids: [], failure: { kind: "status", status: Code.PermissionDenied } });
+    const rejected = await received(await serveResponse({ status: 403, header: { "grpc-status": "7" } }));
+    expect(rejected).toMatchObject({ ids: [], failure: { kind: "status", status: Code.PermissionDenied } });
   });
 
   test("stops yielding messages when the signal aborts", async () => {
     let ended: () => void;
-    const over = new Promise<void>((resolve) => {
+    const finished = new Promise<void>((resolve) => {
       ended = resolve;
     });
-    const url = await serving((asked, _body, out) => {
-      asked.socket.once("close", () => ended());
-      out.writeHead(200, { "content-type": "application/grpc-web+proto" }).write(one);
+    const url = await serving((request, _body, out) => {
+      request.socket.once("close", () => ended());
+      out.writeHead(200, { "content-type": "application/grpc-web+proto" }).write(message);
     });
-    const giveUp = new AbortController();
-    setTimeout(() => giveUp.abort(), 200);
-    expect(await received(url, giveUp.signal)).toMatchObject({ ids: [7n], failure: { kind: "aborted" } });
-    await over;
+    const controller = new AbortController();
+    setTimeout(() => controller.abort(), 200);
+    expect(await received(url, controller.signal)).toMatchObject({ ids: [7n], failure: { kind: "aborted" } });
+    await finished;
   });
 });

@@ -8,7 +8,7 @@ const messages = [
   [0, 0, 0, 1, 4, ...Array.from({ length: 260 }, (_, i) => i % 256)],
 ];
 const body = Uint8Array.from(messages.flat());
-const ends = [0, 8, 13, body.length];
+const boundaries = [0, 8, 13, body.length];
 
 test.each([1, 2, 3, 4, 5, 6, 7, 300])("finds message boundaries in chunks of %d bytes", (size) => {
   const prefixes: unknown[] = [];
@@ -17,15 +17,18 @@ test.each([1, 2, 3, 4, 5, 6, 7, 300])("finds message boundaries in chunks of %d 
     onPrefix: (flag, length) => void prefixes.push([flag, length]),
     onMessage: (message) => void found.push([...message]),
   });
-  const watching = createMessageSplitter({});
+  const boundarySplitter = createMessageSplitter({});
   for (let at = 0; at < body.length; at += size) {
-    const whole = ends.includes(at);
-    expect([splitter.isWhole(), watching.isWhole()], `after ${at} bytes`).toEqual([whole, whole]);
-    expect(found.length).toBe(ends.filter((end) => end > 0 && end <= at).length);
+    const isAtBoundary = boundaries.includes(at);
+    expect([splitter.isAtBoundary(), boundarySplitter.isAtBoundary()], `after ${at} bytes`).toEqual([
+      isAtBoundary,
+      isAtBoundary,
+    ]);
+    expect(found.length).toBe(boundaries.filter((end) => end > 0 && end <= at).length);
     splitter.push(body.subarray(at, at + size));
-    watching.push(body.subarray(at, at + size));
+    boundarySplitter.push(body.subarray(at, at + size));
   }
-  expect([splitter.isWhole(), watching.isWhole()]).toEqual([true, true]);
+  expect([splitter.isAtBoundary(), boundarySplitter.isAtBoundary()]).toEqual([true, true]);
   expect(found).toEqual(messages);
   expect(prefixes).toEqual([
     [0, 3],
@@ -47,5 +50,5 @@ test("does not copy a message that arrives in one chunk", () => {
 test("reads a message length of 2^32-1 as unsigned", () => {
   const splitter = createMessageSplitter({});
   splitter.push(Uint8Array.of(0, 255, 255, 255, 255, 1));
-  expect(splitter.isWhole()).toBe(false);
+  expect(splitter.isAtBoundary()).toBe(false);
 });

@@ -1,14 +1,14 @@
 import { Buffer } from "node:buffer";
 import { expect, test } from "vitest";
-import { readProxy } from "../../../src/transport/dial/http-proxy.ts";
+import { parseProxy } from "../../../src/transport/dial/http-proxy.ts";
 import { thrown } from "../support/outcomes.ts";
 
 test.each([
   ["http://proxy:3128", { name: "http://proxy:3128", host: "proxy", port: 3128 }],
   ["HTTP://Proxy/", { name: "http://proxy", host: "proxy", port: 80 }],
   [" http://[::1]:3128 ", { name: "http://[::1]:3128", host: "::1", port: 3128 }],
-])("parses the proxy URL %s", (given, proxy) => {
-  expect(readProxy(given)).toEqual({ ...proxy, authorization: undefined });
+])("parses the proxy URL %s", (input, proxy) => {
+  expect(parseProxy(input)).toEqual({ ...proxy, authorization: undefined });
 });
 
 test.each([
@@ -19,10 +19,10 @@ test.each([
   ["us@er:s@cret", "us@er:s@cret"],
   ["%C3%BCser:100%", "üser:100%"],
   ["üser:pä ss", "üser:pä ss"],
-])("decodes the proxy credentials %s as %s", (credentials, plain) => {
-  const { name, authorization = "" } = readProxy(`http://${credentials}@proxy:3128`);
+])("decodes the proxy credentials %s as %s", (credentials, decoded) => {
+  const { name, authorization = "" } = parseProxy(`http://${credentials}@proxy:3128`);
   expect(name).toBe("http://proxy:3128");
-  expect(Buffer.from(authorization.replace(/^Basic /, ""), "base64").toString()).toBe(plain);
+  expect(Buffer.from(authorization.replace(/^Basic /, ""), "base64").toString()).toBe(decoded);
 });
 
 test.each([
@@ -33,8 +33,8 @@ test.each([
   "user:s3cret@proxy:3128",
   "http://user:s3cret@proxy:port",
   "http://user:s3cret@proxy:3128/path?s3cret",
-])("rejects %s without revealing the password", (given) => {
-  const error = thrown(() => readProxy(given));
+])("rejects %s without revealing the password", (input) => {
+  const error = thrown(() => parseProxy(input));
   expect(error).toBeInstanceOf(TypeError);
   expect((error as Error).message).toMatch(/^"proxy" /);
   expect((error as Error).message).not.toContain("s3cret");

@@ -13,7 +13,7 @@ import { type ConnectOptions, connect } from "../../../src/entries/main.ts";
 const empty = Buffer.alloc(5);
 const pem = (name: string) => readFileSync(new URL(`../../certs/${name}`, import.meta.url), "utf8");
 
-function answer(stream: ServerHttp2Stream, header = {}, status = "0"): void {
+function respond(stream: ServerHttp2Stream, header = {}, status = "0"): void {
   stream.respond({ "content-type": "application/grpc", ...header }, { waitForTrailers: true });
   stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": status })).end(empty);
 }
@@ -25,7 +25,7 @@ describe.each<[string, Interceptor[]]>([
   ["without", []],
   ["with", [(next) => next]],
 ])("%s interceptors", (_, interceptors) => {
-  async function ask(server: Server, options: Partial<ConnectOptions> = {}): Promise<unknown> {
+  async function callServer(server: Server, options: Partial<ConnectOptions> = {}): Promise<unknown> {
     await once(server.listen(0, "127.0.0.1"), "listening");
     onTestFinished(() => void server.close());
     await using danube = connect({
@@ -44,11 +44,13 @@ describe.each<[string, Interceptor[]]>([
     { "content-type": "application/grpc+protobuf" },
     { "content-type": "application/grpc; charset=utf-8" },
   ])("accepts the response header %j", async (header) => {
-    expect(await ask(serving((stream) => answer(stream, header)))).toBe("answered");
+    expect(await callServer(serving((stream) => respond(stream, header)))).toBe("answered");
   });
 
   test("maps an unrecognized gRPC status code to UNKNOWN", async () => {
-    expect(await ask(serving((stream) => answer(stream, {}, "99")))).toMatchObject({ cause: { cause: { status: 2 } } });
+    expect(await callServer(serving((stream) => respond(stream, {}, "99")))).toMatchObject({
+      cause: { cause: { status: 2 } },
+    });
   });
 
   test.each([
@@ -56,13 +58,13 @@ describe.each<[string, Interceptor[]]>([
     ["ENHANCE_YOUR_CALM", "UNAVAILABLE"],
     ["CANCEL", "UNAVAILABLE"],
   ] as const)("maps RST_STREAM with %s to %s", async (name, code) => {
-    expect(await ask(serving((stream) => stream.close(constants[`NGHTTP2_${name}`])))).toMatchObject({ code });
+    expect(await callServer(serving((stream) => stream.close(constants[`NGHTTP2_${name}`])))).toMatchObject({ code });
   });
 
   test("sends grpc-timeout directly after the pseudo-headers", async () => {
     let first: string | undefined;
-    await ask(
-      serving(answer).on("stream", (_, header) => (first = Object.keys(header).find((name) => name[0] !== ":"))),
+    await callServer(
+      serving(respond).on("stream", (_, header) => (first = Object.keys(header).find((name) => name[0] !== ":"))),
     );
     expect(first).toBe("grpc-timeout");
   });
@@ -76,8 +78,8 @@ describe.each<[string, Interceptor[]]>([
       response.writeHead(200, { "content-type": "application/grpc-web+proto", "grpc-status": first });
       response.end(Buffer.concat([empty, Buffer.of(0x80, 0, 0, 0, 15), Buffer.from(`grpc-status:${last}\r\n`)]));
     });
-    const got = await ask(server, { transport: "fetch" });
-    expect(Object(got).code ?? got).toBe(result);
+    const actual = await callServer(server, { transport: "fetch" });
+    expect(Object(actual).code ?? actual).toBe(result);
   });
 
   test("mentions ALPN in the error if a TLS server does not respond with HTTP/2", async () => {
@@ -87,7 +89,7 @@ describe.each<[string, Interceptor[]]>([
         .resume()
         .end("HTTP/1.1 400 Bad Request\r\n\r\n"),
     );
-    expect(await ask(server, { tls: { ca: pem("ca.pem") } })).toMatchObject({
+    expect(await callServer(server, { tls: { ca: pem("ca.pem") } })).toMatchObject({
       code: "PROTOCOL",
       message: expect.stringContaining("ALPN"),
     });

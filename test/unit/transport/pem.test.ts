@@ -13,7 +13,7 @@ const key = pem("client.key");
 const secret = "p4ssphrase";
 
 /** The message of the TypeError that connect() throws for these settings. */
-function complaint(tls: TlsOptions): string {
+function errorMessageFor(tls: TlsOptions): string {
   const error = thrown(() => connect({ brokers: "https://127.0.0.1:1", tls }));
   expect(error).toBeInstanceOf(TypeError);
   const { message } = error as Error;
@@ -40,20 +40,20 @@ const notPem: [what: string, given: string | Uint8Array, why: RegExp][] = [
 describe.each(["ca", "cert", "key"] as const)("tls.%s", (name) => {
   const others = { ca: {}, cert: { key }, key: { cert } }[name];
 
-  test.each(notPem)("rejects %s as invalid PEM", (_, given, why) => {
-    const message = complaint({ ...others, [name]: given });
+  test.each(notPem)("rejects %s as invalid PEM", (_, input, reason) => {
+    const message = errorMessageFor({ ...others, [name]: input });
     expect(message).toContain(`"tls.${name}"`);
-    expect(message).toMatch(why);
+    expect(message).toMatch(reason);
   });
 
   const good = { ca, cert, key }[name];
   test("rejects PEM with escaped or missing newlines", () => {
-    expect(complaint({ ...others, [name]: flat(good) })).toMatch(/literal "\\n" sequences instead of newlines/);
-    expect(complaint({ ...others, [name]: good.replaceAll("\n", " ") })).toMatch(/newlines are missing/);
+    expect(errorMessageFor({ ...others, [name]: flat(good) })).toMatch(/literal "\\n" sequences instead of newlines/);
+    expect(errorMessageFor({ ...others, [name]: good.replaceAll("\n", " ") })).toMatch(/newlines are missing/);
   });
 
   test("accepts PEM with CRLF, a BOM, indentation or surrounding text", () => {
-    const ways = [
+    const variants = [
       good.replaceAll("\n", "\r\n"),
       `\ufeff${good}`,
       Buffer.from(`\ufeff${good}`),
@@ -62,8 +62,8 @@ describe.each(["ca", "cert", "key"] as const)("tls.%s", (name) => {
       good.replaceAll("\n", "\n      ").trim(),
       good.trim(),
     ];
-    for (const way of ways) {
-      expect(readPems({ ...others, [name]: way })).toEqual(readPems({ ...others, [name]: good }));
+    for (const variant of variants) {
+      expect(readPems({ ...others, [name]: variant })).toEqual(readPems({ ...others, [name]: good }));
     }
   });
 });
@@ -92,11 +92,11 @@ describe("PEM with the wrong contents", () => {
     ["a corrupt certificate", { ca: ca.replace(/M[^-]+/, "AAAA\n") }, '"tls.ca" has a certificate that cannot be read'],
     ["a corrupt key", { cert, key: key.replace(/M[^-]+/, "AAAA\n") }, '"tls.key" cannot be read'],
   ])("rejects %s", (_, tls, message) => {
-    expect(complaint(tls)).toContain(message);
+    expect(errorMessageFor(tls)).toContain(message);
   });
 
   test("rejects a CA list with one invalid entry", () => {
-    expect(complaint({ ca: [ca, "/etc/danube/ca.pem"] })).toContain('"tls.ca"');
+    expect(errorMessageFor({ ca: [ca, "/etc/danube/ca.pem"] })).toContain('"tls.ca"');
   });
 
   test("accepts a PEM file that contains both the key and the certificate", () => {
@@ -109,8 +109,8 @@ describe("keys", () => {
   const { privateKey: rsa } = generateKeyPairSync("rsa", { modulusLength: 2048 });
   const ec = createPrivateKey(key);
   const lock = { cipher: "aes-256-cbc", passphrase: secret };
-  const text = (one: KeyObject, type: "pkcs8" | "pkcs1" | "sec1", options = {}) =>
-    one.export({ type, format: "pem", ...options } as never) as unknown as string;
+  const text = (key: KeyObject, type: "pkcs8" | "pkcs1" | "sec1", options = {}) =>
+    key.export({ type, format: "pem", ...options } as never) as unknown as string;
   const forms: [form: string, own: KeyObject, type: "pkcs8" | "pkcs1" | "sec1"][] = [
     ["PKCS #8, EC", ec, "pkcs8"],
     ["SEC 1", ec, "sec1"],
@@ -118,11 +118,11 @@ describe("keys", () => {
     ["PKCS #1", rsa, "pkcs1"],
   ];
 
-  test.each(forms)("reads unencrypted and encrypted keys (%s)", (_, own, type) => {
-    const opened = (given: TlsOptions) => createPrivateKey(readPems(given).key as string).equals(own);
-    expect(opened({ key: text(own, type) })).toBe(true);
-    expect(opened({ key: text(own, type), passphrase: secret })).toBe(true);
-    const locked = text(own, type, lock);
+  test.each(forms)("reads unencrypted and encrypted keys (%s)", (_, pemKey, type) => {
+    const opened = (input: TlsOptions) => createPrivateKey(readPems(input).key as string).equals(pemKey);
+    expect(opened({ key: text(pemKey, type) })).toBe(true);
+    expect(opened({ key: text(pemKey, type), passphrase: secret })).toBe(true);
+    const locked = text(pemKey, type, lock);
     expect(locked).toContain("ENCRYPTED");
     expect(opened({ key: locked, passphrase: secret })).toBe(true);
     expect(opened({ key: locked.replaceAll("\n", "\r\n"), passphrase: secret })).toBe(true);
@@ -130,23 +130,25 @@ describe("keys", () => {
 
   test.each(["pkcs8", "sec1"] as const)("rejects an encrypted %s key if the passphrase is missing or wrong", (type) => {
     const locked = text(ec, type, lock);
-    expect(complaint({ cert, key: locked })).toBe('"tls.key" is encrypted; set "tls.passphrase"');
+    expect(errorMessageFor({ cert, key: locked })).toBe('"tls.key" is encrypted; set "tls.passphrase"');
     for (const passphrase of ["", "p4ssword"]) {
-      expect(complaint({ cert, key: locked, passphrase })).toContain(
+      expect(errorMessageFor({ cert, key: locked, passphrase })).toContain(
         '"tls.key" cannot be decrypted with "tls.passphrase"',
       );
     }
   });
 
   test("connect() validates static TLS settings without invoking the TLS callbacks", () => {
-    const ask = () => {
+    const failIfCalled = () => {
       throw new Error("asked");
     };
     const quiet = { brokers: "https://127.0.0.1:1", onEvent() {} };
-    connect({ ...quiet, tls: ask });
-    connect({ ...quiet, tls: { ca: ask, cert, key: text(ec, "pkcs8", lock), passphrase: ask } });
-    connect({ ...quiet, tls: { cert: ask, key: ask, serverName: ask } });
-    expect(() => connect({ ...quiet, tls: { cert: ask, key: "/etc/danube/client.key" } })).toThrow(/"tls.key"/);
-    expect(() => connect({ ...quiet, tls: { cert: ask } })).toThrow(/must be set together/);
+    connect({ ...quiet, tls: failIfCalled });
+    connect({ ...quiet, tls: { ca: failIfCalled, cert, key: text(ec, "pkcs8", lock), passphrase: failIfCalled } });
+    connect({ ...quiet, tls: { cert: failIfCalled, key: failIfCalled, serverName: failIfCalled } });
+    expect(() => connect({ ...quiet, tls: { cert: failIfCalled, key: "/etc/danube/client.key" } })).toThrow(
+      /"tls.key"/,
+    );
+    expect(() => connect({ ...quiet, tls: { cert: failIfCalled } })).toThrow(/must be set together/);
   });
 });

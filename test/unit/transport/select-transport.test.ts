@@ -1,7 +1,7 @@
 import type { Interceptor, Transport } from "@connectrpc/connect";
 import { expect, test } from "vitest";
 import type { BrokerTransport, CreateTransport } from "../../../src/transport/broker-transport.ts";
-import { adapted } from "../../../src/transport/connect/translate.ts";
+import { adaptCustomTransport } from "../../../src/transport/connect/translate.ts";
 import {
   selectTransport,
   type TransportFactory,
@@ -11,12 +11,12 @@ import {
 import type { DialOptions, TlsOptions } from "../../../src/transport/transport-options.ts";
 
 const create: CreateTransport = () => ({ close() {} }) as BrokerTransport;
-const socket = { create, dials: "it dials as it likes" };
-const looked: DialOptions[] = [];
-const intercepted: CreateTransport = () => ({ close() {} }) as BrokerTransport;
-const fetch = { create, intercepted, dials: (options: DialOptions) => void looked.push(options) };
+const socket = { create, checkDialOptions: "it checkDialOptions as it likes" };
+const dialOptions: DialOptions[] = [];
+const createIntercepted: CreateTransport = () => ({ close() {} }) as BrokerTransport;
+const fetch = { create, intercepted, checkDialOptions: (options: DialOptions) => void dialOptions.push(options) };
 const proxy = "http://proxy:3128";
-const table: TransportTable = { auto: socket, node: "there is no Node", socket, fetch, adapt: adapted };
+const table: TransportTable = { auto: socket, node: "there is no Node", socket, fetch, adapt: adaptCustomTransport };
 const lean: TransportTable = { ...table, adapt: "it takes Connect" };
 
 const select = (transport: TransportName | TransportFactory, tls?: TlsOptions) =>
@@ -35,7 +35,7 @@ test("explains why a requested transport is unavailable", () => {
 
 test("rejects TLS and proxy settings that the transport does not support", () => {
   expect(() => select("auto", { ca: "pem" })).toThrow(
-    new TypeError(`"tls.ca" is not supported by this transport: it dials as it likes`),
+    new TypeError(`"tls.ca" is not supported by this transport: it checkDialOptions as it likes`),
   );
   expect(() => select("auto", { ca: undefined, key: "k", cert: "c" })).toThrow(/^"tls.key" is not supported/);
   expect(() => selectTransport({ transport: "auto", tls: () => ({}) }, table)).toThrow(/^"tls" is not supported/);
@@ -45,9 +45,9 @@ test("rejects TLS and proxy settings that the transport does not support", () =>
 
 test("passes TLS and proxy settings to the transport for validation", () => {
   const options = { transport: "fetch", proxy, tls: () => ({}) } as const;
-  looked.length = 0;
+  dialOptions.length = 0;
   expect(selectTransport(options, table)).toBe(create);
-  expect(looked).toEqual([options]);
+  expect(dialOptions).toEqual([options]);
 });
 
 test("rejects the proxy option with a custom transport", () => {
@@ -73,21 +73,21 @@ test("rejects a custom transport in an entry point that does not include Connect
 });
 
 test("passes TLS settings to a custom transport", () => {
-  const given: unknown[] = [];
-  const mine: TransportFactory = (url, { tls }) => {
-    given.push(url, tls);
+  const calls: unknown[] = [];
+  const customFactory: TransportFactory = (url, { tls }) => {
+    calls.push(url, tls);
     return { unary: () => new Promise(() => {}) } as unknown as Transport;
   };
-  select(mine, { ca: "pem" })("https://b", { tls: { ca: "pem" } });
-  expect(given).toEqual(["https://b", { ca: "pem" }]);
+  select(customFactory, { ca: "pem" })("https://b", { tls: { ca: "pem" } });
+  expect(calls).toEqual(["https://b", { ca: "pem" }]);
 });
 
 test("throws if a transport factory does not return a Connect transport", async () => {
-  const refuses = (given: unknown) =>
-    expect(() => select(() => given as Transport)("http://b", {})).toThrow(
+  const expectRejected = (input: unknown) =>
+    expect(() => select(() => input as Transport)("http://b", {})).toThrow(
       /^"transport" must return a Connect transport/,
     );
-  refuses(undefined);
-  refuses({});
-  refuses(Promise.reject(new Error("nobody else would look at it")));
+  expectRejected(undefined);
+  expectRejected({});
+  expectRejected(Promise.reject(new Error("nobody else would look at it")));
 });

@@ -6,7 +6,7 @@ import { connectNodeAdapter } from "@connectrpc/connect-node";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { ConsumerService } from "../../../gen/danube/danube_api_pb.ts";
 import type { StreamingTransport } from "../../../src/transport/broker-transport.ts";
-import { adapted } from "../../../src/transport/connect/translate.ts";
+import { adaptCustomTransport } from "../../../src/transport/connect/translate.ts";
 import { dialNode } from "../../../src/transport/dial/node.ts";
 import { interceptedFetch } from "../../../src/transport/fetch/intercepted.ts";
 import { streamingFetchTransport } from "../../../src/transport/fetch/stream.ts";
@@ -66,8 +66,8 @@ let transport: StreamingTransport;
 
 const listening = (server: Server) => new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
 const urlOf = (server: Server) => `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-const until = async (holds: () => boolean) => {
-  while (!holds()) {
+const until = async (condition: () => boolean) => {
+  while (!condition()) {
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
 };
@@ -93,21 +93,21 @@ describe.each<[name: string, create: () => StreamingTransport]>([
   ["fetch", () => streamingFetchTransport(urlOf(http1), {})],
   ["fetch with interceptors", () => interceptedFetch(urlOf(http1), pass)],
   ["node", () => createNodeTransport(urlOf(http2), {})],
-  ["a custom transport", () => adapted(() => createRouterTransport(routes))("a custom transport", {})],
+  ["a custom transport", () => adaptCustomTransport(() => createRouterTransport(routes))("a custom transport", {})],
 ])("over %s", (_, create) => {
   test("delivers all messages before the stream ends", async () => {
     transport = create();
     const messages: unknown[] = [];
-    const { told, over } = read(transport, {
+    const { events, ended } = read(transport, {
       header: new Headers({ authorization: "Bearer x" }),
       onMessage(message, stream) {
         const { payload, attributes } = receiveMessages.output.decode(message.subarray(5));
         messages.push([payload.length, attributes["authorization"]]);
-        stream.taken(message.length);
+        stream.release(message.length);
       },
     });
-    await over;
-    expect([told[0], told.at(-1), told.length]).toEqual(["open", "end", 5]);
+    await ended;
+    expect([events[0], events.at(-1), events.length]).toEqual(["open", "end", 5]);
     expect(messages).toEqual([
       [3, "Bearer x"],
       [0, undefined],
@@ -117,75 +117,75 @@ describe.each<[name: string, create: () => StreamingTransport]>([
 
   test("delivers earlier messages before reporting an error status", async () => {
     transport = create();
-    const going = read(transport, { consumerId: 2n });
-    await going.over;
-    expect(going.told).toEqual(["open", 0, "status"]);
-    expect(going.failure).toMatchObject({ status: Code.Unavailable, message: "going" });
-    const refused = read(transport, { consumerId: 9n });
-    await refused.over;
-    expect(refused.failure).toMatchObject({ kind: "status", status: Code.NotFound, message: "no such consumer" });
+    const activeReader = read(transport, { consumerId: 2n });
+    await activeReader.ended;
+    expect(activeReader.events).toEqual(["open", 0, "status"]);
+    expect(activeReader.failure).toMatchObject({ status: Code.Unavailable, message: "going" });
+    const rejected = read(transport, { consumerId: 9n });
+    await rejected.ended;
+    expect(rejected.failure).toMatchObject({ kind: "status", status: Code.NotFound, message: "no such consumer" });
   });
 
   test("delivers 10,000 messages in order", async () => {
     transport = create();
     const ids: bigint[] = [];
-    const { told, over } = read(transport, {
+    const { events, ended } = read(transport, {
       consumerId: 3n,
       onMessage(message, stream) {
         ids.push(receiveMessages.output.decode(message.subarray(5)).requestId);
-        stream.taken(message.length);
+        stream.release(message.length);
       },
     });
-    await over;
-    expect(told.at(-1)).toBe("end");
+    await ended;
+    expect(events.at(-1)).toBe("end");
     expect(ids).toEqual(Array.from({ length: 10_000 }, (_, i) => BigInt(i)));
   });
 
   test("buffers about 1 MiB while the reader is stalled", async () => {
     transport = create();
     endless.over = false;
-    const untaken: number[] = [];
-    const { told, stream, over } = read(transport, {
+    const unconsumed: number[] = [];
+    const { events, stream, ended } = read(transport, {
       consumerId: 4n,
-      onMessage: ({ length }) => void untaken.push(length),
+      onMessage: ({ length }) => void unconsumed.push(length),
     });
-    await until(() => untaken.length >= 15);
+    await until(() => unconsumed.length >= 15);
     await new Promise((resolve) => setTimeout(resolve, 200));
-    expect(untaken.length).toBeLessThanOrEqual(17);
+    expect(unconsumed.length).toBeLessThanOrEqual(17);
     // Allow for data that is buffered in the sockets and the server.
     expect(endless.given).toBeLessThan(500);
-    while (told.at(-1) !== "end") {
-      for (const bytes of untaken.splice(0)) {
-        stream.taken(bytes);
+    while (events.at(-1) !== "end") {
+      for (const bytes of unconsumed.splice(0)) {
+        stream.release(bytes);
       }
       await new Promise((resolve) => setTimeout(resolve, 1));
     }
-    await over;
-    expect(told).toHaveLength(1_002);
+    await ended;
+    expect(events).toHaveLength(1_002);
   });
 
   test("cancel() ends the stream on the server and stops notifying the listener", async () => {
     transport = create();
     endless.over = false;
-    const { told } = read(transport, { consumerId: 4n, onMessage: (_, stream) => stream.cancel() });
+    const { events } = read(transport, { consumerId: 4n, onMessage: (_, stream) => stream.cancel() });
     await until(() => endless.over);
-    expect(told).toHaveLength(2);
+    expect(events).toHaveLength(2);
     expect(endless.given).toBeLessThan(500);
   });
 
   test("fails only the stream whose timeout expires", async () => {
     transport = create();
     const open = read(transport, { consumerId: 5n });
-    await until(() => open.told.length === 2);
-    let told: unknown[] = [];
+    await until(() => open.events.length === 2);
+    let events: unknown[] = [];
     // Double the timeout until the message arrives in time, even on a slow machine.
-    for (let timeoutMs = 200; !told.includes(0); timeoutMs *= 2) {
+    for (let timeoutMs = 200; !events.includes(0); timeoutMs *= 2) {
       const limited = read(transport, { consumerId: 5n, timeoutMs });
-      await limited.over;
-      ({ told } = limited);
+      await limited.ended;
+      ({ events } = limited);
     }
-    expect(told).toEqual(["open", 0, "deadline"]);
-    expect(open.told).toEqual(["open", 0]);
+    expect(events).toEqual(["open", 0, "deadline"]);
+    expect(open.events).toEqual(["open", 0]);
     open.stream.cancel();
   });
 });
@@ -196,9 +196,9 @@ test.each<[name: string, create: () => StreamingTransport]>([
   ["node", () => createNodeTransport(urlOf(http2), {})],
 ])('close() fails open streams as "lost" (%s)', async (_, create) => {
   transport = create();
-  const { told, over } = read(transport, { consumerId: 5n });
-  await until(() => told.length === 2);
+  const { events, ended } = read(transport, { consumerId: 5n });
+  await until(() => events.length === 2);
   transport.close();
-  await over;
-  expect(told).toEqual(["open", 0, "lost"]);
+  await ended;
+  expect(events).toEqual(["open", 0, "lost"]);
 });

@@ -92,12 +92,12 @@ function messageOf(desc: DescMessage): fc.Arbitrary<Record<string, unknown>> {
 }
 
 /** Normalizes a message by removing protobuf-es metadata and unset fields. */
-function plain(message: unknown): unknown {
+function normalize(message: unknown): unknown {
   if (message instanceof Uint8Array) {
     return [...message];
   }
   if (Array.isArray(message)) {
-    return message.map(plain);
+    return message.map(normalize);
   }
   if (message === null || typeof message !== "object") {
     return message;
@@ -106,18 +106,18 @@ function plain(message: unknown): unknown {
     ([name, value]) => !name.startsWith("$") && name !== "versionRef" && value !== undefined,
   );
   return Object.fromEntries(
-    fields.map(([name, value]) => [name, asNumbers.includes(name) ? Number(value) : plain(value)]),
+    fields.map(([name, value]) => [name, asNumbers.includes(name) ? Number(value) : normalize(value)]),
   );
 }
 
 describe.each(messages)("%s", (_, type, desc) => {
   test("encodes and decodes the same way as protobuf-es", async () => {
     const property = fc.property(messageOf(desc), (message) => {
-      const theirs = toBinary(desc, create(desc, message));
-      const ours = type.encode(message);
-      expect(plain(type.decode(theirs))).toEqual(plain(fromBinary(desc, theirs)));
-      expect(plain(fromBinary(desc, ours))).toEqual(plain(fromBinary(desc, theirs)));
-      expect(ours.length).toBe(theirs.length);
+      const expected = toBinary(desc, create(desc, message));
+      const actual = type.encode(message);
+      expect(normalize(type.decode(expected))).toEqual(normalize(fromBinary(desc, expected)));
+      expect(normalize(fromBinary(desc, actual))).toEqual(normalize(fromBinary(desc, expected)));
+      expect(actual.length).toBe(expected.length);
     });
     await check(property, 100);
   });
@@ -189,9 +189,9 @@ describe("schema references", () => {
 
 test("status codes match those of Connect", async () => {
   const connect = await import("@connectrpc/connect");
-  const named = Object.entries(connect.Code).filter(([, code]) => typeof code === "number");
+  const codeEntries = Object.entries(connect.Code).filter(([, code]) => typeof code === "number");
   const codes = { ...Code };
-  expect(codes).toEqual(Object.fromEntries(named));
+  expect(codes).toEqual(Object.fromEntries(codeEntries));
 });
 
 test("enums match those of protobuf-es", () => {

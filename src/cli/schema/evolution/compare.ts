@@ -3,27 +3,33 @@ import type { SchemaType } from "../../../schema/schema.ts";
 import { withPackage } from "../../optional-package.ts";
 
 /** Lists the reasons why `reader` cannot read data written with `writer`. Throws for an invalid definition. */
-type Faults = (reader: string, writer: string) => string[];
+type Comparator = (reader: string, writer: string) => string[];
 
 interface Definition {
   readonly type: SchemaType;
   readonly definition: string;
 }
 
-const compared = "comparing definitions requires";
+const purpose = "comparing definitions requires";
 
 // Local compatibility checks by schema type. Brokers compare only the top level of JSON Schemas and the field names of
 // Avro schemas, do not compare Protobuf, and consider only the latest version.
-const comparisons: { readonly [type in SchemaType]?: () => Promise<Faults> } = {
-  json_schema: async () => (await import("../../../schema/json/evolution.ts")).jsonFaults,
-  protobuf: () => withPackage("protobufjs", compared, async () => (await import("./protobuf.ts")).protobufFaults),
-  avro: () => withPackage("avsc", compared, async () => (await import("../../../schema/avro/evolution.ts")).avroFaults),
+const comparatorLoaders: { readonly [type in SchemaType]?: () => Promise<Comparator> } = {
+  json_schema: async () => (await import("../../../schema/json/evolution.ts")).findJsonIncompatibilities,
+  protobuf: () =>
+    withPackage("protobufjs", purpose, async () => (await import("./protobuf.ts")).protobufIncompatibilities),
+  avro: () =>
+    withPackage(
+      "avsc",
+      purpose,
+      async () => (await import("../../../schema/avro/evolution.ts")).findAvroIncompatibilities,
+    ),
 };
 
 /** An incompatibility and the versions that it affects. */
-interface Found {
-  readonly who: string;
-  readonly fault: string;
+interface Incompatibility {
+  readonly label: string;
+  readonly reason: string;
   readonly versions: number[];
 }
 
@@ -40,21 +46,21 @@ export async function compare(
   if (mode === "none") {
     return [];
   }
-  let faultsOf: Faults;
+  let comparator: Comparator;
   try {
-    faultsOf = (await comparisons[next.type]?.()) ?? (() => []);
-    faultsOf(next.definition, next.definition);
+    comparator = (await comparatorLoaders[next.type]?.()) ?? (() => []);
+    comparator(next.definition, next.definition);
   } catch (error) {
     return [(error as Error).message];
   }
-  const found: Found[] = [];
-  const add = (version: number, who: string, faults: readonly string[]) => {
-    for (const fault of faults) {
-      const same = found.find((one) => one.who === who && one.fault === fault);
-      if (same) {
-        same.versions.push(version);
+  const incompatibilities: Incompatibility[] = [];
+  const add = (version: number, label: string, reasons: readonly string[]) => {
+    for (const reason of reasons) {
+      const existing = incompatibilities.find((entry) => entry.label === label && entry.reason === reason);
+      if (existing) {
+        existing.versions.push(version);
       } else {
-        found.push({ who, fault, versions: [version] });
+        incompatibilities.push({ label, reason, versions: [version] });
       }
     }
   };
@@ -64,13 +70,14 @@ export async function compare(
       continue;
     }
     try {
-      add(version, "messages of", mode === "forward" ? [] : faultsOf(next.definition, definition));
-      add(version, "consumers with", mode === "backward" ? [] : faultsOf(definition, next.definition));
+      add(version, "messages of", mode === "forward" ? [] : comparator(next.definition, definition));
+      add(version, "consumers with", mode === "backward" ? [] : comparator(definition, next.definition));
     } catch (error) {
       add(version, "not compared with", [(error as Error).message]);
     }
   }
-  return found.map(
-    ({ who, fault, versions }) => `${who} version${versions.length > 1 ? "s" : ""} ${versions.join(", ")}: ${fault}`,
+  return incompatibilities.map(
+    ({ label, reason, versions }) =>
+      `${label} version${versions.length > 1 ? "s" : ""} ${versions.join(", ")}: ${reason}`,
   );
 }

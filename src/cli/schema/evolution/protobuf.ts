@@ -1,40 +1,40 @@
 import protobufjs from "protobufjs";
 import {
-  describedMessages,
+  findProtobufIncompatibilities,
   isDescriptorSet,
-  messageFaults,
   type ProtobufField,
   type ProtobufMessages,
+  parseDescriptorSet,
 } from "../../../schema/protobuf/evolution.ts";
 
 /** Lists the incompatibilities between two descriptor sets or .proto files. Imported files are not needed. */
-export function protobufFaults(reader: string, writer: string): string[] {
-  return messageFaults(messagesIn(reader), messagesIn(writer));
+export function protobufIncompatibilities(reader: string, writer: string): string[] {
+  return findProtobufIncompatibilities(parseMessages(reader), parseMessages(writer));
 }
 
-function messagesIn(definition: string): ProtobufMessages {
-  const messages = isDescriptorSet(definition) ? describedMessages(definition) : writtenMessages(definition);
+function parseMessages(definition: string): ProtobufMessages {
+  const messages = isDescriptorSet(definition) ? parseDescriptorSet(definition) : parseSourceMessages(definition);
   if (messages.size === 0) {
     throw new Error("the Protobuf definition contains no message types");
   }
   return messages;
 }
 
-function writtenMessages(text: string): ProtobufMessages {
+function parseSourceMessages(text: string): ProtobufMessages {
   const messages: ProtobufMessages = new Map();
-  function look(outer: string, { nestedArray }: protobufjs.NamespaceBase): void {
-    for (const one of nestedArray) {
-      if (one instanceof protobufjs.Type) {
-        const fields = new Map(one.fieldsArray.map((field) => [field.id, fieldOf(one, field)]));
-        messages.set(one.fullName, { name: outer + one.name, fields });
-        look(`${outer}${one.name}.`, one);
-      } else if (one instanceof protobufjs.Namespace) {
-        look(outer, one);
+  function visit(prefix: string, { nestedArray }: protobufjs.NamespaceBase): void {
+    for (const node of nestedArray) {
+      if (node instanceof protobufjs.Type) {
+        const fields = new Map(node.fieldsArray.map((field) => [field.id, convertField(node, field)]));
+        messages.set(node.fullName, { name: prefix + node.name, fields });
+        visit(`${prefix}${node.name}.`, node);
+      } else if (node instanceof protobufjs.Namespace) {
+        visit(prefix, node);
       }
     }
   }
   try {
-    look("", protobufjs.parse(text, { keepCase: true }).root);
+    visit("", protobufjs.parse(text, { keepCase: true }).root);
   } catch (cause) {
     throw new Error(`invalid .proto file: ${(cause as Error).message}`, { cause });
   }
@@ -42,22 +42,24 @@ function writtenMessages(text: string): ProtobufMessages {
 }
 
 /** Resolves an editions feature, which a field inherits from its enclosing scopes unless it overrides it. */
-function featureOf(one: protobufjs.ReflectionObject | null, name: string): unknown {
-  return one && (one.options?.["features"]?.[name] ?? one.options?.[`features.${name}`] ?? featureOf(one.parent, name));
+function featureOf(node: protobufjs.ReflectionObject | null, name: string): unknown {
+  return (
+    node && (node.options?.["features"]?.[name] ?? node.options?.[`features.${name}`] ?? featureOf(node.parent, name))
+  );
 }
 
-function fieldOf(message: protobufjs.Type, field: protobufjs.Field): ProtobufField {
+function convertField(message: protobufjs.Type, field: protobufjs.Field): ProtobufField {
   const { name, type, repeated: isRepeated, rule, partOf } = field as typeof field & { rule?: string };
-  const found = message.lookup(type, [protobufjs.Type, protobufjs.Enum]);
+  const resolved = message.lookup(type, [protobufjs.Type, protobufjs.Enum]);
   const key = field instanceof protobufjs.MapField ? field.keyType : undefined;
-  const isGroup = Object(found).group || (!key && featureOf(field, "message_encoding") === "DELIMITED");
+  const isGroup = Object(resolved).group || (!key && featureOf(field, "message_encoding") === "DELIMITED");
   return {
     name,
-    type: found?.fullName ?? type,
+    type: resolved?.fullName ?? type,
     kind:
       type in protobufjs.types.basic
         ? "scalar"
-        : found instanceof protobufjs.Enum
+        : resolved instanceof protobufjs.Enum
           ? "enum"
           : isGroup
             ? "group"

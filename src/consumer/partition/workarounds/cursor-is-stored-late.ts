@@ -8,21 +8,21 @@ import { offsetOf } from "../../delivery.ts";
 import { LogPosition } from "../log-position.ts";
 import { rangeBetween, republishAdvice } from "../loss-reports.ts";
 import type { SessionView, Suspicion } from "../ports.ts";
-import { lossReportedMs, type Rule } from "./workaround.ts";
+import { lossReportTtlMs, type Workaround } from "./workaround.ts";
 
 /** Idle time after a failover before the subscription is reported as possibly stalled. */
-const quietMs = 15_000;
+const idleThresholdMs = 15_000;
 /**
  * Age at which a subscription may have a stored cursor. Brokers first store the cursor after 10 s, or when they unload
  * the topic.
  */
-const firstStoredMs = 8_000;
+const cursorStoredAfterMs = 8_000;
 /**
  * The lowest starting offset in a new log that indicates skipped messages, if other consumers may have received the
  * first few messages.
  */
 const minSkipped = 10;
-const ownerLost: readonly string[] = ["unreachable", "lost", "silent", "deadline"];
+const ownerLostKinds: readonly string[] = ["unreachable", "lost", "silent", "deadline"];
 
 /**
  * Danube 0.17 and earlier start a new log after a failover but keep the stored cursor. The subscription receives
@@ -30,7 +30,7 @@ const ownerLost: readonly string[] = ["unreachable", "lost", "silent", "deadline
  * reports that the subscription may be stalled. A disposable session fails instead of resubscribing, so that the caller
  * can replace the subscription.
  */
-export class CursorIsStoredLate implements Rule {
+export class CursorIsStoredLate implements Workaround {
   suspicion: Suspicion | undefined;
   readonly #isDisposable: boolean;
   readonly #createdAt = now();
@@ -42,14 +42,14 @@ export class CursorIsStoredLate implements Rule {
   #isCheckDeferred = false;
   /** The latest failover. Set from the first stream on the new owner until the first message arrives. */
   #failover: { checkAt: number } | undefined;
-  #forgetAt = Number.POSITIVE_INFINITY;
+  #suspicionExpiresAt = Number.POSITIVE_INFINITY;
 
   constructor(isDisposable: boolean) {
     this.#isDisposable = isDisposable;
   }
 
   onRetry(_: SessionView, { cause }: DanubeError): void {
-    if (this.#consumerId !== undefined && ownerLost.includes((cause as CallFailure | undefined)?.kind ?? "")) {
+    if (this.#consumerId !== undefined && ownerLostKinds.includes((cause as CallFailure | undefined)?.kind ?? "")) {
       this.#isOwnerLost = true;
     }
   }
@@ -59,14 +59,14 @@ export class CursorIsStoredLate implements Rule {
     const isAtRisk = this.#isDisposable && this.#isOwnerLost;
     this.#isCheckDeferred = false;
     // Danube 0.17 also advances the cursor over expired messages, which it does not deliver.
-    this.#mayHaveCursor ||= isAtRisk && (await driver.knows(owner, "ExtendVisibility", signal));
+    this.#mayHaveCursor ||= isAtRisk && (await driver.supports(owner, "ExtendVisibility", signal));
     // If the owner still has the subscription, the broker was only unreachable and no failover occurred.
     if (!isAtRisk || !this.#mayHaveCursor || (await driver.isLoaded(owner, signal))) {
       return;
     }
     // An owner that has not loaded the topic reports an empty log. Subscribing loads the topic, and cannot block it on
     // 0.17 or later.
-    this.#isCheckDeferred = !owner.certain && (await driver.knows(owner, "ExtendVisibility", signal));
+    this.#isCheckDeferred = !owner.isAuthoritative && (await driver.supports(owner, "ExtendVisibility", signal));
     if (!this.#isCheckDeferred && (await this.#mayBeStranded(session, owner, signal))) {
       throw strandedError(session.options);
     }
@@ -77,7 +77,7 @@ export class CursorIsStoredLate implements Rule {
     if (this.#consumerId !== undefined && this.#consumerId !== stream?.consumerId) {
       this.#mayHaveCursor = true;
       if (this.#isOwnerLost) {
-        this.#failover = { checkAt: now() + (this.#isCheckDeferred ? 0 : quietMs) };
+        this.#failover = { checkAt: now() + (this.#isCheckDeferred ? 0 : idleThresholdMs) };
       }
     }
     this.#consumerId = stream?.consumerId;
@@ -94,7 +94,7 @@ export class CursorIsStoredLate implements Rule {
     }
     this.#position.advance(message);
     if (this.#isDisposable && !this.#mayHaveCursor) {
-      this.#mayHaveCursor = now() - this.#createdAt >= firstStoredMs;
+      this.#mayHaveCursor = now() - this.#createdAt >= cursorStoredAfterMs;
     }
   }
 
@@ -102,22 +102,22 @@ export class CursorIsStoredLate implements Rule {
     const failover = this.#failover;
     const owner = session.stream?.owner;
     if (!failover) {
-      if (this.suspicion && now() >= this.#forgetAt) {
+      if (this.suspicion && now() >= this.#suspicionExpiresAt) {
         this.suspicion = undefined;
       }
     } else if (owner && now() >= failover.checkAt) {
       failover.checkAt = Number.POSITIVE_INFINITY;
       void session.closing
-        .during((signal) => this.#mayBeStranded(session, owner, signal))
+        .withSignal((signal) => this.#mayBeStranded(session, owner, signal))
         .catch(() => true)
-        .then((mayBe) => {
-          if (!mayBe || this.#failover !== failover || session.closing.isOver) {
+        .then((mayBeStranded) => {
+          if (!mayBeStranded || this.#failover !== failover || session.closing.isEnded) {
             return;
           }
           if (this.#isCheckDeferred) {
             session.options.listener.onEvent?.({ type: "failed", error: strandedError(session.options) });
           } else {
-            this.suspicion = stranded(session.options);
+            this.suspicion = strandedSuspicion(session.options);
           }
         });
     }
@@ -137,7 +137,7 @@ export class CursorIsStoredLate implements Rule {
     const cause = `the log restarted after a broker failover, and delivery resumed at offset ${offset}`;
     const fix = `${republishAdvice(rangeBetween(this.#position.publishTime))}, and upgrade to Danube 0.18 or later`;
     this.suspicion = { code: "BACKLOG_SUSPECT", message: `${problem}: ${cause}; ${fix}` };
-    this.#forgetAt = now() + lossReportedMs;
+    this.#suspicionExpiresAt = now() + lossReportTtlMs;
     driver.events.warn("BACKLOG_SUSPECT", this.suspicion.message);
   }
 
@@ -149,10 +149,10 @@ export class CursorIsStoredLate implements Rule {
     if (!messages?.ledger.hasOffsets() && !(await driver.isReliable(owner, signal))) {
       return false;
     }
-    if (!(await driver.knows(owner, "ExtendVisibility", signal))) {
+    if (!(await driver.supports(owner, "ExtendVisibility", signal))) {
       return true;
     }
-    const end = (await driver.position(owner, signal))?.end;
+    const end = (await driver.fetchPosition(owner, signal))?.end;
     // An empty log may have replaced one with expired messages, and a new subscription skips nothing in it.
     return this.#position.offset >= (end ?? 0) || (this.#isDisposable && end === 0);
   }
@@ -163,10 +163,10 @@ function strandedError({ topicName, subscription }: SessionView["options"]): Dan
   return withDetails(new DanubeError("UNAVAILABLE", message, { retryable: false }), { isStranded: true });
 }
 
-function stranded({ topicName, subscription, hasAdmin }: SessionView["options"]): Suspicion {
+function strandedSuspicion({ topicName, subscription, hasAdmin }: SessionView["options"]): Suspicion {
   const problem = `subscription ${subscription} may be stalled: it has received no messages from ${topicName} since a broker failover`;
   const cause = "Danube 0.17 and earlier can leave the cursor past the end of the new log";
-  const automate = hasAdmin ? "" : ' (on 0.16 and earlier, pass "admin" to subscribe() to automate this)';
-  const fix = `if messages are being published, delete the subscription and subscribe again${automate}`;
+  const adminHint = hasAdmin ? "" : ' (on 0.16 and earlier, pass "admin" to subscribe() to automate this)';
+  const fix = `if messages are being published, delete the subscription and subscribe again${adminHint}`;
   return { code: "SUBSCRIPTION_SUSPECT", message: `${problem} (${cause}); ${fix}` };
 }

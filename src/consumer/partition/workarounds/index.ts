@@ -1,4 +1,4 @@
-import { getsAll, type SubscriptionType } from "../../../protocol/subscription-type.ts";
+import { isSingleConsumer, type SubscriptionType } from "../../../protocol/subscription-type.ts";
 import { ackTimeoutIsFixed } from "./ack-timeout-is-fixed.ts";
 import { CursorIsStoredLate } from "./cursor-is-stored-late.ts";
 import { KeySharedLosesMessages } from "./key-shared-loses-messages.ts";
@@ -10,11 +10,11 @@ import { RedeliveryWaitsForPublish } from "./redelivery-waits-for-publish.ts";
 import { ReplayGoesToFirstStream } from "./replay-goes-to-first-stream.ts";
 import { SubscribeCountsAsConnected } from "./subscribe-counts-as-connected.ts";
 import { UnreadStreamBlocksTopic } from "./unread-stream-blocks-topic.ts";
-import type { Rule } from "./workaround.ts";
+import type { Workaround } from "./workaround.ts";
 
 /** Returns the workarounds for a subscription type. To remove one, delete its file and its entry here. */
-export function rulesFor(type: SubscriptionType, isDisposable = false): Rule[] {
-  const common: Rule[] = [
+export function createWorkarounds(type: SubscriptionType, isDisposable = false): Workaround[] {
+  const common: Workaround[] = [
     new UnreadStreamBlocksTopic(),
     new SubscribeCountsAsConnected(),
     new CursorIsStoredLate(isDisposable),
@@ -22,7 +22,7 @@ export function rulesFor(type: SubscriptionType, isDisposable = false): Rule[] {
   return type === "key-shared"
     ? common.concat(new KeySharedNameExpires(), new KeySharedLosesMessages(), new LagStopsSubscription())
     : common.concat(
-        getsAll(type) ? new ReplayGoesToFirstStream() : [],
+        isSingleConsumer(type) ? new ReplayGoesToFirstStream() : [],
         new RedeliveryWaitsForPublish(),
         new NewSubscriptionWaitsForPublish(),
         ackTimeoutIsFixed,

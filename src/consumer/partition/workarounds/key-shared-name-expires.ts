@@ -1,27 +1,27 @@
 import { now } from "../../../lib/time.ts";
 import type { ConsumerRef } from "../consumer-stream.ts";
 import type { SessionView } from "../ports.ts";
-import type { Rule } from "./workaround.ts";
+import type { Workaround } from "./workaround.ts";
 
-const keptMs = 2_000;
+const nameTtlMs = 2_000;
 
 /**
  * Danube 0.17 and earlier deliver no more messages to a key-shared consumer that was disconnected for 3 s. The consumer
  * therefore rejoins under a new name, which is unique to the process. After a shorter disconnection, the consumer must
  * keep its name, or its in-flight messages are lost.
  */
-export class KeySharedNameExpires implements Rule {
+export class KeySharedNameExpires implements Workaround {
   #suffix = "";
   #consumer: ConsumerRef | undefined;
   #expiresAt = Number.NEGATIVE_INFINITY;
 
-  name(given: string): string {
+  name(baseName: string): string {
     if (now() > this.#expiresAt) {
       this.#suffix = crypto.randomUUID().slice(0, 8);
       // Keep the name until a stream has opened with it.
       this.#expiresAt = Number.POSITIVE_INFINITY;
     }
-    return `${given}-${this.#suffix}`;
+    return `${baseName}-${this.#suffix}`;
   }
 
   onOpen(session: SessionView): void {
@@ -29,12 +29,12 @@ export class KeySharedNameExpires implements Rule {
     const previous = this.#consumer;
     this.#consumer = session.stream;
     if (previous && previous.consumerId !== session.stream?.consumerId) {
-      session.closing.during((signal) => disconnect(session, previous, signal)).catch(() => {});
+      session.closing.withSignal((signal) => disconnect(session, previous, signal)).catch(() => {});
     }
   }
 
-  onAlive(at: number): void {
-    this.#expiresAt = at + keptMs;
+  onAlive(time: number): void {
+    this.#expiresAt = time + nameTtlMs;
   }
 }
 
@@ -44,6 +44,6 @@ export class KeySharedNameExpires implements Rule {
  */
 async function disconnect({ driver }: SessionView, consumer: ConsumerRef, signal: AbortSignal): Promise<void> {
   if (await driver.isAlive(consumer, signal)) {
-    (await driver.receive(consumer, {}, signal)).end({ why: "ended" });
+    (await driver.receive(consumer, {}, signal)).end({ kind: "ended" });
   }
 }

@@ -1,32 +1,32 @@
 import { now } from "../../../lib/time.ts";
-import { getsAll } from "../../../protocol/subscription-type.ts";
+import { isSingleConsumer } from "../../../protocol/subscription-type.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { offsetOf } from "../../delivery.ts";
 import { type Loss, LossThrottle, rangeBetween, republishAdvice } from "../loss-reports.ts";
 import type { SessionView, Suspicion } from "../ports.ts";
-import { lossReportedMs, type Rule } from "./workaround.ts";
+import { lossReportTtlMs, type Workaround } from "./workaround.ts";
 
 /** The lag range that matches the broker's 256-message limit, with tolerance for other consumers and latency. */
-const keptLag = { min: 251, max: 290 };
+const lagLimit = { min: 251, max: 290 };
 /** The smallest offset jump that is too large to be caused by other consumers of a shared subscription. */
-const largeJump = 32;
+const minLargeJump = 32;
 /**
  * Number of consecutive measurements that must be at the lag limit before a small offset jump is reported as a loss.
  */
-const pinnedTimes = 3;
+const minSamplesAtLimit = 3;
 /** Idle time after which a consumer is considered caught up. */
 const caughtUpMs = 2_000;
 /**
  * Idle time after which a measurement that is below the lag limit ends. The time is long so that a pause of the process
  * or the broker cannot hide a loss.
  */
-const longestPauseMs = 15_000;
+const maxPauseMs = 15_000;
 
 /** Measures how many messages, starting at `offset`, had been published when the measurement began. */
 interface LagMeasurement {
-  readonly after: "start" | "small jump" | "large jump";
+  readonly trigger: "start" | "small jump" | "large jump";
   readonly offset: number;
-  readonly at: number;
+  readonly startedAt: number;
   /** The publish time of the message that was received before the jump, if any. */
   readonly previousPublishTime: number | undefined;
   /** The offset of the newest received message that was published before the measurement began. */
@@ -39,45 +39,45 @@ interface LagMeasurement {
  * reveal the loss at the start of a stream or in a shared subscription. However, publish times show that delivery has
  * resumed 256 messages behind the newest message. The session then reports that the backlog may be lost.
  */
-export class LagIsLost implements Rule {
+export class LagIsLost implements Workaround {
   suspicion: Suspicion | undefined;
   #openedAt = 0;
   /** The offset that is expected next on this stream. */
-  #next: number | undefined;
+  #nextOffset: number | undefined;
   #measurement: LagMeasurement | undefined;
-  #timesPinned = 0;
+  #samplesAtLimit = 0;
   /** The publish time of the last message before the losses that have not been reported yet. */
-  #pinnedSince: number | undefined;
+  #atLimitSince: number | undefined;
   #lastPublishTime: number | undefined;
   #losses: LossThrottle | undefined;
-  #forgetAt = 0;
+  #suspicionExpiresAt = 0;
 
   onOpen(): void {
     this.#openedAt = Date.now();
-    this.#next = undefined;
+    this.#nextOffset = undefined;
   }
 
   onMessage(session: SessionView, message: DeliveredMessage): undefined {
     const offset = offsetOf(message);
-    const jump = offset - (this.#next ?? 0);
-    const isFirst = this.#next === undefined;
+    const jump = offset - (this.#nextOffset ?? 0);
+    const isFirst = this.#nextOffset === undefined;
     const previousPublishTime = this.#lastPublishTime;
     this.#lastPublishTime = message.publishTime;
-    this.#next = Math.max(this.#next ?? 0, offset + 1);
+    this.#nextOffset = Math.max(this.#nextOffset ?? 0, offset + 1);
     if (this.#measurement) {
       this.#measure(session, this.#measurement, offset, message.publishTime);
     }
     // A consumer that receives all messages detects later jumps as offset gaps and reports them as confirmed losses.
-    if (jump <= 0 || (!isFirst && getsAll(session.options.type))) {
+    if (jump <= 0 || (!isFirst && isSingleConsumer(session.options.type))) {
       return;
     }
-    const after = isFirst ? "start" : jump >= largeJump ? "large jump" : "small jump";
-    if (!this.#measurement || (after === "large jump" && this.#measurement.after !== after)) {
-      const at = isFirst ? this.#openedAt : Date.now();
+    const trigger = isFirst ? "start" : jump >= minLargeJump ? "large jump" : "small jump";
+    if (!this.#measurement || (trigger === "large jump" && this.#measurement.trigger !== trigger)) {
+      const startedAt = isFirst ? this.#openedAt : Date.now();
       this.#measurement = {
-        after,
+        trigger,
         offset,
-        at,
+        startedAt,
         previousPublishTime,
         lastOffset: offset,
         lastPublishTime: message.publishTime,
@@ -88,13 +88,13 @@ export class LagIsLost implements Rule {
   onTick(session: SessionView): void {
     const ledger = session.messages?.ledger;
     const measurement = this.#measurement;
-    if (measurement && ledger?.open.size === 0) {
-      const isAtLimit = measurement.lastOffset - measurement.offset + 1 >= keptLag.min;
-      if (ledger.quietMs() >= (isAtLimit ? caughtUpMs : longestPauseMs)) {
-        this.#conclude(session, measurement, measurement.lastOffset);
+    if (measurement && ledger?.unacked.size === 0) {
+      const isAtLimit = measurement.lastOffset - measurement.offset + 1 >= lagLimit.min;
+      if (ledger.idleMs() >= (isAtLimit ? caughtUpMs : maxPauseMs)) {
+        this.#finishMeasurement(session, measurement, measurement.lastOffset);
       }
     }
-    if (this.suspicion && now() >= this.#forgetAt) {
+    if (this.suspicion && now() >= this.#suspicionExpiresAt) {
       this.suspicion = undefined;
     }
   }
@@ -104,38 +104,38 @@ export class LagIsLost implements Rule {
   }
 
   #measure(session: SessionView, measurement: LagMeasurement, offset: number, publishTime: number): void {
-    const { at, lastOffset, lastPublishTime } = measurement;
+    const { startedAt, lastOffset, lastPublishTime } = measurement;
     if (offset <= lastOffset) {
       return;
     }
-    if (publishTime <= at) {
+    if (publishTime <= startedAt) {
       measurement.lastOffset = offset;
       measurement.lastPublishTime = publishTime;
       return;
     }
     // This consumer did not receive the messages between the two offsets. Assume that they were published at an even
     // rate.
-    const share = lastPublishTime < at ? (at - lastPublishTime) / (publishTime - lastPublishTime) : 0;
-    this.#conclude(session, measurement, lastOffset + share * (offset - lastOffset - 1));
+    const fraction = lastPublishTime < startedAt ? (startedAt - lastPublishTime) / (publishTime - lastPublishTime) : 0;
+    this.#finishMeasurement(session, measurement, lastOffset + fraction * (offset - lastOffset - 1));
   }
 
-  #conclude(session: SessionView, measurement: LagMeasurement, newestOffset: number): void {
-    const { after, offset, previousPublishTime, lastPublishTime } = measurement;
+  #finishMeasurement(session: SessionView, measurement: LagMeasurement, newestOffset: number): void {
+    const { trigger, offset, previousPublishTime, lastPublishTime } = measurement;
     const lag = newestOffset - offset + 1;
     this.#measurement = undefined;
-    this.#timesPinned = lag >= keptLag.min && lag <= keptLag.max ? this.#timesPinned + 1 : 0;
+    this.#samplesAtLimit = lag >= lagLimit.min && lag <= lagLimit.max ? this.#samplesAtLimit + 1 : 0;
     // The loss may have begun at the first of the consecutive measurements.
-    this.#pinnedSince = this.#timesPinned === 1 ? previousPublishTime : this.#pinnedSince;
-    if (this.#timesPinned >= (after === "small jump" ? pinnedTimes : 1)) {
-      const loss = { count: 0, ...rangeBetween(this.#pinnedSince) };
-      this.#pinnedSince = lastPublishTime;
-      session.closing.during((signal) => this.#reportIfAffected(session, loss, signal)).catch(() => {});
+    this.#atLimitSince = this.#samplesAtLimit === 1 ? previousPublishTime : this.#atLimitSince;
+    if (this.#samplesAtLimit >= (trigger === "small jump" ? minSamplesAtLimit : 1)) {
+      const loss = { count: 0, ...rangeBetween(this.#atLimitSince) };
+      this.#atLimitSince = lastPublishTime;
+      session.closing.withSignal((signal) => this.#reportIfAffected(session, loss, signal)).catch(() => {});
     }
   }
 
   async #reportIfAffected(session: SessionView, loss: Loss, signal: AbortSignal): Promise<void> {
     const { driver, stream } = session;
-    if (stream && !(await driver.knows(stream.owner, "ExtendVisibility", signal))) {
+    if (stream && !(await driver.supports(stream.owner, "ExtendVisibility", signal))) {
       this.#losses ??= new LossThrottle((merged) => this.#report(session, merged));
       this.#losses.add(loss);
     }
@@ -148,7 +148,7 @@ export class LagIsLost implements Rule {
       "keep consumers running and caught up, increase max_unacked_messages, or upgrade to Danube 0.18 or later";
     const message = `${problem}: ${cause}; ${republishAdvice(loss)}; to prevent this, ${prevention}`;
     this.suspicion = { code: "BACKLOG_SUSPECT", message };
-    this.#forgetAt = now() + lossReportedMs;
+    this.#suspicionExpiresAt = now() + lossReportTtlMs;
     driver.events.warn("BACKLOG_SUSPECT", message);
   }
 }

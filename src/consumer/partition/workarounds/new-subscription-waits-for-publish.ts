@@ -5,7 +5,7 @@ import { withDetails } from "../../../lib/error-details.ts";
 import { sleep } from "../../../lib/timers.ts";
 import { isTimeout } from "../../../protocol/blocked-dispatcher.ts";
 import type { SessionView, Suspicion } from "../ports.ts";
-import type { Rule } from "./workaround.ts";
+import type { Workaround } from "./workaround.ts";
 
 /** The shortest interval between checks. It is randomized, because concurrent checks of replicas are inconclusive. */
 const pollMs = 750;
@@ -18,7 +18,7 @@ const pollMs = 750;
  * After a timeout, the session therefore checks the subscription. While it is blocked, the session reports a stall and
  * sends no Subscribe.
  */
-export class NewSubscriptionWaitsForPublish implements Rule {
+export class NewSubscriptionWaitsForPublish implements Workaround {
   suspicion: Suspicion | undefined;
   readonly isBlocking = true;
   #hasTimedOut = false;
@@ -52,9 +52,9 @@ export class NewSubscriptionWaitsForPublish implements Rule {
   }
 
   async #isResponsive(session: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
-    const state = await session.driver.commandQueue(owner, signal);
+    const state = await session.driver.checkCommandQueue(owner, signal);
     if (state === "blocked") {
-      this.suspicion = blocked(session.options);
+      this.suspicion = blockedSuspicion(session.options);
       session.options.listener.onEvent?.({ type: "blocked" });
       if (session.isOpening) {
         const error = new DanubeError("UNAVAILABLE", this.suspicion.message, { retryable: false });
@@ -65,11 +65,11 @@ export class NewSubscriptionWaitsForPublish implements Rule {
   }
 }
 
-function blocked({ topicName, subscription }: SessionView["options"]): Suspicion {
+function blockedSuspicion({ topicName, subscription }: SessionView["options"]): Suspicion {
   const problem = `subscription ${subscription} on ${topicName} is blocked on the broker, so this consumer cannot connect`;
-  const idle = "on an idle topic, the next publish unblocks it";
+  const idleHint = "on an idle topic, the next publish unblocks it";
   const command = `danube subscriptions unsubscribe ${topicName} ${subscription}`;
   const fix = `if publishing is stalled too, close its other consumers and run "${command}", which deletes its backlog`;
   const fallback = `if the broker refuses, run "danube topics unload ${topicName}"`;
-  return { code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${idle}; ${fix}; ${fallback}` };
+  return { code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${idleHint}; ${fix}; ${fallback}` };
 }

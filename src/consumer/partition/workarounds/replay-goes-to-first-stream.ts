@@ -1,9 +1,9 @@
 import { now } from "../../../lib/time.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { offsetOf } from "../../delivery.ts";
-import { endedMs } from "../consumer-stream.ts";
+import { streamEndDelayMs } from "../consumer-stream.ts";
 import type { SessionView } from "../ports.ts";
-import type { Rule } from "./workaround.ts";
+import type { Workaround } from "./workaround.ts";
 
 /**
  * Danube 0.16 and earlier replay unacknowledged messages only to the first stream after a Subscribe. If another
@@ -14,38 +14,40 @@ import type { Rule } from "./workaround.ts";
  * A session that reclaims the stream from another consumer may not know which offset to expect. A replay arrives as soon
  * as the stream opens, so any later first message is treated as too high.
  */
-export class ReplayGoesToFirstStream implements Rule {
+export class ReplayGoesToFirstStream implements Workaround {
   /** The highest offset that the stream may begin with. */
-  #latest: number | undefined;
-  #isSecond = false;
-  #givenUpBefore = 0;
+  #maxStartOffset: number | undefined;
+  #isSecondAttempt = false;
+  #minExpectedOffset = 0;
   #isReclaiming = false;
   #openedAt = 0;
 
   async beforeSubscribe({ stream, options }: SessionView): Promise<void> {
-    this.#isReclaiming = stream?.result?.why === "ended" && !options.isNameUnique;
+    this.#isReclaiming = stream?.result?.kind === "ended" && !options.isNameUnique;
   }
 
   onOpen({ messages }: SessionView): void {
-    const open = [...(messages?.ledger.open.values() ?? [])].filter(({ isLost }) => !isLost);
-    const expected = open.map(({ message }) => offsetOf(message)).filter((offset) => offset >= this.#givenUpBefore);
+    const unacked = [...(messages?.ledger.unacked.values() ?? [])].filter(({ isLost }) => !isLost);
+    const expected = unacked
+      .map(({ message }) => offsetOf(message))
+      .filter((offset) => offset >= this.#minExpectedOffset);
     const next = messages?.gaps?.next;
-    this.#latest = next === undefined ? undefined : Math.min(next, ...expected);
+    this.#maxStartOffset = next === undefined ? undefined : Math.min(next, ...expected);
     this.#openedAt = now();
   }
 
   onMessage({ stream }: SessionView, message: DeliveredMessage): "skip" | undefined {
-    const lacksReplay = this.#isReclaiming && now() - this.#openedAt > endedMs;
-    const isLate = offsetOf(message) > (this.#latest ?? (lacksReplay ? 0 : Number.POSITIVE_INFINITY));
-    this.#latest = undefined;
+    const lacksReplay = this.#isReclaiming && now() - this.#openedAt > streamEndDelayMs;
+    const isPastExpected = offsetOf(message) > (this.#maxStartOffset ?? (lacksReplay ? 0 : Number.POSITIVE_INFINITY));
+    this.#maxStartOffset = undefined;
     this.#isReclaiming = false;
-    this.#isSecond = isLate && !this.#isSecond;
-    if (this.#isSecond) {
-      stream?.end({ why: "resubscribe" });
+    this.#isSecondAttempt = isPastExpected && !this.#isSecondAttempt;
+    if (this.#isSecondAttempt) {
+      stream?.end({ kind: "resubscribe" });
       return "skip";
     }
-    if (isLate) {
-      this.#givenUpBefore = offsetOf(message);
+    if (isPastExpected) {
+      this.#minExpectedOffset = offsetOf(message);
     }
     return undefined;
   }

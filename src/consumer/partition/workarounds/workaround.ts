@@ -4,25 +4,25 @@ import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import type { Delivery } from "../../delivery.ts";
 import type { ConsumerStream } from "../consumer-stream.ts";
 import type { Ledger } from "../ledger.ts";
-import type { JoinCalls, SessionView, Suspicion } from "../ports.ts";
-import type { Contest } from "../standby.ts";
+import type { AttachCalls, SessionView, Suspicion } from "../ports.ts";
+import type { StreamContention } from "../standby.ts";
 
-export type Attach = (calls: JoinCalls, signal: AbortSignal) => Promise<ConsumerStream>;
+export type Attach = (calls: AttachCalls, signal: AbortSignal) => Promise<ConsumerStream>;
 
 /**
  * How long a possible message loss is reported as a stall. The report has to expire, because no later event can clear
  * it.
  */
-export const lossReportedMs = 300_000;
+export const lossReportTtlMs = 300_000;
 
 /** A workaround for one broker bug. Sessions do not depend on any rule being present. */
-export interface Rule {
+export interface Workaround {
   /** The stall or message loss that the bug may have caused, or `undefined` if there is currently nothing to report. */
   readonly suspicion?: Suspicion | undefined;
   /** Whether `suspicion` explains why the session has no stream. Other suspicions apply only while it has one. */
   readonly isBlocking?: boolean;
   /** Returns the consumer name to subscribe with. */
-  name?(given: string): string;
+  name?(baseName: string): string;
   /** Wraps the function that opens the session's stream. At most one rule may define this hook. */
   attach?(session: SessionView, attach: Attach, signal: AbortSignal): Promise<ConsumerStream>;
   /** Called before each Subscribe. A rejection prevents the Subscribe. */
@@ -31,17 +31,17 @@ export interface Rule {
    * Overrides the standby logic. Resolves with `false` to use the default logic instead. At most one rule may define
    * this hook.
    */
-  standBy?(session: SessionView, contest: Contest): Promise<boolean>;
+  standBy?(session: SessionView, contention: StreamContention): Promise<boolean>;
   onRetry?(session: SessionView, error: DanubeError): void;
   onOpen?(session: SessionView): void;
   /** Called with a time at which the consumer is known to have existed on the broker. */
-  onAlive?(at: number): void;
+  onAlive?(time: number): void;
   /** Called before the ledger receives the message. Returning `"skip"` discards it. */
   onMessage?(session: SessionView, message: DeliveredMessage): "skip" | undefined;
   /** Called periodically. `isExpiring` is set if a message's lease is about to expire and cannot be extended. */
   onTick?(session: SessionView, isExpiring: boolean): void;
-  holdsAck?(delivery: Delivery, ledger: Ledger): boolean;
-  leave?(session: SessionView): Promise<void>;
+  shouldDelayAck?(delivery: Delivery, ledger: Ledger): boolean;
+  onPause?(session: SessionView): Promise<void>;
   /** Called after the stream has ended. */
   close?(session: SessionView): Promise<void>;
 }

@@ -8,35 +8,39 @@ export type SchemaNode = Record<string, unknown>;
 export type Normalization = "trim" | "case" | "other";
 
 /** The keyword for constraints that describe a value but are not enforced. The CLI converts CSV cells by them. */
-export const unenforced = "x-unenforced";
+export const unenforcedKeyword = "x-unenforced";
 
-const annotation = /^(\$schema|\$defs|id|title|description|default|examples|deprecated|readOnly)$/;
+const annotationKeywords = /^(\$schema|\$defs|id|title|description|default|examples|deprecated|readOnly)$/;
 
 /** Replaces the constraints of a node, and keeps its annotations. */
 function replaceConstraints(node: SchemaNode, constraints: SchemaNode): void {
-  for (const keyword of Object.keys(node).filter((name) => !annotation.test(name))) {
+  for (const keyword of Object.keys(node).filter((name) => !annotationKeywords.test(name))) {
     delete node[keyword];
   }
-  for (const keyword of Object.keys(constraints).filter((name) => !annotation.test(name))) {
+  for (const keyword of Object.keys(constraints).filter((name) => !annotationKeywords.test(name))) {
     node[keyword] = constraints[keyword];
   }
 }
 
 /** Makes a node accept any value. */
 export function stopEnforcing(node: SchemaNode): void {
-  const constraints = Object.entries(node).filter(([name]) => !annotation.test(name));
-  if (constraints.some(([name]) => name !== unenforced)) {
-    replaceConstraints(node, { [unenforced]: Object.fromEntries(constraints) });
+  const constraints = Object.entries(node).filter(([name]) => !annotationKeywords.test(name));
+  if (constraints.some(([name]) => name !== unenforcedKeyword)) {
+    replaceConstraints(node, { [unenforcedKeyword]: Object.fromEntries(constraints) });
   }
 }
 
-/** Reduces a node to the constraints that held `before` a value was normalized, and those that hold either way. */
-export function keepInputConstraints(node: SchemaNode, before: SchemaNode, steps: readonly Normalization[]): void {
+/** Reduces a node to the constraints that held `inputConstraints` a value was normalized, and those that hold either way. */
+export function keepInputConstraints(
+  node: SchemaNode,
+  inputConstraints: SchemaNode,
+  steps: readonly Normalization[],
+): void {
   const { minLength, maxLength } = node;
-  replaceConstraints(node, before);
+  replaceConstraints(node, inputConstraints);
   // Trimming never lengthens a string, and changing its case never shortens it.
   if (minLength && !steps.includes("other")) {
-    node["minLength"] = steps.includes("case") ? (before["minLength"] ?? 1) : minLength;
+    node["minLength"] = steps.includes("case") ? (inputConstraints["minLength"] ?? 1) : minLength;
   }
   if (maxLength !== undefined && steps.every((step) => step === "case")) {
     node["maxLength"] = maxLength;

@@ -1,6 +1,6 @@
-import { classOf, isPlain } from "../../../lib/cross-realm.ts";
-import { textWithBigints } from "../../../lib/json.ts";
-import { inside, isObject } from "../definition.ts";
+import { classOf, isPlainObject } from "../../../lib/cross-realm.ts";
+import { stringifyWithBigints } from "../../../lib/json.ts";
+import { isObject, mapSubschemas } from "../definition.ts";
 import { type Container, memberOf } from "./values.ts";
 
 // Handles the default values of Standard Schemas. A generated default, such as a random ID or the current time, would
@@ -10,7 +10,7 @@ import { type Container, memberOf } from "./values.ts";
 const dayMs = 86_400_000;
 
 function isGenerated(first: unknown, second: unknown): boolean {
-  return textWithBigints(first) !== textWithBigints(second) || hasCurrentTime(first);
+  return stringifyWithBigints(first) !== stringifyWithBigints(second) || hasCurrentTime(first);
 }
 
 /**
@@ -28,16 +28,18 @@ function hasCurrentTime(value: unknown): boolean {
   return typeof value === "object" && value !== null && Object.values(value).some(hasCurrentTime);
 }
 
-/** Removes generated defaults from a JSON Schema. `again` is a second conversion of the same Standard Schema. */
-export function withoutGeneratedDefaults(schema: unknown, again: unknown): unknown {
-  if (!isObject(schema) || !isObject(again)) {
+/** Removes generated defaults from a JSON Schema. `secondSchema` is a second conversion of the same Standard Schema. */
+export function withoutGeneratedDefaults(schema: unknown, secondSchema: unknown): unknown {
+  if (!isObject(schema) || !isObject(secondSchema)) {
     return schema;
   }
   const members = Object.entries(schema)
-    .filter(([keyword, value]) => keyword !== "default" || !isGenerated(value, again[keyword]))
+    .filter(([keyword, value]) => keyword !== "default" || !isGenerated(value, secondSchema[keyword]))
     .map(([keyword, value]) => [
       keyword,
-      inside(keyword, value, (inner, ...path) => withoutGeneratedDefaults(inner, path.reduce(memberOf, again))),
+      mapSubschemas(keyword, value, (subschema, ...path) =>
+        withoutGeneratedDefaults(subschema, path.reduce(memberOf, secondSchema)),
+      ),
     ]);
   return Object.fromEntries(members);
 }
@@ -73,7 +75,7 @@ function forEachAdded(input: unknown, output: unknown, onAdded: OnAdded, path: P
   for (const key in output) {
     if (input[key] !== undefined) {
       descend(input, output, key, onAdded, path);
-    } else if (isPlain(input) && isPlain(output)) {
+    } else if (isPlainObject(input) && isPlainObject(output)) {
       onAdded(input, output, path, key);
     }
   }
@@ -94,15 +96,15 @@ function descend(input: Container, output: Container, key: string | number, onAd
 export function detachDefaults(input: unknown, output: unknown): void {
   forEachAdded(input, output, (_, parent, __, key) => {
     // Unlike an assignment, `Reflect.set` does not throw for the frozen objects that `readonly()` schemas return.
-    Reflect.set(parent, key, copyOf(parent[key], new Set()));
+    Reflect.set(parent, key, deepCopy(parent[key], new Set()));
   });
 }
 
-function copyOf(value: unknown, enclosing: ReadonlySet<unknown>): unknown {
-  if (!(Array.isArray(value) || isPlain(value)) || enclosing.has(value)) {
+function deepCopy(value: unknown, ancestors: ReadonlySet<unknown>): unknown {
+  if (!(Array.isArray(value) || isPlainObject(value)) || ancestors.has(value)) {
     return value;
   }
-  const copyPart = (part: unknown) => copyOf(part, new Set(enclosing).add(value));
+  const copyPart = (part: unknown) => deepCopy(part, new Set(ancestors).add(value));
   return Array.isArray(value)
     ? value.map(copyPart)
     : Object.fromEntries(Object.entries(value).map(([key, part]) => [key, copyPart(part)]));
@@ -118,11 +120,11 @@ export function withGeneratedDefaults(
   output: unknown,
   outputOf: (text: string) => unknown,
 ): string {
-  let again: unknown;
+  let secondOutput: unknown;
   let hasAdded = false;
   forEachAdded(input, output, (inputParent, outputParent, path, key) => {
-    again ??= outputOf(text);
-    if (isGenerated(outputParent[key], [...path, key].reduce(memberOf, again))) {
+    secondOutput ??= outputOf(text);
+    if (isGenerated(outputParent[key], [...path, key].reduce(memberOf, secondOutput))) {
       inputParent[key] = outputParent[key];
       hasAdded = true;
     }
@@ -131,6 +133,6 @@ export function withGeneratedDefaults(
     return text;
   }
   // Keep the original text if adding the defaults changes the output, as happens when a default is transformed twice.
-  const completed = textWithBigints(input) as string;
-  return textWithBigints(outputOf(completed)) === textWithBigints(output) ? completed : text;
+  const completed = stringifyWithBigints(input) as string;
+  return stringifyWithBigints(outputOf(completed)) === stringifyWithBigints(output) ? completed : text;
 }

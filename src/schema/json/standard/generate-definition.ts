@@ -1,10 +1,10 @@
 // Generates the definition to register for a Standard Schema. A topic may enforce it, so it has to accept every message
 // that the schema accepts. The libraries' converters do not guarantee that.
 
-import { inside, isObject } from "../definition.ts";
+import { isObject, mapSubschemas } from "../definition.ts";
 import { allowAstralLength, type SchemaNode, stopEnforcing } from "./constraints.ts";
 import { withoutGeneratedDefaults } from "./defaults.ts";
-import { portablePattern } from "./portable-pattern.ts";
+import { toPortablePattern } from "./portable-pattern.ts";
 import { accepts, type StandardSchema, toJsonSchema } from "./standard-schema.ts";
 import { valibotCorrections } from "./valibot.ts";
 import { valueAt } from "./values.ts";
@@ -34,7 +34,7 @@ export function generateDefinition(schema: StandardSchema): object | undefined {
 }
 
 /** The definition without corrections, as earlier releases of this client registered it. */
-export function uncorrectedDefinition(schema: StandardSchema): unknown {
+export function generateUncorrectedDefinition(schema: StandardSchema): unknown {
   return convert(schema);
 }
 
@@ -74,11 +74,11 @@ function correctNodes(definition: unknown, vendor: string): unknown {
   }
   const node: SchemaNode = {};
   for (const [keyword, value] of Object.entries(definition)) {
-    node[keyword] = inside(keyword, value, (inner) => correctNodes(inner, vendor));
+    node[keyword] = mapSubschemas(keyword, value, (subschema) => correctNodes(subschema, vendor));
   }
   const { pattern: source, multipleOf, oneOf } = node;
   if (vendor === "arktype" && typeof source === "string") {
-    node["pattern"] = portablePattern({ source, flags: /\\[pPu]\{/.test(source) ? "u" : "" });
+    node["pattern"] = toPortablePattern({ source, flags: /\\[pPu]\{/.test(source) ? "u" : "" });
   }
   if (vendor === "arktype" || vendor === "valibot") {
     allowAstralLength(node);

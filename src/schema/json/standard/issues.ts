@@ -13,13 +13,13 @@ export interface Issue {
   readonly issues?: unknown;
 }
 
-const maxComplaints = 3;
+const maxViolations = 3;
 
 export function describeIssues(issues: readonly Issue[]): string {
-  const complaints = issues.slice(0, maxComplaints).map((issue) => {
+  const violations = issues.slice(0, maxViolations).map((issue) => {
     return `${["#", ...pathOf(issue)].join("/")}: ${withoutValue(issue.message)}`;
   });
-  return complaints.join("; ");
+  return violations.join("; ");
 }
 
 /**
@@ -61,21 +61,21 @@ export function reviveExpected(
         issue.errors.some((branch) => Array.isArray(branch) && reviveExpected(root, branch, path)) || hasRevived;
     }
     const key = path.pop() as string;
-    const parent = path.reduce(ownMember, root);
-    const revived = revive(ownMember(parent, key), String(issue.expected));
+    const parent = path.reduce(getOwnProperty, root);
+    const revived = revive(getOwnProperty(parent, key), String(issue.expected));
     if (revived !== undefined) {
       if (Object.isFrozen(parent)) {
         // A `readonly()` branch of a Zod union freezes even the input that it rejects.
         root.value = copyContainers(root.value);
       }
-      (path.reduce(ownMember, root) as Container)[key] = revived;
+      (path.reduce(getOwnProperty, root) as Container)[key] = revived;
       hasRevived = true;
     }
   }
   return hasRevived;
 }
 
-function ownMember(parent: unknown, key: string): unknown {
+function getOwnProperty(parent: unknown, key: string): unknown {
   return typeof parent === "object" && parent && Object.hasOwn(parent, key) ? parent[key as keyof object] : undefined;
 }
 

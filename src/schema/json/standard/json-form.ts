@@ -18,9 +18,9 @@ const unsupported = Symbol();
 const maxDepth = 100;
 
 /** The fast path for the usual messages. Returns `undefined` for anything but JSON data, valid dates and bigints. */
-export function simpleJsonForm(sent: unknown): JsonForm | undefined {
+export function toSimpleJsonForm(input: unknown): JsonForm | undefined {
   const conversions: Conversion[] = [];
-  const value = copy(sent, [], conversions);
+  const value = copy(input, [], conversions);
   return value === unsupported ? undefined : { value, conversions };
 }
 

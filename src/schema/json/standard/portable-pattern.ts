@@ -4,7 +4,7 @@
 /** Matches a character that JavaScript counts as two, such as an emoji. */
 export const astralCharacter: string = "[^\\u0000-\\uffff]";
 
-const tokens =
+const tokenPattern =
   /\[(?:\\.|[^\\\]])*\]|\\(?:u[\da-fA-F]{4}|x[\da-fA-F]{2}|c[a-zA-Z]|\d+|.)|\(\?(?:<?[=!]|:|<[^>]+>)?|\{\d+,?\d*\}|./gs;
 /** The additional tokens of an expression with the `u` flag. */
 const unicodeEscapes = /\\[pPu]\{[^}]*\}|\\u[dD][89abAB]..\\u[dD][c-fC-F]../;
@@ -14,19 +14,20 @@ const sharedCharacter = /^(?:[^\\[\]{}\ud800-\udfff]|\\[dwnrt^$\\.*+?()[\]{}|/])
 const sharedClass = /^\[(?!\^|.*(?:--|&&|~~|\\[dw]-.\]?.|.-\\[dw]))(?:[ -Z^-~]|\\[dwnrt^$\\.*+?()[\]{}|/-])+\]$/;
 const unicodeProperty = /^(?:\\p\{\w+\}|\[(?:\\p\{\w+\}|\\u[\dA-F]{4}|\w-\w|[\w .,'])+\])$/i;
 
-const word = "[0-9A-Z_a-z]";
+const wordCharacter = "[0-9A-Z_a-z]";
 const notNewline = "[^\\n\\r\\u2028\\u2029]";
 
 /** All characters up to U+FFFF, in two strings that leave out the surrogates. */
 let basicPlane: string[] | undefined;
 
 /** Returns a pattern that matches every string that the expression does, or `undefined` if there is no useful one. */
-export function portablePattern({ source, flags }: Pick<RegExp, "source" | "flags">): string | undefined {
+export function toPortablePattern({ source, flags }: Pick<RegExp, "source" | "flags">): string | undefined {
   if (flags.includes("v")) {
     return undefined;
   }
   const isUnicode = flags.includes("u");
-  const parts = source.match(isUnicode ? new RegExp(`${unicodeEscapes.source}|${tokens.source}`, "gsu") : tokens) ?? [];
+  const parts =
+    source.match(isUnicode ? new RegExp(`${unicodeEscapes.source}|${tokenPattern.source}`, "gsu") : tokenPattern) ?? [];
   const rewritten = parts.map((token) => rewrite(token, flags.replace(/[^imsu]/g, "")));
   if (rewritten.includes(undefined)) {
     return undefined;
@@ -39,7 +40,7 @@ function rewrite(token: string, flags: string): string | undefined {
     const isShared =
       sharedCharacter.test(token) || sharedClass.test(token) || (flags.includes("u") && unicodeProperty.test(token));
     const dependsOnFlags = token === "." ? flags.includes("s") : flags.includes("i") && /\p{L}|.-./u.test(token);
-    return isShared && !dependsOnFlags ? token : explicitClass(token, flags);
+    return isShared && !dependsOnFlags ? token : toExplicitClass(token, flags);
   }
   switch (token) {
     case "^":
@@ -47,9 +48,9 @@ function rewrite(token: string, flags: string): string | undefined {
     case "$":
       return flags.includes("m") ? `(?!${notNewline})` : token;
     case "\\b":
-      return `(?:(?<=${word})(?!${word})|(?<!${word})(?=${word}))`;
+      return `(?:(?<=${wordCharacter})(?!${wordCharacter})|(?<!${wordCharacter})(?=${wordCharacter}))`;
     case "\\B":
-      return `(?:(?<=${word})(?=${word})|(?<!${word})(?!${word}))`;
+      return `(?:(?<=${wordCharacter})(?=${wordCharacter})|(?<!${wordCharacter})(?!${wordCharacter}))`;
     default:
       // Backreferences and modifiers have no equivalent.
       return operator.test(token) ? token : token.startsWith("(?<") ? "(" : undefined;
@@ -65,21 +66,25 @@ function isCharacter(token: string): boolean {
 function countsSurrogates(parts: readonly string[]): boolean {
   const matchesSurrogates = (token: string) => isCharacter(token) && new RegExp(token).test("\ud83d");
   const quantifiers = parts.flatMap((token, index) => (matchesSurrogates(token) ? (parts[index + 1] ?? "") : []));
-  const counting = quantifiers.filter((quantifier) => quantifier !== "*");
+  const countingQuantifiers = quantifiers.filter((quantifier) => quantifier !== "*");
   const hasLiteral = /[\ud800-\udfff]|\\ud[89a-f]/i.test(parts.join(""));
   const repeatsGroup = parts.some((token, index) => token === ")" && parts[index + 1]?.startsWith("{"));
-  return hasLiteral || counting.length > 1 || counting.some((quantifier) => quantifier !== "+" || repeatsGroup);
+  return (
+    hasLiteral ||
+    countingQuantifiers.length > 1 ||
+    countingQuantifiers.some((quantifier) => quantifier !== "+" || repeatsGroup)
+  );
 }
 
 /** Returns a class that lists the characters that a token matches, or those that it does not. */
-function explicitClass(token: string, flags: string): string {
+function toExplicitClass(token: string, flags: string): string {
   const isUnicode = flags.includes("u");
   const isNegated = new RegExp(token, flags).test(isUnicode ? "\u{10ffff}" : "\ud83d");
   const runs = new RegExp(isNegated ? `(?:(?!${token})[^])+` : `(?:${token})+`, `${flags}g`);
   // An ASCII token treats all astral characters alike.
   const planes = isUnicode && /[^ -~]|\\[pPu]/.test(token) ? 16 : 0;
-  basicPlane ??= [charactersIn(0, 0xd7ff), charactersIn(0xe000, 0xffff)];
-  const astral = Array.from({ length: planes }, (_, i) => charactersIn((i + 1) << 16, ((i + 2) << 16) - 1));
+  basicPlane ??= [charactersInRange(0, 0xd7ff), charactersInRange(0xe000, 0xffff)];
+  const astral = Array.from({ length: planes }, (_, i) => charactersInRange((i + 1) << 16, ((i + 2) << 16) - 1));
   const members = [...basicPlane, ...astral].flatMap((block) => block.match(runs) ?? []).map(rangeOf);
   if (members.length === 0) {
     return isNegated ? "[\\s\\S]" : "[^\\s\\S]";
@@ -87,7 +92,7 @@ function explicitClass(token: string, flags: string): string {
   return `[${isNegated ? "^" : ""}${members.join("")}]`;
 }
 
-function charactersIn(first: number, last: number): string {
+function charactersInRange(first: number, last: number): string {
   let text = "";
   for (let code = first; code <= last; code++) {
     text += String.fromCodePoint(code);
@@ -98,10 +103,10 @@ function charactersIn(first: number, last: number): string {
 function rangeOf(run: string): string {
   const first = run.codePointAt(0) as number;
   const last = first + run.length / (first > 0xffff ? 2 : 1) - 1;
-  return first === last ? literal(first) : `${literal(first)}-${literal(last)}`;
+  return first === last ? toLiteral(first) : `${toLiteral(first)}-${toLiteral(last)}`;
 }
 
-function literal(code: number): string {
+function toLiteral(code: number): string {
   const character = String.fromCodePoint(code);
   return code > 0xffff || /[\w.@+%]/.test(character) ? character : `\\u${code.toString(16).padStart(4, "0")}`;
 }

@@ -2,13 +2,13 @@
 // output for the original value with its output for the message, which is what consumers receive.
 
 import { classOf } from "../../../lib/cross-realm.ts";
-import { textWithBigints } from "../../../lib/json.ts";
+import { stringifyWithBigints } from "../../../lib/json.ts";
 import { issuePaths } from "./issues.ts";
-import { type Checked, type StandardSchema, validate } from "./standard-schema.ts";
+import { type StandardSchema, type ValidationResult, validate } from "./standard-schema.ts";
 import {
   type Container,
   copyContainers,
-  differences,
+  findDifferences,
   isContainer,
   isJsonPrimitive,
   mapMembers,
@@ -22,77 +22,79 @@ export interface RoundTrip {
   /** The value passed to `send`. */
   readonly sent: unknown;
   /** The result of validating the message. */
-  readonly received: Checked;
+  readonly received: ValidationResult;
   /** Validates the message again. */
-  receiveAgain(): Checked;
+  revalidate(): ValidationResult;
   /** Validates another input as a consumer would. */
-  check(input: unknown): Checked;
+  check(input: unknown): ValidationResult;
 }
 
 /** How often a difference must recur. Otherwise it may come from a default or transform that is random. */
-const confirmations = 16;
+const confirmationRounds = 16;
 
 /** Explains why consumers would not receive the schema's output for the sent value, if JSON is the cause. */
-export function describeAlteration(trip: RoundTrip): string | undefined {
-  const { sent, received } = trip;
-  if (received.complaint !== undefined) {
-    return describeRejection(trip);
+export function describeAlteration(roundTrip: RoundTrip): string | undefined {
+  const { sent, received } = roundTrip;
+  if (received.violation !== undefined) {
+    return describeRejection(roundTrip);
   }
-  if (differences(sent, received.input).length === 0) {
+  if (findDifferences(sent, received.input).length === 0) {
     return undefined;
   }
-  return describeDifference({ ...trip, sent: withOwnJsonForms(sent) });
+  return describeDifference({ ...roundTrip, sent: applyToJson(sent) });
 }
 
 /** An object whose `toJSON` returns other members has chosen what to send. */
-function withOwnJsonForms(value: unknown): unknown {
+function applyToJson(value: unknown): unknown {
   if (typeof value !== "object" || value instanceof Date || ArrayBuffer.isView(value)) {
     return value;
   }
   const toJson = memberOf(value, "toJSON");
   const form = typeof toJson === "function" ? toJson.call(value) : value;
-  return isContainer(form) ? mapMembers(form, withOwnJsonForms) : value;
+  return isContainer(form) ? mapMembers(form, applyToJson) : value;
 }
 
-function describeDifference(trip: RoundTrip): string | undefined {
-  const { schema, sent, received } = trip;
-  const expected = expectedOutput(trip);
+function describeDifference(roundTrip: RoundTrip): string | undefined {
+  const { schema, sent, received } = roundTrip;
+  const expected = computeExpectedOutput(roundTrip);
   if ("rejectedAt" in expected) {
     // An undefined property is merely absent, but an undefined item would become `null`.
     const isItem = (path: Path) => Array.isArray(valueAt(sent, path.slice(0, -1)));
-    const invalid = nonJsonPaths(sent).filter((path) => (isItem(path) ? isLost : isNonFinite)(valueAt(sent, path)));
+    const invalid = findNonJsonPaths(sent).filter((path) =>
+      (isItem(path) ? isLostInJson : isNonFinite)(valueAt(sent, path)),
+    );
     return describeNearest(sent, invalid, expected.rejectedAt);
   }
 
-  let altered = differences(expected.output, received.value);
+  let altered = findDifferences(expected.output, received.value);
   if (altered.length > 0) {
-    altered = withoutIntendedJsonForms(trip, expected, altered);
+    altered = withoutIntendedJsonForms(roundTrip, expected, altered);
   }
-  for (let round = 0; round < confirmations && altered.length > 0; round++) {
-    const again = validate(schema, copyContainers(expected.input)).value;
-    altered = altered.filter((path) => isSameAt(path, again, expected.output));
-    const receivedAgain = altered.length > 0 && trip.receiveAgain().value;
-    altered = altered.filter((path) => isSameAt(path, receivedAgain, received.value));
+  for (let round = 0; round < confirmationRounds && altered.length > 0; round++) {
+    const repeatedOutput = validate(schema, copyContainers(expected.input)).value;
+    altered = altered.filter((path) => isSameAt(path, repeatedOutput, expected.output));
+    const revalidated = altered.length > 0 && roundTrip.revalidate().value;
+    altered = altered.filter((path) => isSameAt(path, revalidated, received.value));
   }
-  return altered.length > 0 ? describeNearest(sent, nonJsonPaths(sent), altered) : undefined;
+  return altered.length > 0 ? describeNearest(sent, findNonJsonPaths(sent), altered) : undefined;
 }
 
 /** Explains why the message is invalid although the sent value is valid, or contains what the message cannot show. */
-function describeRejection(trip: RoundTrip): string | undefined {
-  const { schema, sent, received } = trip;
-  const paths = nonJsonPaths(sent);
+function describeRejection(roundTrip: RoundTrip): string | undefined {
+  const { schema, sent, received } = roundTrip;
+  const paths = findNonJsonPaths(sent);
   if (paths.length === 0) {
     return undefined;
   }
   const rejectedAt = issuePaths(validate(schema, received.input).issues ?? []);
-  if (!("rejectedAt" in expectedOutput(trip))) {
+  if (!("rejectedAt" in computeExpectedOutput(roundTrip))) {
     return describeNearest(sent, paths, rejectedAt);
   }
   const invalid = rejectedAt.filter((path) => isNonFinite(valueAt(sent, path)));
   return describeNearest(sent, invalid, invalid);
 }
 
-interface Expected {
+interface ExpectedResult {
   readonly input: unknown;
   readonly output: unknown;
 }
@@ -101,27 +103,31 @@ interface Expected {
  * Validates the sent value. A member that the schema rejects is replaced by its JSON form, so that a `Date` is valid
  * for a date string.
  */
-function expectedOutput({ schema, sent, check }: RoundTrip): Expected | { rejectedAt: Path[] } {
+function computeExpectedOutput({ schema, sent, check }: RoundTrip): ExpectedResult | { rejectedAt: Path[] } {
   // The copies protect the caller's value from a transform that modifies its input.
   const first = validate(schema, copyContainers(sent));
   if (!first.issues && !("thrown" in first)) {
     return { input: sent, output: first.value };
   }
   const rejectedAt = issuePaths(first.issues ?? []);
-  const isLeaf = (path: Path) => nonJsonPaths(valueAt(sent, path)).length === 1;
-  const attempt = (paths: readonly Path[]): Expected | undefined => {
+  const isLeaf = (path: Path) => findNonJsonPaths(valueAt(sent, path)).length === 1;
+  const tryConvert = (paths: readonly Path[]): ExpectedResult | undefined => {
     const convertible = paths.filter((path) => isConvertible(valueAt(sent, path)));
-    const { input, value, complaint } = check(replaceAt(sent, convertible, jsonFormOf));
-    return complaint === undefined ? { input, output: value } : undefined;
+    const { input, value, violation } = check(replaceAt(sent, convertible, jsonFormOf));
+    return violation === undefined ? { input, output: value } : undefined;
   };
   // A union or a transform may not reveal which member it rejects.
-  return attempt(rejectedAt) ?? attempt(nonJsonPaths(sent).filter(isLeaf)) ?? { rejectedAt };
+  return tryConvert(rejectedAt) ?? tryConvert(findNonJsonPaths(sent).filter(isLeaf)) ?? { rejectedAt };
 }
 
 /** Removes the paths at which a member arrives in its JSON form, unless the schema declares the member's own type. */
-function withoutIntendedJsonForms({ schema, received }: RoundTrip, { input, output }: Expected, paths: Path[]): Path[] {
+function withoutIntendedJsonForms(
+  { schema, received }: RoundTrip,
+  { input, output }: ExpectedResult,
+  paths: Path[],
+): Path[] {
   const isJsonFormOf = (root: unknown, path: Path) =>
-    differences(jsonFormOf(valueAt(root, path)), valueAt(received.value, path) ?? null).length === 0;
+    findDifferences(jsonFormOf(valueAt(root, path)), valueAt(received.value, path) ?? null).length === 0;
   const altered: Path[] = [];
   const passedThrough: Path[] = [];
   for (const path of paths) {
@@ -143,11 +149,11 @@ function withoutIntendedJsonForms({ schema, received }: RoundTrip, { input, outp
     );
   // A transform may have moved a member.
   const isInPlace = passedThrough.every((path) => isSameAt(path, input, output));
-  const sources = isInPlace ? passedThrough : nonJsonPaths(input);
+  const sources = isInPlace ? passedThrough : findNonJsonPaths(input);
   let probed = probe(sources);
   if (probed.issues && !isInPlace) {
-    const typed = new Set(issuePaths(probed.issues).map(String));
-    probed = probe(sources.filter((path) => !typed.has(String(path))));
+    const typedPaths = new Set(issuePaths(probed.issues).map(String));
+    probed = probe(sources.filter((path) => !typedPaths.has(String(path))));
   }
   const isUntyped = (path: Path) =>
     path.reduce((value, key) => (value === marker ? value : memberOf(value, key)), probed.value) === marker;
@@ -155,7 +161,7 @@ function withoutIntendedJsonForms({ schema, received }: RoundTrip, { input, outp
 }
 
 function isSameAt(path: Path, a: unknown, b: unknown): boolean {
-  return differences(valueAt(a, path), valueAt(b, path)).length === 0;
+  return findDifferences(valueAt(a, path), valueAt(b, path)).length === 0;
 }
 
 /** Returns a copy of `root` in which the members at `paths` are replaced. */
@@ -176,7 +182,7 @@ function replaceAt(root: unknown, paths: readonly Path[], replace: (member: unkn
 }
 
 function jsonFormOf(value: unknown): unknown {
-  return JSON.parse(textWithBigints(value) ?? "null");
+  return JSON.parse(stringifyWithBigints(value) ?? "null");
 }
 
 /** Whether the value is `NaN`, infinite or an invalid date. */
@@ -185,32 +191,36 @@ function isNonFinite(value: unknown): boolean {
 }
 
 /** Whether JSON omits the value, or writes `null` in its place. */
-function isLost(value: unknown): boolean {
+function isLostInJson(value: unknown): boolean {
   return isNonFinite(value) || value === undefined || typeof value === "function" || typeof value === "symbol";
 }
 
 /** Whether the value has a JSON form that stands for it, as a string does for a date. */
 function isConvertible(value: unknown): boolean {
-  return !isJsonPrimitive(value) && !isContainer(value) && !isLost(value);
+  return !isJsonPrimitive(value) && !isContainer(value) && !isLostInJson(value);
 }
 
 /** Returns the paths of the members that JSON changes. */
-function nonJsonPaths(value: unknown, path: Path = []): Path[] {
+function findNonJsonPaths(value: unknown, path: Path = []): Path[] {
   if (isJsonPrimitive(value)) {
     return [];
   }
   const hasMembers = isContainer(value) || (classOf(value) === "Object" && !("toJSON" in (value as object)));
   const members = hasMembers ? Object.entries(Array.isArray(value) ? [...value] : (value as object)) : [];
-  const paths = members.flatMap(([key, member]) => nonJsonPaths(member, [...path, key]));
+  const paths = members.flatMap(([key, member]) => findNonJsonPaths(member, [...path, key]));
   return isContainer(value) ? paths : [...paths, path];
 }
 
 /** Describes the candidate that is closest to one of the places where the problem showed. */
-function describeNearest(sent: unknown, candidates: readonly Path[], places: readonly Path[]): string | undefined {
+function describeNearest(
+  sent: unknown,
+  candidates: readonly Path[],
+  problemPaths: readonly Path[],
+): string | undefined {
   const keyOf = (path: Path) => ["#", ...path].join("/");
   const prefixesOf = (path: Path) => path.map((_, index) => keyOf(path.slice(0, index + 1)));
-  const near = new Set(places.flatMap(prefixesOf));
-  const closeness = (path: Path) => prefixesOf(path).filter((prefix) => near.has(prefix)).length;
+  const problemPrefixes = new Set(problemPaths.flatMap(prefixesOf));
+  const closeness = (path: Path) => prefixesOf(path).filter((prefix) => problemPrefixes.has(prefix)).length;
   // An undefined property is the least likely cause.
   const isUndefined = (path: Path) => Number(valueAt(sent, path) === undefined);
   const [nearest] = [...candidates].sort(
@@ -221,7 +231,7 @@ function describeNearest(sent: unknown, candidates: readonly Path[], places: rea
 
 function describeMember(value: unknown): string {
   const isDate = classOf(value) === "Date";
-  if (isLost(value)) {
+  if (isLostInJson(value)) {
     const name = typeof value === "number" || value === undefined ? value : `a ${typeof value}`;
     return `JSON cannot represent ${isDate ? "an invalid Date" : name}; send another value, or omit an optional field`;
   }

@@ -1,21 +1,21 @@
-import { classOf, isError, isPlain } from "../../../lib/cross-realm.ts";
+import { classOf, isError, isPlainObject } from "../../../lib/cross-realm.ts";
 import { syncResult } from "../../../lib/user-callbacks.ts";
 import { type Budget, isStackOverflow } from "../../limits.ts";
 import { describeIssues, type Issue, reviveExpected } from "./issues.ts";
 import { isContainer, mapMembers } from "./values.ts";
 
 /** The result of validating parsed JSON: the value that consumers receive, or a description of the problem. */
-export interface Checked {
+export interface ValidationResult {
   /** The validated JSON, with the dates and bigints that a Standard Schema has restored. */
   input?: unknown;
   readonly value?: unknown;
-  readonly complaint?: string | undefined;
+  readonly violation?: string | undefined;
   /** The error thrown by a transform or refinement. */
   readonly cause?: unknown;
 }
 
 /** Validates parsed JSON. Throws a `LimitError` if `budget` is exhausted. */
-export type Check = (value: unknown, budget: Budget) => Checked;
+export type Check = (value: unknown, budget: Budget) => ValidationResult;
 
 /**
  * A schema that implements the [Standard Schema](https://standardschema.dev) interface, such as a Zod, Valibot or
@@ -47,7 +47,9 @@ export function isStandardSchema(schema: unknown): schema is StandardSchema {
 /** Detects the result of `z.toJSONSchema()`: a plain JSON Schema with a non-enumerable `~standard` property. */
 function isConvertedToJsonSchema(schema: object): boolean {
   const property = Object.getOwnPropertyDescriptor(schema, "~standard");
-  return isPlain(schema) && property?.enumerable === false && property.value?.vendor === "zod" && !("_zod" in schema);
+  return (
+    isPlainObject(schema) && property?.enumerable === false && property.value?.vendor === "zod" && !("_zod" in schema)
+  );
 }
 
 interface Converter {
@@ -61,7 +63,7 @@ export function toJsonSchema(schema: StandardSchema, libraryOptions?: object): R
   return (schema["~standard"] as Converter).jsonSchema?.input({ target: "draft-2020-12", libraryOptions });
 }
 
-const asynchronous = '"schema" must not be asynchronous; run asynchronous checks in the handler';
+const asyncSchemaMessage = '"schema" must not be asynchronous; run asynchronous checks in the handler';
 
 /**
  * Searches a Zod definition for async functions. A trial validation would miss them, because Zod only returns a promise
@@ -92,13 +94,13 @@ function isAsync(schema: StandardSchema): boolean {
 /** If a schema may be recursive, values nested deeper than this limit are first validated with a step budget. */
 const maxUnmeteredDepth = 8;
 
-export function standardCheck(schema: StandardSchema, mayBeRecursive: boolean): Check {
+export function createStandardCheck(schema: StandardSchema, mayBeRecursive: boolean): Check {
   if (isAsync(schema)) {
-    throw new TypeError(asynchronous);
+    throw new TypeError(asyncSchemaMessage);
   }
   return (value, budget) => {
     if (mayBeRecursive && isDeeperThan(value, maxUnmeteredDepth)) {
-      validate(schema, metered(value, budget));
+      validate(schema, withMetering(value, budget));
       // Throw if the budget is exhausted, since the library may have caught the `LimitError`.
       budget.spend(0);
     }
@@ -113,13 +115,13 @@ export function standardCheck(schema: StandardSchema, mayBeRecursive: boolean): 
   };
 }
 
-function toOutput(result: Result): Checked {
+function toOutput(result: Result): ValidationResult {
   if ("thrown" in result) {
     // Report only the error's name: a message such as "Cannot convert 12,99 to a BigInt" quotes the payload.
     const name = isError(result.thrown) ? result.thrown.name : "an error";
-    return { complaint: `a transform or refinement threw ${name}`, cause: result.thrown };
+    return { violation: `a transform or refinement threw ${name}`, cause: result.thrown };
   }
-  return result.issues ? { complaint: describeIssues(result.issues) } : { value: result.value };
+  return result.issues ? { violation: describeIssues(result.issues) } : { value: result.value };
 }
 
 export function validate(schema: StandardSchema, value: unknown): Result {
@@ -138,7 +140,7 @@ export function validate(schema: StandardSchema, value: unknown): Result {
       return { thrown };
     }
   }
-  throw new TypeError(asynchronous);
+  throw new TypeError(asyncSchemaMessage);
 }
 
 /** Whether a schema accepts a value. Returns `false` if the schema throws or is asynchronous. */
@@ -162,7 +164,7 @@ function isDeeperThan(json: unknown, levels: number): boolean {
  * Copies parsed JSON into proxies that charge `budget` one step for each property read. Each object has exactly one
  * proxy, because libraries recognize the objects that they have already validated by identity.
  */
-function metered(json: unknown, budget: Budget): unknown {
+function withMetering(json: unknown, budget: Budget): unknown {
   const handler: ProxyHandler<Record<PropertyKey, unknown>> = {
     get(target, key) {
       budget.spend(1);

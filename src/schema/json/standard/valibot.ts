@@ -9,7 +9,7 @@ import {
   type SchemaNode,
   stopEnforcing,
 } from "./constraints.ts";
-import { portablePattern } from "./portable-pattern.ts";
+import { toPortablePattern } from "./portable-pattern.ts";
 import { accepts, type StandardSchema } from "./standard-schema.ts";
 import { memberOf } from "./values.ts";
 
@@ -31,7 +31,7 @@ interface ValibotAction {
 }
 
 /** The transformations that a pipe has applied so far, and the constraints that preceded them. */
-const pipes = /* @__PURE__ */ new WeakMap<SchemaNode, { before: SchemaNode; steps: Normalization[] }>();
+const pipes = /* @__PURE__ */ new WeakMap<SchemaNode, { inputConstraints: SchemaNode; steps: Normalization[] }>();
 
 export const valibotCorrections: object = { overrideAction, overrideSchema };
 
@@ -46,11 +46,11 @@ function overrideAction({
   const pipe = pipes.get(node);
   if (kind === "transformation" && !["brand", "flavor", "readonly"].includes(type)) {
     const step = type.startsWith("trim") ? "trim" : /^to_(lower|upper)_case$/.test(type) ? "case" : "other";
-    pipes.set(node, { before: { ...node }, steps: [...(pipe?.steps ?? []), step] });
+    pipes.set(node, { inputConstraints: { ...node }, steps: [...(pipe?.steps ?? []), step] });
   } else if (pipe && kind === "validation") {
-    keepInputConstraints(node, pipe.before, pipe.steps);
+    keepInputConstraints(node, pipe.inputConstraints, pipe.steps);
   } else if (classOf(requirement) === "RegExp" && node["pattern"] === (requirement as RegExp).source) {
-    node["pattern"] = portablePattern(requirement as RegExp);
+    node["pattern"] = toPortablePattern(requirement as RegExp);
   }
 }
 
@@ -70,7 +70,7 @@ function overrideSchema({
     [key, node["propertyNames"]],
     [item ?? rest ?? value, node["items"] ?? node["additionalProperties"]],
     ...Object.entries(entries).map(([name, entry]) => [entry, memberOf(node["properties"], name)]),
-    ...(items ?? []).map((one, index) => [one, memberOf(node["prefixItems"], index)]),
+    ...(items ?? []).map((itemSchema, index) => [itemSchema, memberOf(node["prefixItems"], index)]),
     ...options.map((option, index) => [option, memberOf(branches, index)]),
   ];
   for (const [schema, part] of parts) {
@@ -80,7 +80,7 @@ function overrideSchema({
   }
   makeOptional(node, (name) => hasFallback(entries[name]));
   if (items) {
-    allowShortTuple(node, items, (one) => accepts(one, undefined));
+    allowShortTuple(node, items, (itemSchema) => accepts(itemSchema, undefined));
   }
 }
 

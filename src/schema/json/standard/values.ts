@@ -1,13 +1,13 @@
 // Copies and compares the values that are passed to, and returned by, a Standard Schema.
 
-import { classOf, isPlain } from "../../../lib/cross-realm.ts";
+import { classOf, isPlainObject } from "../../../lib/cross-realm.ts";
 
 export type Container = Record<string, unknown>;
 export type Path = readonly string[];
 
 /** Whether JSON represents the value as an array or object with the same members. */
 export function isContainer(value: unknown): value is Container {
-  return (Array.isArray(value) || isPlain(value)) && typeof (value as Container)["toJSON"] !== "function";
+  return (Array.isArray(value) || isPlainObject(value)) && typeof (value as Container)["toJSON"] !== "function";
 }
 
 export function isJsonPrimitive(value: unknown): boolean {
@@ -39,8 +39,8 @@ export function copyContainers(value: unknown): unknown {
 }
 
 /** Returns the paths at which two values differ. A missing property equals an `undefined` one. */
-export function differences(first: unknown, second: unknown): Path[] {
-  const found: Path[] = [];
+export function findDifferences(first: unknown, second: unknown): Path[] {
+  const differences: Path[] = [];
   const path: string[] = [];
   // A transform may return a cyclic value.
   const ancestors: unknown[] = [];
@@ -48,12 +48,12 @@ export function differences(first: unknown, second: unknown): Path[] {
   function compare(a: unknown, b: unknown): void {
     if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) {
       if (a !== b && !Object.is(a, b)) {
-        found.push([...path]);
+        differences.push([...path]);
       }
     } else if (isContainer(a) && isContainer(b) && Array.isArray(a) === Array.isArray(b)) {
       compareMembers(a as Container, b as Container);
     } else if (classOf(a) !== classOf(b) || !hasSameState(a, b)) {
-      found.push([...path]);
+      differences.push([...path]);
     } else if (!("toJSON" in a)) {
       compareMembers(a as Container, b as Container);
     }
@@ -73,14 +73,14 @@ export function differences(first: unknown, second: unknown): Path[] {
     }
     for (const key in b) {
       if (!(key in a) && b[key] !== undefined) {
-        found.push([...path, key]);
+        differences.push([...path, key]);
       }
     }
     ancestors.pop();
   }
 
   compare(first, second);
-  return found;
+  return differences;
 }
 
 /** Compares what two instances of a class hold outside of their properties. */
@@ -90,5 +90,5 @@ function hasSameState(a: object, b: object): boolean {
   }
   const stateOf = (instance: { toJSON?: unknown }) =>
     typeof instance.toJSON === "function" ? instance.toJSON() : null;
-  return differences(stateOf(a), stateOf(b)).length === 0;
+  return findDifferences(stateOf(a), stateOf(b)).length === 0;
 }

@@ -8,9 +8,9 @@ import {
   type Normalization,
   type SchemaNode,
   stopEnforcing,
-  unenforced,
+  unenforcedKeyword,
 } from "./constraints.ts";
-import { portablePattern } from "./portable-pattern.ts";
+import { toPortablePattern } from "./portable-pattern.ts";
 import { accepts, type StandardSchema, toJsonSchema } from "./standard-schema.ts";
 
 interface ZodSchema extends StandardSchema {
@@ -46,10 +46,10 @@ interface Definition extends CheckDefinition {
 
 export const zodCorrections: object = {
   override: ({ zodSchema, jsonSchema }: { zodSchema: ZodSchema; jsonSchema: SchemaNode }) =>
-    correct(zodSchema, jsonSchema),
+    correctNode(zodSchema, jsonSchema),
 };
 
-function correct(schema: ZodSchema, node: SchemaNode): void {
+function correctNode(schema: ZodSchema, node: SchemaNode): void {
   const { type, coerce, shape, items, valueType, values, in: input } = schema._zod.def;
   const isPreprocessed = input?._zod.def.type === "transform";
   // Zod converts a bigint literal to a number, but it is sent as a string.
@@ -71,11 +71,11 @@ function correct(schema: ZodSchema, node: SchemaNode): void {
     correctKeyPatterns(node);
   }
   if (coerce && typeof node["type"] === "string") {
-    const others = type === "number" ? [] : ["number", "object"];
-    const types = [...new Set([node["type"], "string", "boolean", "null", "array", ...others])];
+    const extraTypes = type === "number" ? [] : ["number", "object"];
+    const types = [...new Set([node["type"], "string", "boolean", "null", "array", ...extraTypes])];
     // Brokers would reject a changed `type` as incompatible with the definition of an earlier release.
     node["allOf"] = [{ type: types }, ...((node["allOf"] as unknown[] | undefined) ?? [])];
-    node[unenforced] = { type: node["type"] };
+    node[unenforcedKeyword] = { type: node["type"] };
     delete node["type"];
   }
 }
@@ -98,10 +98,10 @@ function correctNormalization({ _zod: { def, constr } }: ZodSchema, node: Schema
     delete node["minItems"];
     delete node["maxItems"];
   } else if (first >= 0 && (type === "string" || type === "number")) {
-    const before = toJsonSchema(new constr({ ...def, checks: checks.slice(0, first) })) ?? { type };
+    const inputConstraints = toJsonSchema(new constr({ ...def, checks: checks.slice(0, first) })) ?? { type };
     keepInputConstraints(
       node,
-      before,
+      inputConstraints,
       steps.filter((step) => step !== undefined),
     );
   }
@@ -118,20 +118,20 @@ function normalizationOf({ check, format, tx }: CheckDefinition): Normalization 
 
 function correctPatterns({ _zod: { def } }: ZodSchema, node: SchemaNode): void {
   const expressions = [def.pattern, ...(def.checks ?? []).map((check) => check._zod.def.pattern)];
-  const portable = (source: string) =>
-    portablePattern(expressions.find((one) => one?.source === source) ?? { source, flags: "" });
+  const toPortable = (source: string) =>
+    toPortablePattern(expressions.find((expression) => expression?.source === source) ?? { source, flags: "" });
   if (typeof node["pattern"] === "string") {
-    node["pattern"] = portable(node["pattern"]);
+    node["pattern"] = toPortable(node["pattern"]);
   }
   if (Array.isArray(node["allOf"])) {
-    node["allOf"] = node["allOf"].map((part) => ({ ...part, pattern: part.pattern && portable(part.pattern) }));
+    node["allOf"] = node["allOf"].map((part) => ({ ...part, pattern: part.pattern && toPortable(part.pattern) }));
   }
 }
 
 /** A rewritten key pattern could match more keys, and so constrain more values. */
 function correctKeyPatterns(node: SchemaNode): void {
   if (
-    Object.keys(node["patternProperties"] ?? {}).some((source) => portablePattern({ source, flags: "" }) !== source)
+    Object.keys(node["patternProperties"] ?? {}).some((source) => toPortablePattern({ source, flags: "" }) !== source)
   ) {
     delete node["patternProperties"];
   }

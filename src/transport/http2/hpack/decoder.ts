@@ -36,18 +36,18 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
   const recent = createRecentBlocks();
   let failure: HpackError | undefined;
   // Whether the current block neither reads nor modifies the dynamic table.
-  let alone = true;
+  let isCacheable = true;
 
   function decodeBlock(cursor: Cursor): string[] {
     const fields: string[] = [];
     const { bytes, end } = cursor;
     let size = 0;
-    while (cursor.at < end) {
-      const first = bytes[cursor.at] as number;
+    while (cursor.offset < end) {
+      const first = bytes[cursor.offset] as number;
       if (first >= indexed) {
         // §6.1: an indexed field.
-        const { name, value } = entry(readInteger(cursor, 7));
-        size = grow(size, name, value);
+        const { name, value } = getEntry(readInteger(cursor, 7));
+        size = addFieldSize(size, name, value);
         fields.push(name, value);
       } else if (first >= sizeUpdate && first < incrementalIndexing) {
         if (fields.length > 0) {
@@ -59,13 +59,13 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
         // fields.
         const indexing = first >= incrementalIndexing;
         const nameIndex = readInteger(cursor, indexing ? 6 : 4);
-        const left = maxListSize - size - 32;
-        const name = nameIndex === 0 ? readString(cursor, left) : entry(nameIndex).name;
-        const value = readString(cursor, left - name.length);
-        size = grow(size, name, value);
+        const remaining = maxListSize - size - 32;
+        const name = nameIndex === 0 ? readString(cursor, remaining) : getEntry(nameIndex).name;
+        const value = readString(cursor, remaining - name.length);
+        size = addFieldSize(size, name, value);
         fields.push(name, value);
         if (indexing) {
-          alone &&= table.maxSize === 0;
+          isCacheable &&= table.maxSize === 0;
           table.insert({ name, value });
         }
       }
@@ -73,21 +73,21 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
     return fields;
   }
 
-  function grow(size: number, name: string, value: string): number {
-    const grown = size + fieldSize(name, value);
-    if (grown > maxListSize) {
+  function addFieldSize(size: number, name: string, value: string): number {
+    const newSize = size + fieldSize(name, value);
+    if (newSize > maxListSize) {
       throw new HpackError("LIST_TOO_LARGE", `header list exceeds the limit of ${maxListSize} bytes`);
     }
-    return grown;
+    return newSize;
   }
 
-  function entry(index: number): HeaderField {
-    alone &&= index < firstDynamicIndex;
-    const found = fieldAt(index, table);
-    if (!found) {
+  function getEntry(index: number): HeaderField {
+    isCacheable &&= index < firstDynamicIndex;
+    const field = fieldAt(index, table);
+    if (!field) {
       throw compressionError(`invalid HPACK index ${index}`);
     }
-    return found;
+    return field;
   }
 
   /** Applies a dynamic table size update (§6.3). */
@@ -95,7 +95,7 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
     if (maxSize > maxTableSize) {
       throw compressionError(`HPACK table size ${maxSize} exceeds the limit of ${maxTableSize} bytes`);
     }
-    alone = false;
+    isCacheable = false;
     recent.clear();
     table.resize(maxSize);
   }
@@ -106,22 +106,22 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
       if (failure) {
         throw failure;
       }
-      const known = recent.find(bytes, start, end);
-      if (known) {
-        return known;
+      const cached = recent.find(bytes, start, end);
+      if (cached) {
+        return cached;
       }
-      alone = true;
+      isCacheable = true;
       try {
-        const fields = decodeBlock({ bytes, at: start, end });
-        if (alone) {
+        const fields = decodeBlock({ bytes, offset: start, end });
+        if (isCacheable) {
           recent.add(bytes, start, end, fields);
         }
         return fields;
       } catch (error) {
         // The rest of the block was not decoded, so its table insertions are missing and later indexes would resolve to
         // the wrong entries. The decoder stays usable if the table was empty, because such indexes then fail instead.
-        const empty = table.length === 0 && (error as HpackError).code === "LIST_TOO_LARGE";
-        if (table.maxSize > 0 && !empty) {
+        const isRecoverable = table.length === 0 && (error as HpackError).code === "LIST_TOO_LARGE";
+        if (table.maxSize > 0 && !isRecoverable) {
           failure = error as HpackError;
         }
         throw error;

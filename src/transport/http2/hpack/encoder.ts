@@ -33,8 +33,8 @@ export interface EncoderOptions {
   neverIndexed?: ReadonlySet<string>;
 }
 
-const repeating: ReadonlySet<string> = new Set([":path", ":authority", "content-type", "te", "user-agent"]);
-const secret: ReadonlySet<string> = new Set(["authorization", "proxy-authorization", "cookie"]);
+const defaultIndexed: ReadonlySet<string> = new Set([":path", ":authority", "content-type", "te", "user-agent"]);
+const defaultNeverIndexed: ReadonlySet<string> = new Set(["authorization", "proxy-authorization", "cookie"]);
 
 /**
  * Leading fields that many blocks have in common, such as the headers of an RPC method. Several connections can share
@@ -53,41 +53,41 @@ export function prepareFields(fields: FieldList): PreparedFields {
 }
 
 export function createEncoder(options: EncoderOptions = {}): Encoder {
-  const { maxTableSize = defaultTableSize, indexed = repeating, neverIndexed = secret } = options;
+  const { maxTableSize = defaultTableSize, indexed = defaultIndexed, neverIndexed = defaultNeverIndexed } = options;
   const table = createPeerTable(maxTableSize);
   let out = new Uint8Array(256);
-  let at = 0;
+  let offset = 0;
 
   /** Starts a block of at most `maxLength` octets. */
   function begin(maxLength: number): void {
     if (out.length < maxLength) {
       out = new Uint8Array(2 * maxLength);
     }
-    at = 0;
+    offset = 0;
   }
 
   /** Writes the pending dynamic table size updates (RFC 7541 §6.3). */
   function writeSizeUpdates(): void {
-    for (const size of table.sizeUpdates()) {
-      at = writeInteger(out, at, 0x20, 5, size);
+    for (const size of table.takeSizeUpdates()) {
+      offset = writeInteger(out, offset, 0x20, 5, size);
     }
   }
 
-  function writeFields(fields: FieldList, repeat: boolean): void {
+  function writeFields(fields: FieldList, indexAll: boolean): void {
     for (let i = 0; i < fields.length; i += 2) {
       const name = fields[i] as string;
-      writeField(name, fields[i + 1] as string, repeat || indexed.has(name));
+      writeField(name, fields[i + 1] as string, indexAll || indexed.has(name));
     }
   }
 
-  function writeField(name: string, value: string, repeats: boolean): void {
+  function writeField(name: string, value: string, isIndexable: boolean): void {
     const isSecret = neverIndexed.has(name);
-    const { index, nameIndex } = table.find(name, value, repeats && !isSecret);
+    const { index, nameIndex } = table.find(name, value, isIndexable && !isSecret);
     if (isSecret) {
       writeLiteral(0x10, 4, nameIndex, name, value); // §6.2.3
     } else if (index !== 0) {
-      at = writeInteger(out, at, 0x80, 7, index); // §6.1
-    } else if (repeats && table.insert(name, value)) {
+      offset = writeInteger(out, offset, 0x80, 7, index); // §6.1
+    } else if (isIndexable && table.insert(name, value)) {
       writeLiteral(0x40, 6, nameIndex, name, value); // §6.2.1
     } else {
       writeLiteral(0x00, 4, nameIndex, name, value); // §6.2.2
@@ -95,14 +95,14 @@ export function createEncoder(options: EncoderOptions = {}): Encoder {
   }
 
   function writeLiteral(pattern: number, prefixBits: number, nameIndex: number, name: string, value: string): void {
-    at = writeInteger(out, at, pattern, prefixBits, nameIndex);
+    offset = writeInteger(out, offset, pattern, prefixBits, nameIndex);
     if (nameIndex === 0) {
-      at = writeString(out, at, name);
+      offset = writeString(out, offset, name);
     }
-    at = writeString(out, at, value);
+    offset = writeString(out, offset, value);
   }
 
-  function encodePrepared(prepared: PreparedFields, rest: FieldList = none): Uint8Array {
+  function encodePrepared(prepared: PreparedFields, rest: FieldList = noFields): Uint8Array {
     checkFields(rest);
     const { fields, encoded } = prepared;
     const state = table.state();
@@ -113,31 +113,31 @@ export function createEncoder(options: EncoderOptions = {}): Encoder {
       // No size update is pending, because a resize changes the state.
       begin(encoded.octets.length + maxLength(rest));
       out.set(encoded.octets);
-      at = encoded.octets.length;
+      offset = encoded.octets.length;
     } else {
       begin(maxLength(fields) + maxLength(rest));
       writeSizeUpdates();
-      const start = at;
+      const start = offset;
       writeFields(fields, true);
       // An encoding that inserts a field into the table cannot be reused. The next block references the field by index,
       // and that encoding can be cached.
       if (table.state() === state) {
-        prepared.encoded = { octets: out.slice(start, at), state };
+        prepared.encoded = { octets: out.slice(start, offset), state };
       }
     }
     writeFields(rest, false);
-    return out.slice(0, at);
+    return out.slice(0, offset);
   }
 
   return {
     table: table.view,
     setMaxTableSize: table.setMaxSize,
-    encode: (fields) => encodePrepared({ fields: none }, fields),
+    encode: (fields) => encodePrepared({ fields: noFields }, fields),
     encodePrepared,
   };
 }
 
-const none: FieldList = [];
+const noFields: FieldList = [];
 
 /** Returns an upper bound for the encoded size of `fields`. */
 function maxLength(fields: FieldList): number {

@@ -32,8 +32,8 @@ export function checkFields(fields: FieldList): void {
       throw new TypeError(`invalid header name ${JSON.stringify(name)}`);
     }
     const value = fields[i + 1] as string;
-    for (let at = 0; at < value.length; at++) {
-      if (value.charCodeAt(at) > 0xff) {
+    for (let j = 0; j < value.length; j++) {
+      if (value.charCodeAt(j) > 0xff) {
         throw new TypeError(`the value of header ${name} contains a character above U+00FF`);
       }
     }

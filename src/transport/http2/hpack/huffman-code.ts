@@ -5,7 +5,7 @@ export const endOfString = 256;
  * The code length of each symbol from 0 to 256 (RFC 7541 Appendix B), with 32 symbols per line. Each length is written
  * as a character: `a` is 1 bit, `b` is 2 bits, and so on.
  */
-const bits: string =
+const encodedLengths: string =
   "mw|||||||x~||~||||||||~|||||||||" +
   "fjjlmfhkjjhkhfffeeefffffffghoflj" +
   "mfgggggggggggggggggggggghghmsmnf" +
@@ -16,8 +16,8 @@ const bits: string =
   "txtuvuuwvvyyxxzwz{zz{{{{{|{{{{{z" +
   "~";
 
-const beforeA = 0x60;
-const longest = 30;
+const lengthCharOffset = 0x60;
+const maxCodeLength = 30;
 
 export interface HuffmanCode {
   /** The code of each symbol, aligned to the least significant bit, and its length in bits. */
@@ -37,17 +37,17 @@ export interface HuffmanCode {
  * Builds the Huffman code from the code lengths. The code is canonical: codes are assigned consecutively, ordered by
  * length and then by symbol, and are shifted left when the length increases.
  */
-export function huffmanCode(): HuffmanCode {
+export function buildHuffmanCode(): HuffmanCode {
   const codes = new Uint32Array(endOfString + 1);
   const lengths = new Uint8Array(endOfString + 1);
   const symbols: number[] = [];
   const ends = [0];
   const counts = [0];
   let next = 0;
-  for (let length = 1; length <= longest; length++) {
+  for (let length = 1; length <= maxCodeLength; length++) {
     next <<= 1;
     for (let symbol = 0; symbol <= endOfString; symbol++) {
-      if (bits.charCodeAt(symbol) - beforeA === length) {
+      if (encodedLengths.charCodeAt(symbol) - lengthCharOffset === length) {
         codes[symbol] = next++;
         lengths[symbol] = length;
         symbols.push(symbol);

@@ -3,7 +3,7 @@ import { compressionError } from "./hpack-error.ts";
 /** The read position in a block. */
 export interface Cursor {
   readonly bytes: Uint8Array;
-  at: number;
+  offset: number;
   readonly end: number;
 }
 
@@ -18,19 +18,19 @@ export const maxInteger = 0xfff_ffff;
 /** Reads an integer that starts in the lowest `prefixBits` bits of the octet at the cursor (RFC 7541 §5.1). */
 export function readInteger(cursor: Cursor, prefixBits: number): number {
   const { bytes, end } = cursor;
-  if (cursor.at >= end) {
+  if (cursor.offset >= end) {
     throw compressionError("truncated header block: expected an integer");
   }
   const prefix = (1 << prefixBits) - 1;
-  let value = (bytes[cursor.at++] as number) & prefix;
+  let value = (bytes[cursor.offset++] as number) & prefix;
   if (value < prefix) {
     return value;
   }
   for (let shift = 0; shift < 7 * maxContinuation; shift += 7) {
-    if (cursor.at >= end) {
+    if (cursor.offset >= end) {
       throw compressionError("truncated header block: incomplete integer");
     }
-    const octet = bytes[cursor.at++] as number;
+    const octet = bytes[cursor.offset++] as number;
     value += (octet & 0x7f) << shift;
     if (octet < 0x80) {
       return value;
@@ -43,27 +43,27 @@ export function readInteger(cursor: Cursor, prefixBits: number): number {
 export const maxIntegerLength: number = maxContinuation + 1;
 
 /**
- * Writes `value` at offset `at` and returns the end offset (RFC 7541 §5.1). `pattern` provides the bits of the first
+ * Writes `value` at offset `offset` and returns the end offset (RFC 7541 §5.1). `pattern` provides the bits of the first
  * octet above its lowest `prefixBits` bits.
  */
 export function writeInteger(
   bytes: Uint8Array,
-  at: number,
+  offset: number,
   pattern: number,
   prefixBits: number,
   value: number,
 ): number {
   const prefix = (1 << prefixBits) - 1;
   if (value < prefix) {
-    bytes[at] = pattern | value;
-    return at + 1;
+    bytes[offset] = pattern | value;
+    return offset + 1;
   }
-  bytes[at++] = pattern | prefix;
+  bytes[offset++] = pattern | prefix;
   let rest = value - prefix;
   while (rest >= 0x80) {
-    bytes[at++] = (rest & 0x7f) | 0x80;
+    bytes[offset++] = (rest & 0x7f) | 0x80;
     rest >>>= 7;
   }
-  bytes[at++] = rest;
-  return at;
+  bytes[offset++] = rest;
+  return offset;
 }

@@ -9,14 +9,14 @@ export interface PeerTable {
   state(): TableState;
   /**
    * Looks up a field. `index` is the entry that matches both the name and the value, and `nameIndex` is an entry that
-   * matches the name. An index is 0 if there is no match. The dynamic table is searched only if `repeats` is true.
+   * matches the name. An index is 0 if there is no match. The dynamic table is searched only if `isIndexable` is true.
    */
-  find(name: string, value: string, repeats: boolean): { index: number; nameIndex: number };
+  find(name: string, value: string, isIndexable: boolean): { index: number; nameIndex: number };
   /** Inserts a field if it fits in the table. Returns whether the field was inserted. */
   insert(name: string, value: string): boolean;
   setMaxSize(size: number): void;
   /** Returns and clears the size updates that must start the next block (RFC 7541 §4.2). */
-  sizeUpdates(): number[];
+  takeSizeUpdates(): number[];
 }
 
 /** An opaque token that uniquely identifies one state of one table. */
@@ -27,13 +27,13 @@ export function createPeerTable(maxSize: number): PeerTable {
   const table = createDynamicTable(defaultTableSize);
   let state: TableState = {};
   // The smallest table size since the last block, if the size has changed.
-  let smallest: number | undefined;
+  let smallestSize: number | undefined;
 
   function setMaxSize(size: number): void {
-    const agreed = Math.min(size, maxSize);
-    if (agreed !== table.maxSize) {
-      smallest = Math.min(smallest ?? agreed, agreed);
-      table.resize(agreed);
+    const newSize = Math.min(size, maxSize);
+    if (newSize !== table.maxSize) {
+      smallestSize = Math.min(smallestSize ?? newSize, newSize);
+      table.resize(newSize);
       state = {};
     }
   }
@@ -42,9 +42,9 @@ export function createPeerTable(maxSize: number): PeerTable {
   return {
     view: table,
     state: () => state,
-    find(name, value, repeats) {
+    find(name, value, isIndexable) {
       let nameIndex = 0;
-      const end = firstDynamicIndex + (repeats ? table.length : 0);
+      const end = firstDynamicIndex + (isIndexable ? table.length : 0);
       for (let index = 1; index < end; index++) {
         const entry = fieldAt(index, table);
         if (entry?.name === name) {
@@ -67,13 +67,13 @@ export function createPeerTable(maxSize: number): PeerTable {
       return true;
     },
     setMaxSize,
-    sizeUpdates() {
-      if (smallest === undefined) {
+    takeSizeUpdates() {
+      if (smallestSize === undefined) {
         return [];
       }
       // Sending the smallest size makes the peer evict the same entries as we did.
-      const updates = smallest < table.maxSize ? [smallest, table.maxSize] : [table.maxSize];
-      smallest = undefined;
+      const updates = smallestSize < table.maxSize ? [smallestSize, table.maxSize] : [table.maxSize];
+      smallestSize = undefined;
       return updates;
     },
   };

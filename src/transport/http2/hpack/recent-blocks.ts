@@ -15,9 +15,9 @@ interface Block {
   readonly fields: FieldList;
 }
 
-const mostBlocks = 4;
+const maxBlocks = 4;
 // Maximum size of a cached block. Longer blocks usually contain values that do not repeat.
-const mostBytes = 512;
+const maxBlockBytes = 512;
 
 export function createRecentBlocks(): RecentBlocks {
   // A new block is added at the end, and moves up one position on each cache hit until it is among the first two.
@@ -39,10 +39,10 @@ export function createRecentBlocks(): RecentBlocks {
       return undefined;
     },
     add(bytes, start, end, fields) {
-      if (end - start <= mostBytes) {
+      if (end - start <= maxBlockBytes) {
         // Copy, so that the cache does not retain the whole socket chunk.
         const block = { bytes: new Uint8Array(bytes.subarray(start, end)), fields };
-        blocks[Math.min(blocks.length, mostBlocks - 1)] = block;
+        blocks[Math.min(blocks.length, maxBlocks - 1)] = block;
       }
     },
     clear() {

@@ -2,7 +2,7 @@ import type { DynamicTableView } from "./dynamic-table.ts";
 import type { HeaderField } from "./field.ts";
 
 /** The entries of the HPACK static table (RFC 7541 Appendix A). HPACK indexes start at 1. */
-const appendixA: readonly (readonly [name: string, value?: string])[] = [
+const staticEntries: readonly (readonly [name: string, value?: string])[] = [
   [":authority"],
   [":method", "GET"],
   [":method", "POST"],
@@ -66,7 +66,7 @@ const appendixA: readonly (readonly [name: string, value?: string])[] = [
   ["www-authenticate"],
 ];
 
-const staticTable: readonly HeaderField[] = appendixA.map(([name, value = ""]) => ({ name, value }));
+const staticTable: readonly HeaderField[] = staticEntries.map(([name, value = ""]) => ({ name, value }));
 
 /** The index of the first dynamic entry. Both tables share one index space (§2.3.3). */
 export const firstDynamicIndex: number = staticTable.length + 1;

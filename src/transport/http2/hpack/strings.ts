@@ -1,7 +1,7 @@
 import { compressionError, HpackError } from "./hpack-error.ts";
 import { huffmanDecode, huffmanEncode, huffmanLength } from "./huffman.ts";
 import { type Cursor, maxIntegerLength, readInteger, writeInteger } from "./integers.ts";
-import { latin1 } from "./latin1.ts";
+import { decodeLatin1 } from "./latin1.ts";
 
 // The first octet of a string holds the Huffman flag and the start of the length.
 const huffmanFlag = 0x80;
@@ -12,30 +12,30 @@ const lengthBits = 7;
  * exceeds `maxLength` octets.
  */
 export function readString(cursor: Cursor, maxLength: number): string {
-  const { bytes, at, end } = cursor;
+  const { bytes, offset, end } = cursor;
   const length = readInteger(cursor, lengthBits);
-  const start = cursor.at;
+  const start = cursor.offset;
   if (length > end - start) {
     throw compressionError("truncated header block: incomplete string");
   }
-  cursor.at = start + length;
-  if ((bytes[at] as number) & huffmanFlag) {
-    return huffmanDecode(bytes, start, cursor.at, maxLength) ?? tooLong();
+  cursor.offset = start + length;
+  if ((bytes[offset] as number) & huffmanFlag) {
+    return huffmanDecode(bytes, start, cursor.offset, maxLength) ?? throwTooLong();
   }
-  return length <= maxLength ? latin1(bytes, start, cursor.at) : tooLong();
+  return length <= maxLength ? decodeLatin1(bytes, start, cursor.offset) : throwTooLong();
 }
 
-function tooLong(): never {
+function throwTooLong(): never {
   throw new HpackError("LIST_TOO_LARGE", "header string exceeds the header list size limit");
 }
 
 /** Writes `text`, Huffman-encoded if that is shorter, and returns the end offset (RFC 7541 §5.2). */
-export function writeString(bytes: Uint8Array, at: number, text: string): number {
-  const coded = huffmanLength(text);
-  if (coded < text.length) {
-    return huffmanEncode(bytes, writeInteger(bytes, at, huffmanFlag, lengthBits, coded), text);
+export function writeString(bytes: Uint8Array, offset: number, text: string): number {
+  const encodedLength = huffmanLength(text);
+  if (encodedLength < text.length) {
+    return huffmanEncode(bytes, writeInteger(bytes, offset, huffmanFlag, lengthBits, encodedLength), text);
   }
-  let end = writeInteger(bytes, at, 0, lengthBits, text.length);
+  let end = writeInteger(bytes, offset, 0, lengthBits, text.length);
   for (let i = 0; i < text.length; i++) {
     bytes[end++] = text.charCodeAt(i);
   }

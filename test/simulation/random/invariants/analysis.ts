@@ -50,15 +50,15 @@ export class Analysis {
     this.storedById = Map.groupBy(history.stored, ({ id }) => id);
     this.services = this.scenario.services.map((spec, index) => {
       const subscription = subscriptionName(index);
-      const belongs = (one: { subscription: string | undefined }) => one.subscription === subscription;
-      const attempts = history.attempts.filter(belongs);
+      const matchesSubscription = (entry: { subscription: string | undefined }) => entry.subscription === subscription;
+      const attempts = history.attempts.filter(matchesSubscription);
       return {
         spec,
         subscription,
-        processes: history.processes.filter(belongs),
+        processes: history.processes.filter(matchesSubscription),
         attempts,
         attemptsById: Map.groupBy(attempts, ({ id }) => id),
-        deadLetterIds: new Set(history.deadLetters.filter(belongs).map(({ id }) => id)),
+        deadLetterIds: new Set(history.deadLetters.filter(matchesSubscription).map(({ id }) => id)),
       };
     });
     this.hasFaults = this.scenario.events.some(isFault);

@@ -60,13 +60,13 @@ function excuseLoss(analysis: Analysis, service: ServiceHistory, send: Send): Ex
   if (isEarly && scenario.cluster.generation === "0.15") {
     return "a new partition has no subscriptions at first, before 0.17";
   }
-  const excuses = history.losses
+  const lossExceptions = history.losses
     .filter(({ subscription, ids }) => subscription === service.subscription && ids.has(send.id))
-    .map((loss) => excuseFor(loss));
-  return excuses.find(Boolean) ?? excuseStall(analysis, service, send, history.endedAt);
+    .map((loss) => exceptionFor(loss));
+  return lossExceptions.find(Boolean) ?? excuseStall(analysis, service, send, history.endedAt);
 }
 
-function excuseFor(loss: LossRecord): ExceptionName | undefined {
+function exceptionFor(loss: LossRecord): ExceptionName | undefined {
   if (loss.cause === "deletion") {
     return isDead(loss) ? "repair deletes the backlog of a stalled subscription" : undefined;
   }
@@ -84,7 +84,7 @@ function excuseStall(analysis: Analysis, service: ServiceHistory, send: Send, at
   const partitions = analysis.storedById.get(send.id)?.map(({ topic }) => topic) ?? [];
   const stall = partitions
     .flatMap((topic) => analysis.stallsAt(at, topic, service.subscription))
-    .find((one) => isUnavoidable(analysis, service, one));
+    .find((candidate) => isUnavoidable(analysis, service, candidate));
   if (stall) {
     return stall.subscription === undefined ? "unread-stream-blocks-topic" : (stall.bug as ExceptionName);
   }

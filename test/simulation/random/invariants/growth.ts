@@ -34,11 +34,11 @@ export function* growthIsReported(analysis: Analysis): Iterable<Violation> {
   const { history, hasFaults } = analysis;
   for (const { to: grownAt } of history.growths) {
     for (const process of history.processes) {
-      const send = outdatedSends(analysis, process).find((one) => {
-        const { sentAt, settledAt = 0 } = one;
-        const isSmooth =
+      const send = outdatedSends(analysis, process).find((send) => {
+        const { sentAt, settledAt = 0 } = send;
+        const isUndisturbed =
           settledAt - sentAt < attemptMs && !isDisturbed(process, sentAt - retryMs, settledAt + attemptMs);
-        return sentAt >= grownAt + checkedAfterMs && isAcknowledged(one) && (!hasFaults || isSmooth);
+        return sentAt >= grownAt + checkedAfterMs && isAcknowledged(send) && (!hasFaults || isUndisturbed);
       });
       if (send && !growthWarningsOf(process).some(({ at }) => at <= send.sentAt + attemptMs)) {
         const message = `${process.name} sent ${send.id} at ${seconds(send.sentAt)}, after the growth at ${seconds(grownAt)}`;

@@ -45,8 +45,10 @@ export function* messagesAreHandledOnce(analysis: Analysis): Iterable<Violation>
  */
 function takeoverOf(analysis: Analysis, { attempts, attemptsById }: ServiceHistory, { process, id }: Attempt): string {
   const log = logOf(analysis, id);
-  const own = [...new Set(attempts.filter((one) => one.process === process).map((one) => one.id))];
-  const earlier = own.slice(0, own.indexOf(id)).filter((other) => log.includes(other));
+  const processIds = [
+    ...new Set(attempts.filter((attempt) => attempt.process === process).map((attempt) => attempt.id)),
+  ];
+  const earlier = processIds.slice(0, processIds.indexOf(id)).filter((other) => log.includes(other));
   const isUnshared = (other: string) => attemptsById.get(other)?.every((attempt) => attempt.process === process);
   const endsWindow = (_: string, index: number) =>
     index + 1 >= windowSize && earlier.slice(index + 1 - windowSize, index + 1).every(isUnshared);
@@ -87,13 +89,13 @@ function excuseDuplicate(
 function isNewestAtExit(analysis: Analysis, service: ServiceHistory, attempt: Attempt, time: number) {
   const { process, id } = attempt;
   const log = logOf(analysis, id);
-  const own = service.attempts.filter((one) => one.process === process && log.includes(one.id));
-  const hasUnfinishedWork = service.spec.slowJobs > 0 || own.some(({ result }) => result !== "succeeded");
+  const processAttempts = service.attempts.filter((attempt) => attempt.process === process && log.includes(attempt.id));
+  const hasUnfinishedWork = service.spec.slowJobs > 0 || processAttempts.some(({ result }) => result !== "succeeded");
   const isKeyShared = service.spec.type === "key-shared";
   const { stoppedAt = time } = process;
   // A key-shared consumer receives offsets out of order, and acknowledges without delay until it stops.
-  const held = isKeyShared ? own.filter(({ endedAt = time }) => endedAt >= stoppedAt) : own;
-  const isNewest = held.includes(attempt) && held.every((one) => log.indexOf(one.id) <= log.indexOf(id));
+  const held = isKeyShared ? processAttempts.filter(({ endedAt = time }) => endedAt >= stoppedAt) : processAttempts;
+  const isNewest = held.includes(attempt) && held.every((attempt) => log.indexOf(attempt.id) <= log.indexOf(id));
   return stoppedAt < time && isNewest && (hasUnfinishedWork || isKeyShared);
 }
 
@@ -148,11 +150,13 @@ function overtakes({ spec, attempts, attemptsById }: ServiceHistory, first: Atte
     return true;
   }
   // In a loop, later messages overtake a nacked one. In `run`, they overtake a parked one, which failed four times.
-  const own = attemptsById.get(previous.id)?.filter(({ process }) => process === first.process) ?? [];
-  const running = own.find(({ startedAt, endedAt = Number.POSITIVE_INFINITY }) => {
+  const processAttempts = attemptsById.get(previous.id)?.filter(({ process }) => process === first.process) ?? [];
+  const running = processAttempts.find(({ startedAt, endedAt = Number.POSITIVE_INFINITY }) => {
     return startedAt < first.startedAt && first.startedAt < endedAt;
   });
-  const retry = own.find((one) => attempts.indexOf(one) > attempts.indexOf(first) && one.number > 1 && one.number <= 4);
+  const retry = processAttempts.find(
+    (attempt) => attempts.indexOf(attempt) > attempts.indexOf(first) && attempt.number > 1 && attempt.number <= 4,
+  );
   return running !== undefined || (spec.reader === "run" && retry !== undefined);
 }
 
@@ -164,9 +168,9 @@ function isLostByBug({ history }: Analysis, { id }: Send): boolean {
 export function* concurrencyIsLimited({ services }: Analysis): Iterable<Violation> {
   for (const { spec, subscription, attempts } of services) {
     const limit = spec.reader === "loop" ? 1 : spec.concurrency;
-    for (const [process, own] of Map.groupBy(attempts, (attempt) => attempt.process)) {
+    for (const [process, processAttempts] of Map.groupBy(attempts, (attempt) => attempt.process)) {
       let running: Attempt[] = [];
-      for (const attempt of own) {
+      for (const attempt of processAttempts) {
         running = [...running.filter(({ endedAt }) => endedAt === undefined || endedAt > attempt.startedAt), attempt];
         if (running.length > limit) {
           const message = `${process.name} ran ${running.length} handlers at ${seconds(attempt.startedAt)}`;

@@ -22,7 +22,7 @@ const invariants: readonly Invariant[] = [
   handling.messagesAreHandledOnce,
   handling.handlingOrderHolds,
   handling.concurrencyIsLimited,
-  requests.requestsAreAnswered,
+  requests.requestsGetReplies,
   health.callsDoNotFail,
   health.healthyApplicationsAreSilent,
   health.applicationsAreReady,

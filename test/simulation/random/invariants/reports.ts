@@ -64,7 +64,7 @@ export function* consumerStallsAreReported({ history }: Analysis): Iterable<Viol
 export function* bugStallsAreReported(analysis: Analysis): Iterable<Violation> {
   const { history, services } = analysis;
   for (const { bug, topic, subscription, from, to } of history.bugStalls) {
-    const service = services.find((one) => one.subscription === subscription);
+    const service = services.find((entry) => entry.subscription === subscription);
     const isDetectable = bug === "cursor-is-stored-late" || bug === "lag-stops-subscription";
     if (!service || !isDetectable || to + sampleMs < history.endedAt) {
       continue;
@@ -90,7 +90,7 @@ export function* bugStallsAreReported(analysis: Analysis): Iterable<Violation> {
 export function* lossesAreReported(analysis: Analysis): Iterable<Violation> {
   const { history, services, sendsById } = analysis;
   for (const { cause, topic, subscription, ids, at } of history.losses) {
-    const service = services.find((one) => one.subscription === subscription);
+    const service = services.find((entry) => entry.subscription === subscription);
     if (!service) {
       continue;
     }
@@ -130,7 +130,7 @@ export function* lossesAreNotOverstated({ history, services, sendsById, storedBy
     for (const process of processes) {
       // If a message was stored twice, a handler may have received one copy.
       const lost = withheld.filter(
-        ({ id }) => !attemptsById.get(id)?.some((one) => one.process === process) || storedById.get(id)?.[1],
+        ({ id }) => !attemptsById.get(id)?.some((attempt) => attempt.process === process) || storedById.get(id)?.[1],
       );
       const missed = process.samples.at(-1)?.missed ?? 0;
       const reported = lossReportsOf(process).reduce((sum, { count }) => sum + count, 0);
@@ -173,7 +173,8 @@ function hasHandledBefore(
   atLeast = 1,
 ): boolean {
   const handled = attempts.filter(
-    (one) => one.process === process && one.startedAt < time && storedById.get(one.id)?.[0]?.topic === topic,
+    (attempt) =>
+      attempt.process === process && attempt.startedAt < time && storedById.get(attempt.id)?.[0]?.topic === topic,
   );
   return new Set(handled.map(({ id }) => id)).size >= atLeast;
 }

@@ -4,7 +4,7 @@ import { replyTo } from "../requests.ts";
 import { type Analysis, pausedMs, seconds, type Violation } from "./analysis.ts";
 
 /** Requests settle in time with their own reply. They succeed without a fault, and again once the faults have ended. */
-export function* requestsAreAnswered({ history, scenario, isHealthy }: Analysis): Iterable<Violation> {
+export function* requestsGetReplies({ history, scenario, isHealthy }: Analysis): Iterable<Violation> {
   const timeoutMs = 1_000 * (scenario.requester?.timeoutS ?? 0);
   for (const { text, process, startedAt, settledAt = Number.POSITIVE_INFINITY, reply, error } of history.requests) {
     const paused = pausedMs(process, startedAt, settledAt);

@@ -22,9 +22,9 @@ export function* outcomesAreTrue({ history, storedById, hasFaults }: Analysis): 
     const { id, error, spec, sentAt } = send;
     const copies = storedById.get(id)?.length ?? 0;
     const outcome = sentAt === undefined ? "not-sent" : (error?.outcome ?? (error ? "missing" : "acknowledged"));
-    const isTrue =
+    const isAccurate =
       outcome === "acknowledged" ? copies > 0 : outcome === "unknown" || (outcome !== "missing" && !copies);
-    if (!isTrue) {
+    if (!isAccurate) {
       yield { kind: "wrong outcome", send, message: `${id} has the outcome ${outcome}, and ${copies} stored copies` };
     }
     if (copies > 1 && (spec.resend === "never" || !hasFaults)) {
@@ -90,10 +90,14 @@ export function* keysKeepTheirPartition({ history, sendsById }: Analysis): Itera
   for (const { id, topic } of history.stored) {
     const send = sendsById.get(id) as Send;
     if (send.key !== undefined && history.growths.every(({ from }) => (send.settledAt ?? from) < from)) {
-      const usual = partitions.get(send.key) ?? topic;
-      partitions.set(send.key, usual);
-      if (topic !== usual) {
-        yield { kind: "key changed partition", send, message: `${id} went to ${topic} instead of ${usual}` };
+      const expectedPartition = partitions.get(send.key) ?? topic;
+      partitions.set(send.key, expectedPartition);
+      if (topic !== expectedPartition) {
+        yield {
+          kind: "key changed partition",
+          send,
+          message: `${id} went to ${topic} instead of ${expectedPartition}`,
+        };
       }
     }
   }

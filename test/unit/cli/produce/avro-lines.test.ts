@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { avroOfJson } from "../../../../src/cli/produce/avro-lines.ts";
+import { createAvroJsonEncoder } from "../../../../src/cli/produce/avro-lines.ts";
 
 /** Returns the payload sent for a line, in Avro's JSON encoding. */
 function sent(definition: unknown, json: unknown): unknown {
-  const { schema, fromJson } = avroOfJson("s", { schema: JSON.stringify(definition), encoding: "json" });
+  const { schema, fromJson } = createAvroJsonEncoder("s", { schema: JSON.stringify(definition), encoding: "json" });
   return JSON.parse(new TextDecoder().decode(schema.encode(fromJson(JSON.stringify(json), "any"))));
 }
 
@@ -40,11 +40,11 @@ const both: [what: string, definition: unknown, plain: unknown, own: unknown][] 
 ];
 
 describe("plain JSON and Avro JSON input", () => {
-  test.each(both)("accepts plain JSON for %s", (_, definition, plain, own) => {
-    expect(sent(definition, plain)).toEqual(own);
+  test.each(both)("accepts plain JSON for %s", (_, definition, plainJson, avroJson) => {
+    expect(sent(definition, plainJson)).toEqual(avroJson);
   });
-  test.each(both)("accepts Avro JSON for %s", (_, definition, __, own) => {
-    expect(sent(definition, own)).toEqual(own);
+  test.each(both)("accepts Avro JSON for %s", (_, definition, __, avroJson) => {
+    expect(sent(definition, avroJson)).toEqual(avroJson);
   });
 
   test("reads a single-key object as a map if the key is not the name of a union branch", () => {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { avroOfJson } from "../../../../src/cli/produce/avro-lines.ts";
+import { createAvroJsonEncoder } from "../../../../src/cli/produce/avro-lines.ts";
 import type { Table } from "../../../../src/cli/produce/columns.ts";
-import { messagesOf } from "../../../../src/cli/produce/messages.ts";
-import { recordObjects } from "../../../../src/cli/produce/record-objects.ts";
+import { splitMessages } from "../../../../src/cli/produce/messages.ts";
+import { createRecordConverter } from "../../../../src/cli/produce/record-objects.ts";
 
 /** The records of a CSV file with a header. */
 async function read(text: string, fromLine = 1): Promise<{ records: Uint8Array[]; table: Table }> {
@@ -10,10 +10,19 @@ async function read(text: string, fromLine = 1): Promise<{ records: Uint8Array[]
     yield Buffer.from(text);
   }
   const table: Table = { hasHeader: true, wantsNames: true };
-  const reading = { format: "csv", header: true, skipLines: 0, fromLine, isData: true, table, maxBytes: 1e6, say() {} };
+  const readOptions = {
+    format: "csv",
+    header: true,
+    skipLines: 0,
+    fromLine,
+    isData: true,
+    table,
+    maxBytes: 1e6,
+    log() {},
+  };
   const input = { name: "a.csv", chunks: chunks(), size: undefined };
   const records: Uint8Array[] = [];
-  for await (const group of messagesOf(input, reading as never, { skipped: 0, sent: 0 })) {
+  for await (const group of splitMessages(input, readOptions as never, { skipped: 0, sent: 0 })) {
     records.push(...group.map(({ data }) => Uint8Array.from(data)));
   }
   return { records, table };
@@ -22,7 +31,7 @@ async function read(text: string, fromLine = 1): Promise<{ records: Uint8Array[]
 /** Converts each cell of a column of the given type to JSON, or to its error message. */
 async function convert(type: string, cells: readonly string[], fromLine?: number): Promise<string[]> {
   const { records, table } = await read(["n;x", ...cells.map((cell) => `${cell};`)].join("\n"), fromLine);
-  const objectOf = recordObjects(table, (name) => [name === "n" ? type : "null"]);
+  const objectOf = createRecordConverter(table, (name) => [name === "n" ? type : "null"]);
   return records.map((record) => {
     try {
       return Buffer.from(objectOf(record)).toString().slice('{"n":'.length, -',"x":null}'.length);
@@ -118,7 +127,7 @@ test.each<[string, string, unknown]>([
 
 describe("an Avro decimal in JSON", () => {
   const schema = JSON.stringify({ type: "bytes", logicalType: "decimal", precision: 20, scale: 2 });
-  const { schema: codec, fromJson } = avroOfJson("s", { schema, encoding: "plain-json" });
+  const { schema: codec, fromJson } = createAvroJsonEncoder("s", { schema, encoding: "plain-json" });
   const sent = (text: string, origin: "any" | "dump" = "any") =>
     JSON.parse(Buffer.from(codec.encode(fromJson(text, origin))).toString());
 
@@ -150,5 +159,5 @@ test.each([
   ["id;note", `1;"${"a,b\n".repeat(50)}"`],
 ])("ignores quoted text when detecting the separator of a file with the header %s", async (header, record) => {
   const { records } = await read([header, ...Array(10).fill(record)].join("\r\n"));
-  expect(records.map((one) => Buffer.from(one).toString())).toEqual(Array(10).fill(record));
+  expect(records.map((record) => Buffer.from(record).toString())).toEqual(Array(10).fill(record));
 });

@@ -11,11 +11,11 @@ import { run, start } from "../../support/command.ts";
 import { rejection } from "../../support/outcomes.ts";
 
 // Each test starts processes, which is slow on a busy machine.
-const patience = { timeout: 120_000 };
+const testOptions = { timeout: 120_000 };
 
 let broker: EmbeddedBroker;
 let folder: string;
-let named = 0;
+let nameCount = 0;
 
 beforeAll(async () => {
   broker = await startBroker();
@@ -27,8 +27,8 @@ afterAll(async () => {
 });
 
 const url = () => broker.urls[0] as string;
-const newTopic = () => `/default/produce-schema-${++named}-end`;
-const newSubject = () => `subject_${++named}_end`;
+const newTopic = () => `/default/produce-schema-${++nameCount}-end`;
+const newSubject = () => `subject_${++nameCount}_end`;
 const produce = (topic: string, options: string[], lines: string[], environment?: Record<string, string>) =>
   run(["produce", topic, "--broker", url(), ...options], `${lines.join("\n")}\n`, environment);
 const texts = (topic: string) => broker.messages(topic).map(({ text }) => text);
@@ -39,7 +39,7 @@ const file = async (content: object) => {
 };
 
 describe("--key-from", () => {
-  test("extracts the message key from each input line", patience, async () => {
+  test("extracts the message key from each input line", testOptions, async () => {
     const topic = newTopic();
     const lines = ['{"user":{"id":12345678901234567890}}', '{"user":{"id":"b"}}'];
     expect((await produce(topic, ["--key-from", "json:user.id"], lines)).code).toBe(0);
@@ -49,7 +49,7 @@ describe("--key-from", () => {
     ]);
   });
 
-  test("sends lines with the same key to the same partition, in order", patience, async () => {
+  test("sends lines with the same key to the same partition, in order", testOptions, async () => {
     const topic = newTopic();
     const lines = Array.from({ length: 200 }, (_, i) => `${i % 7},${i}`);
     const options = ["--key-from", "csv:1", "--partitions", "3", "--order", "key"];
@@ -57,12 +57,14 @@ describe("--key-from", () => {
     const parts = [0, 1, 2].map((i) => texts(`${topic}-part-${i}`));
     expect(parts.flat().toSorted()).toEqual(lines.toSorted());
     for (let key = 0; key < 7; key++) {
-      const ofKey = parts.map((part) => part.filter((line) => line.startsWith(`${key},`)));
-      expect(ofKey.filter((found) => found.length > 0)).toEqual([lines.filter((line) => line.startsWith(`${key},`))]);
+      const keyLines = parts.map((part) => part.filter((line) => line.startsWith(`${key},`)));
+      expect(keyLines.filter((found) => found.length > 0)).toEqual([
+        lines.filter((line) => line.startsWith(`${key},`)),
+      ]);
     }
   });
 
-  test("stops at the first line that has no key", patience, async () => {
+  test("stops at the first line that has no key", testOptions, async () => {
     const topic = newTopic();
     const before = Array.from({ length: 300 }, (_, i) => `k ${i}`);
     const { code, stderr } = await produce(topic, ["--key-from", "field:2"], [...before, "nothing", "k after"]);
@@ -73,7 +75,7 @@ describe("--key-from", () => {
     expect(texts(topic)).toEqual(before);
   });
 
-  test("continues after a line that has no key if --keep-going or --key-optional is set", patience, async () => {
+  test("continues after a line that has no key if --keep-going or --key-optional is set", testOptions, async () => {
     const lines = ["k a", "none", "k b"];
     const topic = newTopic();
     const { code, stderr } = await produce(topic, ["--key-from", "field:2", "--keep-going"], lines);
@@ -89,7 +91,7 @@ describe("--key-from", () => {
 });
 
 describe("--schema", () => {
-  test("registers the subject and sets the schema ID and version on messages", patience, async () => {
+  test("registers the subject and sets the schema ID and version on messages", testOptions, async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     expect((await produce(topic, ["--schema", `text:${subject}`], ["é"])).code).toBe(0);
     const danube = connect(url());
@@ -99,7 +101,7 @@ describe("--schema", () => {
     expect(broker.messages(topic)).toMatchObject([{ text: "é", schemaId, schemaVersion: 1 }]);
   });
 
-  test("reports the line numbers of invalid lines and publishes the valid lines", patience, async () => {
+  test("reports the line numbers of invalid lines and publishes the valid lines", testOptions, async () => {
     const topic = newTopic();
     const lines = ["1", "two", "", "-3", String(2n ** 63n)];
     const { code, stderr } = await produce(topic, ["--schema", `int64:${newSubject()}`, "--keep-going"], lines);
@@ -109,7 +111,7 @@ describe("--schema", () => {
     expect(broker.messages(topic).map(({ payload }) => [...payload].at(-1))).toEqual([1, 0xfd]);
   });
 
-  test("validates JSON lines against the schema in --schema-file", patience, async () => {
+  test("validates JSON lines against the schema in --schema-file", testOptions, async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     const path = await file({ type: "object", properties: { id: { type: "integer" } }, required: ["id"] });
     const options = ["--schema", `json:${subject}`, "--schema-file", path];
@@ -122,8 +124,11 @@ describe("--schema", () => {
     // A changed definition is registered, as version 2, only with --register evolve.
     const changed = await file({ type: "object", properties: { id: { type: "integer" } } });
     const other = ["--schema", `json:${subject}`, "--schema-file", changed];
-    const same = await produce(topic, other, ['{"id":3}']);
-    expect(same).toMatchObject({ code: 0, stderr: expect.stringContaining("does not match any registered version") });
+    const equivalent = await produce(topic, other, ['{"id":3}']);
+    expect(equivalent).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("does not match any registered version"),
+    });
     const danube = connect(url());
     await danube.schemas.setCompatibility(subject, "none");
     await danube.close();
@@ -136,7 +141,7 @@ describe("--schema", () => {
     expect(broker.messages(topic).map(({ schemaVersion }) => schemaVersion)).toEqual([1, 1, 2, 1]);
   });
 
-  test("accepts plain JSON and Avro JSON for an Avro schema", patience, async () => {
+  test("accepts plain JSON and Avro JSON for an Avro schema", testOptions, async () => {
     const topic = newTopic();
     const path = await file({ type: "record", name: "R", fields: [{ name: "id", type: ["null", "long"] }] });
     const options = ["--schema", `avro:${newSubject()}`, "--schema-file", path, "--avro-encoding", "datum"];
@@ -150,7 +155,7 @@ describe("--schema", () => {
   });
 
   // Runs in a child process, because the test runner loads packages differently from Node.
-  test("round-trips JSON through Protobuf with produce and consume", patience, async () => {
+  test("round-trips JSON through Protobuf with produce and consume", testOptions, async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     const path = join(folder, "order.proto");
     await writeFile(
@@ -178,7 +183,7 @@ describe("--schema", () => {
     expect(await reader.ended).toMatchObject({ code: 0, stdout: `${line}\n` });
   });
 
-  test("exits before sending when the subject, type or version does not match the registry", patience, async () => {
+  test("exits before sending when the subject, type or version does not match the registry", testOptions, async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     const missing = await produce(topic, ["--schema", `text:${subject}`, "--register", "none"], ["x"]);
     expect(missing).toMatchObject({ code: 1, stderr: expect.stringMatching(/^danube: SCHEMA_NOT_FOUND: /) });
@@ -193,7 +198,7 @@ describe("--schema", () => {
     expect(texts(topic)).toEqual([]);
   });
 
-  test("reports the line number when the broker rejects an invalid payload", patience, async () => {
+  test("reports the line number when the broker rejects an invalid payload", testOptions, async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     await produce(topic, ["--schema", `text:${subject}`], ["x"]);
     const end = broker.fault({ rpc: "SendMessage", code: 7, message: "Payload validation failed: no" });
@@ -203,7 +208,7 @@ describe("--schema", () => {
     expect(stderr).toMatch(/^danube: line 1: SCHEMA_REJECTED: .*\(rejected\)\n$/);
   });
 
-  test("requires optional dependencies only for Avro encoding and JSON Schema validation", patience, async () => {
+  test("requires optional dependencies only for Avro encoding and JSON Schema validation", testOptions, async () => {
     const hook = `import { registerHooks } from "node:module";
       registerHooks({ resolve(name, context, next) {
         if (name === "avsc" || name.startsWith("@cfworker/")) {
@@ -211,18 +216,18 @@ describe("--schema", () => {
         }
         return next(name, context);
       } });`;
-    const without = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(hook)}` };
+    const hookEnv = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(hook)}` };
     const avro = ["--schema", "avro:s", "--schema-file", await file({ type: "string" }), "--avro-encoding", "json"];
-    expect(await produce(newTopic(), avro, ['"x"'], without)).toMatchObject({
+    expect(await produce(newTopic(), avro, ['"x"'], hookEnv)).toMatchObject({
       code: 1,
       stderr: expect.stringContaining("npm install avsc"),
     });
     const json = ["--schema", `json:${newSubject()}`];
-    expect(await produce(newTopic(), [...json, "--schema-file", await file({})], ["1"], without)).toMatchObject({
+    expect(await produce(newTopic(), [...json, "--schema-file", await file({})], ["1"], hookEnv)).toMatchObject({
       code: 1,
       stderr: expect.stringContaining("npm install @cfworker/json-schema"),
     });
-    expect((await produce(newTopic(), json, ["1"], without)).code).toBe(0);
+    expect((await produce(newTopic(), json, ["1"], hookEnv)).code).toBe(0);
   });
 });
 
@@ -240,7 +245,7 @@ describe("usage errors", () => {
     expect((error as Error).message).toContain(text);
   });
 
-  test("exits 2 and suggests produce --help", patience, async () => {
+  test("exits 2 and suggests produce --help", testOptions, async () => {
     const { code, stdout, stderr } = await produce(newTopic(), ["--key-from", "json:"], ["x"]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(/^danube: --key-from json: .*\nRun `danube produce --help` for usage/);

@@ -4,7 +4,7 @@ import { refusingPort } from "../../../refusing-port.ts";
 import { run, start } from "../../support/command.ts";
 
 // Each test starts a process, which is slow on a busy machine.
-const patience = { timeout: 120_000 };
+const testOptions = { timeout: 120_000 };
 
 let broker: EmbeddedBroker;
 let topics = 0;
@@ -18,7 +18,7 @@ const newTopic = () => `/default/produce-${++topics}-end`;
 const url = () => broker.urls[0] as string;
 const texts = (topic: string) => broker.messages(topic).map(({ text }) => text);
 
-test("rejects an oversized line without waiting for the newline", patience, async () => {
+test("rejects an oversized line without waiting for the newline", testOptions, async () => {
   const topic = newTopic();
   const { child, ended } = start(["produce", topic, "--broker", url()]);
   child.stdin.write("first\n");
@@ -38,14 +38,14 @@ test("rejects an oversized line without waiting for the newline", patience, asyn
   expect(written).toBeLessThan(30_000_000);
 });
 
-test("waits for an unreachable broker to start and then publishes", patience, async () => {
+test("waits for an unreachable broker to start and then publishes", testOptions, async () => {
   const port = await refusingPort();
   const topic = newTopic();
   const { child, ended } = start(["produce", topic, "--broker", `http://127.0.0.1:${port}`]);
-  let said = "";
-  child.stderr.on("data", (text: string) => (said += text));
+  let stderr = "";
+  child.stderr.on("data", (text: string) => (stderr += text));
   child.stdin.end("a\nb\n");
-  await expect.poll(() => said, { timeout: 20_000, interval: 5 }).toMatch(/^danube: .*; retrying for up to 60 s/m);
+  await expect.poll(() => stderr, { timeout: 20_000, interval: 5 }).toMatch(/^danube: .*; retrying for up to 60 s/m);
   const late = await startBroker({ port });
   const { code } = await ended;
   expect(code).toBe(0);
@@ -53,10 +53,10 @@ test("waits for an unreachable broker to start and then publishes", patience, as
   await late.close();
 });
 
-test("publishes the values of --message and the contents of --file", patience, async () => {
+test("publishes the values of --message and the contents of --file", testOptions, async () => {
   const topic = newTopic();
-  const texted = await run(["produce", topic, "--broker", url(), "-m", "a\nb", "--message", "", "-a", "x=y"]);
-  expect(texted).toMatchObject({ code: 0, stderr: expect.stringContaining("command line to") });
+  const textResult = await run(["produce", topic, "--broker", url(), "-m", "a\nb", "--message", "", "-a", "x=y"]);
+  expect(textResult).toMatchObject({ code: 0, stderr: expect.stringContaining("command line to") });
   expect(broker.messages(topic)).toMatchObject([{ text: "a\nb", attributes: { x: "y" } }, { text: "" }]);
 
   const files = newTopic();
@@ -68,15 +68,15 @@ test("publishes the values of --message and the contents of --file", patience, a
   expect(broker.messages(files)).toHaveLength(1);
 });
 
-test("round-trips piped text through produce and consume unchanged", patience, async () => {
+test("round-trips piped text through produce and consume unchanged", testOptions, async () => {
   const topic = newTopic();
   const text = "first, ünï\n\n \tindented\\n \n{\n\x07 last\n";
   const environment = { DANUBE_URL: url(), DANUBE_ADMIN_URL: broker.adminUrl };
   const consumer = start(["consume", topic, "--create", "reliable", "--count", "5"], environment);
   consumer.child.stdin.end();
-  let said = "";
-  consumer.child.stderr.on("data", (more: string) => (said += more));
-  await expect.poll(() => said, { timeout: 60_000, interval: 20 }).toContain("subscribed");
+  let stderr = "";
+  consumer.child.stderr.on("data", (chunk: string) => (stderr += chunk));
+  await expect.poll(() => stderr, { timeout: 60_000, interval: 20 }).toContain("subscribed");
   expect((await run(["produce", topic, "--format", "lines"], text, environment)).code).toBe(0);
   expect((await consumer.ended).stdout).toBe(text);
 });

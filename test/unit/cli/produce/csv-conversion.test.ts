@@ -1,18 +1,18 @@
 import { PassThrough, Readable } from "node:stream";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { Convention } from "../../../../src/cli/produce/cell-numbers.ts";
-import { type ColumnTypes, columnTypes } from "../../../../src/cli/produce/column-types.ts";
+import type { DecimalConvention } from "../../../../src/cli/produce/cell-numbers.ts";
+import { type ColumnTypes, loadColumnTypes } from "../../../../src/cli/produce/column-types.ts";
 import type { Table } from "../../../../src/cli/produce/columns.ts";
 import { withLookahead } from "../../../../src/cli/produce/csv-sample.ts";
-import { jsonSchemaColumns } from "../../../../src/cli/produce/json-schema-columns.ts";
-import { messagesOf } from "../../../../src/cli/produce/messages.ts";
-import { recordObjects } from "../../../../src/cli/produce/record-objects.ts";
+import { jsonSchemaColumnTypes } from "../../../../src/cli/produce/json-schema-columns.ts";
+import { splitMessages } from "../../../../src/cli/produce/messages.ts";
+import { createRecordConverter } from "../../../../src/cli/produce/record-objects.ts";
 import { json } from "../../../../src/entries/main.ts";
 import { check } from "../../support/property.ts";
 
 interface Options {
-  decimal?: Convention | undefined;
+  decimal?: DecimalConvention | undefined;
   fromLine?: number;
   rows?: unknown[];
 }
@@ -24,12 +24,24 @@ async function convert(
   { decimal, fromLine = 1, rows = [] }: Options = {},
 ): Promise<{ rows: unknown[]; warnings: string[] }> {
   const warnings: string[] = [];
-  const say = (text: string) => warnings.push(text);
+  const warn = (text: string) => warnings.push(text);
   const table: Table = { hasHeader: true, wantsNames: true, decimal };
-  const chunks = typeof input === "string" ? inChunks(input, 1e6) : input;
-  const reading = { format: "csv", header: true, skipLines: 0, fromLine, isData: true, table, maxBytes: 1e6, say };
-  const groups = messagesOf({ name: "a.csv", chunks, size: undefined }, reading as never, { skipped: 0, sent: 0 });
-  const objectOf = recordObjects(table, types, say);
+  const chunks = typeof input === "string" ? toChunkedStream(input, 1e6) : input;
+  const readOptions = {
+    format: "csv",
+    header: true,
+    skipLines: 0,
+    fromLine,
+    isData: true,
+    table,
+    maxBytes: 1e6,
+    log: warn,
+  };
+  const groups = splitMessages({ name: "a.csv", chunks, size: undefined }, readOptions as never, {
+    skipped: 0,
+    sent: 0,
+  });
+  const objectOf = createRecordConverter(table, types, warn);
   for await (const group of withLookahead(groups, table, types)) {
     for (const { data } of group) {
       try {
@@ -42,11 +54,11 @@ async function convert(
   return { rows, warnings };
 }
 
-function inChunks(text: string, size: number): Readable {
+function toChunkedStream(text: string, size: number): Readable {
   return Readable.from((text.match(new RegExp(`.{1,${size}}`, "gs")) ?? []).map((chunk) => Buffer.from(chunk)));
 }
 
-const stock = jsonSchemaColumns(
+const stock = jsonSchemaColumnTypes(
   JSON.stringify({ properties: { item: { type: "string" }, pieces: { type: "integer" }, price: { type: "number" } } }),
 );
 const drafts = [
@@ -56,7 +68,7 @@ const drafts = [
 const jsonSchema = ($schema: string | undefined, field: object) =>
   JSON.stringify({ $schema, properties: { v: { $ref: "#/definitions/v" } }, definitions: { v: field } });
 const avroTypes = (fields: object) =>
-  columnTypes(
+  loadColumnTypes(
     {
       type: "avro",
       definition: JSON.stringify({
@@ -68,7 +80,7 @@ const avroTypes = (fields: object) =>
     undefined,
   );
 const protobufTypes = (fields: string) =>
-  columnTypes(
+  loadColumnTypes(
     {
       type: "protobuf",
       definition: `syntax = "proto3"; import "google/protobuf/timestamp.proto"; message M { ${fields} }`,
@@ -107,7 +119,7 @@ describe("numbers", () => {
               [item, format(pieces), format(price)].map((cell) => `"${cell}"`),
             );
             const text = [["item", "pieces", "price"], ...records].map((cells) => cells.join(separator)).join(newline);
-            return convert(inChunks(text, chunkSize), stock, options);
+            return convert(toChunkedStream(text, chunkSize), stock, options);
           }
           expect(await read(rows, { decimal })).toEqual({ rows, warnings: [] });
           const withEvidence = [...rows, { item: "1.5" as const, pieces: 1, price: 89.9 }];
@@ -197,7 +209,7 @@ describe("empty cells", () => {
           const schema = json("s", { schema: definition });
           await schema.prepare?.();
           const isValid = await (async () => schema.encode({ v: "" }))().then(Boolean, () => false);
-          expect((await convert("id,v\n1,", jsonSchemaColumns(definition))).rows).toEqual([
+          expect((await convert("id,v\n1,", jsonSchemaColumnTypes(definition))).rows).toEqual([
             isValid ? { id: "1", v: "" } : { id: "1" },
           ]);
         },
@@ -223,20 +235,20 @@ describe("empty cells", () => {
 });
 
 describe("dates", () => {
-  const ofFormat = (format: string) =>
+  const schemasForFormat = (format: string) =>
     drafts.flatMap((draft) =>
       [
         { type: "string", format },
         { format },
         { type: ["string", "null"], format },
         { anyOf: [{ type: "string", format }, { enum: [""] }] },
-      ].map((field) => jsonSchemaColumns(jsonSchema(draft, field))),
+      ].map((field) => jsonSchemaColumnTypes(jsonSchema(draft, field))),
     );
 
   test("applies the same rules to every kind of schema", async () => {
-    const days = [...ofFormat("date"), await avroTypes({ v: { type: "int", logicalType: "date" } })];
+    const days = [...schemasForFormat("date"), await avroTypes({ v: { type: "int", logicalType: "date" } })];
     const instants = [
-      ...ofFormat("date-time"),
+      ...schemasForFormat("date-time"),
       await avroTypes({ v: ["null", { type: "long", logicalType: "timestamp-millis" }] }),
       await protobufTypes("google.protobuf.Timestamp v = 1;"),
     ];
@@ -245,7 +257,7 @@ describe("dates", () => {
         fc.constantFrom(...days),
         fc.constantFrom(...instants),
         fc.nat(),
-        async (ofDay, ofInstant, seconds) => {
+        async (daySchema, instantSchema, seconds) => {
           const [day = "", time] = new Date(seconds * 1_000).toISOString().split(/[T.]/);
           const invalid = [
             day.split("-").reverse().join("/"),
@@ -257,8 +269,8 @@ describe("dates", () => {
           const errors = invalid.map(() => expect.stringMatching(/^column "v": /));
           const read = async (cell: string, types: ColumnTypes) =>
             (await convert(["v", cell, ...invalid].join("\n"), types)).rows;
-          expect(await read(`${day} 00:00:00`, ofDay)).toEqual([{ v: day }, ...errors]);
-          expect(await read(`${day} ${time}+02`, ofInstant)).toEqual([{ v: `${day}T${time}+02:00` }, ...errors]);
+          expect(await read(`${day} 00:00:00`, daySchema)).toEqual([{ v: day }, ...errors]);
+          expect(await read(`${day} ${time}+02`, instantSchema)).toEqual([{ v: `${day}T${time}+02:00` }, ...errors]);
         },
       ),
       100,
@@ -270,7 +282,7 @@ describe("dates", () => {
     [{ format: "date-time" }, ["2016-12-31T23:59:60Z", "2026-07-01T10:00:00.123456789012Z"]],
     [{ format: "date-time", pattern: "\\dZ?$" }, ["2026-07-01T10:00:00", "2026-07-01T10:00:00Z"]],
   ])("keeps the valid values of %j unchanged", async (field, cells) => {
-    const { rows } = await convert(["v", ...cells].join("\n"), jsonSchemaColumns(jsonSchema(undefined, field)));
+    const { rows } = await convert(["v", ...cells].join("\n"), jsonSchemaColumnTypes(jsonSchema(undefined, field)));
     expect(rows).toEqual(cells.map((v) => ({ v })));
   });
 });

@@ -21,19 +21,19 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-interface Sent {
+interface ProduceResult {
   code: number;
   payloads: string[];
   keys: (string | undefined)[];
-  said: string;
+  stderr: string;
 }
 
 /** Publishes a file. Payloads are returned as Latin-1 strings, one character per byte. */
-async function send(name: string, content: string | Uint8Array, ...args: string[]): Promise<Sent> {
+async function send(name: string, content: string | Uint8Array, ...args: string[]): Promise<ProduceResult> {
   const topic = `/default/files-${++topics}-end`;
   const file = join(folder, `${topics}-${name}`);
   await writeFile(file, content);
-  const said = vi.spyOn(console, "error").mockImplementation(() => {});
+  const errorSpy = vi.spyOn(console, "error").mockImplementation(() => {});
   try {
     const code = await produce
       .run([topic, file, "--broker", broker.urls[0] as string, ...args])
@@ -46,10 +46,10 @@ async function send(name: string, content: string | Uint8Array, ...args: string[
       code,
       payloads: messages.map(({ payload }) => Buffer.from(payload).toString("latin1")),
       keys: messages.map(({ key }) => key),
-      said: said.mock.calls.join("\n"),
+      stderr: errorSpy.mock.calls.join("\n"),
     };
   } finally {
-    said.mockRestore();
+    errorSpy.mockRestore();
   }
 }
 
@@ -90,19 +90,19 @@ describe("text encodings", () => {
     ["a.csv", []],
     ["a.log", ["--key", "k"]],
   ])("sends Latin-1 lines unchanged from the file %s with the arguments %j", async (name, args) => {
-    const { code, payloads, said } = await send(name, Buffer.from("a\nZo\xeb\nM\xfcller\n", "latin1"), ...args);
+    const { code, payloads, stderr } = await send(name, Buffer.from("a\nZo\xeb\nM\xfcller\n", "latin1"), ...args);
     expect({ code, payloads }).toEqual({ code: 0, payloads: ["a", "Zo\xeb", "M\xfcller"] });
-    expect(said.match(/is not valid UTF-8/g)).toHaveLength(1);
-    expect(said).toMatch(/line 2 of .*--encoding windows-1252/);
+    expect(stderr.match(/is not valid UTF-8/g)).toHaveLength(1);
+    expect(stderr).toMatch(/line 2 of .*--encoding windows-1252/);
   });
 
   test.each([
     ["a.log", "a\nZo\xeb\n", ["--schema", "text:latin"], "a"],
     ["a.csv", "name\nZo\xeb\n", ["--header", "--objects"], undefined],
   ])("rejects a Latin-1 line in %s if the line must be decoded as text", async (name, text, args, first) => {
-    const { code, payloads, said } = await send(name, Buffer.from(text, "latin1"), ...args);
+    const { code, payloads, stderr } = await send(name, Buffer.from(text, "latin1"), ...args);
     expect({ code, payloads }).toEqual({ code: 1, payloads: first ? [first] : [] });
-    expect(said).toMatch(/line 2: .*--encoding windows-1252/);
+    expect(stderr).toMatch(/line 2: .*--encoding windows-1252/);
   });
 
   test("--encoding binary sends every byte, including a BOM", async () => {
@@ -114,16 +114,16 @@ describe("text encodings", () => {
 describe("blank lines", () => {
   test("sends blank lines in plain text unless --blank-lines skip is set", async () => {
     expect((await send("a.log", "a\n\nb\n\n")).payloads).toEqual(["a", "", "b", ""]);
-    const { payloads, said } = await send("a.log", "a\n\n  \nb\n", "--blank-lines", "skip");
+    const { payloads, stderr } = await send("a.log", "a\n\n  \nb\n", "--blank-lines", "skip");
     expect(payloads).toEqual(["a", "b"]);
-    expect(said).toContain("2 messages");
-    expect(said).toContain("2 blank lines skipped");
+    expect(stderr).toContain("2 messages");
+    expect(stderr).toContain("2 blank lines skipped");
   });
 
   test("skips blank lines if the input is JSON Lines or CSV, or if --key-from is set", async () => {
     const json = await send("a.jsonl", '{"a":1}\n\n{"a":2}\n\n');
     expect(json).toMatchObject({ code: 0, payloads: ['{"a":1}', '{"a":2}'] });
-    expect(json.said).toContain("2 blank lines skipped");
+    expect(json.stderr).toContain("2 blank lines skipped");
     expect((await send("a.csv", "a,b\n,\n\n1,2\n,,\n")).payloads).toEqual(["a,b", "1,2"]);
     expect(await send("a.log", "a b\n\n", "--key-from", "field:2")).toMatchObject({ code: 0, keys: ["b"] });
     expect((await send("a.jsonl", "{}\n\n", "--blank-lines", "send")).payloads).toEqual(["{}", ""]);
@@ -132,9 +132,9 @@ describe("blank lines", () => {
 
 test("warns once about invalid lines in a JSON Lines file", async () => {
   for (const content of ['{"a":1}\n# x\nTypeError: x\n', '// exported\n{"a":1}\n']) {
-    const { code, payloads, said } = await send("a.jsonl", content);
+    const { code, payloads, stderr } = await send("a.jsonl", content);
     expect({ code, payloads }).toEqual({ code: 0, payloads: content.trim().split("\n") });
-    expect(said.match(/line [12] of .* is not valid JSON/g)).toHaveLength(1);
+    expect(stderr.match(/line [12] of .* is not valid JSON/g)).toHaveLength(1);
   }
 });
 
@@ -143,33 +143,33 @@ test.each([
   ["--schema", "int64:counts"],
   ["--format", "messages"],
 ])("does not report a line as sent if %s %s rejects it", async (...options) => {
-  const { code, payloads, said } = await send(
+  const { code, payloads, stderr } = await send(
     "a.jsonl",
     Buffer.from("# x\n\xeb\n", "latin1"),
     "--keep-going",
     ...options,
   );
-  expect([code, payloads, said]).toEqual([1, [], expect.not.stringContaining("sent unchanged")]);
+  expect([code, payloads, stderr]).toEqual([1, [], expect.not.stringContaining("sent unchanged")]);
 });
 
 test("does not suggest --schema json if it is set", async () => {
-  const { said } = await send("a.jsonl", '{"a":1}\n# x\n', "--schema", "json:orders");
-  expect(said).toContain("invalid JSON");
-  expect(said).not.toContain("use --schema");
+  const { stderr } = await send("a.jsonl", '{"a":1}\n# x\n', "--schema", "json:orders");
+  expect(stderr).toContain("invalid JSON");
+  expect(stderr).not.toContain("use --schema");
 });
 
 test("suggests --format when the content looks like another format", async () => {
   const cells = 'id\tnote\n1\t"a\nb"\n2\t"c\nd"\n';
   const table = await send("a.txt", cells);
   expect(table.payloads).toHaveLength(5);
-  expect(table.said.match(/line 2 of .* --format csv/g)).toHaveLength(1);
+  expect(table.stderr.match(/line 2 of .* --format csv/g)).toHaveLength(1);
   expect((await send("a.txt", cells, "--format", "csv")).payloads).toHaveLength(3);
-  expect((await send("a.log", '1 "GET /"\n5" disk\n,"a"\n')).said).not.toContain("--format");
+  expect((await send("a.log", '1 "GET /"\n5" disk\n,"a"\n')).stderr).not.toContain("--format");
 
   const array = await send("a.json", '[{"id":1},{"id":2}]\n');
   expect(array.payloads).toEqual(['[{"id":1},{"id":2}]']);
-  expect(array.said).toContain("--format json to send each element");
-  expect((await send("a.jsonl", '[{"id":1}]\n[{"id":2}]\n')).said).not.toContain("--format");
+  expect(array.stderr).toContain("--format json to send each element");
+  expect((await send("a.jsonl", '[{"id":1}]\n[{"id":2}]\n')).stderr).not.toContain("--format");
 });
 
 test("does not split tab-separated columns on spaces", async () => {
@@ -228,32 +228,34 @@ describe("CSV", () => {
 
   test("rejects a file with a title above the header unless --skip-lines is set", async () => {
     const content = "Orders of July\n\nid,customer\n1,c-7\n";
-    const refused = await send("a.csv", content, ...byName);
-    expect(refused).toMatchObject({ code: 1, payloads: [] });
-    expect(refused.said).toMatch(
+    const rejected = await send("a.csv", content, ...byName);
+    expect(rejected).toMatchObject({ code: 1, payloads: [] });
+    expect(rejected.stderr).toMatch(
       /column "customer" not found .* on line 1 of .*: columns are "Orders of July"; use --skip-lines/,
     );
     expect(await send("a.csv", content, ...byName, "--skip-lines", "2")).toMatchObject({ code: 0, keys: ["c-7"] });
   });
 
   test("does not treat decimal commas as column separators", async () => {
-    const { keys, said } = await send("a.csv", "12,50;c-7;3,20\n1.234,00;c-8;-4,10\n", "--key-from", "csv:2");
+    const { keys, stderr } = await send("a.csv", "12,50;c-7;3,20\n1.234,00;c-8;-4,10\n", "--key-from", "csv:2");
     expect(keys).toEqual(["c-7", "c-8"]);
-    expect(said).toMatch(/ambiguous column separator in .*: ";" or ","; using ";", pass --separator/);
+    expect(stderr).toMatch(/ambiguous column separator in .*: ";" or ","; using ";", pass --separator/);
     const lists = await send("a.csv", "1,a;b\n2,c;d\n", "--key-from", "csv:2");
     expect(lists.keys).toEqual(["a;b", "c;d"]);
-    expect(lists.said).toContain("--separator");
-    expect((await send("a.csv", "id,tags\n1,a;b\n", "--header", "--key-from", "csv:tags")).said).not.toContain("--sep");
+    expect(lists.stderr).toContain("--separator");
+    expect((await send("a.csv", "id,tags\n1,a;b\n", "--header", "--key-from", "csv:tags")).stderr).not.toContain(
+      "--sep",
+    );
   });
 
   test("reads backslash-escaped quotes, as written by Spark and MySQL", async () => {
     const records = ['1,"Pipe 3\\"",5', "2,Valve,6", '3,"27\\", wide\\\\",7', '4,"a \\"b\\"\nc",8', '5,"\\"\\"",9'];
     for (const end of ["\n", "\r\n"]) {
       const content = [["id,customer,total", ...records].join(end), end].join("");
-      const { code, payloads, keys, said } = await send("a.csv", content, ...byName);
+      const { code, payloads, keys, stderr } = await send("a.csv", content, ...byName);
       expect({ code, payloads }).toEqual({ code: 0, payloads: records });
       expect(keys).toEqual(['Pipe 3"', "Valve", '27", wide\\', 'a "b"\nc', '""']);
-      expect(said.match(/line 2 of .* escapes a quote as \\"/g)).toHaveLength(1);
+      expect(stderr.match(/line 2 of .* escapes a quote as \\"/g)).toHaveLength(1);
     }
     const folders = 'id,customer,n\n1,"C:\\",5\n2,"D:\\a\\",6\n';
     expect((await send("a.csv", folders, ...byName)).keys).toEqual(["C:\\", "D:\\a\\"]);
@@ -262,9 +264,9 @@ describe("CSV", () => {
   });
 
   test("does not merge lines because of a stray quote", async () => {
-    const { code, payloads, said } = await send("a.csv", 'id,name\n1,"Pipe\n2,"Screen"\n3,x\n');
+    const { code, payloads, stderr } = await send("a.csv", 'id,name\n1,"Pipe\n2,"Screen"\n3,x\n');
     expect({ code, payloads }).toEqual({ code: 1, payloads: ["id,name"] });
-    expect(said).toMatch(/^danube: line 2: unexpected text after the closing quote on line 3; use --format lines/m);
+    expect(stderr).toMatch(/^danube: line 2: unexpected text after the closing quote on line 3; use --format lines/m);
 
     for (const separator of ["\t", "|"]) {
       const rows = [
@@ -282,9 +284,9 @@ describe("CSV", () => {
   });
 
   test("rejects an unterminated quoted field and reports its line", async () => {
-    const { code, payloads, said } = await send("a.csv", 'a,b\n1,"x\n2,y\n3,z\n');
+    const { code, payloads, stderr } = await send("a.csv", 'a,b\n1,"x\n2,y\n3,z\n');
     expect({ code, payloads }).toEqual({ code: 1, payloads: ["a,b"] });
-    expect(said).toMatch(/^danube: line 2: .*--format lines/m);
+    expect(stderr).toMatch(/^danube: line 2: .*--format lines/m);
     expect((await send("a.csv", 'a,b\n1,"x\n', "--format", "lines")).payloads).toEqual(["a,b", '1,"x']);
   });
 });
@@ -301,18 +303,18 @@ describe("JSON", () => {
 
   test("rejects multi-line JSON without --format json, and does not create the topic", async () => {
     for (const content of [indented, "{\n}", '[{"id":1},\n{"id":2}]', '{"id":1},\n{"id":2}']) {
-      const { code, payloads, said } = await send("a.json", content);
+      const { code, payloads, stderr } = await send("a.json", content);
       expect({ code, payloads }).toEqual({ code: 1, payloads: [] });
-      expect(said).toContain("--format json");
+      expect(stderr).toContain("--format json");
       expect(broker.topics().map(({ topic }) => topic)).not.toContain(`/default/files-${topics}-end`);
     }
   });
 
   test("rejects a line that contains multiple JSON values unless --format is set", async () => {
     for (const content of ['{"id":1}{"id":"}{"}', '{"id":1} {"id":"}{"}\n', '{"id":1},{"id":"}{"}\n']) {
-      const { code, payloads, said } = await send("a.json", content);
+      const { code, payloads, stderr } = await send("a.json", content);
       expect({ code, payloads }).toEqual({ code: 1, payloads: [] });
-      expect(said).toMatch(/^line 1 of .* contains multiple JSON values.*--format json/);
+      expect(stderr).toMatch(/^line 1 of .* contains multiple JSON values.*--format json/);
       expect(broker.topics().map(({ topic }) => topic)).not.toContain(`/default/files-${topics}-end`);
       expect((await send("a.json", content, "--format", "json")).payloads).toEqual(['{"id":1}', '{"id":"}{"}']);
       expect((await send("a.json", content, "--format", "lines")).payloads).toEqual([content.trimEnd()]);
@@ -343,10 +345,10 @@ describe("JSON", () => {
   test("reports the position of a truncated or invalid JSON value", async () => {
     const cut = await send("a.json", '[{"a":1},{"a":', "--format", "json");
     expect(cut).toMatchObject({ code: 1, payloads: ['{"a":1}'] });
-    expect(cut.said).toMatch(/^danube: value 2: unexpected end of JSON/m);
-    const wrong = await send("a.json", '[{"a":1},{a:2},{"a":3}]', "--format", "json", "--keep-going");
-    expect(wrong).toMatchObject({ code: 1, payloads: ['{"a":1}', '{"a":3}'] });
-    expect(wrong.said).toMatch(/^danube: value 2: invalid JSON/m);
+    expect(cut.stderr).toMatch(/^danube: value 2: unexpected end of JSON/m);
+    const result = await send("a.json", '[{"a":1},{a:2},{"a":3}]', "--format", "json", "--keep-going");
+    expect(result).toMatchObject({ code: 1, payloads: ['{"a":1}', '{"a":3}'] });
+    expect(result.stderr).toMatch(/^danube: value 2: invalid JSON/m);
   });
 });
 
@@ -364,9 +366,9 @@ describe("consume --json output as input", () => {
   });
 
   test("suggests --format messages if the input comes from consume --json", async () => {
-    const { payloads, said } = await send("a.jsonl", lines.join("\n"));
+    const { payloads, stderr } = await send("a.jsonl", lines.join("\n"));
     expect(payloads).toEqual(lines);
-    expect(said).toContain("--format messages");
+    expect(stderr).toContain("--format messages");
   });
 
   test.each([
@@ -375,10 +377,10 @@ describe("consume --json output as input", () => {
     ["null", "missing payload"],
     ['{"key":5,"payload":"x"}', "the key must be a string"],
     ['{"attributes":{"a":1},"payload":"x"}', "all attribute values must be strings"],
-  ])("--format messages rejects the line %s", async (line, why) => {
-    const { code, payloads, said } = await send("a.jsonl", `${line}\n`, "--format", "messages");
+  ])("--format messages rejects the line %s", async (line, reason) => {
+    const { code, payloads, stderr } = await send("a.jsonl", `${line}\n`, "--format", "messages");
     expect({ code, payloads }).toEqual({ code: 1, payloads: [] });
-    expect(said).toContain(why);
+    expect(stderr).toContain(reason);
   });
 });
 
@@ -404,10 +406,10 @@ test("--strip-key removes the key field from every message, even if the key is e
 });
 
 test("rejects zstd and Office files with conversion instructions", async () => {
-  const { code, payloads, said } = await send("a.log.zst", zstdCompressSync("a\nb\n"));
+  const { code, payloads, stderr } = await send("a.log.zst", zstdCompressSync("a\nb\n"));
   expect({ code, payloads }).toEqual({ code: 1, payloads: [] });
-  expect(said).toContain("zstd -dc");
-  expect((await send("a.xlsx", Buffer.from("PK\x03\x04........"))).said).toContain("save the sheet as CSV");
+  expect(stderr).toContain("zstd -dc");
+  expect((await send("a.xlsx", Buffer.from("PK\x03\x04........"))).stderr).toContain("save the sheet as CSV");
 });
 
 test("--delimiter splits on NUL and on multi-character delimiters", async () => {
@@ -419,8 +421,8 @@ test("prints the --from-line value for resuming after a failure", async () => {
   const lines = ["a 1", "b 2", "c", "d 4"].join("\n");
   const first = await send("a.log", lines, "--key-from", "field:2");
   expect(first).toMatchObject({ code: 1, payloads: ["a 1", "b 2"] });
-  expect(first.said).toMatch(/^danube: line 3: cannot extract key/m);
-  expect(first.said).toContain(
+  expect(first.stderr).toMatch(/^danube: line 3: cannot extract key/m);
+  expect(first.stderr).toContain(
     "line 3 failed and no later lines were attempted; use --from-line 3 to retry it, or --from-line 4",
   );
   expect((await send("a.log", lines, "--key-from", "field:2", "--from-line", "4")).payloads).toEqual(["d 4"]);

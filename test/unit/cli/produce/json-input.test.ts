@@ -2,8 +2,8 @@ import { Readable } from "node:stream";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { memberText, withoutMember } from "../../../../src/cli/produce/json-member.ts";
-import { parseOrExplain, syntaxProblem } from "../../../../src/cli/produce/json-syntax.ts";
-import { jsonValues } from "../../../../src/cli/produce/json-values.ts";
+import { describeSyntaxError, parseOrExplain } from "../../../../src/cli/produce/json-syntax.ts";
+import { splitJsonValues } from "../../../../src/cli/produce/json-values.ts";
 import { check } from "../../support/property.ts";
 
 function parsed(text: string): unknown {
@@ -34,7 +34,7 @@ async function split(text: string, chunkSize: number, maxBytes = 1e6): Promise<(
   const chunks = Array.from({ length: Math.ceil(bytes.length / chunkSize) }, (_, i) =>
     bytes.subarray(i * chunkSize, (i + 1) * chunkSize),
   );
-  const groups = await Readable.from(jsonValues(Readable.from(chunks), maxBytes)).toArray();
+  const groups = await Readable.from(splitJsonValues(Readable.from(chunks), maxBytes)).toArray();
   return groups.flat().map(({ data, problem }) => problem ?? Buffer.from(data).toString());
 }
 
@@ -62,7 +62,7 @@ test("--format json does not count indentation towards the size limit", async ()
 test("finds a syntax error in exactly the texts that JSON.parse rejects", () =>
   check(
     fc.property(edited, (text) => {
-      expect(syntaxProblem(text)).toEqual(parsed(text) ? undefined : expect.stringMatching(/ at position \d+/));
+      expect(describeSyntaxError(text)).toEqual(parsed(text) ? undefined : expect.stringMatching(/ at position \d+/));
     }),
     500,
   ));

@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
 import type { Table } from "../../../../src/cli/produce/columns.ts";
 import { parseKeyFrom } from "../../../../src/cli/produce/key-from.ts";
-import { lineKey } from "../../../../src/cli/produce/keys.ts";
+import { createKeyExtractor } from "../../../../src/cli/produce/keys.ts";
 import { UsageError } from "../../../../src/cli/usage.ts";
 import { thrown } from "../../support/outcomes.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const key = (spec: string, line: string) => parseKeyFrom(spec)(bytes(line)).key;
-const complaint = (spec: string, line: string | Uint8Array) =>
+const errorMessageFor = (spec: string, line: string | Uint8Array) =>
   (thrown(() => parseKeyFrom(spec)(typeof line === "string" ? bytes(line) : line)) as Error).message;
 
 describe("json:PATH", () => {
@@ -48,8 +48,8 @@ describe("json:PATH", () => {
     ["id", '{"id":{"a":1}}', "id is an object"],
     ["id", '{"id":[]}', "id is an array"],
     ["id", '{"id":""}', "the key is empty"],
-  ])("fails to extract %s from %s", (path, line, why) => {
-    expect(complaint(`json:${path}`, line)).toBe(`cannot extract key with json:${path}: ${why}`);
+  ])("fails to extract %s from %s", (path, line, reason) => {
+    expect(errorMessageFor(`json:${path}`, line)).toBe(`cannot extract key with json:${path}: ${reason}`);
   });
 });
 
@@ -78,8 +78,8 @@ describe("csv:N", () => {
     ["2", 'a,"b', "unterminated quoted field"],
     ["3", 'a,"b""', "unterminated quoted field"],
     ["2", 'a,"b"c,d', "unexpected text after the closing quote in column 2"],
-  ])("fails to extract csv:%s from %s", (column, line, why) => {
-    expect(complaint(`csv:${column}`, line)).toBe(`cannot extract key with csv:${column}: ${why}`);
+  ])("fails to extract csv:%s from %s", (column, line, reason) => {
+    expect(errorMessageFor(`csv:${column}`, line)).toBe(`cannot extract key with csv:${column}: ${reason}`);
   });
 
   test("ignores an unterminated quote after the key column", () => {
@@ -106,8 +106,8 @@ describe("field:N", () => {
     ["3", "a b", "too few columns: found 2"],
     ["2,\\t", "a\t\tb", "the key is empty"],
     ["2,\\t", "a b", "too few columns: found 1"],
-  ])("fails to extract field:%s from %j", (column, line, why) => {
-    expect(complaint(`field:${column}`, line)).toBe(`cannot extract key with field:${column}: ${why}`);
+  ])("fails to extract field:%s from %j", (column, line, reason) => {
+    expect(errorMessageFor(`field:${column}`, line)).toBe(`cannot extract key with field:${column}: ${reason}`);
   });
 });
 
@@ -132,8 +132,8 @@ describe("match:REGEX", () => {
     ["user=(\\w+)", "nobody", "the line does not match"],
     ["a(b)?", "a", "the first capture group did not match"],
     ["a(b*)", "a", "the key is empty"],
-  ])("fails to extract a match of %s from %s", (pattern, line, why) => {
-    expect(complaint(`match:${pattern}`, line)).toBe(`cannot extract key with match:${pattern}: ${why}`);
+  ])("fails to extract a match of %s from %s", (pattern, line, reason) => {
+    expect(errorMessageFor(`match:${pattern}`, line)).toBe(`cannot extract key with match:${pattern}: ${reason}`);
   });
 });
 
@@ -146,7 +146,7 @@ describe("invalid UTF-8", () => {
   });
 
   test("rejects invalid UTF-8 in the key, because distinct keys could collide", () => {
-    expect(complaint("field:2", line)).toBe("cannot extract key with field:2: the key is not valid UTF-8");
+    expect(errorMessageFor("field:2", line)).toBe("cannot extract key with field:2: the key is not valid UTF-8");
   });
 
   test("does not mistake a literal U+FFFD in the key for invalid UTF-8", () => {
@@ -211,8 +211,8 @@ describe("tabular input", () => {
   test("finds a column by name once the header and separator are known", () => {
     const table: Table = { hasHeader: true };
     const find = parseKeyFrom("csv:customer", table);
-    expect(table).toMatchObject({ wanted: "customer", isCsv: true });
-    Object.assign(table, { place: 2, separator: ";" });
+    expect(table).toMatchObject({ keyColumnName: "customer", isCsv: true });
+    Object.assign(table, { keyColumn: 2, separator: ";" });
     expect(find(bytes("1;c-7;x")).key).toBe("c-7");
   });
 
@@ -223,19 +223,19 @@ describe("tabular input", () => {
 
 describe("lineKey", () => {
   test("returns no key by default", () => {
-    expect(lineKey({})(bytes("x")).key).toBeUndefined();
+    expect(createKeyExtractor({})(bytes("x")).key).toBeUndefined();
   });
 
   test("uses --key for every line", () => {
-    const find = lineKey({ key: "k" });
+    const find = createKeyExtractor({ key: "k" });
     expect([find(bytes("x")).key, find(bytes("")).key]).toEqual(["k", "k"]);
   });
 
   test("rejects a line without a key unless --key-optional is set", () => {
     const from = { "key-from": "field:2" };
-    expect(lineKey(from)(bytes("a b")).key).toBe("b");
-    expect(() => lineKey(from)(bytes("a"))).toThrow("cannot extract key with field:2");
-    const optional = lineKey({ ...from, "key-optional": true });
+    expect(createKeyExtractor(from)(bytes("a b")).key).toBe("b");
+    expect(() => createKeyExtractor(from)(bytes("a"))).toThrow("cannot extract key with field:2");
+    const optional = createKeyExtractor({ ...from, "key-optional": true });
     expect([optional(bytes("a b")).key, optional(bytes("a")).key]).toEqual(["b", undefined]);
   });
 
@@ -245,6 +245,6 @@ describe("lineKey", () => {
     { key: "k", "key-optional": true },
     { "key-from": "field:0", "key-optional": true },
   ])("rejects the option combination %j", (values) => {
-    expect(() => lineKey(values)).toThrow(UsageError);
+    expect(() => createKeyExtractor(values)).toThrow(UsageError);
   });
 });

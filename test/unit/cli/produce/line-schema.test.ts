@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fromJson, toBinary } from "@bufbuild/protobuf";
 import { DurationSchema, FileDescriptorSetSchema, StructSchema } from "@bufbuild/protobuf/wkt";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { lineSchema } from "../../../../src/cli/produce/line-schema.ts";
+import { createLineSchema } from "../../../../src/cli/produce/line-schema.ts";
 import { UsageError } from "../../../../src/cli/usage.ts";
 import { DanubeError } from "../../../../src/errors.ts";
 import type { RegisteredSchema, SubjectSummary } from "../../../../src/registry/schemas.ts";
@@ -24,9 +24,9 @@ const file = async (content: string) => {
   await writeFile(path, content);
   return path;
 };
-/** A fake registry with at most one subject. `said` collects the messages for the user. */
+/** A fake registry with at most one subject. `logged` collects the messages for the user. */
 function context(found?: Partial<RegisteredSchema>) {
-  const said: string[] = [];
+  const logged: string[] = [];
   const registered = { schemaId: 1n, version: 1, ...found } as RegisteredSchema;
   const find = async (subject: string) => {
     if (registered.subject === subject) {
@@ -37,16 +37,16 @@ function context(found?: Partial<RegisteredSchema>) {
   const subjects = async () => [registered as unknown as SubjectSummary].filter(({ subject }) => subject);
   return {
     schemas: { latest: find, get: async () => registered, subjects },
-    said,
-    say: (text: string) => void said.push(text),
+    logged,
+    log: (text: string) => void logged.push(text),
   };
 }
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
 /** Creates a schema and prepares it, as createProducer does. */
-async function prepared(values: Parameters<typeof lineSchema>[0]): Promise<Schema<Uint8Array>> {
-  const schema = (await lineSchema(values, context())) as Schema<Uint8Array>;
+async function prepared(values: Parameters<typeof createLineSchema>[0]): Promise<Schema<Uint8Array>> {
+  const schema = (await createLineSchema(values, context())) as Schema<Uint8Array>;
   await schema.prepare?.();
   return schema;
 }
@@ -56,7 +56,7 @@ const encoded = (schema: Schema<Uint8Array>, line: string) =>
 
 describe("--schema", () => {
   test("uses no schema if --schema is omitted", async () => {
-    expect(await lineSchema({}, context())).toBeUndefined();
+    expect(await createLineSchema({}, context())).toBeUndefined();
   });
 
   test.each<[string, string, string, string]>([
@@ -113,13 +113,13 @@ describe("registered definitions (without --schema-file)", () => {
   const definition = '{"type":"object","properties":{"total":{"type":"number"}}}';
 
   test("validates JSON against the registered definition and uses its version", async () => {
-    const { said, ...world } = context({ subject: "s", type: "json_schema", version: 3, definition });
-    const schema = (await lineSchema({ schema: "json_schema:s" }, world)) as Schema<Uint8Array>;
+    const { logged, ...world } = context({ subject: "s", type: "json_schema", version: 3, definition });
+    const schema = (await createLineSchema({ schema: "json_schema:s" }, world)) as Schema<Uint8Array>;
     await schema.prepare?.();
     expect(encoded(schema, '{"total": 1.0}')).toBe('{"total": 1.0}');
     expect(thrown(() => encoded(schema, '{"total":"1"}'))).toMatchObject({ code: "SCHEMA_REJECTED" });
     expect(schema).toMatchObject({ version: 3, register: false });
-    expect(said).toEqual([]);
+    expect(logged).toEqual([]);
   });
 
   test.each<[string, Partial<RegisteredSchema>, string]>([
@@ -130,21 +130,21 @@ describe("registered definitions (without --schema-file)", () => {
       "cannot resolve $ref",
     ],
     ["does not exist", {}, "--schema-file"],
-  ])("warns that JSON is not validated if the registered schema %s", async (_, found, why) => {
-    const { said, ...world } = context(found);
-    const schema = (await lineSchema({ schema: "json:s" }, world)) as Schema<Uint8Array>;
+  ])("warns that JSON is not validated if the registered schema %s", async (_, found, reason) => {
+    const { logged, ...world } = context(found);
+    const schema = (await createLineSchema({ schema: "json:s" }, world)) as Schema<Uint8Array>;
     expect(encoded(schema, '{"total":"1"}')).toBe('{"total":"1"}');
-    expect(said[0]).toMatch(/^lines are checked for JSON syntax only, not validated against a schema: /);
-    expect(said[0]).toContain(why);
+    expect(logged[0]).toMatch(/^lines are checked for JSON syntax only, not validated against a schema: /);
+    expect(logged[0]).toContain(reason);
   });
 
   test("encodes lines as Avro container files using the registered definition", async () => {
     const avro = '{"type":"record","name":"R","fields":[{"name":"id","type":"long"}]}';
-    const { said, ...world } = context({ subject: "s", type: "avro", definition: avro });
-    const schema = (await lineSchema({ schema: "avro:s" }, world)) as Schema<Uint8Array>;
+    const { logged, ...world } = context({ subject: "s", type: "avro", definition: avro });
+    const schema = (await createLineSchema({ schema: "avro:s" }, world)) as Schema<Uint8Array>;
     expect(encoded(schema, '{"id":1}').slice(0, 4)).toBe("Obj\x01");
-    expect(said).toEqual([]);
-    const strict = (await lineSchema({ schema: "avro:s", strict: true }, world)) as Schema<Uint8Array>;
+    expect(logged).toEqual([]);
+    const strict = (await createLineSchema({ schema: "avro:s", strict: true }, world)) as Schema<Uint8Array>;
     expect(thrown(() => encoded(strict, '{"id":1,"di":2}'))).toMatchObject({ message: expect.stringContaining("di") });
   });
 
@@ -154,18 +154,18 @@ describe("registered definitions (without --schema-file)", () => {
       import "google/protobuf/timestamp.proto";
       message Order { string id = 1; google.protobuf.Timestamp at = 2; int64 cents = 3; repeated Item items = 4; }
       message Item { string sku = 1; }`;
-    const several = context({
+    const multiMessage = context({
       subject: "s",
       type: "protobuf",
       definition: `${source} message Refund { string id = 1; }`,
     });
-    expect(await rejection(lineSchema({ schema: "protobuf:s" }, several))).toMatchObject({
+    expect(await rejection(createLineSchema({ schema: "protobuf:s" }, multiMessage))).toMatchObject({
       message: expect.stringContaining("must be one of shop.Order, shop.Item, shop.Refund"),
     });
     // Order is the default message, because Item is only used as one of its fields.
-    const { said, ...world } = context({ subject: "s", type: "protobuf", definition: source });
-    expect(await lineSchema({ schema: "protobuf:s" }, world)).toMatchObject({ subject: "s" });
-    const schema = (await lineSchema(
+    const { logged, ...world } = context({ subject: "s", type: "protobuf", definition: source });
+    expect(await createLineSchema({ schema: "protobuf:s" }, world)).toMatchObject({ subject: "s" });
+    const schema = (await createLineSchema(
       { schema: "protobuf:s", "protobuf-message": "Order" },
       world,
     )) as Schema<Uint8Array>;
@@ -173,16 +173,16 @@ describe("registered definitions (without --schema-file)", () => {
     expect(encoded(schema, line)).toBe(
       "\x0a\x01a\x12\x02\x08\x01\x18\x81\x80\x80\x80\x80\x80\x80\x10\x22\x03\x0a\x01x",
     );
-    for (const wrong of ['{"di":"a"}', '{"id":1}', "[]"]) {
-      expect(() => encoded(schema, wrong)).toThrow();
+    for (const invalid of ['{"di":"a"}', '{"id":1}', "[]"]) {
+      expect(() => encoded(schema, invalid)).toThrow();
     }
     expect(schema).toMatchObject({ type: "protobuf", version: 1, register: false });
-    expect(said).toEqual([]);
+    expect(logged).toEqual([]);
 
     // The definition that the library's protobuf() registers.
     const { definition = "" } = protobuf("s", DurationSchema);
-    const { said: _, ...other } = context({ subject: "s", type: "protobuf", definition });
-    const duration = (await lineSchema(
+    const { logged: _, ...other } = context({ subject: "s", type: "protobuf", definition });
+    const duration = (await createLineSchema(
       { schema: "protobuf:s", "protobuf-message": "Duration" },
       other,
     )) as Schema<Uint8Array>;
@@ -192,8 +192,8 @@ describe("registered definitions (without --schema-file)", () => {
   test("rejects Protobuf messages with missing required fields", async () => {
     const definition = `syntax = "proto2"; message Order { required string id = 1; repeated Item items = 2; optional Order next = 3; }
       message Item { required int32 n = 1; }`;
-    const { said: _, ...world } = context({ subject: "s", type: "protobuf", definition });
-    const schema = await lineSchema({ schema: "protobuf:s", "protobuf-message": "Order" }, world);
+    const { logged: _, ...world } = context({ subject: "s", type: "protobuf", definition });
+    const schema = await createLineSchema({ schema: "protobuf:s", "protobuf-message": "Order" }, world);
     expect(encoded(schema as Schema<Uint8Array>, '{"id":"","items":[{"n":0}]}')).toBe("\x0a\x00\x12\x02\x08\x00");
     for (const [line, missing] of [
       ["{}", "Order.id"],
@@ -236,20 +236,22 @@ describe("registered definitions (without --schema-file)", () => {
       [toBinary(FileDescriptorSetSchema, importing), {}, '{"more":{}}', "\x0a\x00"],
     ] as const) {
       await writeFile(path, data);
-      const { said: _, ...world } = context();
-      const schema = await lineSchema({ schema: "protobuf:s", "schema-file": path, ...options }, world);
+      const { logged: _, ...world } = context();
+      const schema = await createLineSchema({ schema: "protobuf:s", "schema-file": path, ...options }, world);
       expect(encoded(schema as Schema<Uint8Array>, line)).toBe(bytes);
       expect(schema?.definition).toBe(Buffer.from(data).toString("base64"));
     }
   });
 
   test("reports a subject that is unregistered or has a different schema type", async () => {
-    const { said, ...world } = context({ subject: "orders", type: "string", definition: "" });
-    await lineSchema({ schema: "text:ordres" }, world);
-    expect(said).toEqual([expect.stringMatching(/subject ordres not found.*--register none.*did you mean orders\?/)]);
-    expect(await rejection(lineSchema({ schema: "avro:orders" }, world))).toMatchObject({ code: "SCHEMA_MISMATCH" });
-    const none = lineSchema({ schema: "text:other", register: "none" }, world);
-    expect(await rejection(none)).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
+    const { logged, ...world } = context({ subject: "orders", type: "string", definition: "" });
+    await createLineSchema({ schema: "text:ordres" }, world);
+    expect(logged).toEqual([expect.stringMatching(/subject ordres not found.*--register none.*did you mean orders\?/)]);
+    expect(await rejection(createLineSchema({ schema: "avro:orders" }, world))).toMatchObject({
+      code: "SCHEMA_MISMATCH",
+    });
+    const unregistered = createLineSchema({ schema: "text:other", register: "none" }, world);
+    expect(await rejection(unregistered)).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
   });
 });
 
@@ -258,19 +260,21 @@ describe("--schema-version and --register", () => {
     ["latest", "latest"],
     ["3", 3],
     ["min:3", { min: 3 }],
-  ])("parses --schema-version %s", async (given, version) => {
-    expect((await lineSchema({ schema: "text:s", "schema-version": given }, context()))?.version).toEqual(version);
+  ])("parses --schema-version %s", async (input, version) => {
+    expect((await createLineSchema({ schema: "text:s", "schema-version": input }, context()))?.version).toEqual(
+      version,
+    );
   });
 
   test.each<[string, unknown]>([
     ["if-missing", "if-missing"],
     ["evolve", "evolve"],
     ["none", false],
-  ])("parses --register %s", async (given, register) => {
+  ])("parses --register %s", async (input, register) => {
     expect(
       (
-        await lineSchema(
-          { schema: "json:s", register: given },
+        await createLineSchema(
+          { schema: "json:s", register: input },
           context({ subject: "s", type: "json_schema", definition: "{}" }),
         )
       )?.register,
@@ -278,7 +282,7 @@ describe("--schema-version and --register", () => {
   });
 
   test("uses the schema's defaults if --schema-version and --register are omitted", async () => {
-    expect(await lineSchema({ schema: "text:s" }, context())).toMatchObject({
+    expect(await createLineSchema({ schema: "text:s" }, context())).toMatchObject({
       version: undefined,
       register: undefined,
     });
@@ -286,7 +290,7 @@ describe("--schema-version and --register", () => {
 });
 
 describe("usage errors", () => {
-  test.each<[Parameters<typeof lineSchema>[0], string]>([
+  test.each<[Parameters<typeof createLineSchema>[0], string]>([
     [{ schema: "orders" }, "--schema must be one of"],
     [{ schema: "xml:orders" }, "--schema must be one of"],
     [{ schema: "constructor:orders" }, "--schema must be one of"],
@@ -313,7 +317,7 @@ describe("usage errors", () => {
     [{ schema: "json:s", "schema-file": "-" }, "--schema-file must be a file"],
     [{ schema: "json:s", "schema-file": "/no/such/file" }, "/no/such/file"],
   ])("rejects the options %j", async (values, text) => {
-    const error = await rejection(lineSchema(values, context()));
+    const error = await rejection(createLineSchema(values, context()));
     expect(error).toBeInstanceOf(UsageError);
     expect((error as Error).message).toContain(text);
   });
@@ -327,7 +331,7 @@ test.each<[string, string, string]>([
 ])("reports the file name for an invalid %s definition", async (schema, content, text) => {
   const path = await file(content);
   const values = { schema, "schema-file": path, ...(schema.startsWith("avro") && { "avro-encoding": "datum" }) };
-  const error = (await rejection(lineSchema(values, context()))) as Error;
+  const error = (await rejection(createLineSchema(values, context()))) as Error;
   expect(error).not.toBeInstanceOf(UsageError);
   expect(error.message).toContain(`${path}: `);
   expect(error.message).toContain(text);

@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
 import {
-  jsonIn,
-  numberIn,
-  ofLines,
-  textIn,
-  wholeNumberIn,
-  withoutMark,
+  parseIntegerLine,
+  parseJsonLine,
+  parseNumberLine,
+  parseTextLine,
+  stripBom,
+  toLineSchema,
 } from "../../../../src/cli/produce/line-values.ts";
 import { DanubeError } from "../../../../src/errors.ts";
-import { rejected } from "../../../../src/schema/encode.ts";
+import { schemaRejectedError } from "../../../../src/schema/encode.ts";
 import { int64 } from "../../../../src/schema/plain.ts";
 import { thrown } from "../../support/outcomes.ts";
 
@@ -17,7 +17,7 @@ const broken = Uint8Array.of(0x61, 0xff);
 
 describe("textIn", () => {
   test.each(["", "a", " é ", "\ufeffa", "\0", "😀"])("decodes %j unchanged", (text) => {
-    expect(textIn(bytes(text))).toBe(text);
+    expect(parseTextLine(bytes(text))).toBe(text);
   });
 });
 
@@ -32,11 +32,11 @@ describe("wholeNumberIn", () => {
     ["9223372036854775807", 2n ** 63n - 1n],
     ["99999999999999999999", 99_999_999_999_999_999_999n],
   ])("parses %j", (text, value) => {
-    expect(wholeNumberIn(bytes(text))).toBe(value);
+    expect(parseIntegerLine(bytes(text))).toBe(value);
   });
 
   test.each(["", " ", "x", "1.0", "1e3", "0x10", "1 2", "--1", "7n", "1_000", "١"])("rejects %j", (text) => {
-    expect(() => wholeNumberIn(bytes(text))).toThrow(/^expected an integer, such as -12$/);
+    expect(() => parseIntegerLine(bytes(text))).toThrow(/^expected an integer, such as -12$/);
   });
 });
 
@@ -59,78 +59,78 @@ describe("numberIn", () => {
     ["Infinity", Number.POSITIVE_INFINITY],
     ["-infinity", Number.NEGATIVE_INFINITY],
   ])("parses %j", (text, value) => {
-    expect(numberIn(bytes(text))).toBe(value);
+    expect(parseNumberLine(bytes(text))).toBe(value);
   });
 
   test.each(["", " ", ".", "x", "0x10", "1,5", "1 2", "e5", "1e", "infinit", "info", "nano", "--1", "1n", "toString"])(
     "rejects %j",
     (text) => {
-      expect(() => numberIn(bytes(text))).toThrow(/^expected a number, such as -12.5$/);
+      expect(() => parseNumberLine(bytes(text))).toThrow(/^expected a number, such as -12.5$/);
     },
   );
 
   test("rejects an out-of-range number instead of returning Infinity", () => {
-    expect(() => numberIn(bytes("-1e999"))).toThrow("too large for 64 bits");
+    expect(() => parseNumberLine(bytes("-1e999"))).toThrow("too large for 64 bits");
   });
 
   test("keeps the error message short for a long line", () => {
-    const { message } = thrown(() => numberIn(bytes("x".repeat(10_000)))) as Error;
+    const { message } = thrown(() => parseNumberLine(bytes("x".repeat(10_000)))) as Error;
     expect(message.length).toBeLessThan(200);
   });
 });
 
 describe("jsonIn", () => {
   test.each(['{"a":[1,null]}', "5", '"x"', " true ", "null"])("parses %s", (text) => {
-    expect(jsonIn(bytes(text))).toEqual(JSON.parse(text));
+    expect(parseJsonLine(bytes(text))).toEqual(JSON.parse(text));
   });
 
   test("strips a byte order mark before parsing and sending", () => {
-    expect(jsonIn(bytes("\ufeff[1]"))).toEqual([1]);
-    expect(withoutMark(bytes("\ufeff[1]"))).toEqual(bytes("[1]"));
-    expect(withoutMark(bytes("[1]"))).toEqual(bytes("[1]"));
-    expect(withoutMark(bytes(""))).toEqual(bytes(""));
+    expect(parseJsonLine(bytes("\ufeff[1]"))).toEqual([1]);
+    expect(stripBom(bytes("\ufeff[1]"))).toEqual(bytes("[1]"));
+    expect(stripBom(bytes("[1]"))).toEqual(bytes("[1]"));
+    expect(stripBom(bytes(""))).toEqual(bytes(""));
   });
 
   test.each(["", "nope", "{", "{'a':1}", "1 2", "NaN"])("rejects %j", (text) => {
-    expect(() => jsonIn(bytes(text))).toThrow(/^invalid JSON: ./);
+    expect(() => parseJsonLine(bytes(text))).toThrow(/^invalid JSON: ./);
   });
 });
 
 test.each([
-  ["text", textIn],
-  ["integer", wholeNumberIn],
-  ["number", numberIn],
-  ["JSON", jsonIn],
+  ["text", parseTextLine],
+  ["integer", parseIntegerLine],
+  ["number", parseNumberLine],
+  ["JSON", parseJsonLine],
 ])("rejects invalid UTF-8 when parsing a line as %s", (_, read: (line: Uint8Array) => unknown) => {
   expect(() => read(broken)).toThrow("invalid UTF-8");
 });
 
 describe("ofLines", () => {
   test("encodes the parsed line using the wrapped schema", () => {
-    const schema = ofLines(int64("n", { version: 3, register: "evolve" }), wholeNumberIn);
+    const schema = toLineSchema(int64("n", { version: 3, register: "evolve" }), parseIntegerLine);
     expect(schema.encode(bytes("258"))).toEqual(Uint8Array.of(0, 0, 0, 0, 0, 0, 1, 2));
     expect(schema).toMatchObject({ subject: "n", type: "number", version: 3, register: "evolve" });
     expect(schema.decode).toBeUndefined();
   });
 
   test("does not throw a TypeError for an invalid line", () => {
-    const error = thrown(() => ofLines(int64("n"), wholeNumberIn).encode(bytes(String(2n ** 63n))));
+    const error = thrown(() => toLineSchema(int64("n"), parseIntegerLine).encode(bytes(String(2n ** 63n))));
     expect(error).not.toBeInstanceOf(TypeError);
     expect((error as Error).message).toContain("signed 64-bit integer");
   });
 
   test("rethrows a validation error from the schema unchanged", () => {
-    const refusal = rejected("s", "no");
-    const schema = ofLines(
+    const rejection = schemaRejectedError("s", "no");
+    const schema = toLineSchema(
       {
         subject: "s",
         encode() {
-          throw refusal;
+          throw rejection;
         },
       },
-      textIn,
+      parseTextLine,
     );
-    expect(thrown(() => schema.encode(bytes("x")))).toBe(refusal);
-    expect(refusal).toBeInstanceOf(DanubeError);
+    expect(thrown(() => schema.encode(bytes("x")))).toBe(rejection);
+    expect(rejection).toBeInstanceOf(DanubeError);
   });
 });

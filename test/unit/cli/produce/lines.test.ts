@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { type Line, type LineOptions, lines } from "../../../../src/cli/produce/lines.ts";
+import { type Line, type LineOptions, splitLines } from "../../../../src/cli/produce/lines.ts";
 import { check } from "../../support/property.ts";
 
 async function* stream(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
@@ -11,7 +11,7 @@ async function* stream(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array
 /** Returns the lines as Latin-1 strings, so that decoding loses no bytes. */
 async function linesOf(chunks: AsyncIterable<Uint8Array>, options?: LineOptions): Promise<string[]> {
   const all: string[] = [];
-  for await (const group of lines(chunks, options)) {
+  for await (const group of splitLines(chunks, options)) {
     all.push(...group.map(({ data }) => Buffer.from(data).toString("latin1")));
   }
   return all;
@@ -53,9 +53,9 @@ describe("lines", () => {
   });
 
   test("preserves invalid UTF-8", async () => {
-    const odd = Uint8Array.from([0xff, 0xfe, 0x80, 0x0a, 0xc3, 0x0a, 0xed, 0xa0, 0x80]);
+    const invalidUtf8 = Uint8Array.from([0xff, 0xfe, 0x80, 0x0a, 0xc3, 0x0a, 0xed, 0xa0, 0x80]);
     const found: number[][] = [];
-    for await (const group of lines(stream([odd]))) {
+    for await (const group of splitLines(stream([invalidUtf8]))) {
       found.push(...group.map(({ data }) => [...data]));
     }
     expect(found).toEqual([[0xff, 0xfe, 0x80], [0xc3], [0xed, 0xa0, 0x80]]);
@@ -68,16 +68,16 @@ describe("lines", () => {
 
   test("returns the same lines regardless of chunk boundaries", async () => {
     const text = "first\r\n\nthird \xe9\xff\r\r\n\r\n\n\nlast";
-    const whole = bytes(text);
-    const expected = await linesOf(stream([whole]));
+    const input = bytes(text);
+    const expected = await linesOf(stream([input]));
     expect(expected).toEqual(["first", "", "third \xe9\xff\r", "", "", "", "last"]);
-    for (let i = 0; i <= whole.length; i++) {
-      for (let j = i; j <= whole.length; j++) {
-        const chunks = [whole.subarray(0, i), whole.subarray(i, j), whole.subarray(j)];
+    for (let i = 0; i <= input.length; i++) {
+      for (let j = i; j <= input.length; j++) {
+        const chunks = [input.subarray(0, i), input.subarray(i, j), input.subarray(j)];
         expect({ i, j, lines: await linesOf(stream(chunks)) }).toEqual({ i, j, lines: expected });
       }
     }
-    expect(await linesOf(stream([...whole].map((byte) => Uint8Array.of(byte))))).toEqual(expected);
+    expect(await linesOf(stream([...input].map((byte) => Uint8Array.of(byte))))).toEqual(expected);
   });
 
   test("matches a reference implementation for random input and chunk sizes", async () => {
@@ -94,11 +94,11 @@ describe("lines", () => {
                 .split("\n")
                 .slice(0, -1)
                 .map((line) => line.replace(/\r$/, ""));
-        const whole = bytes(text === "" ? "" : `${text}\n`);
+        const input = bytes(text === "" ? "" : `${text}\n`);
         const chunks: Uint8Array[] = [];
-        for (let at = 0; at < whole.length; ) {
+        for (let at = 0; at < input.length; ) {
           const end = at + (chunkSizes[chunks.length] ?? 7);
-          chunks.push(whole.subarray(at, end));
+          chunks.push(input.subarray(at, end));
           at = end;
         }
         expect(await linesOf(stream(chunks))).toEqual(expected);
@@ -109,17 +109,17 @@ describe("lines", () => {
 
   test("handles a line of several megabytes", async () => {
     const chunks = Array.from({ length: 100 }, () => new Uint8Array(65_536).fill(120));
-    const [line, ...more] = await linesOf(stream(chunks));
+    const [line, ...rest] = await linesOf(stream(chunks));
     expect(line).toHaveLength(6_553_600);
-    expect(more).toEqual([]);
+    expect(rest).toEqual([]);
   });
 
   test.each([
     ["Uint8Array", (text: string) => Uint8Array.from(Buffer.from(text))],
     ["Buffer", (text: string) => Buffer.from(text)],
-  ])("supports a source that reuses one %s for all chunks", async (_, make) => {
+  ])("supports a source that reuses one %s for all chunks", async (_, toChunk) => {
     async function* reused(): AsyncGenerator<Uint8Array> {
-      const buffer = make("abc");
+      const buffer = toChunk("abc");
       yield buffer;
       buffer.set(Buffer.from("de\n"));
       yield buffer;
@@ -134,7 +134,7 @@ describe("lines", () => {
       await new Promise(() => {});
       ended = true;
     }
-    const first = await lines(endless()).next();
+    const first = await splitLines(endless()).next();
     expect(first.value?.map(({ data }: Line) => Buffer.from(data).toString())).toEqual(["first"]);
     expect(ended).toBe(false);
   });
@@ -148,7 +148,7 @@ describe("lines", () => {
     );
     const found: string[] = [];
     const read = async () => {
-      for await (const group of lines(failing)) {
+      for await (const group of splitLines(failing)) {
         found.push(...group.map(({ data }) => Buffer.from(data).toString()));
       }
     };

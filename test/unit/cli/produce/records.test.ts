@@ -1,7 +1,7 @@
 import { gzipSync } from "node:zlib";
 import { expect, test, vi } from "vitest";
 import { run } from "../../support/command.ts";
-import { world } from "../../support/fixture.ts";
+import { createFixture } from "../../support/fixture.ts";
 import { folderWith } from "../../support/folder.ts";
 
 vi.setConfig({ testTimeout: 60_000 });
@@ -33,10 +33,10 @@ const files = {
     message Order { string id = 1; double total = 2; bool paid = 3; google.protobuf.Timestamp at = 4; repeated string tags = 5; }`,
 };
 
-async function produce(line: string, more = {}) {
-  const { broker } = await world();
-  const folder = folderWith({ ...files, ...more });
-  const danube = (words: string) => run(words.split(" "), "", { DANUBE_URL: broker.adminUrl }, folder);
+async function produce(line: string, extraFiles = {}) {
+  const { broker } = await createFixture();
+  const folder = folderWith({ ...files, ...extraFiles });
+  const danube = (commandLine: string) => run(commandLine.split(" "), "", { DANUBE_URL: broker.adminUrl }, folder);
   const consume = (options = "") => danube(`consume /default/t --from beginning --until-end ${options}`.trim());
   return { broker, consume, ...(await danube(`produce /default/t -r ${line}`)) };
 }
@@ -46,15 +46,18 @@ test.each(["json", "avro", "protobuf"])("converts multiple CSV files with header
   expect(produced.code, produced.stderr).toBe(0);
   const { stdout, stderr, code } = await produced.consume(`--schema ${kind}:s`);
   expect(code, stderr).toBe(0);
-  const got = stdout
+  const received = stdout
     .trim()
     .split("\n")
     .map((line) => JSON.parse(line));
-  expect(got).toMatchObject([
+  expect(received).toMatchObject([
     { id: "007", total: 12.5, paid: true },
     { id: "a\nb", total: -0.5, paid: true },
   ]);
-  expect([new Date(got[0].at), JSON.stringify(got[0].tags)]).toEqual([new Date(at), expect.stringContaining('["x"]')]);
+  expect([new Date(received[0].at), JSON.stringify(received[0].tags)]).toEqual([
+    new Date(at),
+    expect.stringContaining('["x"]'),
+  ]);
 });
 
 test.each([
@@ -62,14 +65,14 @@ test.each([
   ["id,total\n1,12,5", "column 3 has no name"],
   ["id,total\n1", "too few columns: the header has 2, the record has 1"],
   ["id,id\n1,2", 'duplicate column "id"'],
-])("stops at the invalid CSV file %j without reading the next file", async (text, why) => {
+])("stops at the invalid CSV file %j without reading the next file", async (text, reason) => {
   const { broker, code, stderr } = await produce("c.csv a.csv --header --schema json:s --schema-file json", {
     "c.csv": text,
   });
   expect([code, broker.messages("/default/t"), stderr]).toEqual([
     1,
     [],
-    expect.stringMatching(new RegExp(`${why}.*files not sent: a.csv`, "s")),
+    expect.stringMatching(new RegExp(`${reason}.*files not sent: a.csv`, "s")),
   ]);
 });
 

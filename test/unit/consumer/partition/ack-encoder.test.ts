@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { AckRequestSchema } from "../../../../gen/danube/danube_api_pb.ts";
 import { ack } from "../../../../gen/danube/danube_api_wire.ts";
 import { createAckEncoder } from "../../../../src/consumer/partition/ack-encoder.ts";
-import { prefixed } from "../../../../src/transport/grpc/messages.ts";
+import { frameMessage } from "../../../../src/transport/grpc/messages.ts";
 import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts";
 import { check, uint64, unicode } from "../../support/property.ts";
 import { delivered } from "../messages.ts";
@@ -18,7 +18,7 @@ test("encodes an acknowledgement identically to the generated encoder", async ()
   const property = fc.property(uint64, msgIds, (requestId, msgId) => {
     const expected = { requestId, msgId: { ...msgId }, subscriptionName: "s é" };
     const encoded = encode(delivered(0, { requestId, msgId }));
-    expect(encoded).toEqual(prefixed(ack.input.encode(expected)));
+    expect(encoded).toEqual(frameMessage(ack.input.encode(expected)));
     expect(fromBinary(AckRequestSchema, encoded.subarray(5))).toMatchObject(expected);
   });
   await check(property, 1_000);

@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from "vitest";
 import type { SessionView } from "../../../../src/consumer/partition/ports.ts";
 import { LagStopsSubscription } from "../../../../src/consumer/partition/workarounds/lag-stops-subscription.ts";
-import { EndSignal } from "../../../../src/lib/abort.ts";
+import { LazyAbortController } from "../../../../src/lib/abort.ts";
 import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts";
 
 afterEach(() => void vi.useRealTimers());
@@ -14,18 +14,18 @@ test.each([
   ["does not warn if the subscription's position is unknown", "exclusive", undefined, undefined],
 ])("lag-stops-subscription: %s", async (_, type, position, code) => {
   vi.useFakeTimers();
-  const rule = new LagStopsSubscription();
+  const workaround = new LagStopsSubscription();
   const session = {
     options: { type },
     stream: {},
-    closing: new EndSignal(),
-    driver: { position: async () => position },
-    messages: { ledger: { open: new Map(), quietMs: () => 15_000, window: () => 10 } },
+    closing: new LazyAbortController(),
+    driver: { fetchPosition: async () => position },
+    messages: { ledger: { unacked: new Map(), idleMs: () => 15_000, windowSize: () => 10 } },
   } as unknown as SessionView;
   for (const topicOffset of [0n, 256n]) {
-    rule.onMessage(session, { msgId: { topicOffset } } as DeliveredMessage);
+    workaround.onMessage(session, { msgId: { topicOffset } } as DeliveredMessage);
   }
-  rule.onTick(session);
+  workaround.onTick(session);
   await vi.advanceTimersByTimeAsync(1);
-  expect(rule.suspicion?.code).toBe(code);
+  expect(workaround.suspicion?.code).toBe(code);
 });

@@ -18,29 +18,29 @@ function setUp({
   ackTimeoutMs?: number;
   extend?: LeasesOptions["extend"];
 } = {}) {
-  const { give } = fakePartition();
-  const began = performance.now();
-  const asked: { offset: number; at: number; ms: number }[] = [];
-  const gone: Delivery[] = [];
+  const { deliver } = fakePartition();
+  const startedAt = performance.now();
+  const extensions: { offset: number; at: number; ms: number }[] = [];
+  const lost: Delivery[] = [];
   const open = new Set<Delivery>();
-  let losing = 0;
+  let lossCount = 0;
   const leases = createLeases({
     ackTimeoutMs,
-    onGone: (delivery) => gone.push(delivery),
+    onGone: (delivery) => lost.push(delivery),
     ...options,
     extend(delivery, ms) {
-      asked.push({ offset: Number(delivery.message.msgId?.topicOffset), at: performance.now() - began, ms });
+      extensions.push({ offset: Number(delivery.message.msgId?.topicOffset), at: performance.now() - startedAt, ms });
       return options.extend?.(delivery, ms) ?? Promise.resolve("extended");
     },
   });
   return {
     leases,
-    asked,
-    gone,
+    extensions,
+    lost,
     open,
-    losing: () => losing,
-    come(offset: number) {
-      const delivery = { ...give(offset), sentAt: performance.now() };
+    losing: () => lossCount,
+    deliver(offset: number) {
+      const delivery = { ...deliver(offset), deliveredAt: performance.now() };
       open.add(delivery);
       return delivery;
     },
@@ -48,7 +48,7 @@ function setUp({
     async pass(ms: number) {
       for (let passed = 0; passed < ms; passed += 250) {
         await time.advance(250);
-        losing += leases.tick([...open]) ? 1 : 0;
+        lossCount += leases.tick([...open]) ? 1 : 0;
         await time.settle();
       }
     },
@@ -57,10 +57,10 @@ function setUp({
 
 describe("the lease of a long-running message", () => {
   test("extends a lease at intervals that grow from 20 s to 120 s", async () => {
-    const { come, pass, asked, losing } = setUp();
-    come(0);
+    const { deliver, pass, extensions, losing } = setUp();
+    deliver(0);
     await pass(600_000);
-    expect(asked.map(({ at, ms }) => [Math.round(at / 1_000), ms])).toEqual([
+    expect(extensions.map(({ at, ms }) => [Math.round(at / 1_000), ms])).toEqual([
       [20, 50_000],
       [60, 90_000],
       [140, 130_000],
@@ -74,34 +74,34 @@ describe("the lease of a long-running message", () => {
   test("keeps a lease valid regardless of how the broker calculates the new deadline", async () => {
     for (const adds of [true, false]) {
       let deadline = performance.now() + 30_000;
-      const { come, pass } = setUp({
+      const { deliver, pass } = setUp({
         async extend(_, ms) {
           expect(performance.now()).toBeLessThan(deadline);
           deadline = (adds ? deadline : performance.now()) + ms;
           return "extended";
         },
       });
-      come(0);
+      deliver(0);
       await pass(3_600_000);
       expect(performance.now()).toBeLessThan(deadline);
     }
   });
 
   test("does not extend a lease if the message is handled within 20 s", async () => {
-    const { come, pass, open, asked } = setUp();
+    const { deliver, pass, open, extensions } = setUp();
     for (let offset = 0; offset < 10; offset++) {
-      const delivery = come(offset);
+      const delivery = deliver(offset);
       await pass(19_500);
       open.delete(delivery);
     }
-    expect(asked).toEqual([]);
+    expect(extensions).toEqual([]);
   });
 
   test("scales the lease extension intervals with the ack timeout", async () => {
-    const { come, pass, asked } = setUp({ ackTimeoutMs: 3_000 });
-    come(0);
+    const { deliver, pass, extensions } = setUp({ ackTimeoutMs: 3_000 });
+    deliver(0);
     await pass(30_000);
-    expect(asked.map(({ at, ms }) => [at, ms])).toEqual([
+    expect(extensions.map(({ at, ms }) => [at, ms])).toEqual([
       [2_000, 5_000],
       [6_000, 9_000],
       [14_000, 13_000],
@@ -110,12 +110,12 @@ describe("the lease of a long-running message", () => {
   });
 
   test("resets the lease extension interval after a redelivery", async () => {
-    const { come, pass, asked } = setUp();
-    const delivery = come(0);
+    const { deliver, pass, extensions } = setUp();
+    const delivery = deliver(0);
     await pass(70_000);
-    delivery.sentAt = performance.now();
+    delivery.deliveredAt = performance.now();
     await pass(25_000);
-    expect(asked.map(({ at, ms }) => [at, ms])).toEqual([
+    expect(extensions.map(({ at, ms }) => [at, ms])).toEqual([
       [20_000, 50_000],
       [60_000, 90_000],
       [90_000, 50_000],
@@ -126,7 +126,7 @@ describe("the lease of a long-running message", () => {
 describe("an extension request without a response", () => {
   test("retries a failed lease extension before the lease expires", async () => {
     let fails = 0;
-    const { come, pass, leases, losing } = setUp({
+    const { deliver, pass, leases, losing } = setUp({
       async extend() {
         if (++fails % 4 !== 0) {
           throw new Error("no answer");
@@ -134,19 +134,19 @@ describe("an extension request without a response", () => {
         return "extended";
       },
     });
-    const delivery = come(0);
+    const delivery = deliver(0);
     await pass(300_000);
     expect(fails).toBe(4 * 4);
-    expect(leases.isOver(delivery)).toBe(false);
+    expect(leases.isExpired(delivery)).toBe(false);
     expect(losing()).toBe(0);
   });
 
   test("keeps the stream, and treats the lease as expired, if a lease extension hangs", async () => {
-    const { come, pass, leases, losing } = setUp({ extend: () => new Promise(() => {}) });
-    const delivery = come(0);
+    const { deliver, pass, leases, losing } = setUp({ extend: () => new Promise(() => {}) });
+    const delivery = deliver(0);
     await pass(60_000);
     expect(losing()).toBe(0);
-    expect(leases.isOver(delivery)).toBe(true);
+    expect(leases.isExpired(delivery)).toBe(true);
   });
 });
 
@@ -154,24 +154,24 @@ describe("without broker support for lease extension", () => {
   const extend = async () => "unsupported" as const;
 
   test("attempts only one lease extension per stream", async () => {
-    const { come, pass, leases, asked, losing, open } = setUp({ extend });
+    const { deliver, pass, leases, extensions, losing, open } = setUp({ extend });
     for (let stream = 0; stream < 3; stream++) {
       open.clear();
       for (let offset = 0; offset < 10; offset++) {
-        come(offset);
+        deliver(offset);
       }
       await pass(24_750);
       expect(losing()).toBe(stream);
       await pass(250);
       expect(losing()).toBe(stream + 1);
-      leases.nextStream();
+      leases.onNewStream();
     }
-    expect(asked.map(({ at }) => at)).toEqual([20_000, 45_000, 70_000]);
+    expect(extensions.map(({ at }) => at)).toEqual([20_000, 45_000, 70_000]);
   });
 
   test("reopens the stream if a lease extension is rejected after a process pause", async () => {
-    const { come, pass, losing } = setUp({ extend });
-    come(0);
+    const { deliver, pass, losing } = setUp({ extend });
+    deliver(0);
     await time.advance(100_000);
     await pass(250);
     expect(losing()).toBe(0);
@@ -181,44 +181,44 @@ describe("without broker support for lease extension", () => {
 });
 
 test("treats a lease as expired after a long process pause", async () => {
-  const { come, pass, leases, losing } = setUp();
-  const delivery = come(0);
+  const { deliver, pass, leases, losing } = setUp();
+  const delivery = deliver(0);
   await pass(21_000);
   await time.advance(100_000);
   await pass(5_000);
-  expect(leases.isOver(delivery)).toBe(true);
+  expect(leases.isExpired(delivery)).toBe(true);
   expect(losing()).toBe(0);
-  delivery.sentAt = performance.now();
-  expect(leases.isOver(delivery)).toBe(false);
+  delivery.deliveredAt = performance.now();
+  expect(leases.isExpired(delivery)).toBe(false);
 });
 
 test("reports a revoked lease once and stops extending it", async () => {
-  const { come, pass, leases, asked, gone, losing } = setUp({ extend: async () => "gone" });
-  const delivery = come(0);
+  const { deliver, pass, leases, extensions, lost, losing } = setUp({ extend: async () => "gone" });
+  const delivery = deliver(0);
   await pass(100_000);
-  expect(asked).toHaveLength(1);
-  expect(gone).toEqual([delivery]);
-  expect(leases.isOver(delivery)).toBe(true);
+  expect(extensions).toHaveLength(1);
+  expect(lost).toEqual([delivery]);
+  expect(leases.isExpired(delivery)).toBe(true);
   expect(losing()).toBe(0);
 });
 
 test("limits concurrent requests when extending 10,000 leases", async () => {
-  let [underWay, most] = [0, 0];
-  const { come, pass, asked, leases, open } = setUp({
+  let [inFlight, maxInFlight] = [0, 0];
+  const { deliver, pass, extensions, leases, open } = setUp({
     async extend() {
-      most = Math.max(most, ++underWay);
+      maxInFlight = Math.max(maxInFlight, ++inFlight);
       // Simulates 50 ms of latency.
       await new Promise((resolve) => setTimeout(resolve, 50));
-      underWay--;
+      inFlight--;
       return "extended";
     },
   });
   for (let offset = 0; offset < 10_000; offset++) {
-    come(offset);
+    deliver(offset);
   }
   await pass(31_000);
-  expect(new Set(asked.map(({ offset }) => offset)).size).toBe(10_000);
-  expect(asked).toHaveLength(10_000);
-  expect(most).toBe(64);
-  expect([...open].some((delivery) => leases.isOver(delivery))).toBe(false);
+  expect(new Set(extensions.map(({ offset }) => offset)).size).toBe(10_000);
+  expect(extensions).toHaveLength(10_000);
+  expect(maxInFlight).toBe(64);
+  expect([...open].some((delivery) => leases.isExpired(delivery))).toBe(false);
 });

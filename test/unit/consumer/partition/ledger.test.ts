@@ -32,15 +32,15 @@ describe("redelivery-waits-for-publish: acknowledgements", () => {
     const { acknowledged, receive, handle } = await openSession();
     const first = receive(0) as Delivery;
     handle(receive(1));
-    first.source.forget(first);
+    first.source.discard(first);
     expect(acknowledged).toEqual([1]);
   });
 
   test("sends one ack even if a message is marked as handled twice", async () => {
     const { acknowledged, receive, handle } = await openSession();
-    const only = receive(0);
-    handle(only);
-    handle(only);
+    const delivery = receive(0);
+    handle(delivery);
+    handle(delivery);
     expect(acknowledged).toEqual([0]);
   });
 });
@@ -123,15 +123,15 @@ test("treats a topic as non-reliable if two different messages have offset 0", a
 });
 
 test("withholds flow-control credit while unhandled messages exceed 64 MiB", async () => {
-  const { warnings, receive, handle, taken } = await openSession();
+  const { warnings, receive, handle, consumedBytes } = await openSession();
   const half = 32 * 1024 * 1024;
   receive(0, {}, half);
   const second = receive(1, {}, half);
   receive(2, {}, 5);
   expect(warnings).toEqual(["SUBSCRIPTION_BEHIND", "SUBSCRIPTION_BEHIND"]);
-  expect(taken()).toBe(half);
+  expect(consumedBytes()).toBe(half);
   handle(second);
-  expect(taken()).toBe(2 * half + 5);
+  expect(consumedBytes()).toBe(2 * half + 5);
 });
 
 test("delivers and acknowledges every message, regardless of the handling order", async () => {
@@ -145,12 +145,12 @@ test("delivers and acknowledges every message, regardless of the handling order"
     const messages = 12;
     const settled = new Set<number>();
     const out = new Set<number>();
-    const given: number[] = [];
-    const inHand: Delivery[] = [];
+    const deliveredOffsets: number[] = [];
+    const inProgress: Delivery[] = [];
     const { session, nextStream, receive, handle } = await openSession("exclusive", {
       acknowledge(_, { msgId }) {
         const offset = Number(msgId?.topicOffset);
-        const older = [...out].some((one) => one < offset && !settled.has(one));
+        const older = [...out].some((candidate) => candidate < offset && !settled.has(candidate));
         // On an idle topic, the broker would never redeliver the older message.
         expect(offset === Math.max(...out) && older, `${offset} of ${[...out]}`).toBe(false);
         if (out.delete(offset)) {
@@ -163,23 +163,23 @@ test("delivers and acknowledges every message, regardless of the handling order"
       out.add(offset);
       const delivery = receive(offset);
       if (delivery) {
-        given.push(offset);
-        inHand.push(delivery);
+        deliveredOffsets.push(offset);
+        inProgress.push(delivery);
       }
     };
     const reopen = () => {
-      const again = [...out].sort((a, b) => a - b);
+      const redelivered = [...out].sort((a, b) => a - b);
       out.clear();
       nextStream(false);
-      for (const offset of again) {
+      for (const offset of redelivered) {
         deliver(offset);
       }
     };
     for (const step of steps) {
       if (step.type === "deliver" && next < messages) {
         deliver(next++);
-      } else if (step.type === "handle" && inHand.length > 0) {
-        handle(inHand.splice(step.index % inHand.length, 1)[0]);
+      } else if (step.type === "handle" && inProgress.length > 0) {
+        handle(inProgress.splice(step.index % inProgress.length, 1)[0]);
       } else if (step.type === "reopen") {
         reopen();
       }
@@ -187,11 +187,11 @@ test("delivers and acknowledges every message, regardless of the handling order"
     while (next < messages) {
       deliver(next++);
     }
-    for (const one of inHand.splice(0)) {
-      handle(one);
+    for (const delivery of inProgress.splice(0)) {
+      handle(delivery);
     }
     reopen();
-    expect(given).toEqual([...Array(messages).keys()]);
+    expect(deliveredOffsets).toEqual([...Array(messages).keys()]);
     expect([...settled].sort((a, b) => a - b)).toEqual([...Array(messages).keys()]);
     expect(session.status().unacknowledged).toBe(0);
   });

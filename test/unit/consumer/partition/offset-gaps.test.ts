@@ -6,14 +6,14 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** Gaps among the first three messages are ignored. By default, messages are published a minute apart. */
-function watch() {
+function setUp() {
   vi.setSystemTime(minutes(1_000));
   const losses: Loss[] = [];
   const onRecovered = vi.fn();
   const gaps = new OffsetGaps({ onMissed: (loss) => losses.push(loss), onRecovered });
   function receive(offsets: number[], publishTime?: number): void {
     for (const offset of offsets) {
-      gaps.came(offset, publishTime ?? minutes(offset), 3);
+      gaps.record(offset, publishTime ?? minutes(offset), 3);
     }
   }
   return { gaps, losses, onRecovered, receive };
@@ -29,21 +29,21 @@ test.each<[what: string, offsets: number[], counts: number[]]>([
   ["excludes a late message from the missed count", [0, 1, 2, 5, 4], [1]],
   ["reports no gap when offsets restart from 0", [7, 8, 9, 10, 0, 1, 2], []],
 ])("%s", (_, offsets, counts) => {
-  const { losses, receive } = watch();
+  const { losses, receive } = setUp();
   receive(offsets);
   vi.advanceTimersByTime(1_000);
   expect(losses.map(({ count }) => count)).toEqual(counts);
 });
 
 test("extends the time range by the send timeout on both sides of the gap", () => {
-  const { losses, receive } = watch();
+  const { losses, receive } = setUp();
   receive([0, 1, 2, 6]);
   vi.advanceTimersByTime(1_000);
   expect(losses).toEqual([{ count: 3, from: minutes(1), to: minutes(7) }]);
 });
 
 test("counts a recovered message once, and does not count the messages of a new log", () => {
-  const { onRecovered, receive } = watch();
+  const { onRecovered, receive } = setUp();
   receive([0, 1, 2, 6]);
   vi.advanceTimersByTime(1_000);
   receive([2, 3, 3, 4]);
@@ -52,9 +52,9 @@ test("counts a recovered message once, and does not count the messages of a new 
 });
 
 test("does not report pending gaps after another consumer takes over", () => {
-  const { gaps, losses, receive } = watch();
+  const { gaps, losses, receive } = setUp();
   receive([0, 1, 2, 5]);
-  gaps.forget();
+  gaps.reset();
   vi.advanceTimersByTime(1_000);
   expect(losses).toEqual([]);
 });

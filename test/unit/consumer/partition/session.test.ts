@@ -26,7 +26,7 @@ describe("a session without workarounds", () => {
     const reason = new CallFailure("lost", "the connection is gone");
     const trial = await openSession("exclusive", { isConnected: () => Promise.reject(reason) }, []);
     const delivery = trial.receive(1);
-    trial.session.stream?.end({ why: "failed", reason });
+    trial.session.stream?.end({ kind: "failed", reason });
     await time.advance(100);
     expect(trial.calls.slice(2)).toEqual(["forget", "subscribe c", "receive 1"]);
     expect([trial.receive(1), delivery?.isLost]).toEqual([undefined, false]);
@@ -40,7 +40,7 @@ describe("a session without workarounds", () => {
     const ids = [1n, nextId];
     const subscribe: Driver["subscribe"] = async (owner) => ({ owner, consumerId: ids.shift() as bigint });
     const trial = await openSession("exclusive", { subscribe }, []);
-    trial.session.stream?.end({ why: "resubscribe" });
+    trial.session.stream?.end({ kind: "resubscribe" });
     await time.advance(1_000);
     expect([ids, trial.events]).toEqual([[], events]);
   });
@@ -49,7 +49,7 @@ describe("a session without workarounds", () => {
     let isConnected = true;
     const { session, calls, receive } = await openSession("exclusive", { isConnected: async () => isConnected }, []);
     const delivery = receive(1);
-    session.stream?.end({ why: "ended" });
+    session.stream?.end({ kind: "ended" });
     await time.advance(600_000);
     expect([session.status().state, delivery?.isLost, calls.length]).toEqual(["standby", true, 2]);
     isConnected = false;
@@ -60,52 +60,58 @@ describe("a session without workarounds", () => {
 
 describe("a shared consumer that stops", () => {
   /** Message 1 is being handled, and messages 2 to 9 are queued. */
-  async function stopped(ageMs = 0, answers?: Partial<Driver>) {
-    const trial = await openSession("shared", answers);
+  async function stopped(ageMs = 0, overrides?: Partial<Driver>) {
+    const trial = await openSession("shared", overrides);
     const publishTime = Date.now() - ageMs;
-    const come = (...offsets: number[]) => offsets.map((offset) => trial.receive(offset, { publishTime }));
-    const [begun, ...waiting] = come(1, 2, 3, 4, 5, 6, 7, 8, 9);
-    Object.assign(begun as object, { attempts: 1 });
+    const deliver = (...offsets: number[]) => offsets.map((offset) => trial.receive(offset, { publishTime }));
+    const [started, ...waiting] = deliver(1, 2, 3, 4, 5, 6, 7, 8, 9);
+    Object.assign(started as object, { attempts: 1 });
     const resumed = new AbortController();
     trial.calls.length = 0;
-    await trial.session.leave(resumed.signal, () => !begun?.isHandled);
+    await trial.session.pause(resumed.signal, () => !started?.isHandled);
     /** Advances time and returns the calls made meanwhile. Drops lost messages as the dispatcher does. */
     const pass = async (ms: number) => {
       for (let passed = 0; passed < ms; passed += 25) {
         await time.advance(25);
-        waiting.forEach((one) => void (one?.isLost && one.source.forget(one)));
+        waiting.forEach((delivery) => void (delivery?.isLost && delivery.source.discard(delivery)));
       }
       return trial.calls.splice(0);
     };
-    return { ...trial, begun, resumed, pass, again: (...offsets: number[]) => waiting.push(...come(...offsets)) };
+    return {
+      ...trial,
+      started,
+      resumed,
+      pass,
+      redeliver: (...offsets: number[]) => waiting.push(...deliver(...offsets)),
+    };
   }
 
   const nacks = (...offsets: number[]) => offsets.map((offset) => `nack ${offset}`);
 
   test("nacks each queued message once if there are no other consumers", async () => {
-    const { pass, again } = await stopped();
+    const { pass, redeliver } = await stopped();
     expect(await pass(1_250)).toEqual(nacks(2, 3, 4, 5, 6, 7));
-    again(2, 3, 4, 5, 6, 7);
+    redeliver(2, 3, 4, 5, 6, 7);
     expect(await pass(1_100)).toEqual(nacks(8, 9));
-    again(8, 9);
+    redeliver(8, 9);
     expect(await pass(10_000)).toEqual([]);
   });
 
   test("nacks each queued message at most three times", async () => {
-    const { pass, again } = await stopped();
+    const { pass, redeliver } = await stopped();
     await pass(1_250);
-    again(2, 4, 6);
+    redeliver(2, 4, 6);
     expect(await pass(2_100)).toEqual(nacks(2, 4, 6, 8));
-    again(2, 6);
+    redeliver(2, 6);
     expect(await pass(4_100)).toEqual(nacks(2, 6));
-    again(2);
+    redeliver(2);
     expect(await pass(10_000)).toEqual([]);
   });
 
   test("closes the stream instead of nacking messages that may be redeliveries", async () => {
-    const { session, pass, handle, begun, resumed, acknowledged } = await stopped(60_000);
+    const { session, pass, handle, started, resumed, acknowledged } = await stopped(60_000);
     expect([await pass(5_000), session.stream?.result]).toEqual([[], undefined]);
-    handle(begun);
+    handle(started);
     expect([await pass(5_000), acknowledged, session.status().unacknowledged]).toEqual([[], [1], 0]);
     expect(session.stream?.result).toBeDefined();
     await session.flush();
@@ -114,8 +120,8 @@ describe("a shared consumer that stops", () => {
   });
 
   test("keeps the stream open after stop() on brokers older than Danube 0.10", async () => {
-    const { session, pass, handle, begun } = await stopped(0, { knows: async () => false });
-    handle(begun);
+    const { session, pass, handle, started } = await stopped(0, { supports: async () => false });
+    handle(started);
     expect([await pass(5_000), session.stream?.result, session.status().unacknowledged]).toEqual([[], undefined, 8]);
   });
 });

@@ -1,6 +1,6 @@
 import type { Owner } from "../../../../src/cluster/routing/ownership.ts";
 import { type Delivery, offsetOf } from "../../../../src/consumer/delivery.ts";
-import { BrokerSilence } from "../../../../src/consumer/partition/broker-liveness.ts";
+import { BrokerLiveness } from "../../../../src/consumer/partition/broker-liveness.ts";
 import type {
   ConsumerRef,
   ConsumerStream,
@@ -9,8 +9,8 @@ import type {
 } from "../../../../src/consumer/partition/consumer-stream.ts";
 import type { Driver, PartitionEvent } from "../../../../src/consumer/partition/ports.ts";
 import { Session } from "../../../../src/consumer/partition/session.ts";
-import { rulesFor } from "../../../../src/consumer/partition/workarounds/index.ts";
-import type { Rule } from "../../../../src/consumer/partition/workarounds/workaround.ts";
+import { createWorkarounds } from "../../../../src/consumer/partition/workarounds/index.ts";
+import type { Workaround } from "../../../../src/consumer/partition/workarounds/workaround.ts";
 import { createKeyedLock } from "../../../../src/lib/keyed-lock.ts";
 import { sleep } from "../../../../src/lib/timers.ts";
 import type { SubscriptionType } from "../../../../src/protocol/subscription-type.ts";
@@ -20,7 +20,7 @@ import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts
 import { delivered } from "../messages.ts";
 
 /** A session under test, with controls for its input and records of its output. */
-export interface SessionTrial {
+export interface SessionFixture {
   session: Session;
   closeClient(): void;
   /** The driver calls that change state: "subscribe c", "receive 1", "extend 5", "nack 5", "forget". */
@@ -29,11 +29,11 @@ export interface SessionTrial {
   warnings: string[];
   events: PartitionEvent["type"][];
   /** Simulates the arrival of a message. Returns the delivery passed to the application, if any. */
-  receive(offset: number, more?: Partial<DeliveredMessage>, bytes?: number): Delivery | undefined;
+  receive(offset: number, overrides?: Partial<DeliveredMessage>, bytes?: number): Delivery | undefined;
   handle(delivery: Delivery | undefined): void;
   nextStream(isSameConsumer: boolean): void;
   /** Flow-control credit returned to the broker, in bytes. */
-  taken(): number;
+  consumedBytes(): number;
 }
 
 const owner = { assigned: true, target: { url: "http://a:1" } } as Owner;
@@ -43,11 +43,11 @@ export function streamOf(consumer: ConsumerRef, listener: ConsumerStreamListener
   const stream = {
     ...consumer,
     result: undefined as StreamEnd | undefined,
-    end(why: StreamEnd) {
+    end(reason: StreamEnd) {
       if (!stream.result) {
-        stream.result = why;
+        stream.result = reason;
         onEnd?.();
-        listener.onOver?.(stream, why);
+        listener.onEnd?.(stream, reason);
       }
     },
   };
@@ -55,28 +55,28 @@ export function streamOf(consumer: ConsumerRef, listener: ConsumerStreamListener
   return stream;
 }
 
-/** Creates a session with a fake current broker that responds immediately. `answers` overrides its responses. */
+/** Creates a session with a fake current broker that responds immediately. `overrides` overrides its responses. */
 export function newSession(
   type: SubscriptionType,
-  answers: Partial<Driver> = {},
-  rules: Rule[] = rulesFor(type),
-): SessionTrial {
-  const out: Pick<SessionTrial, "calls" | "acknowledged" | "warnings" | "events"> = {
+  overrides: Partial<Driver> = {},
+  workarounds: Workaround[] = createWorkarounds(type),
+): SessionFixture {
+  const out: Pick<SessionFixture, "calls" | "acknowledged" | "warnings" | "events"> = {
     calls: [],
     acknowledged: [],
     warnings: [],
     events: [],
   };
   let latest: Delivery | undefined;
-  let taken = 0;
-  const call = { taken: (bytes: number) => (taken += bytes), isLeftBehind: () => false } as never;
+  let consumedBytes = 0;
+  const call = { taken: (bytes: number) => (consumedBytes += bytes), isLeftBehind: () => false } as never;
   const driver: Driver = {
     events: { emit() {}, warn: (code) => out.warnings.push(code) },
-    async atOwner(work, signal) {
+    async callOwner(fn, signal) {
       for (;;) {
         signal.throwIfAborted();
         try {
-          return await work(owner);
+          return await fn(owner);
         } catch {
           await sleep(1_000, signal);
         }
@@ -84,15 +84,15 @@ export function newSession(
     },
     isOwner: async () => true,
     forgetOwner: () => out.calls.push("forget"),
-    silenceOf: () => new BrokerSilence(),
+    livenessOf: () => new BrokerLiveness(),
     failoverOf: () => undefined,
     isAlive: async () => true,
     isConnected: async () => false,
     isLoaded: async () => true,
-    commandQueue: async () => "responsive",
+    checkCommandQueue: async () => "responsive",
     isReliable: async () => true,
-    position: async () => undefined,
-    knows: async () => true,
+    fetchPosition: async () => undefined,
+    supports: async () => true,
     async extend(_, message) {
       out.calls.push(`extend ${offsetOf(message)}`);
       return "extended";
@@ -100,19 +100,19 @@ export function newSession(
     nack: async (_, message) => out.calls.push(`nack ${offsetOf(message)}`),
     acknowledge: (_, message) => out.acknowledged.push(offsetOf(message)),
     async flush() {},
-    monitor() {},
+    setMonitoring() {},
     close() {},
-    ...answers,
+    ...overrides,
     async subscribe(_, name) {
       out.calls.push(`subscribe ${name}`);
-      return answers.subscribe?.(owner, name) ?? { owner, consumerId: 1n };
+      return overrides.subscribe?.(owner, name) ?? { owner, consumerId: 1n };
     },
     async receive(consumer, listener, signal) {
       if (consumer.consumerId === 0n) {
         throw new CallFailure("status", "no such consumer", { status: NotFound });
       }
       out.calls.push(`receive ${consumer.consumerId}`);
-      return answers.receive?.(consumer, listener, signal) ?? streamOf({ ...consumer, call }, listener);
+      return overrides.receive?.(consumer, listener, signal) ?? streamOf({ ...consumer, call }, listener);
     },
   };
   const listener = {
@@ -131,31 +131,31 @@ export function newSession(
       listener,
     },
     driver,
-    rules,
+    workarounds,
   );
   return {
     ...out,
     session,
     closeClient: () => client.abort(),
-    receive(offset, more, bytes = 10) {
+    receive(offset, overrides, bytes = 10) {
       latest = undefined;
-      session.onMessage(delivered(offset, more), bytes);
+      session.onMessage(delivered(offset, overrides), bytes);
       return latest;
     },
-    handle: (delivery) => delivery?.source.handled(delivery),
+    handle: (delivery) => delivery?.source.markHandled(delivery),
     nextStream(isSame) {
       streamOf({ owner, consumerId: (session.stream?.consumerId ?? 0n) + (isSame ? 0n : 1n), call }, session);
     },
-    taken: () => taken,
+    consumedBytes: () => consumedBytes,
   };
 }
 
 export async function openSession(
   type: SubscriptionType = "exclusive",
-  answers?: Partial<Driver>,
-  rules?: Rule[],
-): Promise<SessionTrial> {
-  const trial = newSession(type, answers, rules);
+  overrides?: Partial<Driver>,
+  workarounds?: Workaround[],
+): Promise<SessionFixture> {
+  const trial = newSession(type, overrides, workarounds);
   await trial.session.open(new AbortController().signal);
   return trial;
 }

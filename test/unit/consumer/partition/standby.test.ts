@@ -3,7 +3,7 @@ import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts
 import { type Random, seeded } from "../../support/random.ts";
 import { type VirtualTime, virtualTime } from "../../support/virtual-time.ts";
 import { delivered } from "../messages.ts";
-import { newSession, type SessionTrial, streamOf } from "./sessions.ts";
+import { newSession, type SessionFixture, streamOf } from "./sessions.ts";
 
 // Simulates hours of operation for replicas that share a consumer name and have different network latencies.
 
@@ -17,7 +17,7 @@ afterEach(() => {
 });
 
 /** What the broker reports: whether a stream is open, whether a client has subscribed or has a stream, or nothing. */
-type Told = "stream" | "client" | "nothing";
+type NotificationMode = "stream" | "client" | "nothing";
 
 interface Stream {
   readonly replica: Replica;
@@ -26,15 +26,15 @@ interface Stream {
 
 /** The broker's state for one consumer. */
 class Consumer {
-  readonly told: Told;
+  readonly notification: NotificationMode;
   stream: Stream | undefined;
   isActive = false;
   /** The long-running message that the active replica is handling. */
   message: DeliveredMessage | undefined;
   deliveries = 0;
 
-  constructor(told: Told) {
-    this.told = told;
+  constructor(notification: NotificationMode) {
+    this.notification = notification;
   }
 
   subscribe(): void {
@@ -50,7 +50,7 @@ class Consumer {
     this.deliveries++;
   }
 
-  leave(stream: Stream): void {
+  detach(stream: Stream): void {
     if (this.stream === stream) {
       this.stream = undefined;
       this.isActive = false;
@@ -62,34 +62,34 @@ const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve,
 
 /** A session with simulated network latency. */
 class Replica {
-  readonly #trial: SessionTrial;
+  readonly #trial: SessionFixture;
   /** Number of times its stream was taken over. */
   interruptions = 0;
 
   constructor(at: Consumer, lineMs: number) {
     /** Delays the request and the response by `lineMs` each. */
-    const call = async <T>(work: () => T): Promise<T> => {
+    const call = async <T>(fn: () => T): Promise<T> => {
       await sleep(lineMs);
-      const answer = this.state === "away" ? undefined : work();
+      const result = this.state === "away" ? undefined : fn();
       await sleep(lineMs);
-      return answer as T;
+      return result as T;
     };
     this.#trial = newSession("exclusive", {
       isOwner: () => call(() => true),
-      knows: () => call(() => at.told !== "client"),
-      isAlive: () => call(() => at.told !== "client" || at.isActive),
-      isConnected: () => call(() => (at.told === "stream" ? at.stream !== undefined : undefined)),
+      supports: () => call(() => at.notification !== "client"),
+      isAlive: () => call(() => at.notification !== "client" || at.isActive),
+      isConnected: () => call(() => (at.notification === "stream" ? at.stream !== undefined : undefined)),
       extend: async (_, message) => (message === at.message ? "extended" : "gone"),
       subscribe: (owner) => call(() => at.subscribe()).then(() => ({ owner, consumerId: 1n })),
       receive: (consumer, listener) => {
         const end = async () => {
           await sleep(lineMs);
           this.interruptions++;
-          (await opened).end({ why: "ended" });
+          (await opened).end({ kind: "ended" });
         };
         const stream = { replica: this, end };
         const opened = call(() => at.receive(stream)).then(() => {
-          const open = streamOf(consumer, listener, () => void sleep(lineMs).then(() => at.leave(stream)));
+          const open = streamOf(consumer, listener, () => void sleep(lineMs).then(() => at.detach(stream)));
           if (at.message && listener.onOpen === undefined) {
             listener.onMessage?.(at.message, 0);
           }
@@ -102,7 +102,7 @@ class Replica {
   }
 
   get state(): string {
-    return this.#trial.session.closing.isOver ? "away" : this.#trial.session.status().state;
+    return this.#trial.session.closing.isEnded ? "away" : this.#trial.session.status().state;
   }
 
   /** Number of times its handlers were aborted by a takeover. */
@@ -116,9 +116,9 @@ class Replica {
 }
 
 /** Starts three replicas within a second. Returns them and the one that ends up active. */
-async function start(told: Told, random: Random) {
+async function start(notification: NotificationMode, random: Random) {
   vi.spyOn(Math, "random").mockImplementation(random.next);
-  const consumer = new Consumer(told);
+  const consumer = new Consumer(notification);
   const replicas: Replica[] = [];
   const add = () => {
     const replica = new Replica(consumer, random.below(150));
@@ -140,9 +140,9 @@ async function start(told: Told, random: Random) {
 const seeds = Array.from({ length: 10 }, (_, i) => i + 1);
 
 /** Advances time until the condition holds. Returns the elapsed milliseconds. */
-async function until(isSo: () => boolean): Promise<number> {
+async function until(condition: () => boolean): Promise<number> {
   const since = performance.now();
-  while (!isSo()) {
+  while (!condition()) {
     if (performance.now() - since > 1_000_000) {
       throw new Error("timed out waiting for the condition");
     }
@@ -151,30 +151,30 @@ async function until(isSo: () => boolean): Promise<number> {
   return performance.now() - since;
 }
 
-describe.each<[string, Told]>([
+describe.each<[string, NotificationMode]>([
   ["subscribe-counts-as-connected", "client"],
   ["Danube 0.17 or later", "stream"],
   ["Danube 0.17 or later without permission to query consumers", "nothing"],
-])("%s", (_, told) => {
-  const isBlind = told === "nothing";
+])("%s", (_, notification) => {
+  const isNeverNotified = notification === "nothing";
 
   // Without broker information, each standby probes once a minute, or every five minutes during a long-running message.
   // Each probe counts as two deliveries.
   test.each([
-    [600_000, isBlind ? { perHour: 30, deliveries: 1 + 2 * 4 } : { perHour: 0, deliveries: 1 }],
-    [120_000, isBlind ? { perHour: 60, deliveries: 1 + 2 * 2 } : { perHour: 0, deliveries: 1 }],
-    [100, isBlind ? { perHour: 150, deliveries: 1 + 2 * 2 } : { perHour: 0, deliveries: 1 }],
-  ])("standbys do not take over from a replica that spends %d ms on each message", async (takesMs, limits) => {
+    [600_000, isNeverNotified ? { perHour: 30, deliveries: 1 + 2 * 4 } : { perHour: 0, deliveries: 1 }],
+    [120_000, isNeverNotified ? { perHour: 60, deliveries: 1 + 2 * 2 } : { perHour: 0, deliveries: 1 }],
+    [100, isNeverNotified ? { perHour: 150, deliveries: 1 + 2 * 2 } : { perHour: 0, deliveries: 1 }],
+  ])("standbys do not take over from a replica that spends %d ms on each message", async (durationMs, limits) => {
     let [interruptions, deliveries, hours] = [0, 0, 0];
     for (const seed of seeds) {
-      using world = await start(told, seeded(seed));
-      const { owner, consumer } = world;
+      using fixture = await start(notification, seeded(seed));
+      const { owner, consumer } = fixture;
       const before = { interruptions: owner.interruptions, takeovers: owner.takeovers };
       const since = performance.now();
       for (let i = 0; performance.now() - since < 1_200_000; i++) {
         consumer.message = delivered(i);
         consumer.deliveries = 1;
-        await time.advance(takesMs);
+        await time.advance(durationMs);
         deliveries = Math.max(deliveries, consumer.deliveries);
       }
       interruptions += owner.interruptions - before.interruptions;
@@ -189,19 +189,19 @@ describe.each<[string, Told]>([
 
   test("a standby takes over when the active replica disconnects", async () => {
     for (const seed of seeds) {
-      using world = await start(told, seeded(seed));
-      const { owner, replicas } = world;
+      using fixture = await start(notification, seeded(seed));
+      const { owner, replicas } = fixture;
       await time.advance(seeded(seed).below(100_000));
       owner.die();
       const tookMs = await until(() => replicas.some(({ state }) => state === "attached"));
-      expect(tookMs).toBeLessThan(isBlind ? 100_000 : 7_000);
+      expect(tookMs).toBeLessThan(isNeverNotified ? 100_000 : 7_000);
     }
   });
 
   test("the active replica recovers after another client subscribes without opening a stream", async () => {
     for (const seed of seeds) {
-      using world = await start(told, seeded(seed));
-      const { owner, consumer } = world;
+      using fixture = await start(notification, seeded(seed));
+      const { owner, consumer } = fixture;
       const { takeovers } = owner;
       consumer.subscribe();
       expect(await until(() => consumer.stream?.replica === owner)).toBeLessThan(7_000);
@@ -211,13 +211,13 @@ describe.each<[string, Told]>([
 
   test("the most recently started replica becomes and stays active", async () => {
     for (const seed of seeds) {
-      using world = await start(told, seeded(seed));
-      const { owner, add } = world;
-      const later = add();
+      using fixture = await start(notification, seeded(seed));
+      const { owner, add } = fixture;
+      const lateConsumer = add();
       expect(await until(() => owner.takeovers > 0)).toBeLessThan(7_000);
       await time.advance(100_000);
-      expect(later.state, `seed ${seed}`).toBe("attached");
-      expect(later.takeovers).toBe(0);
+      expect(lateConsumer.state, `seed ${seed}`).toBe("attached");
+      expect(lateConsumer.takeovers).toBe(0);
     }
   });
 });

@@ -12,10 +12,10 @@ afterEach(() => void vi.useRealTimers());
 test("unread-stream-blocks-topic: retries the cleanup of an aborted consumer for up to a minute", async () => {
   const subscribe = () => Promise.reject(new CallFailure("deadline", "no answer"));
   const { session, calls } = newSession("exclusive", { subscribe });
-  const wanted = new AbortController();
-  const opening = session.open(wanted.signal).catch((reason) => reason);
+  const controller = new AbortController();
+  const opening = session.open(controller.signal).catch((reason) => reason);
   await time.advance(5_000);
-  wanted.abort();
+  controller.abort();
   await opening;
   calls.length = 0;
   await time.advance(61_000);
@@ -26,8 +26,8 @@ test("unread-stream-blocks-topic: retries the cleanup of an aborted consumer for
 });
 
 test("ack-timeout-is-fixed: reopens the stream after 25 s without emitting an event", async () => {
-  const answers = { extend: async () => "unsupported" as const, isAlive: async () => false };
-  const { session, calls, receive, events } = await openSession("exclusive", answers);
+  const overrides = { extend: async () => "unsupported" as const, isAlive: async () => false };
+  const { session, calls, receive, events } = await openSession("exclusive", overrides);
   receive(1);
   const seen: string[][] = [];
   for (const ms of [20_000, 4_000, 1_000]) {
@@ -47,7 +47,7 @@ describe("replay-goes-to-first-stream", () => {
     ["keeps a new stream that starts at the next expected message", [], 8, false],
     ["resubscribes if a new stream skips the oldest unacknowledged message", [5, 6], 6, true],
     ["resubscribes if a new stream skips the next expected message", [], 9, true],
-  ])("%s", async (_, open, first, again) => {
+  ])("%s", async (_, open, first, expected) => {
     const { session, receive, handle, nextStream } = await openSession();
     for (const offset of [4, 5, 6, 7]) {
       const delivery = receive(offset);
@@ -55,7 +55,7 @@ describe("replay-goes-to-first-stream", () => {
     }
     nextStream(true);
     receive(first);
-    expect(session.stream?.result).toEqual(again ? { why: "resubscribe" } : undefined);
+    expect(session.stream?.result).toEqual(expected ? { kind: "resubscribe" } : undefined);
   });
 
   test("resubscribes only once if successive streams skip the same messages", async () => {
@@ -76,11 +76,11 @@ describe("subscribe-counts-as-connected: after a lost connection", () => {
     let consumerId = 0n;
     const trial = await openSession("key-shared", {
       subscribe: async (owner) => ({ owner, consumerId: ++consumerId }),
-      knows: async () => false,
+      supports: async () => false,
       isAlive,
     });
     await time.advance(2_100);
-    trial.session.stream?.end({ why: "failed", reason: new CallFailure("lost", "cut") });
+    trial.session.stream?.end({ kind: "failed", reason: new CallFailure("lost", "cut") });
     await time.advance(100);
     expect(trial.calls.splice(0).at(-1)).toBe("receive 2");
     return trial;
@@ -114,12 +114,12 @@ describe("key-shared-name-expires", () => {
     ["key-shared", 1_900, 1],
     ["key-shared", 2_100, 2],
     ["shared", 60_000, 1],
-  ] as const)("a %s consumer that reconnects after %d ms uses %d distinct name(s)", async (type, awayMs, names) => {
+  ] as const)("a %s consumer that reconnects after %d ms uses %d distinct name(s)", async (type, outageMs, names) => {
     const { session, calls } = await openSession(type);
     await time.advance(10_000);
     await session.check();
-    await time.advance(awayMs);
-    session.stream?.end({ why: "moved" });
+    await time.advance(outageMs);
+    session.stream?.end({ kind: "moved" });
     await time.advance(100);
     const subscribed = calls.filter((call) => call.startsWith("subscribe"));
     expect([subscribed.length, new Set(subscribed).size]).toEqual([2, names]);
@@ -130,7 +130,7 @@ describe("key-shared-loses-messages", () => {
   test("a closing consumer acknowledges every handled message except the newest", async () => {
     const { session, receive, handle, acknowledged } = await openSession("key-shared");
     const deliveries = [1, 3, 2].map((offset) => receive(offset));
-    await session.leave(new AbortController().signal, () => true);
+    await session.pause(new AbortController().signal, () => true);
     deliveries.forEach(handle);
     expect(acknowledged).toEqual([]);
     await Promise.all([session.close(), time.advance(100)]);

@@ -1,13 +1,14 @@
 import avsc from "avsc";
 import { describe, expect, test } from "vitest";
-import { avroFaults } from "../../../../src/schema/avro/evolution.ts";
+import { findAvroIncompatibilities } from "../../../../src/schema/avro/evolution.ts";
 
-const faults = (reader: unknown, writer: unknown) => avroFaults(JSON.stringify(reader), JSON.stringify(writer));
+const faults = (reader: unknown, writer: unknown) =>
+  findAvroIncompatibilities(JSON.stringify(reader), JSON.stringify(writer));
 const record = (name: string, ...fields: object[]) => ({ type: "record", name, fields });
-const a = (type: unknown, more: object = {}) => record("R", { name: "a", type, ...more });
+const a = (type: unknown, overrides: object = {}) => record("R", { name: "a", type, ...overrides });
 const list = (type: unknown) => record("List", { name: "value", type }, { name: "next", type: ["null", "List"] });
 const decimal = (precision: number, scale: number) => ({ type: "bytes", logicalType: "decimal", precision, scale });
-const choice = (symbols: string[], more: object = {}) => ({ type: "enum", name: "E", symbols, ...more });
+const choice = (symbols: string[], overrides: object = {}) => ({ type: "enum", name: "E", symbols, ...overrides });
 
 test.each<[string, unknown, unknown, string[]]>([
   ["identical schemas", a("long"), a("long"), []],

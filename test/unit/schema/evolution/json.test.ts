@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
 import { json } from "../../../../src/entries/main.ts";
-import { jsonFaults } from "../../../../src/schema/json/evolution.ts";
+import { findJsonIncompatibilities } from "../../../../src/schema/json/evolution.ts";
 
-const faults = (reader: unknown, writer: unknown) => jsonFaults(JSON.stringify(reader), JSON.stringify(writer));
-const object = (properties: object, more: object = {}) => ({ type: "object", properties, ...more });
+const faults = (reader: unknown, writer: unknown) =>
+  findJsonIncompatibilities(JSON.stringify(reader), JSON.stringify(writer));
+const object = (properties: object, overrides: object = {}) => ({ type: "object", properties, ...overrides });
 const text = { type: "string" };
 const node = (value: object) => ({
   $defs: { node: object({ value, next: { $ref: "#/$defs/node" } }) },
@@ -116,14 +117,14 @@ test("compares schemas with many anyOf keywords without taking exponential time"
 
 const draft = (n: number, schema: object) => ({ $schema: `http://json-schema.org/draft-0${n}/schema#`, ...schema });
 const [integer, number] = [{ type: "integer" }, { type: "number" }];
-const behind = ($ref: string, name: object) =>
-  [integer, number].map((one) => ({ $id: "https://shop.example/a", $ref, $defs: { x: { ...name, ...one } } }));
+const schemasWithRef = ($ref: string, name: object) =>
+  [integer, number].map((schema) => ({ $id: "https://shop.example/a", $ref, $defs: { x: { ...name, ...schema } } }));
 
 /** Pairs in which the second schema accepts a strict superset of the first. */
 const widened: object[][] = [
-  behind("#x", { $anchor: "x" }),
-  behind("b", { $id: "b" }),
-  behind("https://shop.example/a#/$defs/x", {}),
+  schemasWithRef("#x", { $anchor: "x" }),
+  schemasWithRef("b", { $id: "b" }),
+  schemasWithRef("https://shop.example/a#/$defs/x", {}),
   [{ exclusiveMinimum: 5 }, { minimum: 5 }],
   [draft(4, { maximum: 5, exclusiveMaximum: true }), draft(4, { maximum: 5 })],
   [{ prefixItems: [text, integer] }, { prefixItems: [text, number] }],
@@ -135,7 +136,7 @@ const widened: object[][] = [
   [
     { unevaluatedProperties: false },
     { dependentSchemas: { a: object({ a: text }) }, unevaluatedProperties: false },
-  ].map((one) => ({ type: "object", ...one })),
+  ].map((schema) => ({ type: "object", ...schema })),
   [{ contains: integer }, { contains: number }],
   [{ contains: text, minContains: 2 }, { contains: text }],
   [{ contains: text, maxContains: 1 }, { contains: text }],
@@ -163,8 +164,8 @@ test.each(widened)("allows widening %j to %j, but not the reverse", (narrow, wid
 });
 
 test("reports an incompatibility whenever a value is valid for the writer but invalid for the reader", async () => {
-  const plain = [null, true, 1, 2.5, 4, 5, 10, "", "a", "abc"];
-  const values = [...plain, [], {}, ...plain.flatMap((a) => [[a], ["a", a], { a }, { a, b: 2 }, { ab: a }])];
+  const primitives = [null, true, 1, 2.5, 4, 5, 10, "", "a", "abc"];
+  const values = [...primitives, [], {}, ...primitives.flatMap((a) => [[a], ["a", a], { a }, { a, b: 2 }, { ab: a }])];
   const all = await Promise.all(
     widened.flat().map(async (schema) => {
       const { prepare, encode } = json("s", { schema });
@@ -177,7 +178,7 @@ test("reports an incompatibility whenever a value is valid for the writer but in
     all
       .filter(
         ({ schema, taken }) =>
-          faults(reader.schema, schema).length === 0 && taken.some((one) => !reader.taken.includes(one)),
+          faults(reader.schema, schema).length === 0 && taken.some((value) => !reader.taken.includes(value)),
       )
       .map(({ schema }) => [reader.schema, schema]),
   );

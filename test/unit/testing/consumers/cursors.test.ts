@@ -32,27 +32,27 @@ test.each([
   [[], ["next"]],
   [["cursor-is-stored-late"], ["50", "51", "52", "next"]],
 ] as const)("with the faults %j, delivers the messages %j after a broker crash", async (faults, expected) => {
-  await using world = await killedAt53({ faults });
-  await world.broker.publish(topic, "next");
-  await eventually(world.stream.texts, [...expected]);
+  await using fixture = await killedAt53({ faults });
+  await fixture.broker.publish(topic, "next");
+  await eventually(fixture.stream.texts, [...expected]);
 });
 
 test("skips messages if the stored cursor is beyond the end of a new log", async () => {
-  await using world = await killedAt53({ faults: ["cursor-is-stored-late", "killed-broker-loses-log"] });
+  await using fixture = await killedAt53({ faults: ["cursor-is-stored-late", "killed-broker-loses-log"] });
   for (const text of numbered(52)) {
-    await world.broker.publish(topic, text);
+    await fixture.broker.publish(topic, text);
   }
-  await eventually(world.stream.texts, ["50", "51"]);
+  await eventually(fixture.stream.texts, ["50", "51"]);
 });
 
 test("blocks the topic on Danube 0.15.1 if the stored cursor is beyond the end of a new log", async () => {
-  await using world = await killedAt53({ generation: "0.15", mode: "cluster", faults: "0.15.1" });
-  await world.stream.accepted;
+  await using fixture = await killedAt53({ generation: "0.15", mode: "cluster", faults: "0.15.1" });
+  await fixture.stream.accepted;
   let acknowledged = 0;
   for (const text of numbered(40)) {
-    await Promise.race([world.broker.publish(topic, text).then(() => acknowledged++), sleep(100)]);
+    await Promise.race([fixture.broker.publish(topic, text).then(() => acknowledged++), sleep(100)]);
   }
-  expect([acknowledged, world.stream.texts()]).toEqual([33, []]);
+  expect([acknowledged, fixture.stream.texts()]).toEqual([33, []]);
 });
 
 test.each([
@@ -63,12 +63,12 @@ test.each([
   async (count, expected) => {
     const { topic, send } = await publisher();
     await send(...numbered(count));
-    const over = connection();
-    const stream = (await subscriber({ topic, over })).receive();
+    const conn = connection();
+    const stream = (await subscriber({ topic, over: conn })).receive();
     await stream.accepted;
     await sleep(1_500);
     const request = { subscriptionName: "s", msgId: { topicName: topic, topicOffset: 99n } };
-    const nacks = await Promise.allSettled(numbered(40).map(() => over.consumers.nack(request, { timeoutMs: 2_000 })));
+    const nacks = await Promise.allSettled(numbered(40).map(() => conn.consumers.nack(request, { timeoutMs: 2_000 })));
     expect(nacks.filter(({ status }) => status === "fulfilled")).toHaveLength(expected);
   },
 );

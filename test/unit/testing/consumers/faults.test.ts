@@ -44,12 +44,12 @@ test("emulates unread-stream-blocks-subscription", async () => {
 });
 
 test("each emulated broker version enables only the faults that affect that version", () => {
-  const mended = (version: "0.17" | "0.19") => {
-    const left = resolveFaults(version, "0.19");
-    return [...resolveFaults("0.15.1", "0.19")].filter((fault) => !left.has(fault));
+  const fixedFaults = (version: "0.17" | "0.19") => {
+    const remaining = resolveFaults(version, "0.19");
+    return [...resolveFaults("0.15.1", "0.19")].filter((fault) => !remaining.has(fault));
   };
-  expect(mended("0.17")).toEqual(["unread-stream-blocks-topic", "lag-is-lost"]);
-  expect(mended("0.19")).toEqual([
+  expect(fixedFaults("0.17")).toEqual(["unread-stream-blocks-topic", "lag-is-lost"]);
+  expect(fixedFaults("0.19")).toEqual([
     "unread-stream-blocks-topic",
     "lag-is-lost",
     "resumed-subscription-stops",
@@ -64,9 +64,9 @@ test("each emulated broker version enables only the faults that affect that vers
 });
 
 test("rejects unknown faults", async () => {
-  const wrong = (faults: unknown) => startBroker({ faults } as BrokerOptions);
-  await expect(wrong(["idle"])).rejects.toThrow('"faults" must be one of "unread-stream-blocks-topic", ');
-  await expect(wrong("0.15")).rejects.toThrow(
+  const startWithFaults = (faults: unknown) => startBroker({ faults } as BrokerOptions);
+  await expect(startWithFaults(["idle"])).rejects.toThrow('"faults" must be one of "unread-stream-blocks-topic", ');
+  await expect(startWithFaults("0.15")).rejects.toThrow(
     '"faults" must be one of "0.15.1", "0.17", "0.19" or an array of fault names; received "0.15"',
   );
 });

@@ -27,9 +27,9 @@ export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Waits until `read` returns `wanted`. */
-export function eventually<T>(read: () => T | Promise<T>, wanted: T, timeout = 20_000): Promise<void> {
-  return vi.waitFor(async () => expect(await read()).toEqual(wanted), { timeout, interval: 5 });
+/** Waits until `read` returns `expected`. */
+export function eventually<T>(read: () => T | Promise<T>, expected: T, timeout = 20_000): Promise<void> {
+  return vi.waitFor(async () => expect(await read()).toEqual(expected), { timeout, interval: 5 });
 }
 
 let url = realUrl;
@@ -65,7 +65,7 @@ export function brokerUrl(): string {
 export function connection(baseUrl: string = brokerUrl()): grpc.Connection {
   const sessionManager = new Http2SessionManager(baseUrl);
   const transport = createGrpcTransport({ baseUrl, sessionManager });
-  return grpc.connectionOver(transport, { cut: () => sessionManager.abort(), sleep });
+  return grpc.createConnection(transport, { cut: () => sessionManager.abort(), sleep });
 }
 
 const encoder = new TextEncoder();
@@ -115,7 +115,7 @@ export async function publisher(dispatch: "reliable" | "non-reliable" = "reliabl
 
 /** Subscribes, by default over a new connection to the broker under test. */
 export function subscriber(
-  options: Omit<grpc.Subscribing, "over"> & { over?: grpc.Connection },
+  options: Omit<grpc.SubscriberOptions, "over"> & { over?: grpc.Connection },
 ): Promise<grpc.Subscriber> {
   return grpc.subscriber({ ...options, over: options.over ?? connection() });
 }

@@ -5,7 +5,7 @@ import { brokerMs, publisher, sleep, subscriber, useBroker } from "./fixture.ts"
 useBroker({ times: 10, faults: ["key-shared-name-expires", "key-shared-loses-messages"] });
 
 /** Delivers the message "open" to a consumer, which then stays disconnected for 5 s. */
-async function afterOneHasGone() {
+async function setUpAfterDisconnect() {
   const { topic, sendOne } = await publisher();
   const join = async (name: string) => (await subscriber({ topic, name, type: Type.KeyShared })).receive();
   const first = await join("first");
@@ -17,7 +17,7 @@ async function afterOneHasGone() {
 }
 
 test("key-shared-loses-messages: the next consumer does not receive the unacknowledged message", async () => {
-  const { join, sendOne } = await afterOneHasGone();
+  const { join, sendOne } = await setUpAfterDisconnect();
   const next = await join("next");
   await sendOne("new", { key: "b" });
   await next.count(1);
@@ -26,9 +26,9 @@ test("key-shared-loses-messages: the next consumer does not receive the unacknow
 });
 
 test("key-shared-name-expires: a consumer that rejoins under the same name receives nothing", async () => {
-  const { join, sendOne } = await afterOneHasGone();
-  const again = await join("first");
+  const { join, sendOne } = await setUpAfterDisconnect();
+  const rejoined = await join("first");
   await sendOne("new", { key: "b" });
   await sleep(brokerMs(2_000));
-  expect(again.texts()).toEqual([]);
+  expect(rejoined.texts()).toEqual([]);
 });

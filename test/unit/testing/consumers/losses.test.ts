@@ -36,10 +36,10 @@ test.concurrent("delivers only the newest 256 messages to a lagging subscription
   stream.leave();
   await eventually(consumer.health, "CLOSE");
   await send(...numbered(300));
-  const again = await subscriber({ topic });
-  const rest = again.receive();
+  const resubscribed = await subscriber({ topic });
+  const rest = resubscribed.receive();
   for (let i = 0; i < 256; i++) {
-    await again.ack(...(await rest.count(i + 1)).slice(i));
+    await resubscribed.ack(...(await rest.count(i + 1)).slice(i));
   }
   expect(rest.texts()).toEqual(numbered(256, 44));
 });

@@ -20,7 +20,7 @@ async function cluster(options: BrokerOptions = {}) {
 }
 
 /** Subscribes as soon as the topic is served again. */
-async function again(subscribe: () => Promise<Subscriber>): Promise<Subscriber> {
+async function retrySubscribe(subscribe: () => Promise<Subscriber>): Promise<Subscriber> {
   for (;;) {
     try {
       return await subscribe();
@@ -37,8 +37,8 @@ async function publishThree(broker: EmbeddedBroker): Promise<void> {
 }
 
 test("redelivers unacknowledged messages after a topic moves to another broker", async () => {
-  await using world = await cluster();
-  const { broker, owner, subscribe } = world;
+  await using fixture = await cluster();
+  const { broker, owner, subscribe } = fixture;
   const first = await subscribe();
   const stream = first.receive();
   await publishThree(broker);
@@ -48,15 +48,15 @@ test("redelivers unacknowledged messages after a topic moves to another broker",
   await broker.moveTopic(topic, next);
   expect(await first.health()).toBe("CLOSE");
   expect(await failure(first.ack(...open.slice(1)))).toMatch(/^Internal: .* not found in registry/);
-  const second = await again(subscribe);
+  const second = await retrySubscribe(subscribe);
   const rest = second.receive();
   await rest.count(2);
   expect(rest.messages.map(({ msgId }) => msgId?.topicOffset)).toEqual([1n, 2n]);
 });
 
 test("redelivers messages from the new topic owner after the previous owner is killed", async () => {
-  await using world = await cluster();
-  const { broker, owner, subscribe } = world;
+  await using fixture = await cluster();
+  const { broker, owner, subscribe } = fixture;
   const first = await subscribe();
   const stream = first.receive();
   await publishThree(broker);
@@ -65,14 +65,14 @@ test("redelivers messages from the new topic owner after the previous owner is k
   await broker.kill(killed);
   expect(await stream.ended).not.toBe("end");
   await eventually(owner, 1 - killed);
-  const rest = (await again(subscribe)).receive();
+  const rest = (await retrySubscribe(subscribe)).receive();
   await rest.count(3);
   expect(rest.texts()).toEqual(["0", "1", "2"]);
 });
 
 test("injects faults into consumer calls", async () => {
-  await using world = await cluster({ brokers: 1 });
-  const { broker, subscribe } = world;
+  await using fixture = await cluster({ brokers: 1 });
+  const { broker, subscribe } = fixture;
   const message = "no binding grants Consume on Cluster for service_account:x";
   const denied = { code: Code.PermissionDenied, message };
   broker.fault({ rpc: "Subscribe", ...denied });
@@ -81,7 +81,7 @@ test("injects faults into consumer calls", async () => {
   broker.fault({ rpc: "ReceiveMessages", ...denied });
   expect(await consumer.receive().ended).toBe(`PermissionDenied: ${message}`);
   broker.fault({ rpc: "ReceiveMessages", drop: "response" });
-  expect(await consumer.receive(world.at(0)).ended).not.toBe("end");
+  expect(await consumer.receive(fixture.at(0)).ended).not.toBe("end");
   await eventually(consumer.health, "CLOSE");
 
   const stream = consumer.receive();

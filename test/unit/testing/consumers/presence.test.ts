@@ -10,11 +10,11 @@ const topic = "/default/orders";
 async function start(generation: BrokerGeneration, dispatch: "reliable" | "non-reliable" = "reliable") {
   const broker = await startBroker({ generation });
   await broker.createTopic(topic, { dispatch });
-  const over = () => connection(broker.urls[0]);
+  const openConnection = () => connection(broker.urls[0]);
   return {
     broker,
-    over,
-    subscribe: (type: Type = Type.Exclusive, name = "c") => subscriber({ topic, type, name, over: over() }),
+    openConnection,
+    subscribe: (type: Type = Type.Exclusive, name = "c") => subscriber({ topic, type, name, over: openConnection() }),
     [Symbol.asyncDispose]: () => broker.close(),
   };
 }
@@ -31,13 +31,13 @@ test.concurrent.each(types)(
       ["0.15", []],
       ["0.17", ["0", "1"]],
     ] as const) {
-      await using world = await start(generation);
-      const consumer = await world.subscribe(type);
+      await using fixture = await start(generation);
+      const consumer = await fixture.subscribe(type);
       const first = consumer.receive();
-      await world.broker.publish(topic, "0");
-      await world.broker.publish(topic, "1");
+      await fixture.broker.publish(topic, "0");
+      await fixture.broker.publish(topic, "1");
       await first.count(2);
-      const second = consumer.receive(world.over());
+      const second = consumer.receive(fixture.openConnection());
       expect(await first.ended).toBe("end");
       await second.accepted;
       await sleep(200);
@@ -49,18 +49,21 @@ test.concurrent.each(types)(
 test.concurrent.each([
   ["0.15", ["early", "late"], "CLOSE"],
   ["0.17", ["late"], "OK"],
-] as const)("emulates how Danube %s treats a consumer that has no open stream", async (generation, got, health) => {
-  await using world = await start(generation, "non-reliable");
-  const consumer = await world.subscribe();
-  await world.broker.publish(topic, "early");
-  const stream = consumer.receive();
-  await stream.accepted;
-  await world.broker.publish(topic, "late");
-  await stream.count(got.length);
-  expect(stream.texts()).toEqual(got);
-  stream.leave();
-  await stream.ended;
-  await eventually(consumer.health, health);
-  await sleep(100);
-  expect(await consumer.health()).toBe(health);
-});
+] as const)(
+  "emulates how Danube %s treats a consumer that has no open stream",
+  async (generation, expected, health) => {
+    await using fixture = await start(generation, "non-reliable");
+    const consumer = await fixture.subscribe();
+    await fixture.broker.publish(topic, "early");
+    const stream = consumer.receive();
+    await stream.accepted;
+    await fixture.broker.publish(topic, "late");
+    await stream.count(expected.length);
+    expect(stream.texts()).toEqual(expected);
+    stream.leave();
+    await stream.ended;
+    await eventually(consumer.health, health);
+    await sleep(100);
+    expect(await consumer.health()).toBe(health);
+  },
+);

@@ -33,9 +33,9 @@ test.concurrent("delivers an unacknowledged message six times in total", timeout
   await sleep(brokerMs(5_000));
   // The subscription has stalled.
   expect(stream.messages).toHaveLength(count);
-  const again = (await subscriber({ topic })).receive();
+  const newStream = (await subscriber({ topic })).receive();
   await sleep(brokerMs(5_000));
-  expect(again.messages).toEqual([]);
+  expect(newStream.messages).toEqual([]);
 });
 
 test.concurrent.each([
@@ -46,11 +46,11 @@ test.concurrent.each([
   const consumer = await subscriber({ topic, type });
   const stream = consumer.receive();
   await send("0");
-  let refusedAt = 0;
+  let nackedAt = 0;
   for (const [i, delayMs] of [0, 1_000, 2_000, 4_000, 8_000, 16_000].entries()) {
     const message = (await stream.count(i + 1, 30_000))[i];
-    expect(performance.now() - refusedAt).toBeGreaterThanOrEqual(brokerMs(delayMs) - 5);
-    refusedAt = performance.now();
+    expect(performance.now() - nackedAt).toBeGreaterThanOrEqual(brokerMs(delayMs) - 5);
+    nackedAt = performance.now();
     await consumer.nack(message as NonNullable<typeof message>);
   }
   await send("1");
@@ -64,13 +64,13 @@ test.concurrent("delays redelivery for the duration specified in a nack", async 
   const stream = consumer.receive();
   await send(...numbered(11));
   const open = await stream.count(10);
-  const refusedAt = performance.now();
+  const nackedAt = performance.now();
   for (const message of open) {
     await consumer.nack(message, 3_000);
   }
   await sleep(500);
   expect(stream.messages).toHaveLength(10);
   await stream.count(20);
-  expect(performance.now() - refusedAt).toBeGreaterThanOrEqual(2_995);
+  expect(performance.now() - nackedAt).toBeGreaterThanOrEqual(2_995);
   expect(new Set(stream.texts().slice(10))).toEqual(new Set(numbered(10)));
 });

@@ -30,16 +30,16 @@ test.concurrent("rejects Subscribe for an unknown or invalid topic", async () =>
 test.concurrent("rejects a second consumer on an exclusive subscription", async () => {
   const { topic } = await publisher();
   const first = await subscriber({ topic, name: "first" });
-  const refused = `PermissionDenied: Not able to subscribe to the topic ${topic} due to Not allowed to add the Consumer: second, the Exclusive subscription can't be shared with other consumers`;
+  const expectedError = `PermissionDenied: Not able to subscribe to the topic ${topic} due to Not allowed to add the Consumer: second, the Exclusive subscription can't be shared with other consumers`;
   // The first consumer determines the subscription type.
   for (const type of [Type.Exclusive, Type.Shared, Type.KeyShared]) {
-    expect(await failure(subscriber({ topic, name: "second", type }))).toBe(refused);
+    expect(await failure(subscriber({ topic, name: "second", type }))).toBe(expectedError);
   }
   const stream = first.receive();
   await stream.accepted;
   stream.leave();
   await eventually(first.health, "CLOSE");
-  expect(await failure(subscriber({ topic, name: "second" }))).toBe(refused);
+  expect(await failure(subscriber({ topic, name: "second" }))).toBe(expectedError);
 });
 
 test.concurrent("rejects ReceiveMessages for an unknown consumer", async () => {
@@ -69,15 +69,15 @@ test.concurrent("rejects a stream with a trailers-only response", async () => {
 test.concurrent("rejects acks for unknown topics and subscriptions", async () => {
   const { topic, send } = await publisher();
   const { consumers } = connection();
-  const nowhere = newTopicName();
-  const ofTopic = (topicName: string) => ({ msgId: { topicName, topicOffset: 99n } });
-  const unknownTopic = { subscriptionName: "s", ...ofTopic(nowhere) };
-  const unknownSubscription = { subscriptionName: "s", ...ofTopic(topic) };
+  const missingTopic = newTopicName();
+  const requestFor = (topicName: string) => ({ msgId: { topicName, topicOffset: 99n } });
+  const unknownTopic = { subscriptionName: "s", ...requestFor(missingTopic) };
+  const unknownSubscription = { subscriptionName: "s", ...requestFor(topic) };
   expect(await failure(consumers.ack(unknownTopic))).toBe(
-    `Internal: Error acknowledging message: Topic ${nowhere} not found in registry`,
+    `Internal: Error acknowledging message: Topic ${missingTopic} not found in registry`,
   );
   expect(await failure(consumers.nack(unknownTopic))).toBe(
-    `Internal: Error negatively acknowledging message: Topic ${nowhere} not found in registry`,
+    `Internal: Error negatively acknowledging message: Topic ${missingTopic} not found in registry`,
   );
   expect(await failure(consumers.ack(unknownSubscription))).toBe(
     "Internal: Error acknowledging message: Subscription not found",
@@ -91,8 +91,8 @@ test.concurrent("rejects acks for unknown topics and subscriptions", async () =>
   await send("0");
   const messages = await stream.count(1);
   // An unknown offset is accepted and ignored.
-  await consumers.ack({ subscriptionName: "s", ...ofTopic(topic) });
-  await consumers.nack({ subscriptionName: "s", ...ofTopic(topic) });
+  await consumers.ack({ subscriptionName: "s", ...requestFor(topic) });
+  await consumers.nack({ subscriptionName: "s", ...requestFor(topic) });
   await consumer.ack(...messages, ...messages);
   await send("1");
   await stream.count(2);

@@ -92,20 +92,20 @@ test.concurrent.each(types)("%s: redelivers unacknowledged messages after a reco
   await eventually(first.health, "CLOSE");
   // These late acks are accepted and ignored.
   await first.ack(...messages);
-  const again = (await subscriber({ topic, type })).receive();
-  await again.count(3);
-  expect(new Set(again.texts())).toEqual(new Set(["0", "1", "2"]));
+  const newStream = (await subscriber({ topic, type })).receive();
+  await newStream.count(3);
+  expect(new Set(newStream.texts())).toEqual(new Set(["0", "1", "2"]));
 });
 
 test.concurrent("reports a subscribed consumer as healthy until its connection drops", async () => {
   const { topic } = await publisher();
-  const over = connection();
-  const consumer = await subscriber({ topic, over });
+  const conn = connection();
+  const consumer = await subscriber({ topic, over: conn });
   expect(await consumer.health()).toBe("OK");
   const stream = consumer.receive();
   await stream.accepted;
   expect(await consumer.health()).toBe("OK");
-  over.cut();
+  conn.cut();
   expect(await stream.ended).not.toBe("end");
   await eventually(consumer.health, "CLOSE");
   // Another connection can resume the stream using the consumer ID.

@@ -11,13 +11,13 @@ async function start(options: BrokerOptions = {}) {
   const broker = await startBroker({ generation: "0.17", loadMs: 1, ...options });
   await broker.createTopic(topic);
   const owner = () => broker.topics()[0]?.owner ?? 0;
-  const over = () => connection(broker.urls[owner()]);
+  const openConnection = () => connection(broker.urls[owner()]);
   return {
     broker,
     owner,
-    over,
+    openConnection,
     subscribe: (type: Type = Type.Exclusive, name = "c", subscription = "s") =>
-      subscriber({ topic, type, name, subscription, over: over() }),
+      subscriber({ topic, type, name, subscription, over: openConnection() }),
     publish: (text: string, attributes: Record<string, string> = {}, key?: string) =>
       broker.publish(topic, text, { attributes, key }),
     [Symbol.asyncDispose]: () => broker.close(),
@@ -31,41 +31,42 @@ test.concurrent.each([
   ["shared", Type.Shared],
   ["key-shared", Type.KeyShared],
 ] as const)("%s: skips messages whose deadline has expired", async (_, type) => {
-  await using world = await start();
-  const consumer = await world.subscribe(type);
+  await using fixture = await start();
+  const consumer = await fixture.subscribe(type);
   const past = { "x-danube-deadline-ms": String(Date.now() - 1) };
-  await world.publish("0", past, "a");
-  await world.publish("1", { "x-danube-deadline-ms": String(Date.now() + 60_000) }, "b");
-  await world.publish("2", past, "b");
-  await world.publish("3", { "x-danube-deadline-ms": "soon" }, "c");
+  await fixture.publish("0", past, "a");
+  await fixture.publish("1", { "x-danube-deadline-ms": String(Date.now() + 60_000) }, "b");
+  await fixture.publish("2", past, "b");
+  await fixture.publish("3", { "x-danube-deadline-ms": "soon" }, "c");
   const stream = consumer.receive();
   await consumer.ack(...(await stream.count(2)));
-  await world.broker.acknowledged(topic, "s");
+  await fixture.broker.acknowledged(topic, "s");
   expect(stream.texts().sort()).toEqual(["1", "3"]);
   expect(offsetsOf(stream).sort()).toEqual([1, 3]);
 });
 
 test.concurrent("Danube 0.15 ignores deadlines and does not implement the task RPCs", async () => {
-  await using world = await start({ generation: "0.15" });
-  const stream = (await world.subscribe()).receive();
-  await world.publish("0", { "x-danube-deadline-ms": "1" });
+  await using fixture = await start({ generation: "0.15" });
+  const stream = (await fixture.subscribe()).receive();
+  await fixture.publish("0", { "x-danube-deadline-ms": "1" });
   await stream.count(1);
-  const { consumers } = world.over();
+  const { consumers } = fixture.openConnection();
   expect(await failure(consumers.reportProgress({}))).toBe("Unimplemented: ");
   expect(await failure(consumers.cancelTaskTree({}))).toBe("Unimplemented: ");
 });
 
 test.concurrent("stops delivering the messages of a cancelled task to any subscription", async () => {
-  await using world = await start({ maxUnackedMessages: 3 });
-  const consumers = [await world.subscribe(), await world.subscribe(Type.Shared, "d", "other")];
+  await using fixture = await start({ maxUnackedMessages: 3 });
+  const consumers = [await fixture.subscribe(), await fixture.subscribe(Type.Shared, "d", "other")];
   const streams = consumers.map((consumer) => consumer.receive());
-  await world.publish("task");
-  await world.publish("child", { "x-danube-root-msg-id": "0" });
-  await world.publish("stranger", { "x-danube-root-msg-id": "7" });
-  await world.publish("later child", { "x-danube-parent-msg-id": "0" });
-  await world.publish("last");
+  await fixture.publish("task");
+  await fixture.publish("child", { "x-danube-root-msg-id": "0" });
+  await fixture.publish("stranger", { "x-danube-root-msg-id": "7" });
+  await fixture.publish("later child", { "x-danube-parent-msg-id": "0" });
+  await fixture.publish("last");
   await Promise.all(streams.map((stream) => stream.count(3)));
-  const cancel = () => world.over().consumers.cancelTaskTree({ requestId: 7n, topicName: topic, rootMsgId: "0" });
+  const cancel = () =>
+    fixture.openConnection().consumers.cancelTaskTree({ requestId: 7n, topicName: topic, rootMsgId: "0" });
   expect(await cancel()).toMatchObject({ requestId: 7n, cancelled: true, evictedInFlight: 4 });
   expect(await cancel()).toMatchObject({ cancelled: true, evictedInFlight: 0 });
   for (const [i, stream] of streams.entries()) {
@@ -74,10 +75,10 @@ test.concurrent("stops delivering the messages of a cancelled task to any subscr
     expect(stream.texts()).toEqual(["task", "child", "stranger", "last"]);
   }
   // Nothing is left to redeliver.
-  await world.broker.acknowledged(topic, "s");
-  await world.broker.acknowledged(topic, "other");
-  const nowhere = { topicName: "/default/none", rootMsgId: "0" };
-  expect(await failure(world.over().consumers.cancelTaskTree(nowhere))).toBe(
+  await fixture.broker.acknowledged(topic, "s");
+  await fixture.broker.acknowledged(topic, "other");
+  const missingTopic = { topicName: "/default/none", rootMsgId: "0" };
+  expect(await failure(fixture.openConnection().consumers.cancelTaskTree(missingTopic))).toBe(
     "Internal: Error cancelling task tree: Topic /default/none not found in registry",
   );
 });
@@ -88,14 +89,14 @@ const checkpointsOf = ({ messages }: Stream) =>
   );
 
 test.concurrent("includes the latest checkpoint when redelivering a message", async () => {
-  await using world = await start({ brokers: 2, failoverMs: 50 });
-  const consumer = await world.subscribe();
+  await using fixture = await start({ brokers: 2, failoverMs: 50 });
+  const consumer = await fixture.subscribe();
   const stream = consumer.receive();
-  await world.publish("0");
-  await world.publish("1");
+  await fixture.publish("0");
+  await fixture.publish("1");
   const [first] = await stream.count(2);
   const report = (text: string) =>
-    world.over().consumers.reportProgress({
+    fixture.openConnection().consumers.reportProgress({
       requestId: 7n,
       subscriptionName: "s",
       checkpoint: new TextEncoder().encode(text),
@@ -111,17 +112,17 @@ test.concurrent("includes the latest checkpoint when redelivering a message", as
   ]);
   const subscribed = async () => {
     for (;;) {
-      const again = await world.subscribe().catch(() => sleep(5));
-      if (again) {
-        const stream = again.receive();
+      const resubscribed = await fixture.subscribe().catch(() => sleep(5));
+      if (resubscribed) {
+        const stream = resubscribed.receive();
         await stream.count(2);
-        return { ...again, stream };
+        return { ...resubscribed, stream };
       }
     }
   };
-  await world.broker.moveTopic(topic, 1 - world.owner());
+  await fixture.broker.moveTopic(topic, 1 - fixture.owner());
   expect(checkpointsOf((await subscribed()).stream)).toEqual(["step 2", undefined]);
-  await world.broker.kill(world.owner());
+  await fixture.broker.kill(fixture.owner());
   const last = await subscribed();
   expect(checkpointsOf(last.stream)).toEqual([undefined, undefined]);
   await last.ack(...last.stream.messages);
@@ -129,12 +130,12 @@ test.concurrent("includes the latest checkpoint when redelivering a message", as
 });
 
 test.concurrent("ReportProgress extends the ack deadline and limits checkpoints to 64 KiB", async () => {
-  await using world = await start({ redeliveryMs: 300 });
-  const stream = (await world.subscribe()).receive();
+  await using fixture = await start({ redeliveryMs: 300 });
+  const stream = (await fixture.subscribe()).receive();
   const publishedAt = performance.now();
-  await world.publish("0");
+  await fixture.publish("0");
   const [message] = await stream.count(1);
-  const { consumers } = world.over();
+  const { consumers } = fixture.openConnection();
   const request = { subscriptionName: "s", ...(message?.msgId && { msgId: message.msgId }) };
   await consumers.reportProgress({ ...request, checkpoint: new Uint8Array(65_536), extensionMs: 500n });
   expect(await failure(consumers.reportProgress({ checkpoint: new Uint8Array(65_537) }))).toBe(

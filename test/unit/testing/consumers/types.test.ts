@@ -18,11 +18,17 @@ useBroker();
 async function group(topic: string, type: Type, names: readonly string[], keyFilters: string[][] = []) {
   const consumers = [];
   for (const [i, name] of names.entries()) {
-    const over = connection();
-    const consumer = await subscriber({ topic, type, name, over, ...(keyFilters[i] && { keyFilters: keyFilters[i] }) });
+    const conn = connection();
+    const consumer = await subscriber({
+      topic,
+      type,
+      name,
+      over: conn,
+      ...(keyFilters[i] && { keyFilters: keyFilters[i] }),
+    });
     const stream = consumer.receive();
     await stream.accepted;
-    consumers.push({ ...consumer, stream, over });
+    consumers.push({ ...consumer, stream, over: conn });
   }
   return consumers;
 }
@@ -43,7 +49,7 @@ test.concurrent("shared: redelivers a disconnected consumer's messages to the re
   const [a, b] = await group(topic, Type.Shared, ["a", "b"]);
   await send(...numbered(4));
   await a?.stream.count(2);
-  const kept = (await b?.stream.count(2)) ?? [];
+  const messages = (await b?.stream.count(2)) ?? [];
   a?.over.cut();
   await a?.stream.ended;
   // Brokers may not redeliver until the next publish.
@@ -51,7 +57,7 @@ test.concurrent("shared: redelivers a disconnected consumer's messages to the re
   await send("4");
   await b?.stream.count(5);
   expect(new Set(b?.stream.texts())).toEqual(new Set(numbered(5)));
-  await b?.ack(...kept);
+  await b?.ack(...messages);
 });
 
 test.concurrent("failover: the standby consumer receives no messages, even after the active consumer leaves", async () => {
@@ -64,9 +70,9 @@ test.concurrent("failover: the standby consumer receives no messages, even after
   await send("2");
   await sleep(1_000);
   expect(b?.stream.texts()).toEqual([]);
-  const again = (await subscriber({ topic, type: Type.Failover, name: "a" })).receive();
-  await again.count(1);
-  expect(again.texts()).toEqual(["2"]);
+  const newStream = (await subscriber({ topic, type: Type.Failover, name: "a" })).receive();
+  await newStream.count(1);
+  expect(newStream.texts()).toEqual(["2"]);
 });
 
 test.concurrent("key-shared: delivers messages with the same key to one consumer, one at a time", async () => {

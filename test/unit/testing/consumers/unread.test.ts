@@ -62,27 +62,27 @@ test.concurrent("non-reliable: drops messages published while the consumer is di
   stream.leave();
   await eventually(consumer.health, "CLOSE");
   await send("0", "1");
-  const again = (await subscriber({ topic })).receive();
-  await again.accepted;
+  const newStream = (await subscriber({ topic })).receive();
+  await newStream.accepted;
   await send("2");
-  await again.count(1);
-  expect(again.texts()).toEqual(["2"]);
+  await newStream.count(1);
+  expect(newStream.texts()).toEqual(["2"]);
 });
 
 test.concurrent("non-reliable: drops unread messages once the buffers are full", async () => {
   const { topic, send } = await publisher("non-reliable");
-  const over = connection();
-  const { id: consumerId } = await subscriber({ topic, over });
-  const reading = over.consumers.receiveMessages({ consumerId })[Symbol.asyncIterator]();
+  const conn = connection();
+  const { id: consumerId } = await subscriber({ topic, over: conn });
+  const iterator = conn.consumers.receiveMessages({ consumerId })[Symbol.asyncIterator]();
   await send("first");
-  await reading.next();
+  await iterator.next();
   const padding = " ".repeat(20_000);
   await send(...numbered(200).map((text) => text + padding));
   await sleep(500);
   await send("after");
   const texts: string[] = [];
   for (let idle = false; !idle; ) {
-    const next = reading.next().then(({ value }) => new TextDecoder().decode(value.payload).trim());
+    const next = iterator.next().then(({ value }) => new TextDecoder().decode(value.payload).trim());
     const text = await Promise.race([next, sleep(1_000)]);
     idle = text === undefined;
     texts.push(...(text === undefined ? [] : [text]));
@@ -90,5 +90,5 @@ test.concurrent("non-reliable: drops unread messages once the buffers are full",
   expect(texts.length).toBeGreaterThanOrEqual(8);
   expect(texts.length).toBeLessThan(100);
   expect(texts).toEqual(numbered(texts.length));
-  over.cut();
+  conn.cut();
 });

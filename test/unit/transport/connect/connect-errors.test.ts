@@ -23,7 +23,7 @@ test.each<[FailureKind, Code]>([
   const failure = new CallFailure(kind, "why");
   const error = toConnectError(failure);
   expect(error).toMatchObject({ code, rawMessage: "why", cause: failure });
-  expect(toCallFailure(error, { url: "http://b:1", signal: undefined, spokeHttp2: undefined })).toBe(failure);
+  expect(toCallFailure(error, { url: "http://b:1", signal: undefined, hasReceivedHttp2: undefined })).toBe(failure);
 });
 
 test.each([

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { MessageStream, StreamListener, UnaryListener } from "../../../../src/transport/broker-transport.ts";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
-import { inTurns } from "../../../../src/transport/connect/stream-limiter.ts";
+import { withStreamLimit } from "../../../../src/transport/connect/stream-limiter.ts";
 import { anyRpc } from "../../support/unary-bytes.ts";
 
 beforeEach(() => void vi.useFakeTimers());
@@ -13,8 +13,8 @@ function setUp(allowed: number) {
   const streams: StreamListener[] = [];
   const canceled: unknown[] = [];
   let allow = (_: number) => {};
-  const told: number[] = [];
-  const transport = inTurns((_, { onMaxStreams }) => {
+  const reportedLimits: number[] = [];
+  const transport = withStreamLimit((_, { onMaxStreams }) => {
     allow = (count) => onMaxStreams?.(count);
     return {
       unary(_, listener) {
@@ -23,43 +23,43 @@ function setUp(allowed: number) {
       },
       stream(_, listener): MessageStream {
         streams.push(listener);
-        return { taken() {}, cancel: () => void canceled.push(listener) };
+        return { release() {}, cancel: () => void canceled.push(listener) };
       },
       close() {},
     };
-  })("http://b", { onMaxStreams: (count) => void told.push(count) });
+  })("http://b", { onMaxStreams: (count) => void reportedLimits.push(count) });
   allow(allowed);
   const request = { rpc: anyRpc, request: new Uint8Array(5), header: new Headers() };
   const call = () => {
-    const came: unknown[] = [];
+    const events: unknown[] = [];
     const listener = {
-      onAnswer: () => came.push("answer"),
-      onFailure: (failure: CallFailure) => came.push(failure.kind),
+      onResponse: () => events.push("answer"),
+      onFailure: (failure: CallFailure) => events.push(failure.kind),
     };
-    return { came, ...transport.unary({ ...request, timeoutMs: 1_000 }, listener) };
+    return { events, ...transport.unary({ ...request, timeoutMs: 1_000 }, listener) };
   };
   const open = () => {
-    const came: unknown[] = [];
+    const events: unknown[] = [];
     const listener = {
-      onOpen: () => void came.push("open"),
-      onMessage: () => void came.push("message"),
-      onEnd: () => void came.push("end"),
-      onFailure: (failure: CallFailure) => void came.push(failure.kind),
+      onOpen: () => void events.push("open"),
+      onMessage: () => void events.push("message"),
+      onEnd: () => void events.push("end"),
+      onFailure: (failure: CallFailure) => void events.push(failure.kind),
     };
-    return { came, ...transport.stream({ ...request, timeoutMs: undefined }, listener) };
+    return { events, ...transport.stream({ ...request, timeoutMs: undefined }, listener) };
   };
-  return { calls, streams, canceled, told, allow: (count: number) => allow(count), call, open };
+  return { calls, streams, canceled, reportedLimits, allow: (count: number) => allow(count), call, open };
 }
 
-const answer = new Uint8Array(5);
+const response = new Uint8Array(5);
 
 test("queues calls that exceed the concurrent stream limit", () => {
-  const { calls, call, told, allow } = setUp(2);
+  const { calls, call, reportedLimits, allow } = setUp(2);
   const all = Array.from({ length: 6 }, call);
-  expect([calls.length, told]).toEqual([2, [2]]);
-  calls[0]?.onAnswer(answer);
+  expect([calls.length, reportedLimits]).toEqual([2, [2]]);
+  calls[0]?.onResponse(response);
   calls[1]?.onFailure(new CallFailure("lost", "it was lost"));
-  expect([calls.length, all.map(({ came }) => came)]).toEqual([4, [["answer"], ["lost"], [], [], [], []]]);
+  expect([calls.length, all.map(({ events }) => events)]).toEqual([4, [["answer"], ["lost"], [], [], [], []]]);
   all[2]?.cancel();
   all[2]?.cancel();
   expect(calls).toHaveLength(5);
@@ -73,7 +73,7 @@ test("never sends a queued call that is cancelled or times out", () => {
   first.cancel();
   vi.advanceTimersByTime(1_100);
   allow(5);
-  expect([first.came, second.came, calls, canceled]).toEqual([[], ["refused"], [], []]);
+  expect([first.events, second.events, calls, canceled]).toEqual([[], ["refused"], [], []]);
   expect(vi.getTimerCount()).toBe(0);
 });
 
@@ -84,15 +84,15 @@ test("counts only open streams toward the concurrent stream limit", () => {
     () => streams[1]?.onFailure(new CallFailure("lost", "it was lost")),
     (cancel: () => void) => cancel(),
   ]) {
-    const { came, cancel } = open();
+    const { events, cancel } = open();
     const before = calls.length;
     streams.at(-1)?.onOpen();
-    streams.at(-1)?.onMessage(answer);
-    const one = call();
-    expect([came, calls.length]).toEqual([["open", "message"], before]);
+    streams.at(-1)?.onMessage(response);
+    const testCall = call();
+    expect([events, calls.length]).toEqual([["open", "message"], before]);
     end(cancel);
     expect(calls).toHaveLength(before + 1);
-    calls.at(-1)?.onAnswer(answer);
-    expect(one.came).toEqual(["answer"]);
+    calls.at(-1)?.onResponse(response);
+    expect(testCall.events).toEqual(["answer"]);
   }
 });

@@ -14,9 +14,9 @@ describe("the HPACK encoder", () => {
   test("encodes a repeated request with one byte per field", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     expect(decoder.decode(encoder.encode(request("/a/B")))).toEqual(request("/a/B"));
-    const again = encoder.encode(request("/a/B"));
-    expect(toHex(again)).toBe("8386c2c1c0bfbe");
-    expect(decoder.decode(again)).toEqual(request("/a/B"));
+    const secondBlock = encoder.encode(request("/a/B"));
+    expect(toHex(secondBlock)).toBe("8386c2c1c0bfbe");
+    expect(decoder.decode(secondBlock)).toEqual(request("/a/B"));
   });
 
   test("does not index fields with variable or secret values", () => {
@@ -45,12 +45,12 @@ describe("the HPACK encoder", () => {
     ["a non-ASCII header name", ["näme", "x"]],
     ["a character above U+00FF", ["name", "€"]],
     ["a header name without a value", ["name"]],
-  ] as const)("rejects %s without changing the table", ([, wrong]) => {
+  ] as const)("rejects %s without changing the table", ([, invalid]) => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
-    const fields = [":path", "/new", ...wrong];
+    const fields = [":path", "/new", ...invalid];
     expect(() => encoder.encode(fields)).toThrow(TypeError);
     expect(() => prepareFields(fields)).toThrow(TypeError);
-    expect(() => encoder.encodePrepared(prepareFields([":path", "/new"]), wrong)).toThrow(TypeError);
+    expect(() => encoder.encodePrepared(prepareFields([":path", "/new"]), invalid)).toThrow(TypeError);
     expect(encoder.table.length).toBe(0);
     expect(decoder.decode(encoder.encode([":path", "/new"]))).toEqual([":path", "/new"]);
     expect(encoder.table.length).toBe(1);
@@ -123,19 +123,25 @@ describe("prepared fields", () => {
 
   test("re-encodes prepared fields when a new entry shifts their indexes", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
-    const [one, other] = [prepareFields(request("/a/B")), prepareFields(request("/a/C"))];
-    for (const prepared of [one, one, one, other, one, other, one, one, other]) {
+    const [first, other] = [prepareFields(request("/a/B")), prepareFields(request("/a/C"))];
+    for (const prepared of [first, first, first, other, first, other, first, first, other]) {
       expect(decoder.decode(encoder.encodePrepared(prepared))).toEqual(prepared.fields);
     }
-    expect(encoder.encodePrepared(one)).toBe(encoder.encodePrepared(one));
+    expect(encoder.encodePrepared(first)).toBe(encoder.encodePrepared(first));
     expect(encoder.encodePrepared(other)).toBe(encoder.encodePrepared(other));
   });
 
   test("appends additional fields to the prepared fields", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     const prepared = prepareFields(request("/a/B"));
-    const rests = [["grpc-timeout", "1S"], ["te", "else"], ["authorization", "x".repeat(500)], ["te", "else"], []];
-    for (const rest of [...rests, ...rests, ...rests]) {
+    const extraFields = [
+      ["grpc-timeout", "1S"],
+      ["te", "else"],
+      ["authorization", "x".repeat(500)],
+      ["te", "else"],
+      [],
+    ];
+    for (const rest of [...extraFields, ...extraFields, ...extraFields]) {
       expect(decoder.decode(encoder.encodePrepared(prepared, rest))).toEqual([...prepared.fields, ...rest]);
     }
   });
@@ -152,11 +158,11 @@ describe("prepared fields", () => {
 
   test("encodes the same prepared fields correctly on two connections", () => {
     const prepared = prepareFields(request("/a/B"));
-    const ends = [1, 2].map(() => ({ encoder: createEncoder(), decoder: decoderOf() }));
+    const peers = [1, 2].map(() => ({ encoder: createEncoder(), decoder: decoderOf() }));
     // An extra entry shifts the indexes on the second connection.
-    ends[1]?.decoder.decode(ends[1].encoder.encode(["te", "else"]));
+    peers[1]?.decoder.decode(peers[1].encoder.encode(["te", "else"]));
     for (let i = 0; i < 10; i++) {
-      for (const { encoder, decoder } of i % 4 === 0 ? ends.toReversed() : ends) {
+      for (const { encoder, decoder } of i % 4 === 0 ? peers.toReversed() : peers) {
         expect(decoder.decode(encoder.encodePrepared(prepared))).toEqual(prepared.fields);
       }
     }

@@ -23,7 +23,7 @@ describe("RFC 7541 Appendix C", () => {
   ] as const)("%s: encodes and decodes the integer %i with a %i-bit prefix", ([, value, prefixBits, dump]) => {
     const bytes = new Uint8Array(8);
     expect(toHex(bytes.subarray(0, writeInteger(bytes, 0, 0, prefixBits, value)))).toBe(dump);
-    expect(readInteger({ bytes: hex(dump), at: 0, end: dump.length / 2 }, prefixBits)).toBe(value);
+    expect(readInteger({ bytes: hex(dump), offset: 0, end: dump.length / 2 }, prefixBits)).toBe(value);
   });
 
   test.for([

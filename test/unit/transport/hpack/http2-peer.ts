@@ -14,7 +14,7 @@ export interface Http2Peer {
 
 export const frame = { headers: 1, settings: 4, ping: 6 } as const;
 /** END_HEADERS and END_STREAM. */
-export const whole = 0x5;
+export const endFlags = 0x5;
 export const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 export function createHttp2Peer(socket: Socket, { skip = 0 }: { skip?: number } = {}): Http2Peer {

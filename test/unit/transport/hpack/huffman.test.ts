@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { HpackError } from "../../../../src/transport/http2/hpack/hpack-error.ts";
 import { huffmanDecode, huffmanEncode, huffmanLength } from "../../../../src/transport/http2/hpack/huffman.ts";
-import { endOfString, huffmanCode } from "../../../../src/transport/http2/hpack/huffman-code.ts";
+import { buildHuffmanCode, endOfString } from "../../../../src/transport/http2/hpack/huffman-code.ts";
 import { check } from "../../support/property.ts";
 import { hex, toHex } from "./hex.ts";
 
@@ -14,7 +14,7 @@ function encoded(text: string): Uint8Array {
 const decoded = (bytes: Uint8Array, maxLength = 100_000) => huffmanDecode(bytes, 0, bytes.length, maxLength);
 
 describe("the Huffman code of RFC 7541 Appendix B", () => {
-  const { codes, lengths } = huffmanCode();
+  const { codes, lengths } = buildHuffmanCode();
 
   test("matches the RFC for a symbol of each code length", () => {
     const printed: [symbol: string, code: number, length: number][] = [

@@ -11,19 +11,19 @@ import { check } from "../../support/property.ts";
 import { hex } from "./hex.ts";
 
 const read = (dump: string, prefixBits: number) =>
-  readInteger({ bytes: hex(dump), at: 0, end: hex(dump).length }, prefixBits);
+  readInteger({ bytes: hex(dump), offset: 0, end: hex(dump).length }, prefixBits);
 
 test("round-trips integers with every prefix size", async () => {
   const bytes = new Uint8Array(16);
-  const edge = fc.tuple(fc.nat(28), fc.nat(2)).map(([bits, more]) => Math.min(2 ** bits + more - 1, maxInteger));
+  const edge = fc.tuple(fc.nat(28), fc.nat(2)).map(([bits, delta]) => Math.min(2 ** bits + delta - 1, maxInteger));
   const values = fc.oneof(fc.nat(300), edge, fc.nat(maxInteger), fc.constant(maxInteger));
   const property = fc.property(fc.integer({ min: 1, max: 8 }), values, fc.nat(255), (prefixBits, value, octet) => {
     const pattern = (octet >> prefixBits) << prefixBits;
     const end = writeInteger(bytes, 1, pattern, prefixBits, value);
     expect(end - 1).toBeLessThanOrEqual(maxIntegerLength);
     expect((bytes[1] ?? 0) & ~((1 << prefixBits) - 1)).toBe(pattern);
-    const cursor = { bytes, at: 1, end };
-    expect([readInteger(cursor, prefixBits), cursor.at]).toEqual([value, end]);
+    const cursor = { bytes, offset: 1, end };
+    expect([readInteger(cursor, prefixBits), cursor.offset]).toEqual([value, end]);
   });
   await check(property, 20_000);
 });

@@ -23,6 +23,6 @@ export function randomValue(random: Random): string {
   return String.fromCharCode(...Array.from({ length: random.below(length) }, () => from + random.below(to - from + 1)));
 }
 
-export function randomList(random: Random, most = 10): string[] {
-  return Array.from({ length: random.below(most + 1) }, () => [random.pick(names), randomValue(random)]).flat();
+export function randomList(random: Random, maxLength = 10): string[] {
+  return Array.from({ length: random.below(maxLength + 1) }, () => [random.pick(names), randomValue(random)]).flat();
 }

@@ -10,7 +10,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { createDecoder } from "../../../../src/transport/http2/hpack/decoder.ts";
 import { createEncoder, prepareFields } from "../../../../src/transport/http2/hpack/encoder.ts";
 import { type Random, seeded } from "../../support/random.ts";
-import { createHttp2Peer, frame, preface, whole } from "./http2-peer.ts";
+import { createHttp2Peer, endFlags, frame, preface } from "./http2-peer.ts";
 import { indexedNames, randomValue } from "./lists.ts";
 
 // Tests HPACK against nghttp2, via node:http2. It indexes nearly every field, evicts entries, and rejects blocks that
@@ -19,8 +19,8 @@ import { indexedNames, randomValue } from "./lists.ts";
 const rounds = 300;
 const open: { close(): void }[] = [];
 afterEach(() => {
-  for (const one of open.splice(0).reverse()) {
-    one.close();
+  for (const resource of open.splice(0).reverse()) {
+    resource.close();
   }
 });
 
@@ -35,7 +35,7 @@ function randomHeaders(random: Random): Record<string, string> {
 const flat = (headers: Record<string, string>) => Object.entries(headers).flat();
 
 /** Removes fields by name, such as those that node:http2 adds. */
-function without(fields: readonly string[], ...names: string[]): string[] {
+function omitFields(fields: readonly string[], ...names: string[]): string[] {
   return fields.filter((_, i) => !names.includes(fields[i - (i % 2)] as string));
 }
 
@@ -51,14 +51,14 @@ describe("with an nghttp2 server", () => {
     const random = seeded(theirSizes.length + ourSizes.length);
     const server = http2.createServer({ settings: { headerTableSize: theirSizes[0] as number } });
     const requests: string[][] = [];
-    const answers: Record<string, string>[] = [];
+    const responses: Record<string, string>[] = [];
     server.on("stream", (stream: ServerHttp2Stream, _headers, _flags, raw: string[]) => {
       requests.push(raw);
-      const answer = randomHeaders(random);
-      answers.push(answer);
+      const responseHeaders = randomHeaders(random);
+      responses.push(responseHeaders);
       // Documented, but not in the types.
       const options = { endStream: true, sendDate: false } as ServerStreamResponseOptions;
-      stream.respond({ ":status": 200, ...answer }, options);
+      stream.respond({ ":status": 200, ...responseHeaders }, options);
       if (random.below(10) === 0) {
         stream.session?.settings({ headerTableSize: random.pick(theirSizes) });
       }
@@ -77,10 +77,10 @@ describe("with an nghttp2 server", () => {
     for (let round = 0; round < rounds; round++) {
       const fields = flat(randomHeaders(random));
       const block = encoder.encodePrepared(prepared, fields);
-      peer.send(frame.headers, whole, 2 * round + 1, block);
-      const answer = await peer.headers();
+      peer.send(frame.headers, endFlags, 2 * round + 1, block);
+      const responseHeaders = await peer.headers();
       expect(requests[round]).toEqual([...prepared.fields, ...fields]);
-      expect(decoder.decode(answer.block)).toEqual([":status", "200", ...flat(answers[round] ?? {})]);
+      expect(decoder.decode(responseHeaders.block)).toEqual([":status", "200", ...flat(responses[round] ?? {})]);
       expect(decoder.table.size).toBeLessThanOrEqual(decoder.table.maxSize);
       if (random.below(10) === 0) {
         peer.tableSize(random.pick(ourSizes));
@@ -115,15 +115,20 @@ describe("with an nghttp2 client", () => {
     peer.tableSize(ourSizes[0] as number);
 
     for (let round = 0; round < rounds; round++) {
-      const [headers, answer] = [randomHeaders(random), randomHeaders(random)];
+      const [headers, responseHeaders] = [randomHeaders(random), randomHeaders(random)];
       const stream = client.request({ ":path": "/a/B", ":method": "POST", ...headers }, { endStream: true });
       const request = await peer.headers();
       const names = [":method", ":scheme", ":authority", ":path"];
-      expect(without(decoder.decode(request.block), ...names)).toEqual(flat(headers));
+      expect(omitFields(decoder.decode(request.block), ...names)).toEqual(flat(headers));
       const arrived = once(stream, "response");
-      peer.send(frame.headers, whole, request.streamId, encoder.encode([":status", "200", ...flat(answer)]));
+      peer.send(
+        frame.headers,
+        endFlags,
+        request.streamId,
+        encoder.encode([":status", "200", ...flat(responseHeaders)]),
+      );
       const [, , raw] = (await arrived) as [IncomingHttpHeaders, number, string[]];
-      expect(raw).toEqual([":status", "200", ...flat(answer)]);
+      expect(raw).toEqual([":status", "200", ...flat(responseHeaders)]);
       stream.close();
       if (random.below(10) === 0) {
         client.settings({ headerTableSize: random.pick(theirSizes) });

@@ -21,25 +21,25 @@ import {
 
 /** Generates valid server frames for calls on streams 1, 3, …, with the streams interleaved randomly. */
 export function conversation(random: Random, calls: number): Uint8Array[] {
-  const streams = Array.from({ length: calls }, (_, i) => answerOf(random, 2 * i + 1));
+  const streams = Array.from({ length: calls }, (_, i) => randomResponse(random, 2 * i + 1));
   const frames = [settings(...randomSettings(random)), settingsAck];
   // Graceful shutdown sends two GOAWAY frames (RFC 9113 §6.8).
-  let goes = false;
+  let hasSentGoaway = false;
   for (
-    let left = streams.filter((one) => one.length > 0);
-    left.length > 0;
-    left = left.filter((one) => one.length > 0)
+    let remaining = streams.filter((frames) => frames.length > 0);
+    remaining.length > 0;
+    remaining = remaining.filter((frames) => frames.length > 0)
   ) {
-    frames.push(...(random.pick(left).shift() as Uint8Array[]));
+    frames.push(...(random.pick(remaining).shift() as Uint8Array[]));
     if (random.below(6) === 0) {
-      frames.push(chatter(random, calls));
+      frames.push(randomControlFrame(random, calls));
     }
-    if (!goes && random.below(30) === 0) {
-      goes = true;
+    if (!hasSentGoaway && random.below(30) === 0) {
+      hasSentGoaway = true;
       frames.push(goaway(2 ** 31 - 1));
     }
   }
-  if (goes) {
+  if (hasSentGoaway) {
     frames.push(goaway(2 * calls - 1));
   }
   return frames;
@@ -59,7 +59,7 @@ function randomSettings(random: Random): [number, number][] {
 
 /** A gRPC message, and fields that can accompany a status. */
 const message = [0, 0, 0, 0, 2, 8, 7];
-const words = [
+const messageFields = [
   [],
   ["grpc-message", "no%20way"],
   ["grpc-message", "100%"],
@@ -68,13 +68,13 @@ const words = [
 ];
 
 /** Generates the frames of a response, in groups that must stay contiguous. */
-function answerOf(random: Random, id: number): Uint8Array[][] {
+function randomResponse(random: Random, id: number): Uint8Array[][] {
   const kind = random.below(10);
   if (kind === 0) {
     return [[rst(id, random.below(14))]];
   }
   if (kind === 1) {
-    return [fields(random, id, [...ok, "grpc-status", String(random.below(20)), ...random.pick(words)], true)];
+    return [fields(random, id, [...ok, "grpc-status", String(random.below(20)), ...random.pick(messageFields)], true)];
   }
   const octets = () => Uint8Array.from({ length: random.pick([0, 1, 5, 30, 1_000]) }, () => random.below(256));
   const bodies = Array.from({ length: random.below(4) }, () => [data(id, random.below(2) === 0 ? octets() : message)]);
@@ -82,7 +82,7 @@ function answerOf(random: Random, id: number): Uint8Array[][] {
   const end =
     random.below(8) === 0
       ? [data(id, "", true)]
-      : fields(random, id, random.below(9) === 0 ? [...good, ...random.pick(words)] : good, true);
+      : fields(random, id, random.below(9) === 0 ? [...good, ...random.pick(messageFields)] : good, true);
   return [...interim, fields(random, id, ok, false), ...bodies, ...(random.below(12) === 0 ? [[rst(id, 0)]] : [end])];
 }
 
@@ -96,7 +96,7 @@ function fields(random: Random, id: number, list: string[], end: boolean): Uint8
   return [first, frame(CONTINUATION, END_HEADERS, id, octets.subarray(cut))];
 }
 
-function chatter(random: Random, calls: number): Uint8Array {
+function randomControlFrame(random: Random, calls: number): Uint8Array {
   const id = random.below(2) === 0 ? 0 : 2 * random.below(calls) + 1;
   return random.pick([
     () => ping(),
@@ -114,27 +114,28 @@ export function mutated(random: Random, frames: Uint8Array[]): Uint8Array[] {
   const all: Uint8Array[] = frames.map((bytes) => bytes.slice());
   for (let change = 1 + random.below(3); change > 0; change--) {
     const at = random.below(all.length);
-    const one = all[at] ?? settings();
+    const original = all[at] ?? settings();
     random.pick([
       () => all.splice(at, 1),
-      () => all.splice(at, 0, one.slice()),
-      () => all.splice(at, 2, all[at + 1] ?? one, one),
+      () => all.splice(at, 0, original.slice()),
+      () => all.splice(at, 2, all[at + 1] ?? original, original),
       () => all.splice(random.below(all.length + 1), 0, ...all.splice(at, 1)),
-      () => all.splice(at, 1, one.subarray(0, random.below(one.length))),
+      () => all.splice(at, 1, original.subarray(0, random.below(original.length))),
       () =>
         all.splice(
           at,
           0,
           Uint8Array.from({ length: random.below(40) }, () => random.below(256)),
         ),
-      () => all.splice(at, 0, madeUp(random)),
-      () => set(one, random.below(one.length), (octet) => octet ^ (1 << random.below(8))),
-      () => set(one, 2, () => random.below(256)),
-      () => set(one, 3, () => random.below(12)),
-      () => set(one, 4, () => random.below(256)),
-      () => set(one, 8, () => random.pick([0, 1, 2, 3, 5, 7, 9, 200])),
-      () => set(one, 5, (octet) => octet ^ 0x80),
-      () => set(one, 9 + random.below(one.length), () => random.pick([0, 0xff, 0x7f, 0x80, random.below(256)])),
+      () => all.splice(at, 0, randomFrame(random)),
+      () => set(original, random.below(original.length), (octet) => octet ^ (1 << random.below(8))),
+      () => set(original, 2, () => random.below(256)),
+      () => set(original, 3, () => random.below(12)),
+      () => set(original, 4, () => random.below(256)),
+      () => set(original, 8, () => random.pick([0, 1, 2, 3, 5, 7, 9, 200])),
+      () => set(original, 5, (octet) => octet ^ 0x80),
+      () =>
+        set(original, 9 + random.below(original.length), () => random.pick([0, 0xff, 0x7f, 0x80, random.below(256)])),
     ])();
   }
   return all;
@@ -146,16 +147,16 @@ function set(bytes: Uint8Array, at: number, to: (octet: number) => number): void
   }
 }
 
-function madeUp(random: Random): Uint8Array {
+function randomFrame(random: Random): Uint8Array {
   const payload = Uint8Array.from({ length: random.pick([0, 4, 5, 6, 8, random.below(30)]) }, () => random.below(256));
   return frame(random.below(11), random.below(256), random.pick([0, 1, 2, 3, 5, 7, 101]), payload);
 }
 
 /** Splits bytes into chunks of random size. */
 export function* cut(random: Random, bytes: Uint8Array): Generator<Uint8Array> {
-  const most = random.pick([1, 3, 20, 200, 5_000, bytes.length + 1]);
+  const maxSize = random.pick([1, 3, 20, 200, 5_000, bytes.length + 1]);
   for (let at = 0; at < bytes.length; ) {
-    const end = Math.min(bytes.length, at + 1 + random.below(most));
+    const end = Math.min(bytes.length, at + 1 + random.below(maxSize));
     yield bytes.slice(at, end);
     at = end;
   }

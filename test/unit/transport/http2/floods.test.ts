@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { busy, CALM } from "./conditions.ts";
+import { busy, ENHANCE_YOUR_CALM } from "./conditions.ts";
 import {
-  answer,
   DATA,
   data,
   frame,
@@ -10,6 +9,7 @@ import {
   ok,
   ping,
   priority,
+  responseFrames,
   rst,
   settings,
   settingsAck,
@@ -36,15 +36,15 @@ describe("flood protection", () => {
   ];
 
   test.each(kinds)("closes the connection with ENHANCE_YOUR_CALM on a flood of %s", (_, bytes) => {
-    const { feed, calls, frames, told, socket } = busy();
-    const many = join(...Array(100).fill(bytes));
-    let fed = 0;
-    while (told.length === 0 && fed < 1_000) {
-      feed(many);
-      fed++;
+    const { feed, calls, frames, events, socket } = busy();
+    const batch = join(...Array(100).fill(bytes));
+    let feedCount = 0;
+    while (events.length === 0 && feedCount < 1_000) {
+      feed(batch);
+      feedCount++;
     }
-    expect(told.filter((word) => !word.startsWith("table"))).toEqual([`end ${CALM}`]);
-    expect(fed).toBeLessThan(120);
+    expect(events.filter((event) => !event.startsWith("table"))).toEqual([`end ${ENHANCE_YOUR_CALM}`]);
+    expect(feedCount).toBeLessThan(120);
     expect(socket.bytes).toBeLessThan(300_000);
     expect(frames().at(-1)?.type).toBe(7);
     expect(calls[0]?.events.at(-1)).toBe("failed malformed");
@@ -56,22 +56,22 @@ describe("flood protection", () => {
       clock.ms += 10;
       feed(bytes, bytes, bytes);
     }
-    expect(connection.takesRequests()).toBe(true);
+    expect(connection.acceptsRequests()).toBe(true);
   });
 
   test("does not treat normal control frame traffic as a flood", () => {
     const { feed, call, connection } = harness();
     for (let id = 1; id < 60_000; id += 2) {
       call(Uint8Array.of(1));
-      feed(windowUpdate(0, 1), windowUpdate(id, 1), ping(), answer(id), windowUpdate(id, 1), rst(id, 0));
+      feed(windowUpdate(0, 1), windowUpdate(id, 1), ping(), responseFrames(id), windowUpdate(id, 1), rst(id, 0));
     }
-    expect(connection.takesRequests()).toBe(true);
-    let more = 0;
-    while (connection.takesRequests()) {
+    expect(connection.acceptsRequests()).toBe(true);
+    let extraPings = 0;
+    while (connection.acceptsRequests()) {
       feed(ping());
-      more++;
+      extraPings++;
     }
-    expect(more).toBeLessThanOrEqual(10_003);
+    expect(extraPings).toBeLessThanOrEqual(10_003);
   });
 
   // Scanning 20,000 streams for each of 100,000 updates would take minutes.

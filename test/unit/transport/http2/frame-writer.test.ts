@@ -5,22 +5,22 @@ import { join, parse } from "./frames.ts";
 
 test("does not reuse a buffer that the socket has not consumed", () => {
   const random = seeded(11);
-  const given: Uint8Array[] = [];
+  const pendingWrites: Uint8Array[] = [];
   const buffers = new Set<ArrayBufferLike>();
   const scheduled: (() => void)[] = [];
   const writer = createFrameWriter({
     send(bytes) {
-      given.push(bytes);
+      pendingWrites.push(bytes);
       buffers.add(bytes.buffer);
     },
-    isTaken: () => given.length === 0,
+    isFlushed: () => pendingWrites.length === 0,
     schedule: (flush) => void scheduled.push(flush),
   });
-  const got: Uint8Array[] = [];
+  const received: Uint8Array[] = [];
   const take = () => {
-    const piece = given.shift();
+    const piece = pendingWrites.shift();
     if (piece) {
-      got.push(piece.slice());
+      received.push(piece.slice());
     }
   };
   const written: number[][] = [];
@@ -33,16 +33,16 @@ test("does not reuse a buffer that the socket has not consumed", () => {
         flush();
       }
       // The socket usually keeps up.
-      for (let left = random.below(given.length > 10 ? 20 : 3); left > 0; left--) {
+      for (let remaining = random.below(pendingWrites.length > 10 ? 20 : 3); remaining > 0; remaining--) {
         take();
       }
     }
   }
   writer.flush();
-  while (given.length > 0) {
+  while (pendingWrites.length > 0) {
     take();
   }
-  const { frames } = parse(join(...got));
+  const { frames } = parse(join(...received));
   expect(frames.map(({ id, payload }) => [id, payload.length])).toEqual(written);
   expect(frames.every(({ id, payload }) => payload.every((byte) => byte === (id & 255)))).toBe(true);
   // About 15 MB was written, in arenas of 64 KiB.

@@ -56,9 +56,9 @@ export const data = (id: number, payload: Bytes | string, end = false): Uint8Arr
 export const rst = (id: number, code: number): Uint8Array => frame(RST_STREAM, 0, id, u32(code));
 export const ping = (payload: Bytes = [1, 2, 3, 4, 5, 6, 7, 8], ack = false): Uint8Array =>
   frame(PING, ack ? ACK : 0, 0, payload);
-export const goaway = (last: number, code = 0, words = ""): Uint8Array =>
-  frame(GOAWAY, 0, 0, [...u32(last), ...u32(code), ...new TextEncoder().encode(words)]);
-export const windowUpdate = (id: number, by: number): Uint8Array => frame(WINDOW_UPDATE, 0, id, u32(by));
+export const goaway = (last: number, code = 0, debugData = ""): Uint8Array =>
+  frame(GOAWAY, 0, 0, [...u32(last), ...u32(code), ...new TextEncoder().encode(debugData)]);
+export const windowUpdate = (id: number, increment: number): Uint8Array => frame(WINDOW_UPDATE, 0, id, u32(increment));
 export const priority = (id: number): Uint8Array => frame(PRIORITY, 0, id, [0, 0, 0, 0, 15]);
 export const headers = (id: number, fields: string[], end = false): Uint8Array =>
   frame(HEADERS, END_HEADERS | (end ? END_STREAM : 0), id, block(fields));
@@ -85,7 +85,7 @@ export const ok: string[] = [":status", "200", "content-type", "application/grpc
 export const good: string[] = ["grpc-status", "0"];
 
 /** A complete response to a unary call. */
-export const answer = (id: number, body: Bytes | string = "answer"): Uint8Array =>
+export const responseFrames = (id: number, body: Bytes | string = "answer"): Uint8Array =>
   join(headers(id, ok), data(id, body), headers(id, good, true));
 
 function text(value: string): Uint8Array {
@@ -116,7 +116,7 @@ export function parse(bytes: Uint8Array): { frames: Frame[]; rest: Uint8Array } 
 const names = ["DATA", "HEADERS", "PRIORITY", "RST", "SETTINGS", "PUSH", "PING", "GOAWAY", "WINDOW", "CONT"];
 
 /** Summarizes a frame, such as `DATA 1 5 end`, `RST 1 8` or `GOAWAY 1`. */
-export function brief({ type, flags, id, payload }: Frame): string {
+export function summarizeFrame({ type, flags, id, payload }: Frame): string {
   const end = (type === DATA || type === HEADERS) && flags & END_STREAM ? " end" : "";
   const name = names[type] ?? `type ${type}`;
   const number = (from: number) => payload.slice(from, from + 4).reduce((sum, byte) => sum * 256 + byte, 0);

@@ -18,19 +18,19 @@ function callers(random: Random, { call, connection, socket, clock }: Harness) {
   return {
     calls,
     act(): void {
-      const one = random.pick(calls);
+      const testCall = random.pick(calls);
       random.pick([
-        () => connection.write(one.it.stream, new Uint8Array(random.below(3_000)), random.below(3) === 0),
-        () => connection.write(one.it.stream, undefined, true),
-        () => connection.consume(one.it.stream, 100),
+        () => connection.write(testCall.it.stream, new Uint8Array(random.below(3_000)), random.below(3) === 0),
+        () => connection.write(testCall.it.stream, undefined, true),
+        () => connection.consume(testCall.it.stream, 100),
         () => connection.ping(),
-        () => connection.drained(),
-        () => (socket.takes = !socket.takes),
+        () => connection.handleDrain(),
+        () => (socket.isWritable = !socket.isWritable),
         () => (clock.ms += random.below(100)),
         () => calls.push({ more: false, cancelled: false, it: call(random.pick(bodies)) }),
         () => {
-          one.cancelled = true;
-          connection.cancel(one.it.stream);
+          testCall.cancelled = true;
+          connection.cancel(testCall.it.stream);
         },
       ])();
     },
@@ -38,13 +38,13 @@ function callers(random: Random, { call, connection, socket, clock }: Harness) {
 }
 
 /** Checks that a call ended exactly once (at most once if cancelled) and had no events afterwards. */
-function checkEnd({ events, stream }: Call, cancelled: boolean): void {
-  const ends = events.filter((text) => text.startsWith("failed ") || text.endsWith(" end"));
-  if (cancelled ? ends.length > 1 : ends.length !== 1) {
-    throw new Error(`a call ended ${ends.length} times: ${events.join("; ")}`);
+function checkEnd({ events, stream }: Call, canceled: boolean): void {
+  const endEvents = events.filter((text) => text.startsWith("failed ") || text.endsWith(" end"));
+  if (canceled ? endEvents.length > 1 : endEvents.length !== 1) {
+    throw new Error(`a call ended ${endEvents.length} times: ${events.join("; ")}`);
   }
-  const after = events.slice(events.indexOf(ends[0] ?? "") + 1);
-  if (ends.length > 0 && after.length > 0) {
+  const after = events.slice(events.indexOf(endEvents[0] ?? "") + 1);
+  if (endEvents.length > 0 && after.length > 0) {
     throw new Error(`a call had events after it ended: ${after.join("; ")}`);
   }
   if (!stream.done) {
@@ -67,12 +67,12 @@ function run(seed: number): { ended: boolean; answers: number } {
       all.frames();
     }
   }
-  const ended = all.told.some((text) => text.startsWith("end"));
-  all.connection.ended();
-  all.connection.drained();
+  const ended = all.events.some((text) => text.startsWith("end"));
+  all.connection.handleClose();
+  all.connection.handleDrain();
   all.frames();
-  expect(all.connection.load()).toBe(0);
-  expect(all.told.filter((text) => text.startsWith("end"))).toHaveLength(1);
+  expect(all.connection.streamCount()).toBe(0);
+  expect(all.events.filter((text) => text.startsWith("end"))).toHaveLength(1);
   expect(all.socket.ended).toBe(1);
   for (const { it, cancelled } of calls) {
     checkEnd(it, cancelled);
@@ -83,18 +83,18 @@ function run(seed: number): { ended: boolean; answers: number } {
 test(`ends every call exactly once and never throws for ${rounds} fuzzed inputs`, {
   timeout: 300_000 + rounds * 10,
 }, () => {
-  let answers = 0;
-  let endedByRule = 0;
+  let responseCount = 0;
+  let protocolErrorCount = 0;
   for (let seed = firstSeed; seed < firstSeed + rounds; seed++) {
     try {
       const outcome = run(seed);
-      answers += outcome.answers;
-      endedByRule += outcome.ended ? 1 : 0;
+      responseCount += outcome.answers;
+      protocolErrorCount += outcome.ended ? 1 : 0;
     } catch (error) {
       throw new Error(`seed ${seed}: ${(error as Error).message}`, { cause: error });
     }
   }
   // The run is meaningful only if enough inputs are accepted and enough are rejected.
-  expect(answers / rounds).toBeGreaterThan(0.3);
-  expect(endedByRule / rounds).toBeGreaterThan(0.2);
+  expect(responseCount / rounds).toBeGreaterThan(0.3);
+  expect(protocolErrorCount / rounds).toBeGreaterThan(0.2);
 });

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { answer, brief, data, goaway, headers, ok, ping, settings, settingsAck } from "./frames.ts";
+import { data, goaway, headers, ok, ping, responseFrames, settings, settingsAck, summarizeFrame } from "./frames.ts";
 import { harness } from "./harness.ts";
 
 test("sends the connection preface without waiting for the peer", () => {
-  const { frames, told } = harness({ streamWindow: 70_000, connectionWindow: 100_000 }, false);
+  const { frames, events } = harness({ streamWindow: 70_000, connectionWindow: 100_000 }, false);
   const sent = frames();
-  expect(sent.map(brief)).toEqual(["SETTINGS", "WINDOW 0 34465"]);
+  expect(sent.map(summarizeFrame)).toEqual(["SETTINGS", "WINDOW 0 34465"]);
   // HEADER_TABLE_SIZE 0, ENABLE_PUSH 0, INITIAL_WINDOW_SIZE 70,000, MAX_HEADER_LIST_SIZE 65,536.
   expect([...(sent[0]?.payload ?? [])]).toEqual([
     ...[0, 1, 0, 0, 0, 0],
@@ -13,17 +13,17 @@ test("sends the connection preface without waiting for the peer", () => {
     ...[0, 4, 0, 1, 0x11, 0x70],
     ...[0, 6, 0, 1, 0, 0],
   ]);
-  expect(told).toEqual([]);
+  expect(events).toEqual([]);
 });
 
 test("sends a request without waiting for the peer's SETTINGS", () => {
-  const { call, sent, feed, told } = harness({}, false);
-  const one = call(Uint8Array.of(1, 2));
+  const { call, sent, feed, events } = harness({}, false);
+  const testCall = call(Uint8Array.of(1, 2));
   expect(sent()).toEqual(["SETTINGS", "WINDOW 0 16711681", "HEADERS 1 1", "DATA 1 2 end"]);
-  feed(settings(), settingsAck, answer(1));
+  feed(settings(), settingsAck, responseFrames(1));
   expect(sent()).toEqual(["SETTINGS ack"]);
-  expect(told).toEqual(["begin"]);
-  expect(one.events.at(-1)).toBe("headers grpc-status 0 end");
+  expect(events).toEqual(["begin"]);
+  expect(testCall.events.at(-1)).toBe("headers grpc-status 0 end");
 });
 
 test("assigns consecutive odd stream IDs", () => {
@@ -36,32 +36,32 @@ test("assigns consecutive odd stream IDs", () => {
 
 test("streams a request body in chunks", () => {
   const { connection, call, sent } = harness();
-  const one = call(undefined, { more: true });
-  connection.write(one.stream, Uint8Array.of(1, 2, 3), false);
-  connection.write(one.stream, new Uint8Array(0), false);
-  connection.write(one.stream, undefined, true);
-  connection.write(one.stream, Uint8Array.of(4), false);
+  const testCall = call(undefined, { more: true });
+  connection.write(testCall.stream, Uint8Array.of(1, 2, 3), false);
+  connection.write(testCall.stream, new Uint8Array(0), false);
+  connection.write(testCall.stream, undefined, true);
+  connection.write(testCall.stream, Uint8Array.of(4), false);
   expect(sent()).toEqual(["HEADERS 1 1", "DATA 1 3", "DATA 1 0 end"]);
   const other = call(undefined, { more: true });
   connection.write(other.stream, Uint8Array.of(1, 2, 3), true);
   expect(sent()).toEqual(["HEADERS 3 1", "DATA 3 3 end"]);
-  expect([one.events, other.events]).toEqual([["drain"], ["drain"]]);
+  expect([testCall.events, other.events]).toEqual([["drain"], ["drain"]]);
 });
 
 test("acknowledges SETTINGS before sending frames that use the new settings", () => {
-  const { feed, sent, call, told } = harness({}, false);
+  const { feed, sent, call, events } = harness({}, false);
   feed(settings([1, 0]));
   call();
   expect(sent().slice(2)).toEqual(["SETTINGS ack", "HEADERS 1 1 end"]);
   feed(settingsAck, settings([1, 4_096], [0x77, 5]), settings());
   expect(sent()).toEqual(["SETTINGS ack", "SETTINGS ack"]);
-  expect(told).toEqual(["table 0", "begin", "table 4096"]);
+  expect(events).toEqual(["table 0", "begin", "table 4096"]);
 });
 
 test("applies both values if HEADER_TABLE_SIZE occurs twice in one SETTINGS frame", () => {
-  const { feed, told } = harness();
+  const { feed, events } = harness();
   feed(settings([1, 10], [1, 4_096]));
-  expect(told).toEqual(["table 10", "table 4096"]);
+  expect(events).toEqual(["table 10", "table 4096"]);
 });
 
 test("echoes the payload of a PING in the acknowledgement", () => {
@@ -70,43 +70,43 @@ test("echoes the payload of a PING in the acknowledgement", () => {
   const [pong] = frames();
   expect([pong?.flags, ...(pong?.payload ?? [])]).toEqual([1, 8, 7, 6, 5, 4, 3, 2, 1]);
   connection.ping();
-  const [asked] = frames();
-  expect([asked?.type, asked?.flags, asked?.payload.length]).toEqual([6, 0, 8]);
-  feed(ping(asked?.payload, true));
+  const [sentFrame] = frames();
+  expect([sentFrame?.type, sentFrame?.flags, sentFrame?.payload.length]).toEqual([6, 0, 8]);
+  feed(ping(sentFrame?.payload, true));
   expect(frames()).toEqual([]);
 });
 
 describe("connection close", () => {
   test("fails open and queued calls when the connection closes", () => {
-    const { connection, call, feed, told, socket, sent } = harness();
+    const { connection, call, feed, events, socket, sent } = harness();
     feed(settings([3, 1]));
-    const [one, waiting] = [call(), call()];
+    const [first, waiting] = [call(), call()];
     sent();
-    connection.ended();
-    connection.ended();
-    expect([one.events, waiting.events]).toEqual([["failed lost"], ["failed refused"]]);
-    expect(told).toEqual(["end Error"]);
+    connection.handleClose();
+    connection.handleClose();
+    expect([first.events, waiting.events]).toEqual([["failed lost"], ["failed refused"]]);
+    expect(events).toEqual(["end Error"]);
     expect(socket.ended).toBe(1);
     expect(call().events).toEqual(["failed refused"]);
-    connection.cancel(one.stream);
-    connection.write(one.stream, Uint8Array.of(1), true);
+    connection.cancel(first.stream);
+    connection.write(first.stream, Uint8Array.of(1), true);
     connection.ping();
-    feed(goaway(0, 1), answer(1));
-    connection.drained();
+    feed(goaway(0, 1), responseFrames(1));
+    connection.handleDrain();
     expect(sent()).toEqual([]);
-    expect([one.events, waiting.events, told]).toEqual([["failed lost"], ["failed refused"], ["end Error"]]);
+    expect([first.events, waiting.events, events]).toEqual([["failed lost"], ["failed refused"], ["end Error"]]);
   });
 
   test('fails calls as "lost" if the connection closes in the middle of a frame', () => {
-    const { connection, call, feed, told } = harness();
-    const one = call();
+    const { connection, call, feed, events } = harness();
+    const testCall = call();
     feed(headers(1, ok), data(1, "abc").subarray(0, 10));
     const cause = new Error("ECONNRESET");
-    connection.ended(cause);
-    connection.ended(new Error("again"));
-    expect(one.events.slice(1)).toEqual(["failed lost"]);
-    expect(one.failure?.cause).toBe(cause);
-    expect(told).toEqual(["end Error"]);
+    connection.handleClose(cause);
+    connection.handleClose(new Error("again"));
+    expect(testCall.events.slice(1)).toEqual(["failed lost"]);
+    expect(testCall.failure?.cause).toBe(cause);
+    expect(events).toEqual(["end Error"]);
   });
 
   test("does not notify a call that another call's failure handler has cancelled", () => {
@@ -118,7 +118,7 @@ describe("connection close", () => {
       onFailure: () => void others.forEach(({ stream }) => void connection.cancel(stream)),
     });
     others.push(call(), call());
-    connection.ended();
+    connection.handleClose();
     expect(others.map(({ events }) => events)).toEqual([[], []]);
   });
 });

@@ -7,7 +7,7 @@ import { ConnectionError, StreamError, type StreamFailure } from "../../../../sr
 import { createDecoder } from "../../../../src/transport/http2/hpack/decoder.ts";
 import type { HpackError } from "../../../../src/transport/http2/hpack/hpack-error.ts";
 import type { Stream } from "../../../../src/transport/http2/stream.ts";
-import { brief, type Frame, join, latin1, parse, prefaceText, settings, settingsAck } from "./frames.ts";
+import { type Frame, join, latin1, parse, prefaceText, settings, settingsAck, summarizeFrame } from "./frames.ts";
 
 /** A request under test. Its header block is arbitrary bytes, not HPACK. */
 export interface Call {
@@ -36,14 +36,14 @@ export interface Harness {
   /** Starts a request. With `more`, the body continues in later writes. */
   call(body?: Uint8Array | undefined, options?: CallOptions): Call;
   /** Connection events: begin, draining, end and table sizes. */
-  told: string[];
+  events: string[];
   clock: { ms: number };
   /** Advances the clock by `ms` and runs the timers that are due. */
   wait(ms: number): void;
   /** Number of pending timers. */
   delayed(): number;
-  /** `takes` is the return value of `write`: whether the socket accepts more data. */
-  socket: { takes: boolean; ended: number; bytes: number };
+  /** `isWritable` is the return value of `write`: whether the socket accepts more data. */
+  socket: { isWritable: boolean; ended: number; bytes: number };
 }
 
 const head: Uint8Array = Uint8Array.of(0x82);
@@ -53,32 +53,32 @@ export function harness(options: Partial<Http2ConnectionOptions<Uint8Array>> = {
   const decoder = createDecoder({ maxTableSize: 0, maxListSize: 1 << 16 });
   const scheduled: (() => void)[] = [];
   let delayed: { at: number; work(): void }[] = [];
-  const told: string[] = [];
+  const events: string[] = [];
   const clock = { ms: 0 };
-  const socket = { takes: true, ended: 0, bytes: 0 };
+  const socket = { isWritable: true, ended: 0, bytes: 0 };
   const written: Uint8Array[] = [];
   let rest: Uint8Array = new Uint8Array(0);
-  let begun = false;
-  let heard = false;
+  let hasStarted = false;
+  let hasSettings = false;
 
   const connection = createConnection<Uint8Array>({
     write(bytes) {
       written.push(bytes);
       socket.bytes += bytes.length;
-      return socket.takes;
+      return socket.isWritable;
     },
-    isTaken: () => written.length === 0,
+    isFlushed: () => written.length === 0,
     end: () => void socket.ended++,
-    schedule: (work) => void scheduled.push(work),
-    delay(work, ms) {
-      const one = { at: clock.ms + ms, work };
-      delayed.push(one);
+    schedule: (callback) => void scheduled.push(callback),
+    delay(callback, ms) {
+      const timer = { at: clock.ms + ms, work: callback };
+      delayed.push(timer);
       return () => {
-        delayed = delayed.filter((other) => other !== one);
+        delayed = delayed.filter((other) => other !== timer);
       };
     },
     encodeHead: (block) => block,
-    onHeaderTableSize: (bytes) => void told.push(`table ${bytes}`),
+    onHeaderTableSize: (bytes) => void events.push(`table ${bytes}`),
     decodeFields(bytes, from, end) {
       try {
         return decoder.decode(bytes, from, end);
@@ -89,27 +89,27 @@ export function harness(options: Partial<Http2ConnectionOptions<Uint8Array>> = {
       }
     },
     onSettings() {
-      if (!heard) {
-        heard = true;
-        told.push("begin");
+      if (!hasSettings) {
+        hasSettings = true;
+        events.push("begin");
       }
     },
-    onDraining: () => void told.push("draining"),
+    onDraining: () => void events.push("draining"),
     onEnd: (failure) =>
-      void told.push(`end ${failure instanceof ConnectionError ? failure.code : (failure?.name ?? "")}`),
+      void events.push(`end ${failure instanceof ConnectionError ? failure.code : (failure?.name ?? "")}`),
     now: () => clock.ms,
     ...options,
   });
 
   function frames(): Frame[] {
-    for (const work of scheduled.splice(0)) {
-      work();
+    for (const callback of scheduled.splice(0)) {
+      callback();
     }
     let bytes = join(rest, ...written);
     // Clear only after reading, so that the bytes are read as late as a real socket may read them.
     written.length = 0;
-    if (!begun && bytes.length >= prefaceText.length) {
-      begun = true;
+    if (!hasStarted && bytes.length >= prefaceText.length) {
+      hasStarted = true;
       if (latin1(bytes.subarray(0, prefaceText.length)) !== prefaceText) {
         throw new Error("missing connection preface");
       }
@@ -152,15 +152,15 @@ export function harness(options: Partial<Http2ConnectionOptions<Uint8Array>> = {
   if (greeted) {
     connection.receive(join(settings(), settingsAck));
     frames();
-    told.length = 0;
+    events.length = 0;
   }
   return {
     connection,
     feed: (...bytes) => connection.receive(join(...bytes)),
     frames,
-    sent: () => frames().map(brief),
+    sent: () => frames().map(summarizeFrame),
     call,
-    told,
+    events,
     clock,
     wait(ms) {
       clock.ms += ms;

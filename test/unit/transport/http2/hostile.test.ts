@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
-import { busy, CALM, CLOSED, COMPRESSION, FLOW_CONTROL, FRAME_SIZE, PROTOCOL } from "./conditions.ts";
+import { busy, CLOSED, COMPRESSION, ENHANCE_YOUR_CALM, FLOW_CONTROL, FRAME_SIZE, PROTOCOL } from "./conditions.ts";
 import {
-  answer,
   block,
   CONTINUATION,
   DATA,
@@ -15,6 +14,7 @@ import {
   PRIORITY,
   ping,
   priority,
+  responseFrames,
   rst,
   settings,
   settingsAck,
@@ -29,7 +29,7 @@ const open = frame(HEADERS, 0, 1, block(ok));
 type Case = [name: string, code: number, bytes: Uint8Array[]];
 
 /** Stream 1 is open, 3 is closed, 5 was reset by the peer, 7 has received headers, and 9 was cancelled. */
-const breaches: Case[] = [
+const violations: Case[] = [
   ["an oversized frame", FRAME_SIZE, [frame(DATA, 0, 7, new Uint8Array(16_385))]],
   ["the header of an oversized frame", FRAME_SIZE, [frame(0x42, 0, 0, new Uint8Array(70_000)).subarray(0, 9)]],
   ["DATA on stream 0", PROTOCOL, [data(0, "a")]],
@@ -60,8 +60,12 @@ const breaches: Case[] = [
   ["DATA inside a header block", PROTOCOL, [open, data(1, "a")]],
   ["an unknown frame inside a header block", PROTOCOL, [open, frame(0x77, 0, 1)]],
   ["HEADERS inside a header block", PROTOCOL, [open, headers(1, ok)]],
-  ["too many CONTINUATION frames", CALM, [open, ...Array(100).fill(frame(CONTINUATION, 0, 1))]],
-  ["an oversized header block", CALM, [open, ...Array(5).fill(frame(CONTINUATION, 0, 1, new Uint8Array(16_384)))]],
+  ["too many CONTINUATION frames", ENHANCE_YOUR_CALM, [open, ...Array(100).fill(frame(CONTINUATION, 0, 1))]],
+  [
+    "an oversized header block",
+    ENHANCE_YOUR_CALM,
+    [open, ...Array(5).fill(frame(CONTINUATION, 0, 1, new Uint8Array(16_384)))],
+  ],
   ["SETTINGS on a stream", PROTOCOL, [frame(4, 0, 1)]],
   ["SETTINGS with an invalid length", FRAME_SIZE, [frame(4, 0, 0, [0, 1, 0, 0, 0])]],
   ["a SETTINGS ack with a payload", FRAME_SIZE, [frame(4, 1, 0, [0, 1, 0, 0, 0, 0])]],
@@ -90,27 +94,27 @@ const breaches: Case[] = [
   ["invalid HPACK on a cancelled stream", COMPRESSION, [frame(HEADERS, 4, 9, [0x80])]],
 ];
 
-test.each(breaches)("on %s, closes the connection with error code %d", (_, code, bytes) => {
-  const { feed, calls, sent, told, socket, connection } = busy();
+test.each(violations)("on %s, closes the connection with error code %d", (_, code, bytes) => {
+  const { feed, calls, sent, events, socket, connection } = busy();
   feed(...bytes);
-  expect(told.filter((word) => !word.startsWith("table"))).toEqual([`end ${code}`]);
+  expect(events.filter((event) => !event.startsWith("table"))).toEqual([`end ${code}`]);
   expect(sent().at(-1)).toBe(`GOAWAY ${code}`);
   expect(socket.ended).toBe(1);
   expect([calls[0], calls[3]].map((call) => call?.events.at(-1))).toEqual(["failed malformed", "failed malformed"]);
-  expect([connection.load(), connection.takesRequests()]).toEqual([0, false]);
+  expect([connection.streamCount(), connection.acceptsRequests()]).toEqual([0, false]);
 });
 
 test.each<Case>([
   ["a PING", PROTOCOL, [ping(), settings()]],
   ["a SETTINGS ack", PROTOCOL, [settingsAck]],
-  ["a response", PROTOCOL, [answer(1)]],
+  ["a response", PROTOCOL, [responseFrames(1)]],
   ["an HTTP/1.1 response", FRAME_SIZE, [new TextEncoder().encode("HTTP/1.1 400 Bad Request\r\n\r\n")]],
   ["SETTINGS with an invalid length", FRAME_SIZE, [frame(4, 0, 0, [1])]],
 ])("if the peer first sends %s, closes the connection with error code %d", (_, code, bytes) => {
-  const { feed, call, sent, told } = harness({}, false);
-  const one = call();
+  const { feed, call, sent, events } = harness({}, false);
+  const testCall = call();
   feed(...bytes);
-  expect(told).toEqual([`end ${code}`]);
+  expect(events).toEqual([`end ${code}`]);
   expect(sent().at(-1)).toBe(`GOAWAY ${code}`);
-  expect(one.events).toEqual(["failed malformed"]);
+  expect(testCall.events).toEqual(["failed malformed"]);
 });

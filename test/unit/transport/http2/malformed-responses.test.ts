@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { CALM, FLOW_CONTROL, PROTOCOL } from "./conditions.ts";
-import { answer, data, frame, good, HEADERS, headers, ok, windowUpdate } from "./frames.ts";
+import { ENHANCE_YOUR_CALM, FLOW_CONTROL, PROTOCOL } from "./conditions.ts";
+import { data, frame, good, HEADERS, headers, ok, responseFrames, windowUpdate } from "./frames.ts";
 import { harness } from "./harness.ts";
 
 const big = 2 ** 31 - 1;
@@ -37,26 +37,26 @@ test.each<Case>([
   ["a window overflow", FLOW_CONTROL, [windowUpdate(1, big)]],
 ])("on receiving %s, resets the stream with error code %d", (_, code, bytes) => {
   const { call, feed, sent, connection } = harness();
-  const [one, other] = [call(undefined, { consume: false }), call()];
+  const [first, other] = [call(undefined, { consume: false }), call()];
   sent();
-  feed(...bytes, answer(3));
-  expect(one.events.at(-1)).toBe(`failed malformed ${code}`);
+  feed(...bytes, responseFrames(3));
+  expect(first.events.at(-1)).toBe(`failed malformed ${code}`);
   expect(sent().filter((text) => text.startsWith("RST"))).toEqual([`RST 1 ${code}`]);
   expect(other.events.at(-1)).toBe("headers grpc-status 0 end");
   // Frames that were in flight for the reset stream are ignored.
   feed(headers(1, good, true));
-  expect([connection.takesRequests(), connection.load()]).toEqual([true, 0]);
+  expect([connection.acceptsRequests(), connection.streamCount()]).toEqual([true, 0]);
 });
 
 test("keeps the connection open after receiving a header bomb", () => {
   const { connection, call, feed, sent } = harness();
-  const [one, given] = [call(), call()];
-  connection.cancel(given.stream);
+  const [first, canceled] = [call(), call()];
+  connection.cancel(canceled.stream);
   sent();
   // 16,000 times ":status 200": one byte each on the wire, but 42 bytes each toward the header list size.
   const bomb = new Uint8Array(16_000).fill(0x88);
   feed(frame(HEADERS, 5, 1, bomb), frame(HEADERS, 5, 3, bomb));
-  expect(one.events).toEqual([`failed malformed ${CALM}`]);
-  expect(sent()).toEqual([`RST 1 ${CALM}`]);
-  expect(connection.takesRequests()).toBe(true);
+  expect(first.events).toEqual([`failed malformed ${ENHANCE_YOUR_CALM}`]);
+  expect(sent()).toEqual([`RST 1 ${ENHANCE_YOUR_CALM}`]);
+  expect(connection.acceptsRequests()).toBe(true);
 });

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
-import { createGivenUp } from "../../../../src/transport/http2/canceled-streams.ts";
+import { createCanceledStreams } from "../../../../src/transport/http2/canceled-streams.ts";
 import { heldBytes } from "../../support/held-bytes.ts";
 import { seeded } from "../../support/random.ts";
 import {
-  answer,
   data,
   good,
   headers,
   ok,
   RST_STREAM,
+  responseFrames,
   rst,
   SETTINGS,
   settings,
@@ -22,13 +22,13 @@ function thousand({ connection, call, feed, frames, wait }: Harness, from: numbe
   const random = seeded(from);
   let id = from;
   for (let i = 0; i < 1_000; i++, id += 2) {
-    const one = call(new Uint8Array(random.pick([0, 10, 1_000])), {
+    const testCall = call(new Uint8Array(random.pick([0, 10, 1_000])), {
       more: random.below(5) === 0,
       consume: i % 2 === 0,
     });
-    streams.push(new WeakRef(one.stream));
+    streams.push(new WeakRef(testCall.stream));
     random.pick([
-      () => feed(answer(id)),
+      () => feed(responseFrames(id)),
       () => feed(headers(id, [...ok, "grpc-status", "5"], true)),
       () => feed(headers(id, ok), data(id, new Uint8Array(10_000)), headers(id, good, true)),
       () => feed(rst(id, 7)),
@@ -38,7 +38,7 @@ function thousand({ connection, call, feed, frames, wait }: Harness, from: numbe
       () => feed(headers(id, ok), data(id, new Uint8Array(10_000)), data(id, new Uint8Array(10_000))),
       () => {},
     ])();
-    connection.cancel(one.stream);
+    connection.cancel(testCall.stream);
     feed(windowUpdate(0, 500));
   }
   // The peer reads and acknowledges SETTINGS until no resets are pending.
@@ -59,31 +59,39 @@ test("a long-lived connection does not retain finished streams", async () => {
     id = thousand(all, id, streams);
   }
   await heldBytes();
-  expect([all.connection.takesRequests(), all.connection.load()]).toEqual([true, 0]);
+  expect([all.connection.acceptsRequests(), all.connection.streamCount()]).toEqual([true, 0]);
   expect(streams).toHaveLength(5_000);
   expect(streams.filter((stream) => stream.deref()).length).toBeLessThan(5);
 });
 
 test("limits the number of cancelled streams that are tracked", () => {
-  const givenUp = createGivenUp(100);
-  const add = (id: number) => givenUp.add({ id, credit: 10, gotHeaders: false });
+  const canceledStreams = createCanceledStreams(100);
+  const add = (id: number) => canceledStreams.add({ id, credit: 10, gotHeaders: false });
   add(1);
-  expect([givenUp.headers(1, false), givenUp.data(1, 10, false), givenUp.headers(1, true)]).toEqual(
-    Array(3).fill("expected"),
-  );
-  expect([givenUp.size(), givenUp.headers(1, true), givenUp.data(1, 1, true)]).toEqual([0, "never", "never"]);
+  expect([
+    canceledStreams.classifyHeaders(1, false),
+    canceledStreams.classifyData(1, 10, false),
+    canceledStreams.classifyHeaders(1, true),
+  ]).toEqual(Array(3).fill("expected"));
+  expect([
+    canceledStreams.size(),
+    canceledStreams.classifyHeaders(1, true),
+    canceledStreams.classifyData(1, 1, true),
+  ]).toEqual([0, "never", "never"]);
   for (let id = 3; id < 1_000; id += 2) {
     add(id);
   }
-  expect(givenUp.size()).toBe(100);
-  expect([givenUp.data(999, 11, false), givenUp.data(3, 1, false), givenUp.headers(1, true)]).toEqual(
-    Array(3).fill("surplus"),
-  );
-  expect([givenUp.data(799, 1, false), givenUp.data(801, 1, false), givenUp.data(1_001, 1, false)]).toEqual([
-    "surplus",
-    "expected",
-    "never",
-  ]);
-  givenUp.reset(997);
-  expect(givenUp.size()).toBe(99);
+  expect(canceledStreams.size()).toBe(100);
+  expect([
+    canceledStreams.classifyData(999, 11, false),
+    canceledStreams.classifyData(3, 1, false),
+    canceledStreams.classifyHeaders(1, true),
+  ]).toEqual(Array(3).fill("surplus"));
+  expect([
+    canceledStreams.classifyData(799, 1, false),
+    canceledStreams.classifyData(801, 1, false),
+    canceledStreams.classifyData(1_001, 1, false),
+  ]).toEqual(["surplus", "expected", "never"]);
+  canceledStreams.reset(997);
+  expect(canceledStreams.size()).toBe(99);
 });

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
-import { answer, DATA, goaway, HEADERS, SETTINGS, settings, settingsAck, windowUpdate } from "./frames.ts";
+import { DATA, goaway, HEADERS, responseFrames, SETTINGS, settings, settingsAck, windowUpdate } from "./frames.ts";
 import { type Harness, harness } from "./harness.ts";
 
 const KiB = 1_024;
 const flow = {};
 
-/** Creates a connection whose peer's flow control is not the limit, unless `given` says so. */
-function open(...given: [id: number, value: number][]): Harness {
+/** Creates a connection whose peer's flow control is not the limit, unless `entries` says so. */
+function open(...entries: [id: number, value: number][]): Harness {
   const peer = harness();
-  peer.feed(settings([4, 1 << 24], ...given), windowUpdate(0, 1 << 28));
+  peer.feed(settings([4, 1 << 24], ...entries), windowUpdate(0, 1 << 28));
   peer.frames();
   return peer;
 }
@@ -50,7 +50,7 @@ test("sends no markers while responses show that the peer keeps up", () => {
   const peer = open();
   for (let id = 1; id < 400; id += 2) {
     peer.call(new Uint8Array(KiB), { flow });
-    peer.feed(answer(id));
+    peer.feed(responseFrames(id));
   }
   expect(sent(peer).acks).toEqual([]);
 });
@@ -81,8 +81,8 @@ test("continues a started request while the stream limit holds back the others",
   peer.call(new Uint8Array(KiB), { flow: {} });
   peer.feed(...sent(peer).acks);
   expect(sent(peer)).toMatchObject({ started: [], bytes: 36 * KiB });
-  expect([peer.connection.load(), peer.connection.queued()]).toEqual([2, 1]);
-  peer.feed(answer(1));
+  expect([peer.connection.streamCount(), peer.connection.queuedCount()]).toEqual([2, 1]);
+  peer.feed(responseFrames(1));
   expect(sent(peer)).toMatchObject({ started: [3], bytes: KiB });
 });
 
@@ -104,12 +104,12 @@ test("never sends the rest of a cancelled request, or a cancelled request that h
   }
   peer.feed(...acks);
   expect(sent(peer)).toMatchObject({ started: [3], bytes: 2 * KiB });
-  expect(peer.connection.load()).toBe(1);
+  expect(peer.connection.streamCount()).toBe(1);
 });
 
 test.each([
   ["GOAWAY", (peer: Harness) => peer.feed(goaway(1))],
-  ["a lost connection", (peer: Harness) => peer.connection.ended()],
+  ["a lost connection", (peer: Harness) => peer.connection.handleClose()],
 ])("reports a request that has not started as refused after %s", (_, end) => {
   const peer = open();
   peer.call(new Uint8Array(100 * KiB), { flow });

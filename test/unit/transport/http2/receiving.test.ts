@@ -31,47 +31,47 @@ describe("inbound flow control", () => {
       feed(data(3, kib));
     }
     const updates = sent().filter((text) => text.startsWith("WINDOW 0"));
-    const given = updates.reduce((sum, text) => sum + Number(text.split(" ")[2]), 0);
+    const credit = updates.reduce((sum, text) => sum + Number(text.split(" ")[2]), 0);
     // The peer always has at least half of the connection window available.
-    expect(64 + 1_000 - given / 1_024).toBeLessThan(50_000 / 1_024);
+    expect(64 + 1_000 - credit / 1_024).toBeLessThan(50_000 / 1_024);
     expect([slow.failure, quick.failure]).toEqual([undefined, undefined]);
     expect(quick.received).toHaveLength(1_000);
   });
 
   test("returns flow-control credit for padding automatically", () => {
     const { call, feed, sent } = harness({ streamWindow: 65_536 });
-    const one = call();
+    const testCall = call();
     sent();
-    const nothing = frame(DATA, 8, 1, [255, ...new Uint8Array(255)]);
-    feed(headers(1, ok), ...Array(500).fill(nothing));
+    const paddingOnly = frame(DATA, 8, 1, [255, ...new Uint8Array(255)]);
+    feed(headers(1, ok), ...Array(500).fill(paddingOnly));
     expect(sent()).toEqual(Array(3).fill("WINDOW 1 32768"));
-    expect(one.events).toHaveLength(1);
+    expect(testCall.events).toHaveLength(1);
     feed(data(1, [7]), headers(1, good, true));
-    expect(one.events.slice(1)).toEqual(["data 1", "headers grpc-status 0 end"]);
+    expect(testCall.events.slice(1)).toEqual(["data 1", "headers grpc-status 0 end"]);
   });
 
   test("counts data on cancelled streams against the connection window", () => {
     const { connection, call, feed, sent } = harness({ streamWindow: 65_536, connectionWindow: 100_000 });
-    const one = call();
-    connection.cancel(one.stream);
+    const testCall = call();
+    connection.cancel(testCall.stream);
     sent();
     feed(headers(1, ok), ...Array(64).fill(data(1, kib)));
     expect(sent()).toEqual(["WINDOW 0 50176"]);
-    expect(one.events).toEqual([]);
+    expect(testCall.events).toEqual([]);
   });
 
   test("grants no flow-control credit to a closed stream", () => {
     const { connection, call, feed, sent } = harness({ streamWindow: 2_048 });
-    const one = call(undefined, { consume: false });
+    const testCall = call(undefined, { consume: false });
     sent();
     feed(headers(1, ok), data(1, kib), data(1, kib), headers(1, good, true));
-    connection.consume(one.stream, 2_048);
+    connection.consume(testCall.stream, 2_048);
     expect(sent()).toEqual([]);
   });
 
   test("receives a multi-megabyte response in small and large frames", () => {
     const { call, feed, sent } = harness();
-    const one = call();
+    const testCall = call();
     feed(headers(1, ok));
     let bytes = 0;
     for (let i = 0; i < 500; i++) {
@@ -79,7 +79,7 @@ describe("inbound flow control", () => {
       bytes += 16_385;
     }
     feed(headers(1, good, true));
-    expect(one.received.reduce((sum, { length }) => sum + length, 0)).toBe(bytes);
+    expect(testCall.received.reduce((sum, { length }) => sum + length, 0)).toBe(bytes);
     expect(sent().filter((text) => text.startsWith("WINDOW 1 "))).toHaveLength(15);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { answer, goaway, RST_STREAM, rst, SETTINGS, settings, settingsAck } from "./frames.ts";
+import { goaway, RST_STREAM, responseFrames, rst, SETTINGS, settings, settingsAck } from "./frames.ts";
 import { type Call, type Harness, harness } from "./harness.ts";
 
 /**
@@ -35,7 +35,7 @@ describe("cancelled calls", () => {
     const calls = call(41);
     cancel(calls.slice(0, 40));
     expect(resets().reset).toHaveLength(16);
-    feed(answer(81));
+    feed(responseFrames(81));
     expect(resets().reset).toEqual(idsOf(calls).slice(16, 40));
   });
 
@@ -43,7 +43,7 @@ describe("cancelled calls", () => {
     const { call, cancel, resets, feed, wait, connection } = begin();
     const calls = call(40);
     cancel(calls);
-    expect(connection.load()).toBe(0);
+    expect(connection.streamCount()).toBe(0);
     const first = resets();
     expect([first.reset.length, first.asked]).toEqual([16, 1]);
     wait(60_000);
@@ -78,7 +78,7 @@ describe("cancelled calls", () => {
     const calls = call(40);
     cancel(calls);
     resets();
-    feed(...idsOf(calls).map((id) => answer(id)), settingsAck);
+    feed(...idsOf(calls).map((id) => responseFrames(id)), settingsAck);
     wait(2_000);
     expect(resets().reset).toEqual([]);
     expect(calls.flatMap(({ events }) => events).filter((event) => event !== "drain")).toEqual([]);
@@ -87,7 +87,7 @@ describe("cancelled calls", () => {
   test("limits stream resets to 30 per second after a burst of 200", () => {
     const { call, cancel, resets, feed, wait } = begin();
     const calls = call(1_001);
-    feed(answer(2_001));
+    feed(responseFrames(2_001));
     resets();
     cancel(calls.slice(0, 1_000));
     expect(resets().reset).toHaveLength(200);
@@ -114,20 +114,20 @@ describe("cancelled calls", () => {
   });
 
   test("pending resets do not keep a connection open after GOAWAY", () => {
-    const { call, cancel, feed, told, socket, connection } = begin();
+    const { call, cancel, feed, events, socket, connection } = begin();
     const calls = call(40);
     feed(goaway(79));
-    expect(told).toEqual(["draining"]);
+    expect(events).toEqual(["draining"]);
     cancel(calls);
-    expect(told).toEqual(["draining", "end "]);
-    expect([socket.ended, connection.load()]).toEqual([1, 0]);
+    expect(events).toEqual(["draining", "end "]);
+    expect([socket.ended, connection.streamCount()]).toEqual([1, 0]);
   });
 
   test("clears the reset timer when the connection closes", () => {
     const { call, cancel, connection, delayed } = begin();
     cancel(call(40));
     expect(delayed()).toBe(1);
-    connection.ended();
+    connection.handleClose();
     expect(delayed()).toBe(0);
   });
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { brief, DATA, type Frame, join, settings, windowUpdate } from "./frames.ts";
+import { DATA, type Frame, join, settings, summarizeFrame, windowUpdate } from "./frames.ts";
 import { type Harness, harness } from "./harness.ts";
 
 /** Returns the number of DATA bytes sent on each stream. */
@@ -13,15 +13,15 @@ function dataIn(frames: Frame[]): Record<number, number> {
   return sizes;
 }
 
-const numbered = (length: number) => Uint8Array.from({ length }, (_, i) => i * 7 + (i >> 8));
+const patternBytes = (length: number) => Uint8Array.from({ length }, (_, i) => i * 7 + (i >> 8));
 
 describe("outbound flow control", () => {
   test("sends at most 65,535 bytes until the peer increases the flow-control windows", () => {
     const { call, frames, feed } = harness();
-    const bytes = numbered(200_000);
+    const bytes = patternBytes(200_000);
     call(bytes);
     const sent = frames();
-    expect(sent.map(brief)).toEqual(["HEADERS 1 1", ...Array(3).fill("DATA 1 16384"), "DATA 1 16383"]);
+    expect(sent.map(summarizeFrame)).toEqual(["HEADERS 1 1", ...Array(3).fill("DATA 1 16384"), "DATA 1 16383"]);
     feed(windowUpdate(1, 10));
     expect(frames()).toEqual([]);
     feed(windowUpdate(0, 1));
@@ -38,14 +38,14 @@ describe("outbound flow control", () => {
   test("shares the connection window between streams in round-robin order", () => {
     const { call, frames, feed } = harness();
     feed(settings([4, 100]));
-    const stalled = call(numbered(1_000));
-    call(numbered(100));
+    const stalled = call(patternBytes(1_000));
+    call(patternBytes(100));
     expect(dataIn(frames())).toEqual({ 1: 100, 3: 100 });
     feed(settings([4, 65_535]));
     expect(dataIn(frames())).toEqual({ 1: 900 });
-    call(numbered(65_000));
-    call(numbered(65_000));
-    call(numbered(65_000));
+    call(patternBytes(65_000));
+    call(patternBytes(65_000));
+    call(patternBytes(65_000));
     expect(dataIn(frames())).toEqual({ 5: 64_435 });
     feed(windowUpdate(0, 600), windowUpdate(0, 100), windowUpdate(0, 200));
     expect(dataIn(frames())).toEqual({ 5: 565, 7: 235, 9: 100 });
@@ -55,14 +55,14 @@ describe("outbound flow control", () => {
   test("applies INITIAL_WINDOW_SIZE changes to open streams", () => {
     const { call, frames, feed } = harness();
     feed(windowUpdate(0, 1_000_000));
-    call(numbered(100_000));
+    call(patternBytes(100_000));
     expect(dataIn(frames())).toEqual({ 1: 65_535 });
     // The stream's window is at 0 now, and goes to -65,435.
     feed(settings([4, 100]), windowUpdate(1, 65_435));
     expect(dataIn(frames())).toEqual({});
     feed(windowUpdate(1, 1));
     expect(dataIn(frames())).toEqual({ 1: 1 });
-    call(numbered(1_000));
+    call(patternBytes(1_000));
     expect(dataIn(frames())).toEqual({ 3: 100 });
     feed(settings([4, 0]), settings([4, 150]));
     expect(dataIn(frames())).toEqual({ 1: 50, 3: 50 });
@@ -73,37 +73,37 @@ describe("outbound flow control", () => {
   test("supports the maximum window and frame sizes", () => {
     const { connection, call, feed, frames } = harness();
     feed(settings([4, 2 ** 31 - 1], [5, 2 ** 24 - 1], [2, 0]), windowUpdate(0, 2 ** 31 - 1 - 65_535));
-    call(numbered(300_000));
+    call(patternBytes(300_000));
     expect(dataIn(frames())).toEqual({ 1: 300_000 });
     feed(windowUpdate(1, 300_000), windowUpdate(0, 300_000));
-    expect(connection.takesRequests()).toBe(true);
+    expect(connection.acceptsRequests()).toBe(true);
   });
 
   test("sends an empty END_STREAM frame even if the window is 0", () => {
     const { connection, call, frames, feed } = harness();
     feed(settings([4, 0]));
-    const one = call(undefined, { more: true });
-    connection.write(one.stream, undefined, true);
-    expect(frames().map(brief).slice(-1)).toEqual(["DATA 1 0 end"]);
+    const testCall = call(undefined, { more: true });
+    connection.write(testCall.stream, undefined, true);
+    expect(frames().map(summarizeFrame).slice(-1)).toEqual(["DATA 1 0 end"]);
   });
 
   test("limits DATA frames to the smaller of MAX_FRAME_SIZE and 64 KiB", () => {
     const { call, frames, feed } = harness();
     feed(windowUpdate(0, 10_000_000), settings([4, 1_000_000], [5, 20_000]));
-    call(numbered(50_000));
-    expect(frames().slice(2).map(brief)).toEqual(["DATA 1 20000", "DATA 1 20000", "DATA 1 10000 end"]);
+    call(patternBytes(50_000));
+    expect(frames().slice(2).map(summarizeFrame)).toEqual(["DATA 1 20000", "DATA 1 20000", "DATA 1 10000 end"]);
     feed(settings([5, 16_777_215]));
-    call(numbered(100_000));
-    expect(frames().slice(2).map(brief)).toEqual(["DATA 3 65536", "DATA 3 34464 end"]);
+    call(patternBytes(100_000));
+    expect(frames().slice(2).map(summarizeFrame)).toEqual(["DATA 3 65536", "DATA 3 34464 end"]);
     feed(settings([5, 16_384]));
-    call(numbered(20_000));
-    expect(frames().slice(2).map(brief)).toEqual(["DATA 5 16384", "DATA 5 3616 end"]);
+    call(patternBytes(20_000));
+    expect(frames().slice(2).map(summarizeFrame)).toEqual(["DATA 5 16384", "DATA 5 3616 end"]);
   });
 
   test("sends no data while the stream windows are 0", () => {
     const { connection, call, frames, feed, socket } = harness();
     feed(settings([4, 0]));
-    const bytes = numbered(100_000);
+    const bytes = patternBytes(100_000);
     const calls = Array.from({ length: 50 }, () => call(bytes));
     frames();
     const before = socket.bytes;
@@ -115,7 +115,7 @@ describe("outbound flow control", () => {
     for (const { stream } of calls) {
       connection.cancel(stream);
     }
-    expect(connection.load()).toBe(0);
+    expect(connection.streamCount()).toBe(0);
     feed(settings([4, 65_535]));
     expect(dataIn(frames())).toEqual({});
   });
@@ -126,19 +126,19 @@ describe("socket backpressure", () => {
     const all = harness();
     all.feed(windowUpdate(0, 1_000_000), settings([4, 1_000_000]));
     all.frames();
-    all.socket.takes = false;
+    all.socket.isWritable = false;
     return all;
   }
 
   test("pauses DATA frames until the socket drains", () => {
     const { connection, call, frames, socket } = full();
-    call(numbered(10));
+    call(patternBytes(10));
     expect(dataIn(frames())).toEqual({ 1: 10 });
-    call(numbered(20_000));
-    call(numbered(30_000));
-    expect(frames().map(brief)).toEqual(["HEADERS 3 1", "HEADERS 5 1"]);
-    socket.takes = true;
-    connection.drained();
+    call(patternBytes(20_000));
+    call(patternBytes(30_000));
+    expect(frames().map(summarizeFrame)).toEqual(["HEADERS 3 1", "HEADERS 5 1"]);
+    socket.isWritable = true;
+    connection.handleDrain();
     expect(frames().map(({ type, id }) => [type, id])).toEqual([
       [0, 3],
       [0, 3],
@@ -149,37 +149,37 @@ describe("socket backpressure", () => {
 
   test("does not send the data of a call that is cancelled while paused", () => {
     const { connection, call, frames } = full();
-    call(numbered(10));
+    call(patternBytes(10));
     frames();
-    const one = call(numbered(10), { more: true });
-    connection.cancel(one.stream);
-    connection.write(one.stream, numbered(10), true);
-    connection.drained();
-    expect(frames().map(brief)).toEqual(["HEADERS 3 1", "RST 3 8"]);
+    const testCall = call(patternBytes(10), { more: true });
+    connection.cancel(testCall.stream);
+    connection.write(testCall.stream, patternBytes(10), true);
+    connection.handleDrain();
+    expect(frames().map(summarizeFrame)).toEqual(["HEADERS 3 1", "RST 3 8"]);
   });
 
   test("pauses sending again if the socket buffer refills after a drain event", () => {
     const { connection, call, frames, feed } = full();
     feed(settings([5, 65_536]));
     frames();
-    connection.drained();
-    call(numbered(200_000));
+    connection.handleDrain();
+    call(patternBytes(200_000));
     // A full buffer is flushed before the end of the event loop turn.
     expect(dataIn(frames())[1]).toBeLessThanOrEqual(131_072);
-    connection.drained();
+    connection.handleDrain();
     frames();
-    connection.drained();
+    connection.handleDrain();
     expect(frames().at(-1)?.flags ?? 1).toBe(1);
   });
 
   test("notifies a writer only after its data has been sent", () => {
     const { connection, call, frames } = full();
-    call(numbered(10));
+    call(patternBytes(10));
     frames();
-    const one = call(undefined, { more: true });
-    connection.write(one.stream, numbered(10), false);
-    expect(one.events).toEqual([]);
-    connection.drained();
-    expect(one.events).toEqual(["drain"]);
+    const testCall = call(undefined, { more: true });
+    connection.write(testCall.stream, patternBytes(10), false);
+    expect(testCall.events).toEqual([]);
+    connection.handleDrain();
+    expect(testCall.events).toEqual(["drain"]);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { answer, data, goaway, good, headers, ok, rst, settings, windowUpdate } from "./frames.ts";
+import { data, goaway, good, headers, ok, responseFrames, rst, settings, windowUpdate } from "./frames.ts";
 import { harness } from "./harness.ts";
 
 describe("MAX_CONCURRENT_STREAMS", () => {
@@ -8,8 +8,8 @@ describe("MAX_CONCURRENT_STREAMS", () => {
     feed(settings([3, 2]));
     const calls = Array.from({ length: 6 }, (_, i) => call(Uint8Array.of(i)));
     sent();
-    expect(connection.load()).toBe(6);
-    feed(answer(1));
+    expect(connection.streamCount()).toBe(6);
+    feed(responseFrames(1));
     expect(sent()).toEqual(["HEADERS 5 1", "DATA 5 1 end"]);
     feed(rst(3, 2));
     expect(sent()).toEqual(["HEADERS 7 1", "DATA 7 1 end"]);
@@ -26,7 +26,7 @@ describe("MAX_CONCURRENT_STREAMS", () => {
     call();
     call();
     sent();
-    feed(answer(1));
+    feed(responseFrames(1));
     expect(sent()).toEqual([]);
     feed(settings([3, 2]));
     expect(sent()).toEqual(["SETTINGS ack", "HEADERS 5 1 end"]);
@@ -39,14 +39,14 @@ describe("MAX_CONCURRENT_STREAMS", () => {
     const { connection, call, feed, sent } = harness();
     feed(settings([3, 1]));
     call();
-    const given = call();
-    const one = call(undefined, { more: true });
-    connection.write(one.stream, Uint8Array.of(1, 2), true);
-    connection.cancel(given.stream);
+    const canceled = call();
+    const testCall = call(undefined, { more: true });
+    connection.write(testCall.stream, Uint8Array.of(1, 2), true);
+    connection.cancel(canceled.stream);
     sent();
-    feed(answer(1));
+    feed(responseFrames(1));
     expect(sent()).toEqual(["HEADERS 3 1", "DATA 3 2 end"]);
-    expect(given.events).toEqual([]);
+    expect(canceled.events).toEqual([]);
   });
 
   test("uses the current initial window size when a queued stream starts", () => {
@@ -60,35 +60,35 @@ describe("MAX_CONCURRENT_STREAMS", () => {
 
 describe("GOAWAY", () => {
   test("drains the connection when the peer shuts down with two GOAWAY frames", () => {
-    const { connection, call, feed, told, socket } = harness();
+    const { connection, call, feed, events, socket } = harness();
     const [one, two, three] = [call(), call(), call()];
     feed(goaway(2 ** 31 - 1));
-    expect(told).toEqual(["draining"]);
-    expect(connection.takesRequests()).toBe(false);
+    expect(events).toEqual(["draining"]);
+    expect(connection.acceptsRequests()).toBe(false);
     expect(call().events).toEqual(["failed refused"]);
-    feed(answer(1));
+    feed(responseFrames(1));
     expect([one, two, three].map(({ failure }) => failure)).toEqual([undefined, undefined, undefined]);
     feed(goaway(3, 0));
     expect(three.events).toEqual(["failed refused 0"]);
     expect(socket.ended).toBe(0);
-    feed(answer(3));
+    feed(responseFrames(3));
     expect(two.events.at(-1)).toBe("headers grpc-status 0 end");
-    expect([told, socket.ended]).toEqual([["draining", "end "], 1]);
+    expect([events, socket.ended]).toEqual([["draining", "end "], 1]);
   });
 
   test("reports the error code of a GOAWAY frame", () => {
-    const { call, feed, told } = harness();
-    const one = call();
-    feed(goaway(0, 11), goaway(0, 11), answer(1));
-    expect(one.events).toEqual(["failed refused 11"]);
-    expect(told).toEqual(["draining", "end "]);
+    const { call, feed, events } = harness();
+    const testCall = call();
+    feed(goaway(0, 11), goaway(0, 11), responseFrames(1));
+    expect(testCall.events).toEqual(["failed refused 11"]);
+    expect(events).toEqual(["draining", "end "]);
   });
 
   test("closes an idle connection on GOAWAY", () => {
-    const { feed, told, connection } = harness();
+    const { feed, events, connection } = harness();
     feed(goaway(0));
-    expect(told).toEqual(["draining", "end "]);
-    expect(connection.takesRequests()).toBe(false);
+    expect(events).toEqual(["draining", "end "]);
+    expect(connection.acceptsRequests()).toBe(false);
   });
 
   test("refuses each queued call exactly once after GOAWAY", () => {
@@ -106,15 +106,15 @@ describe("GOAWAY", () => {
     sent();
     feed(goaway(1));
     expect(calls.map(({ events }) => events)).toEqual([[], ...Array(3).fill(["failed refused 0"])]);
-    feed(answer(1));
+    feed(responseFrames(1));
     expect(sent()).toEqual([]);
   });
 
   test('fails a partially answered call as "lost" if GOAWAY excludes its stream', () => {
     const { call, feed } = harness();
-    const one = call();
+    const testCall = call();
     feed(headers(1, ok), goaway(0));
-    expect(one.events.at(-1)).toBe("failed lost 0");
+    expect(testCall.events.at(-1)).toBe("failed lost 0");
   });
 
   test("applies window updates to the remaining streams after GOAWAY", () => {
@@ -135,18 +135,18 @@ describe("RST_STREAM", () => {
     [0xffff_ffff, "reset"],
   ])('on error code %d, fails the call as "%s" and keeps the connection open', (code, kind) => {
     const { connection, call, feed } = harness();
-    const [one, other] = [call(), call()];
-    feed(rst(1, code), answer(3));
-    expect(one.events).toEqual([`failed ${kind} ${code}`]);
+    const [first, other] = [call(), call()];
+    feed(rst(1, code), responseFrames(3));
+    expect(first.events).toEqual([`failed ${kind} ${code}`]);
     expect(other.failure).toBeUndefined();
-    expect([connection.takesRequests(), connection.load()]).toEqual([true, 0]);
+    expect([connection.acceptsRequests(), connection.streamCount()]).toEqual([true, 0]);
   });
 
   test("treats REFUSED_STREAM after response headers as a reset", () => {
     const { call, feed } = harness();
-    const one = call();
+    const testCall = call();
     feed(headers(1, ok), rst(1, 7));
-    expect(one.events.at(-1)).toBe("failed reset 7");
+    expect(testCall.events.at(-1)).toBe("failed reset 7");
   });
 
   test("discards unsent data when the peer resets the stream", () => {
@@ -160,7 +160,7 @@ describe("RST_STREAM", () => {
 
 describe("cancellation", () => {
   test("ignores in-flight frames for a cancelled stream", () => {
-    const { connection, call, feed, sent, told } = harness();
+    const { connection, call, feed, sent, events } = harness();
     const [one, two, three, four] = [call(), call(), call(), call()];
     sent();
     feed(headers(3, ok), data(3, "a"));
@@ -169,10 +169,18 @@ describe("cancellation", () => {
       connection.cancel(stream);
     }
     expect(sent()).toEqual([1, 3, 5, 7].map((id) => `RST ${id} 8`));
-    feed(answer(1), data(3, "b"), headers(3, good, true), rst(5, 8), headers(7, ok), rst(7, 0), windowUpdate(1, 5));
-    expect([one.events, three.events, four.events, told]).toEqual([[], [], [], []]);
+    feed(
+      responseFrames(1),
+      data(3, "b"),
+      headers(3, good, true),
+      rst(5, 8),
+      headers(7, ok),
+      rst(7, 0),
+      windowUpdate(1, 5),
+    );
+    expect([one.events, three.events, four.events, events]).toEqual([[], [], [], []]);
     expect(two.events).toHaveLength(2);
-    expect(connection.takesRequests()).toBe(true);
+    expect(connection.acceptsRequests()).toBe(true);
   });
 
   test("tolerates in-flight responses to thousands of cancelled streams", () => {
@@ -183,39 +191,39 @@ describe("cancellation", () => {
     }
     sent();
     for (const { stream } of calls.slice(-9_000)) {
-      feed(answer(stream.id));
+      feed(responseFrames(stream.id));
     }
-    expect(connection.takesRequests()).toBe(true);
+    expect(connection.acceptsRequests()).toBe(true);
     // The oldest streams are no longer tracked.
     for (const { stream } of calls.slice(0, 1_000)) {
-      feed(answer(stream.id));
+      feed(responseFrames(stream.id));
     }
-    expect(connection.takesRequests()).toBe(true);
+    expect(connection.acceptsRequests()).toBe(true);
   });
 
   test("tolerates many small in-flight DATA frames on a cancelled stream", () => {
     const { connection, call, feed } = harness();
-    const one = call(undefined, { consume: false });
+    const testCall = call(undefined, { consume: false });
     feed(headers(1, ok));
-    connection.cancel(one.stream);
+    connection.cancel(testCall.stream);
     for (let i = 0; i < 40_000; i++) {
       feed(data(1, "message"));
     }
-    expect(connection.takesRequests()).toBe(true);
+    expect(connection.acceptsRequests()).toBe(true);
   });
 });
 
 test("completes open streams and refuses new calls when stream IDs are exhausted", () => {
-  const { connection, call, feed, sent, told } = harness({ firstStreamId: 2 ** 31 - 5 });
+  const { connection, call, feed, sent, events } = harness({ firstStreamId: 2 ** 31 - 5 });
   feed(settings([3, 2]));
   const calls = Array.from({ length: 5 }, () => call(Uint8Array.of(1)));
   expect(sent().filter((text) => text.startsWith("HEADERS"))).toEqual(["HEADERS 2147483643 1", "HEADERS 2147483645 1"]);
-  feed(answer(2 ** 31 - 5));
+  feed(responseFrames(2 ** 31 - 5));
   expect(sent()).toEqual(["HEADERS 2147483647 1", "DATA 2147483647 1 end"]);
-  expect(told).toEqual(["draining"]);
+  expect(events).toEqual(["draining"]);
   expect(calls.slice(3).map(({ events }) => events)).toEqual(Array(2).fill(["failed refused 0"]));
-  expect(connection.takesRequests()).toBe(false);
-  feed(answer(2 ** 31 - 3), answer(2 ** 31 - 1));
+  expect(connection.acceptsRequests()).toBe(false);
+  feed(responseFrames(2 ** 31 - 3), responseFrames(2 ** 31 - 1));
   expect(calls[2]?.events.at(-1)).toBe("headers grpc-status 0 end");
-  expect(told).toEqual(["draining", "end "]);
+  expect(events).toEqual(["draining", "end "]);
 });

@@ -8,13 +8,13 @@ describe("cancelled calls over node:http2", () => {
   let server: Http2Server;
   let session: NodeSession;
   /** The streams that the server has received, and how many of them were reset. */
-  let taken: ServerHttp2Stream[];
+  let accepted: ServerHttp2Stream[];
   let reset: number;
 
   async function serve(settings = {}) {
     server = createServer({ settings });
     server.on("stream", (stream) => {
-      taken.push(stream);
+      accepted.push(stream);
       stream.on("error", () => {});
       stream.once("aborted", () => reset++);
     });
@@ -23,7 +23,7 @@ describe("cancelled calls over node:http2", () => {
   }
 
   beforeEach(() => {
-    taken = [];
+    accepted = [];
     reset = 0;
   });
   afterEach(() => {
@@ -43,28 +43,28 @@ describe("cancelled calls over node:http2", () => {
 
   test("sends resets in batches of 16 until the server responds on a newer stream", async () => {
     await serve();
-    const given = await calls(100);
+    const canceled = await calls(100);
     const last = await call();
-    await expect.poll(() => taken.length).toBe(101);
-    given.forEach(({ giveUp }) => void giveUp());
+    await expect.poll(() => accepted.length).toBe(101);
+    canceled.forEach(({ giveUp }) => void giveUp());
     await expect.poll(() => reset).toBe(16);
     await new Promise((resolve) => setTimeout(resolve, 200));
     expect(reset).toBe(16);
-    taken.at(-1)?.respond({}, { endStream: true });
+    accepted.at(-1)?.respond({}, { endStream: true });
     await once(last.stream, "response");
     await expect.poll(() => reset).toBe(100);
   });
 
   test("skips a pending reset if the response arrives first", async () => {
     await serve();
-    const given = await calls(40);
-    await expect.poll(() => taken.length).toBe(40);
-    const closed = given.map(({ stream, giveUp }) => {
+    const canceled = await calls(40);
+    await expect.poll(() => accepted.length).toBe(40);
+    const closed = canceled.map(({ stream, giveUp }) => {
       giveUp();
       return once(stream, "close");
     });
     await expect.poll(() => reset).toBe(16);
-    taken.filter(({ aborted }) => !aborted).forEach((stream) => void stream.end("an answer"));
+    accepted.filter(({ aborted }) => !aborted).forEach((stream) => void stream.end("an answer"));
     await Promise.all(closed);
     expect(reset).toBe(16);
   });
@@ -72,17 +72,17 @@ describe("cancelled calls over node:http2", () => {
   test("never sends a queued call that is cancelled", async () => {
     await serve({ maxConcurrentStreams: 1 });
     const first = await call();
-    await expect.poll(() => taken.length).toBe(1);
-    const given = await calls(10);
-    const closed = given.map(({ stream, giveUp }) => {
+    await expect.poll(() => accepted.length).toBe(1);
+    const canceled = await calls(10);
+    const closed = canceled.map(({ stream, giveUp }) => {
       giveUp();
       return once(stream, "close");
     });
     await new Promise((resolve) => setTimeout(resolve, 200));
-    taken[0]?.respond({}, { endStream: true });
+    accepted[0]?.respond({}, { endStream: true });
     await once(first.stream, "response");
     await Promise.all(closed);
     await call();
-    await expect.poll(() => taken.length).toBe(2);
+    await expect.poll(() => accepted.length).toBe(2);
   });
 });

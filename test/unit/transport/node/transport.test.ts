@@ -19,9 +19,9 @@ test.each<[what: string, kind: string, end: (stream: ServerHttp2Stream) => void]
   await once(server.listen(0, "127.0.0.1"), "listening");
   const transport = createNodeTransport(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, {});
   try {
-    const reading = read(transport);
-    await reading.over;
-    expect(reading.told).toEqual([kind]);
+    const reader = read(transport);
+    await reader.ended;
+    expect(reader.events).toEqual([kind]);
   } finally {
     transport.close();
     server.close();
@@ -46,34 +46,34 @@ describe("cases in which connect-node's session manager crashes or hangs", () =>
       transport.close();
       server.close();
     });
-    const reading = read(transport);
-    await reading.over;
-    return { transport, told: reading.told };
+    const reader = read(transport);
+    await reader.ended;
+    return { transport, events: reader.events };
   }
 
   test("close() after an invalid frame throws no uncaught exception", { timeout: 10_000 }, async () => {
-    const { transport, told } = await callTo((socket) => socket.write(frame(0, 0, [1, 2, 3])));
+    const { transport, events } = await callTo((socket) => socket.write(frame(0, 0, [1, 2, 3])));
     transport.close();
     // Vitest fails the run for an uncaught exception.
     await new Promise((resolve) => setTimeout(resolve, 100));
-    expect(told).toEqual(["lost"]);
+    expect(events).toEqual(["lost"]);
   });
 
   test("RST_STREAM(NO_ERROR) before a response fails the call", { timeout: 10_000 }, async () => {
-    expect((await callTo((socket) => socket.write(frame(3, 1, uint32(0))))).told).toEqual(["lost"]);
+    expect((await callTo((socket) => socket.write(frame(3, 1, uint32(0))))).events).toEqual(["lost"]);
   });
 
   test("GOAWAY followed by a TCP reset fails the call", { timeout: 10_000 }, async () => {
-    const { told } = await callTo((socket) => {
+    const { events } = await callTo((socket) => {
       socket.write(frame(7, 0, [...uint32(1), ...uint32(0)]));
       setTimeout(() => socket.resetAndDestroy(), 50);
     });
-    expect(told).toEqual(["lost"]);
+    expect(events).toEqual(["lost"]);
   });
 
   test("treats a call as unsent if GOAWAY excludes its stream", { timeout: 10_000 }, async () => {
-    const { told } = await callTo((socket) => socket.write(frame(7, 0, [...uint32(0), ...uint32(0)])));
-    expect(told).toEqual(["refused"]);
+    const { events } = await callTo((socket) => socket.write(frame(7, 0, [...uint32(0), ...uint32(0)])));
+    expect(events).toEqual(["refused"]);
   });
 });
 
@@ -82,16 +82,16 @@ test("treats a call to a closed port as never sent", async () => {
   await once(server.listen(0, "127.0.0.1"), "listening");
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   await once(server.close(), "close");
-  const reading = read(createNodeTransport(url, {}));
-  await reading.over;
-  expect(reading.told).toEqual(["unreachable"]);
+  const reader = read(createNodeTransport(url, {}));
+  await reader.ended;
+  expect(reader.events).toEqual(["unreachable"]);
 });
 
 test("resets cancelled calls in batches of 16", async () => {
-  let taken = 0;
+  let streamCount = 0;
   let reset = 0;
   const server = createServer().on("stream", (stream) => {
-    taken++;
+    streamCount++;
     stream.on("error", () => {}).once("aborted", () => reset++);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -100,9 +100,9 @@ test("resets cancelled calls in batches of 16", async () => {
     transport.close();
     server.close();
   });
-  const readings = Array.from({ length: 50 }, () => read(transport));
-  await expect.poll(() => taken).toBe(50);
-  for (const { stream } of readings) {
+  const readers = Array.from({ length: 50 }, () => read(transport));
+  await expect.poll(() => streamCount).toBe(50);
+  for (const { stream } of readers) {
     stream.cancel();
   }
   await expect.poll(() => reset).toBe(16);

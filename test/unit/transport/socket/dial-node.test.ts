@@ -8,8 +8,8 @@ let server: Server;
 const open: { destroy(): void }[] = [];
 
 afterEach(() => {
-  for (const one of open.splice(0)) {
-    one.destroy();
+  for (const resource of open.splice(0)) {
+    resource.destroy();
   }
   server.close();
 });
@@ -24,25 +24,25 @@ async function listen(onSocket: (socket: Socket) => void): Promise<string> {
 }
 
 /** Dials `url` and returns the events up to the close. */
-function dial(url: string, act: (stream: ByteStream, told: string) => void = () => {}): Promise<string[]> {
+function dial(url: string, act: (stream: ByteStream, event: string) => void = () => {}): Promise<string[]> {
   return new Promise((resolve) => {
-    const told: string[] = [];
-    const tell = (word: string) => {
-      told.push(word);
-      act(stream, word);
+    const events: string[] = [];
+    const record = (event: string) => {
+      events.push(event);
+      act(stream, event);
     };
     const stream = dialNode(url, undefined, {
-      onOpen: () => tell("open"),
-      onBytes: (bytes) => tell(`bytes ${Buffer.from(bytes)}`),
-      onDrain: () => tell("drain"),
+      onOpen: () => record("open"),
+      onBytes: (bytes) => record(`bytes ${Buffer.from(bytes)}`),
+      onDrain: () => record("drain"),
       onClose(failure) {
         expect(failure === undefined || failure instanceof CallFailure).toBe(true);
-        tell(`close ${failure?.kind}`);
-        resolve(told);
+        record(`close ${failure?.kind}`);
+        resolve(events);
       },
     });
     open.push(stream);
-    expect(told).toEqual([]);
+    expect(events).toEqual([]);
   });
 }
 
@@ -54,8 +54,8 @@ test('reports a closed port as "unreachable" exactly once', async () => {
 
 test("closes without an error after destroy()", async () => {
   const url = await listen(() => {});
-  const told = await dial(url, (it, word) => word === "open" && it.destroy());
-  expect(told).toEqual(["open", "close undefined"]);
+  const events = await dial(url, (stream, event) => event === "open" && stream.destroy());
+  expect(events).toEqual(["open", "close undefined"]);
 });
 
 test("delivers the remaining data when the peer closes the connection", async () => {
@@ -65,7 +65,10 @@ test("delivers the remaining data when the peer closes the connection", async ()
 
 test('reports a TCP reset as "lost"', async () => {
   const url = await listen((socket) => socket.once("data", () => socket.resetAndDestroy()));
-  expect(await dial(url, (it, word) => word === "open" && it.write(Buffer.from("x")))).toEqual(["open", "close lost"]);
+  expect(await dial(url, (stream, event) => event === "open" && stream.write(Buffer.from("x")))).toEqual([
+    "open",
+    "close lost",
+  ]);
 });
 
 test("closes the socket without flushing if the peer stops reading and disconnects", async () => {
@@ -73,30 +76,30 @@ test("closes the socket without flushing if the peer stops reading and disconnec
     socket.pause();
     setTimeout(() => socket.end("bye"), 50);
   });
-  const told = await dial(url, (it, word) => {
-    if (word === "open") {
-      expect(it.write(new Uint8Array(30_000_000))).toBe(false);
+  const events = await dial(url, (stream, event) => {
+    if (event === "open") {
+      expect(stream.write(new Uint8Array(30_000_000))).toBe(false);
     }
   });
-  expect(told).toEqual(["open", "bytes bye", "close undefined"]);
+  expect(events).toEqual(["open", "bytes bye", "close undefined"]);
 });
 
 test("flushes data that was written before end()", async () => {
-  let got = 0;
+  let receivedBytes = 0;
   const url = await listen((socket) => {
-    socket.on("data", ({ length }) => (got += length));
+    socket.on("data", ({ length }) => (receivedBytes += length));
     socket.once("end", () => socket.end());
   });
-  const told = await dial(url, (it, word) => {
-    if (word === "open") {
-      it.write(new Uint8Array(10_000_000));
-    } else if (word === "drain") {
-      it.write(new Uint8Array(1_000));
-      it.end();
-      expect(it.write(Buffer.from("more"))).toBe(true);
+  const events = await dial(url, (stream, event) => {
+    if (event === "open") {
+      stream.write(new Uint8Array(10_000_000));
+    } else if (event === "drain") {
+      stream.write(new Uint8Array(1_000));
+      stream.end();
+      expect(stream.write(Buffer.from("more"))).toBe(true);
     }
   });
-  expect([told, got]).toEqual([["open", "drain", "close undefined"], 10_001_000]);
+  expect([events, receivedBytes]).toEqual([["open", "drain", "close undefined"], 10_001_000]);
 });
 
 test("does not overwrite received chunks with later reads", async () => {
@@ -122,11 +125,11 @@ test("does not overwrite received chunks with later reads", async () => {
 
 test("allows written buffers to be reused once isTaken() returns true", async () => {
   const pieces = Array.from({ length: 300 }, (_, i) => new Uint8Array(20_000).fill(i));
-  const wanted = Buffer.concat(pieces);
-  const got: Buffer[] = [];
+  const expected = Buffer.concat(pieces);
+  const received: Buffer[] = [];
   const url = await listen(async (socket) => {
     for await (const chunk of socket) {
-      got.push(chunk as Buffer);
+      received.push(chunk as Buffer);
       await new Promise((resolve) => setTimeout(resolve, 1));
     }
     socket.end();
@@ -139,7 +142,7 @@ test("allows written buffers to be reused once isTaken() returns true", async ()
         // Vary whether the data is consumed immediately or has to wait for the reader.
         await new Promise((resolve) => setTimeout(resolve, i % 3));
       }
-      if (stream.isTaken()) {
+      if (stream.isFlushed()) {
         for (; changed <= i; changed++) {
           pieces[changed]?.fill(255);
         }
@@ -159,20 +162,20 @@ test("allows written buffers to be reused once isTaken() returns true", async ()
     open.push(stream);
   });
   expect(changed).toBeGreaterThan(0);
-  expect(Buffer.compare(Buffer.concat(got), wanted)).toBe(0);
+  expect(Buffer.compare(Buffer.concat(received), expected)).toBe(0);
 });
 
 test('reports an invalid client certificate as an "untrusted" failure', async () => {
   const failures = await new Promise<unknown[]>((resolve) => {
-    const told: unknown[] = [];
+    const events: unknown[] = [];
     dialNode(
       "https://127.0.0.1:9",
       { tls: { cert: "garbage", key: "garbage" } },
       {
-        onOpen: () => void told.push("open"),
+        onOpen: () => void events.push("open"),
         onBytes() {},
         onDrain() {},
-        onClose: (failure) => resolve([...told, failure]),
+        onClose: (failure) => resolve([...events, failure]),
       },
     );
   });

@@ -1,13 +1,13 @@
 import type { CallFailure } from "../../../../src/transport/call-failure.ts";
 import type { ByteStreamListener, Dial } from "../../../../src/transport/dial/byte-stream.ts";
-import { brief, type Frame, join, parse, prefaceText, settings } from "../http2/frames.ts";
+import { type Frame, join, parse, prefaceText, settings, summarizeFrame } from "../http2/frames.ts";
 
 /** A dialled connection that the test controls. */
 export interface FakeLine {
   /** Opens the connection. With `greet`, the peer sends its SETTINGS immediately. */
   open(greet?: boolean): void;
   /** Delivers bytes from the peer. */
-  speak(...bytes: Uint8Array[]): void;
+  send(...bytes: Uint8Array[]): void;
   /** Closes the connection. */
   close(failure?: CallFailure): void;
   /** Returns the frames sent since the last call. */
@@ -56,7 +56,7 @@ function createLine(listener: ByteStreamListener) {
         listener.onBytes(settings());
       }
     },
-    speak: (...bytes) => listener.onBytes(join(...bytes)),
+    send: (...bytes) => listener.onBytes(join(...bytes)),
     close(failure) {
       if (!closed) {
         closed = true;
@@ -70,20 +70,20 @@ function createLine(listener: ByteStreamListener) {
       greeted ||= bytes.length > 0;
       return frames;
     },
-    sent: () => line.frames().map(brief),
+    sent: () => line.frames().map(summarizeFrame),
   };
   const stream = {
     write(bytes: Uint8Array) {
       written.push(bytes);
       return true;
     },
-    isTaken: () => written.length === 0,
+    isFlushed: () => written.length === 0,
     end: () => void done.push("end"),
     destroy() {
       done.push("destroy");
       line.close();
     },
-    ref: (on: boolean) => void done.push(on ? "ref" : "unref"),
+    ref: (enabled: boolean) => void done.push(enabled ? "ref" : "unref"),
   };
   return { line, stream };
 }

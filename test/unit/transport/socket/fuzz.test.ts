@@ -40,8 +40,8 @@ function calls(random: Random, dial: Dial): { calls: Promise<unknown>[]; close()
 async function run(seed: number): Promise<string[]> {
   const random = seeded(seed);
   const { dial, lines } = fakePeer();
-  const under = calls(random, dial);
-  const outcomes = under.calls.map((call) =>
+  const inFlight = calls(random, dial);
+  const outcomes = inFlight.calls.map((call) =>
     call.then(
       () => "answered",
       (reason: unknown) => {
@@ -61,14 +61,14 @@ async function run(seed: number): Promise<string[]> {
     line?.open(false);
     const frames = conversation(random, 4);
     for (const chunk of cut(random, join(...(random.below(10) === 0 ? frames : mutated(random, frames))))) {
-      line?.speak(chunk);
+      line?.send(chunk);
     }
     await turn();
     line?.close();
     await turn();
   }
   expect(settled, "a call hangs").toBe(true);
-  under.close();
+  inFlight.close();
   return all;
 }
 

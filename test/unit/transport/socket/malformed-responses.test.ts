@@ -12,13 +12,13 @@ import { message, outcome, short, start, startConnect } from "./test-unary.ts";
 const empty = new Uint8Array(5);
 const type = ["content-type", "application/grpc"];
 
-type Answer = [name: string, frames: (id: number) => Uint8Array[]];
+type ResponseCase = [name: string, frames: (id: number) => Uint8Array[]];
 
 const error = ["grpc-status", "9", "grpc-message", "a%20b", "x-trailer", "c"];
 const details = (base64: string) => ["grpc-status-details-bin", base64];
-const head = (...more: string[]) => [":status", "200", ...type, ...more];
+const head = (...extraFields: string[]) => [":status", "200", ...type, ...extraFields];
 
-const answers: Answer[] = [
+const responses: ResponseCase[] = [
   ["a successful response", (id) => [headers(id, ok), data(id, message), headers(id, good, true)]],
   ["an empty message", (id) => [headers(id, ok), data(id, empty), headers(id, good, true)]],
   ["an error", (id) => [headers(id, head("x-header", "a", "x-header", "b")), headers(id, error, true)]],
@@ -53,7 +53,7 @@ const answers: Answer[] = [
   ["no content type", (id) => [headers(id, [":status", "200"]), data(id, message), headers(id, good, true)]],
   ["gRPC-Web", (id) => [headers(id, [":status", "200", "content-type", "application/grpc-web"], true)]],
   ...["application/grpc+proto", "application/grpc;x=y", "Application/GRPC"].map(
-    (other): Answer => [
+    (other): ResponseCase => [
       `the content type ${other}`,
       (id) => [headers(id, [":status", "200", "content-type", other]), data(id, message), headers(id, good, true)],
     ],
@@ -73,7 +73,7 @@ const answers: Answer[] = [
 ];
 
 /** Only Connect parses status details, which brokers do not send. */
-const withDetails: Answer[] = [
+const withDetails: ResponseCase[] = [
   ["empty status details", (id) => [headers(id, head("grpc-status", "9", ...details("CAA=")), true)]],
   ["invalid status details", (id) => [headers(id, head(...error, ...details("%%")), true)]],
   ["truncated status details", (id) => [headers(id, head(...error, ...details("CAkSA2E=")), true)]],
@@ -83,18 +83,18 @@ const withDetails: Answer[] = [
 async function outcomeOf<T extends BrokerTransport | ConnectTransport>(
   { transport, lines, accept }: FakePeer & { transport: T },
   call: (transport: T) => Promise<unknown>,
-  frames: Answer[1],
+  frames: ResponseCase[1],
 ) {
   const outcomeOf = outcome(call(transport));
   await turn();
-  accept().speak(...frames(1));
+  accept().send(...frames(1));
   const result = await outcomeOf;
   transport.close();
   expect(lines).toHaveLength(1);
   return result;
 }
 
-test.each(answers)("native and Connect calls have the same outcome for %s", async (_, frames) => {
+test.each(responses)("native and Connect calls have the same outcome for %s", async (_, frames) => {
   const byConnect = await outcomeOf(
     startConnect(),
     (transport) => createClient(ProducerService, transport).sendMessage({}),
@@ -107,13 +107,13 @@ test.each(withDetails)("uses grpc-status and ignores %s", async (_, frames) => {
   expect(await outcomeOf(start(), short, frames)).toMatchObject({ kind: "status", status: 9 });
 });
 
-const same = (id: number, ...more: string[]) => [
-  headers(id, head(...more)),
+const responseWith = (id: number, ...extraFields: string[]) => [
+  headers(id, head(...extraFields)),
   data(id, message),
   headers(id, good, true),
 ];
 
-test.each<[...Answer, told: object]>([
+test.each<[...ResponseCase, told: object]>([
   [
     "a grpc-message with invalid percent-encoding",
     (id) => [headers(id, head("grpc-status", "9", "grpc-message", "100%"), true)],
@@ -129,14 +129,14 @@ test.each<[...Answer, told: object]>([
     (id) => [headers(id, ok), data(id, join(message, [0, 0])), headers(id, good, true)],
     { kind: "lost" },
   ],
-  ["an unknown encoding", (id) => same(id, "grpc-encoding", "foo"), { kind: "garbled" }],
+  ["an unknown encoding", (id) => responseWith(id, "grpc-encoding", "foo"), { kind: "garbled" }],
   [
     "a JSON content type",
     (id) => [headers(id, [":status", "200", "content-type", "application/grpc+json"]), headers(id, good, true)],
     { kind: "garbled" },
   ],
-])("native calls report the expected failure for %s", async (_, frames, told) => {
-  expect(await outcomeOf(start(), short, frames)).toMatchObject(told);
+])("native calls report the expected failure for %s", async (_, frames, expected) => {
+  expect(await outcomeOf(start(), short, frames)).toMatchObject(expected);
 });
 
 test("ignores status details if grpc-status is 0", async () => {

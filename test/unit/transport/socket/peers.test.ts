@@ -45,7 +45,7 @@ async function serve(onRequest: (stream: ServerHttp2Stream, body: Buffer) => voi
   return (server.address() as AddressInfo).port;
 }
 
-function answer(stream: ServerHttp2Stream, body: Buffer): void {
+function respond(stream: ServerHttp2Stream, body: Buffer): void {
   if (!stream.destroyed && !stream.closed) {
     stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
     stream.once("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
@@ -65,16 +65,16 @@ function call(number: number, size = 4): Promise<Uint8Array> {
 
 test("neither loses nor duplicates calls when the server recycles connections with GOAWAY", async () => {
   const done = new Map<number, number>();
-  let aged = 0;
+  let agedSessions = 0;
   const port = await serve((stream, body) => {
     const number = body.readUInt32BE(5);
     done.set(number, (done.get(number) ?? 0) + 1);
-    setTimeout(() => answer(stream, body), number % 20);
+    setTimeout(() => respond(stream, body), number % 20);
   });
   servers[0]?.on("session", (session: ServerHttp2Session) => {
-    aged++;
+    agedSessions++;
     setTimeout(() => {
-      if (aged % 2 === 0 && !session.destroyed) {
+      if (agedSessions % 2 === 0 && !session.destroyed) {
         session.goaway(0, 2 ** 31 - 1);
       }
       setTimeout(() => session.destroyed || session.close(), 10);
@@ -83,10 +83,10 @@ test("neither loses nor duplicates calls when the server recycles connections wi
   transport = socketTransport(dialNode)(`http://127.0.0.1:${port}`, {});
   let calls = 0;
   const caller = async () => {
-    while (aged < 10 || calls < 1_000) {
+    while (agedSessions < 10 || calls < 1_000) {
       const number = ++calls;
-      const answered = await call(number, number % 50 === 0 ? 100_000 : 4);
-      expect(Buffer.from(answered).readUInt32BE(0)).toBe(number);
+      const response = await call(number, number % 50 === 0 ? 100_000 : 4);
+      expect(Buffer.from(response).readUInt32BE(0)).toBe(number);
     }
   };
   await Promise.all(Array.from({ length: 16 }, caller));
@@ -95,26 +95,26 @@ test("neither loses nor duplicates calls when the server recycles connections wi
 });
 
 test("reconnects after the server is killed and restarted", async () => {
-  let came = 0;
-  const port = await serve(() => void came++);
+  let receivedCount = 0;
+  const port = await serve(() => void receivedCount++);
   transport = socketTransport(dialNode)(`http://127.0.0.1:${port}`, {});
   const calls = Array.from({ length: 50 }, (_, i) => call(i, 10_000).catch((reason: unknown) => reason));
-  await expect.poll(() => came, { timeout: 20_000 }).toBe(50);
+  await expect.poll(() => receivedCount, { timeout: 20_000 }).toBe(50);
   kill();
   for (const failure of await Promise.all(calls)) {
     expect(failure).toBeInstanceOf(CallFailure);
     expect((failure as CallFailure).kind).toMatch(/^(lost|reset)$/);
   }
   await expect(call(1)).rejects.toMatchObject({ kind: "unreachable" });
-  await serve(answer, port);
+  await serve(respond, port);
   expect(Buffer.from(await call(7)).readUInt32BE(0)).toBe(7);
 });
 
 test("completes concurrent calls whose messages exceed the flow-control windows", async () => {
-  const port = await serve(answer);
+  const port = await serve(respond);
   transport = socketTransport(dialNode)(`http://127.0.0.1:${port}`, {});
-  const answers = await Promise.all(Array.from({ length: 20 }, (_, i) => call(i, 1_500_000)));
-  expect(answers.map((bytes) => [bytes.length, Buffer.from(bytes).readUInt32BE(0)])).toEqual(
-    answers.map((_, i) => [1_500_000, i]),
+  const responses = await Promise.all(Array.from({ length: 20 }, (_, i) => call(i, 1_500_000)));
+  expect(responses.map((bytes) => [bytes.length, Buffer.from(bytes).readUInt32BE(0)])).toEqual(
+    responses.map((_, i) => [1_500_000, i]),
   );
 });

@@ -15,7 +15,7 @@ import type { ConnectTransport } from "../../../../src/transport/connect/adapter
 import { dialNode } from "../../../../src/transport/dial/node.ts";
 import { socketConnect } from "../../../../src/transport/socket/intercepted.ts";
 
-interface Answer {
+interface FakeResponse {
   header?: OutgoingHttpHeaders;
   body?: Uint8Array[];
   /** Default: none are sent. */
@@ -31,7 +31,7 @@ afterEach(() => {
 });
 
 /** Creates a transport to a server that returns the same response to every call. */
-async function clientOf({ header, body = [], trailer }: Answer): Promise<ConnectTransport> {
+async function clientOf({ header, body = [], trailer }: FakeResponse): Promise<ConnectTransport> {
   server = createServer();
   server.on("stream", (stream) => {
     stream.on("error", () => {});
@@ -51,10 +51,10 @@ async function clientOf({ header, body = [], trailer }: Answer): Promise<Connect
 }
 
 /** Returns the messages of a stream and its failure, if any. */
-async function streamed(answer: Answer): Promise<{ messages: StreamMessage[]; failure: unknown }> {
+async function streamed(response: FakeResponse): Promise<{ messages: StreamMessage[]; failure: unknown }> {
   const messages: StreamMessage[] = [];
   try {
-    for await (const message of createClient(ConsumerService, await clientOf(answer)).receiveMessages({})) {
+    for await (const message of createClient(ConsumerService, await clientOf(response)).receiveMessages({})) {
       messages.push(message);
     }
     return { messages, failure: undefined };
@@ -64,8 +64,8 @@ async function streamed(answer: Answer): Promise<{ messages: StreamMessage[]; fa
 }
 
 /** Returns the failure of a unary call. */
-async function failureOf(answer: Answer): Promise<CallFailure> {
-  const failure: unknown = await createClient(ProducerService, await clientOf(answer))
+async function failureOf(response: FakeResponse): Promise<CallFailure> {
+  const failure: unknown = await createClient(ProducerService, await clientOf(response))
     .sendMessage({})
     .catch((reason: unknown) => reason);
   expect(failure).toBeInstanceOf(CallFailure);
@@ -121,7 +121,7 @@ describe("unary responses", () => {
     expect([failure.metadata?.get("x-header"), failure.metadata?.get("x-trailer")]).toEqual(["a, b", "c"]);
   });
 
-  test.each<[name: string, answer: Answer, code: Code]>([
+  test.each<[name: string, answer: FakeResponse, code: Code]>([
     ["two messages", { body: [empty, empty], trailer: ok }, Code.Unimplemented],
     ["no message", { trailer: ok }, Code.Unimplemented],
     ["no status", { body: [empty] }, Code.Internal],
@@ -129,8 +129,8 @@ describe("unary responses", () => {
     ["HTTP status 400", { header: { ":status": 400 } }, Code.Internal],
     ["an unexpected content type", { header: { "content-type": "image/jpeg" } }, Code.Unknown],
     ["an unknown encoding", { header: { "grpc-encoding": "foo" }, body: [empty] }, Code.Internal],
-  ])("fails with a client-side error if the response has %s", async (_, answer, code) => {
-    const failure = await failureOf(answer);
+  ])("fails with a client-side error if the response has %s", async (_, response, code) => {
+    const failure = await failureOf(response);
     expect(failure.kind).not.toBe("status");
     expect(failure.cause).toMatchObject({ name: "ConnectError", code });
   });

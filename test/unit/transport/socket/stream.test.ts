@@ -3,7 +3,7 @@ import { CallFailure } from "../../../../src/transport/call-failure.ts";
 import { toHeaders } from "../../../../src/transport/grpc/header-fields.ts";
 import { createDecoder } from "../../../../src/transport/http2/hpack/decoder.ts";
 import { streamingSocketTransport } from "../../../../src/transport/socket/stream.ts";
-import { messageOf, type Reading, read } from "../../support/reading.ts";
+import { messageOf, read, type StreamReader } from "../../support/reading.ts";
 import { data, goaway, good, HEADERS, headers, join, ok, PING, ping, rst } from "../http2/frames.ts";
 import { type FakeLine, fakePeer, turn } from "./fake-peer.ts";
 import { message, response, short } from "./test-unary.ts";
@@ -18,7 +18,7 @@ function start() {
 /** Sends bytes on a stream in maximum-size frames. */
 function send(line: FakeLine, id: number, bytes: Uint8Array): void {
   for (let at = 0; at < bytes.length; at += 16_384) {
-    line.speak(data(id, bytes.subarray(at, at + 16_384)));
+    line.send(data(id, bytes.subarray(at, at + 16_384)));
   }
 }
 
@@ -36,14 +36,14 @@ async function widened(line: FakeLine, id: number): Promise<number> {
 describe("server streams", () => {
   test("delivers messages as they arrive", async () => {
     const { transport, accept } = start();
-    const { told } = read(transport);
+    const { events } = read(transport);
     const line = accept();
-    line.speak(headers(1, ok));
-    expect(told).toEqual(["open"]);
-    line.speak(data(1, join(messageOf(3), messageOf(0))), data(1, messageOf(300)));
-    expect(told).toEqual(["open", 3, 0, 300]);
-    line.speak(headers(1, good, true));
-    expect(told).toEqual(["open", 3, 0, 300, "end"]);
+    line.send(headers(1, ok));
+    expect(events).toEqual(["open"]);
+    line.send(data(1, join(messageOf(3), messageOf(0))), data(1, messageOf(300)));
+    expect(events).toEqual(["open", 3, 0, 300]);
+    line.send(headers(1, good, true));
+    expect(events).toEqual(["open", 3, 0, 300, "end"]);
   });
 
   test("sends grpc-timeout only if the stream has a timeout", async () => {
@@ -64,36 +64,36 @@ describe("server streams", () => {
     const body = join(messageOf(3), messageOf(0), messageOf(200));
     for (let cut = 1; cut < body.length; cut++) {
       const { transport, accept } = start();
-      const { told } = read(transport);
-      accept().speak(
+      const { events } = read(transport);
+      accept().send(
         headers(1, ok),
         data(1, body.subarray(0, cut)),
         data(1, body.subarray(cut)),
         headers(1, good, true),
       );
-      expect(told, `cut after ${cut} bytes`).toEqual(["open", 3, 0, 200, "end"]);
+      expect(events, `cut after ${cut} bytes`).toEqual(["open", 3, 0, 200, "end"]);
     }
   });
 
   test("delivers 10,000 messages", async () => {
     const { transport, accept } = start();
-    const reading = read(transport);
+    const reader = read(transport);
     const line = accept();
-    line.speak(headers(1, ok));
-    const one = data(1, messageOf(1_024));
+    line.send(headers(1, ok));
+    const dataFrame = data(1, messageOf(1_024));
     for (let i = 0; i < 10_000; i++) {
-      line.speak(one);
+      line.send(dataFrame);
       // Let window updates go out, or the data would exceed the window.
       if (i % 100 === 0) {
         await turn();
       }
     }
-    line.speak(headers(1, good, true));
-    expect(reading.told).toEqual(["open", ...Array(10_000).fill(1_024), "end"]);
+    line.send(headers(1, good, true));
+    expect(reader.events).toEqual(["open", ...Array(10_000).fill(1_024), "end"]);
   });
 
-  type Ending = [name: string, frames: Uint8Array[], told: Reading["told"], failure: object];
-  test.each<Ending>([
+  type StreamEndCase = [name: string, frames: Uint8Array[], told: StreamReader["events"], failure: object];
+  test.each<StreamEndCase>([
     ["without a status", [data(1, messageOf(1), true)], [1, "lost"], { message: /without a status/ }],
     ["without trailers or messages", [data(1, "", true)], ["lost"], { message: /without a status/ }],
     ["with an error", [headers(1, ["grpc-status", "14", "grpc-message", "going"], true)], ["status"], { status: 14 }],
@@ -112,14 +112,14 @@ describe("server streams", () => {
     ["with a reset", [data(1, messageOf(1)), rst(1, 8)], [1, "reset"], { message: /CANCEL/ }],
     ["with a compressed message", [data(1, join([1], messageOf(2).subarray(1)))], ["garbled"], {}],
     ["with an oversized message", [data(1, [0, 255, 255, 255, 255])], ["garbled"], { message: /4294967295/ }],
-  ])("fails a stream that ends %s", (_, frames, told, failure) => {
+  ])("fails a stream that ends %s", (_, frames, expectedEvents, failure) => {
     const { transport, accept } = start();
-    const reading = read(transport);
-    accept().speak(headers(1, ok), ...frames);
-    expect(reading.told).toEqual(["open", ...told]);
+    const reader = read(transport);
+    accept().send(headers(1, ok), ...frames);
+    expect(reader.events).toEqual(["open", ...expectedEvents]);
     const { message, ...rest } = failure as { message?: RegExp };
-    expect(reading.failure).toMatchObject(rest);
-    expect(reading.failure?.message).toMatch(message ?? /^/);
+    expect(reader.failure).toMatchObject(rest);
+    expect(reader.failure?.message).toMatch(message ?? /^/);
   });
 
   test.each<[name: string, frames: Uint8Array[], failure: object]>([
@@ -132,28 +132,28 @@ describe("server streams", () => {
     ],
   ])("does not open a stream that is rejected with %s", async (_, frames, failure) => {
     const { transport, accept } = start();
-    const reading = read(transport);
-    accept().speak(...frames);
-    expect(reading.told).toHaveLength(1);
-    expect(reading.failure).toMatchObject(failure);
+    const reader = read(transport);
+    accept().send(...frames);
+    expect(reader.events).toHaveLength(1);
+    expect(reader.failure).toMatchObject(failure);
   });
 
   test("ends a stream that has no messages", () => {
     const { transport, accept } = start();
-    const { told } = read(transport);
-    accept().speak(headers(1, [...ok, ...good], true));
-    expect(told).toEqual(["end"]);
+    const { events } = read(transport);
+    accept().send(headers(1, [...ok, ...good], true));
+    expect(events).toEqual(["end"]);
   });
 
   test("cancel() resets the stream and stops delivering messages", async () => {
     const { transport, accept } = start();
-    const { told, stream } = read(transport, { onMessage: (_, stream) => stream.cancel() });
+    const { events, stream } = read(transport, { onMessage: (_, stream) => stream.cancel() });
     const line = accept();
-    line.speak(headers(1, ok), data(1, join(messageOf(1), messageOf(2))), headers(1, good, true));
+    line.send(headers(1, ok), data(1, join(messageOf(1), messageOf(2))), headers(1, good, true));
     await turn();
     stream.cancel();
     await turn();
-    expect(told).toEqual(["open", 1]);
+    expect(events).toEqual(["open", 1]);
     expect(line.sent().filter((text) => text.startsWith("RST"))).toEqual(["RST 1 8"]);
   });
 
@@ -163,33 +163,33 @@ describe("server streams", () => {
     const limited = read(transport, { timeoutMs: 100 });
     const open = read(transport);
     const line = accept();
-    line.speak(headers(1, ok), headers(3, ok));
+    line.send(headers(1, ok), headers(3, ok));
     vi.advanceTimersByTime(150);
-    expect([limited.told, open.told]).toEqual([["open", "deadline"], ["open"]]);
+    expect([limited.events, open.events]).toEqual([["open", "deadline"], ["open"]]);
     transport.close();
-    expect(open.told).toEqual(["open", "lost"]);
+    expect(open.events).toEqual(["open", "lost"]);
     expect(vi.getTimerCount()).toBe(0);
-    expect(read(transport).told).toEqual(["aborted"]);
+    expect(read(transport).events).toEqual(["aborted"]);
   });
 });
 
 describe("stream backpressure", () => {
   test("applies backpressure to a slow stream without blocking other calls", async () => {
     const { transport, accept } = start();
-    const { told, stream } = read(transport, { onMessage() {} });
+    const { events, stream } = read(transport, { onMessage() {} });
     const line = accept();
-    line.speak(headers(1, ok));
-    const one = messageOf(65_531);
+    line.send(headers(1, ok));
+    const encoded = messageOf(65_531);
     for (let i = 0; i < 15; i++) {
-      send(line, 1, one);
+      send(line, 1, encoded);
     }
-    expect(told).toHaveLength(16);
+    expect(events).toHaveLength(16);
     expect(await widened(line, 1)).toBe(0);
     const call = short(transport);
-    line.speak(headers(3, ok), data(3, message), headers(3, good, true));
+    line.send(headers(3, ok), data(3, message), headers(3, good, true));
     expect(await call).toEqual(response);
     for (let i = 0; i < 15; i++) {
-      stream.taken(one.length);
+      stream.release(encoded.length);
     }
     // WINDOW_UPDATE is sent once half of the window is free.
     expect(await widened(line, 1)).toBeGreaterThanOrEqual(1 << 19);
@@ -199,13 +199,13 @@ describe("stream backpressure", () => {
     const { transport, accept } = start();
     read(transport);
     const line = accept();
-    line.speak(headers(1, ok));
+    line.send(headers(1, ok));
     let allowed = 1 << 20;
     for (let i = 0; i < 500; i++) {
-      const one = messageOf(1 + (i % 7) * 4_000);
-      allowed -= one.length;
+      const message = messageOf(1 + (i % 7) * 4_000);
+      allowed -= message.length;
       expect(allowed).toBeGreaterThanOrEqual(0);
-      send(line, 1, one);
+      send(line, 1, message);
       allowed += await widened(line, 1);
     }
     expect(allowed).toBeGreaterThanOrEqual(1 << 19);
@@ -213,81 +213,81 @@ describe("stream backpressure", () => {
 
   test("delivers a message that is larger than the flow-control window", async () => {
     const { transport, accept } = start();
-    const { told, stream } = read(transport, { onMessage() {} });
+    const { events, stream } = read(transport, { onMessage() {} });
     const line = accept();
-    line.speak(headers(1, ok));
+    line.send(headers(1, ok));
     const long = messageOf(4 << 20);
     let allowed = 1 << 20;
     const sendAllowed = async (bytes: Uint8Array) => {
       let at = 0;
       while (at < bytes.length && allowed > 0) {
         const piece = bytes.subarray(at, at + Math.min(16_384, allowed));
-        line.speak(data(1, piece));
+        line.send(data(1, piece));
         at += piece.length;
         allowed += (await widened(line, 1)) - piece.length;
       }
       return at;
     };
     expect(await sendAllowed(long)).toBe(long.length);
-    expect(told).toEqual(["open", 4 << 20]);
+    expect(events).toEqual(["open", 4 << 20]);
     const sent = await sendAllowed(long);
     expect(sent).toBeLessThanOrEqual(1 << 20);
-    stream.taken(long.length);
+    stream.release(long.length);
     allowed += await widened(line, 1);
     expect(sent + (await sendAllowed(long.subarray(sent)))).toBe(long.length);
-    expect(told).toEqual(["open", 4 << 20, 4 << 20]);
+    expect(events).toEqual(["open", 4 << 20, 4 << 20]);
   });
 });
 
 describe("the connection of a server stream", () => {
   test("keeps an existing stream open after GOAWAY", async () => {
     const { transport, lines, accept } = start();
-    const { told } = read(transport);
+    const { events } = read(transport);
     const old = accept();
-    old.speak(headers(1, ok), goaway(2 ** 31 - 1), goaway(1));
+    old.send(headers(1, ok), goaway(2 ** 31 - 1), goaway(1));
     const call = short(transport);
-    accept().speak(headers(1, ok), data(1, message), headers(1, good, true));
+    accept().send(headers(1, ok), data(1, message), headers(1, good, true));
     expect(await call).toEqual(response);
-    old.speak(data(1, messageOf(1)));
-    expect([told, lines.length]).toEqual([["open", 1], 2]);
-    old.speak(headers(1, good, true));
-    expect(told).toEqual(["open", 1, "end"]);
+    old.send(data(1, messageOf(1)));
+    expect([events, lines.length]).toEqual([["open", 1], 2]);
+    old.send(headers(1, good, true));
+    expect(events).toEqual(["open", 1, "end"]);
     expect(old.done).toContain("end");
   });
 
   test("makes at most four attempts to open a refused stream", () => {
     const { transport, accept } = start();
-    const refused = read(transport);
+    const rejected = read(transport);
     const line = accept();
-    line.speak(rst(1, 7), rst(3, 7), rst(5, 7));
-    expect(refused.told).toEqual([]);
-    line.speak(rst(7, 7));
-    expect(refused.told).toEqual(["refused"]);
+    line.send(rst(1, 7), rst(3, 7), rst(5, 7));
+    expect(rejected.events).toEqual([]);
+    line.send(rst(7, 7));
+    expect(rejected.events).toEqual(["refused"]);
     const open = read(transport);
-    line.speak(headers(9, ok), rst(9, 7));
-    expect(open.told).toEqual(["open", "reset"]);
+    line.send(headers(9, ok), rst(9, 7));
+    expect(open.events).toEqual(["open", "reset"]);
   });
 
   test('fails a stream as "lost" when its connection drops', () => {
     const { transport, accept } = start();
-    const { told } = read(transport);
+    const { events } = read(transport);
     const line = accept();
-    line.speak(headers(1, ok), data(1, messageOf(1)));
+    line.send(headers(1, ok), data(1, messageOf(1)));
     line.close(new CallFailure("lost", "ECONNRESET"));
-    expect(told).toEqual(["open", 1, "lost"]);
+    expect(events).toEqual(["open", 1, "lost"]);
   });
 
   const pings = (line: FakeLine) => line.frames().filter(({ type }) => type === PING).length;
-  const watched = () => {
+  const setUpKeepalive = () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] });
     return start();
   };
 
   test("pings every 20 s while a stream is idle", async () => {
-    const { transport, accept, lines } = watched();
-    const { told } = read(transport);
+    const { transport, accept, lines } = setUpKeepalive();
+    const { events } = read(transport);
     const line = accept();
-    line.speak(headers(1, ok));
+    line.send(headers(1, ok));
     for (let i = 0; i < 540; i++) {
       vi.advanceTimersByTime(19_500);
       await turn();
@@ -295,44 +295,44 @@ describe("the connection of a server stream", () => {
       vi.advanceTimersByTime(500);
       await turn();
       expect(pings(line)).toBe(1);
-      line.speak(ping(new Uint8Array(8), true));
+      line.send(ping(new Uint8Array(8), true));
       expect(transport.silentMs?.()).toBe(0);
     }
-    line.speak(data(1, messageOf(1)));
-    expect([told, lines.length]).toEqual([["open", 1], 1]);
+    line.send(data(1, messageOf(1)));
+    expect([events, lines.length]).toEqual([["open", 1], 1]);
     transport.close();
     expect(vi.getTimerCount()).toBe(0);
   });
 
   test("detects a half-open connection within 22 s", () => {
-    const { transport, accept } = watched();
-    const { told } = read(transport);
-    accept().speak(headers(1, ok));
+    const { transport, accept } = setUpKeepalive();
+    const { events } = read(transport);
+    accept().send(headers(1, ok));
     vi.advanceTimersByTime(21_500);
-    expect(told).toEqual(["open"]);
+    expect(events).toEqual(["open"]);
     const other = accept();
     vi.advanceTimersByTime(100);
-    other.speak(ping(new Uint8Array(8), true));
+    other.send(ping(new Uint8Array(8), true));
     vi.advanceTimersByTime(1);
-    expect(told).toEqual(["open", "lost"]);
+    expect(events).toEqual(["open", "lost"]);
   });
 
   test("fails a stream after 30 s if the broker is unresponsive", () => {
-    const { transport, accept } = watched();
-    const { told } = read(transport);
-    accept().speak(headers(1, ok));
+    const { transport, accept } = setUpKeepalive();
+    const { events } = read(transport);
+    accept().send(headers(1, ok));
     vi.advanceTimersByTime(30_500);
-    expect(told).toEqual(["open", "lost"]);
+    expect(events).toEqual(["open", "lost"]);
   });
 
   test("sends a ping one second after a unary call starts on a quiet connection", async () => {
-    const { transport, accept, lines } = watched();
+    const { transport, accept, lines } = setUpKeepalive();
     read(transport);
     const line = accept();
-    line.speak(headers(1, ok));
+    line.send(headers(1, ok));
     for (let i = 0; i < 3; i++) {
       vi.advanceTimersByTime(20_000);
-      line.speak(ping(new Uint8Array(8), true));
+      line.send(ping(new Uint8Array(8), true));
     }
     vi.advanceTimersByTime(15_000);
     await turn();

@@ -1,6 +1,6 @@
 import type { CallFailure } from "../../../../src/transport/call-failure.ts";
 import { prepareFields } from "../../../../src/transport/http2/hpack/encoder.ts";
-import { createQuiets } from "../../../../src/transport/socket/keepalive.ts";
+import { createPingIntervals } from "../../../../src/transport/socket/keepalive.ts";
 import { type SocketRequest, startRequest } from "../../../../src/transport/socket/request.ts";
 import { createSocketSession, type SocketSession } from "../../../../src/transport/socket/session.ts";
 import { HEADERS } from "../http2/frames.ts";
@@ -27,28 +27,28 @@ export function start(): TestSession {
     url: "http://broker:1",
     options: undefined,
     dial: peer.dial,
-    quiet: createQuiets()("http://broker:1"),
+    pingInterval: createPingIntervals()("http://broker:1"),
   });
   function call(body: Uint8Array | "pieces" = Uint8Array.of(1)): SessionCall {
     const events: string[] = [];
-    const one: SessionCall = { events, failure: undefined, running: undefined as never };
-    one.running = startRequest(session, {
+    const testCall: SessionCall = { events, failure: undefined, running: undefined as never };
+    testCall.running = startRequest(session, {
       head: { prepared, rest: [] },
       body: body === "pieces" ? undefined : body,
       onHeaders: (_, end) => void events.push(`headers${end ? " end" : ""}`),
       onData: (bytes, end) => void events.push(`data ${bytes.length}${end ? " end" : ""}`),
       onFailure(failure) {
-        one.failure = failure;
+        testCall.failure = failure;
         events.push(failure.kind);
       },
     });
-    return one;
+    return testCall;
   }
   return { ...peer, session, call };
 }
 
 /** The events of a complete response. */
-export const whole: string[] = ["headers", "data 6", "headers end"];
+export const completeEvents: string[] = ["headers", "data 6", "headers end"];
 
 /** Returns the stream IDs of the requests sent on a connection. */
 export async function requests(line: FakeLine | undefined): Promise<number[]> {

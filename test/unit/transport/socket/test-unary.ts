@@ -37,11 +37,14 @@ export function short(
 }
 
 /** Makes a unary call and records the notifications of its listener. */
-export function listened(transport: BrokerTransport): { told: unknown[]; cancel(): void } {
-  const told: unknown[] = [];
-  const listener = { onAnswer: () => told.push("answered"), onFailure: (failure: CallFailure) => told.push(failure) };
+export function listened(transport: BrokerTransport): { events: unknown[]; cancel(): void } {
+  const events: unknown[] = [];
+  const listener = {
+    onResponse: () => events.push("answered"),
+    onFailure: (failure: CallFailure) => events.push(failure),
+  };
   const call = transport.unary({ rpc: sendMessage, request, header: new Headers(), timeoutMs: 60_000 }, listener);
-  return { told, cancel: () => call.cancel() };
+  return { events, cancel: () => call.cancel() };
 }
 
 /** Returns the parts of a call's outcome that are visible above the transport. */

@@ -1,6 +1,5 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import {
-  answer,
   CONTINUATION,
   data,
   frame,
@@ -10,6 +9,7 @@ import {
   headers,
   join,
   ok,
+  responseFrames,
   rst,
   settings,
   u32,
@@ -45,11 +45,11 @@ describe("unary responses", () => {
     const call = short(transport);
     const line = accept();
     const bytes = size < 100 ? join([0, 0, 0, 0, 200], body.subarray(5, 205)) : body;
-    line.speak(headers(1, ok));
+    line.send(headers(1, ok));
     for (let at = 0; at < bytes.length; at += size) {
-      line.speak(data(1, bytes.subarray(at, at + size)), data(1, ""));
+      line.send(data(1, bytes.subarray(at, at + size)), data(1, ""));
     }
-    line.speak(headers(1, good, true));
+    line.send(headers(1, good, true));
     expect(await call).toEqual(bytes.subarray(5));
   });
 
@@ -59,18 +59,18 @@ describe("unary responses", () => {
     const line = accept();
     const piece = data(1, new Uint8Array(16_384));
     const length = 16_384 * 2_000;
-    line.speak(headers(1, ok), data(1, [0, ...u32(length)]));
+    line.send(headers(1, ok), data(1, [0, ...u32(length)]));
     for (let i = 0; i < 2_000; i++) {
-      line.speak(piece);
+      line.send(piece);
     }
-    line.speak(headers(1, good, true));
+    line.send(headers(1, good, true));
     expect((await big).length).toBe(length);
 
     const endless = outcome(short(transport));
-    line.speak(headers(3, ok), data(3, [0, 255, 255, 255, 255]));
+    line.send(headers(3, ok), data(3, [0, 255, 255, 255, 255]));
     line.sent();
     for (let i = 0; i < 4_200; i++) {
-      line.speak(data(3, new Uint8Array(16_384)));
+      line.send(data(3, new Uint8Array(16_384)));
     }
     expect(await endless).toMatchObject({ name: "CallFailure", kind: "garbled" });
     await turn();
@@ -90,9 +90,9 @@ describe("timeouts", () => {
     expect(await call).toMatchObject({ kind: "deadline" });
     await turn();
     expect(line.sent()).toEqual(["RST 1 8"]);
-    line.speak(headers(1, ok), data(1, message), headers(1, good, true));
+    line.send(headers(1, ok), data(1, message), headers(1, good, true));
     const next = short(transport, { timeoutMs: 500 });
-    line.speak(headers(3, ok), data(3, message), headers(3, good, true));
+    line.send(headers(3, ok), data(3, message), headers(3, good, true));
     expect(await next).toEqual(response);
     transport.close();
     expect(vi.getTimerCount()).toBe(0);
@@ -105,7 +105,7 @@ describe("timeouts", () => {
     vi.advanceTimersByTime(150);
     expect(await first).toMatchObject({ kind: "deadline" });
     const line = accept();
-    line.speak(settings([3, 0]));
+    line.send(settings([3, 0]));
     const second = outcome(short(transport, { timeoutMs: 100 }));
     vi.advanceTimersByTime(150);
     expect(await second).toMatchObject({ kind: "refused" });
@@ -124,11 +124,11 @@ describe("timeouts", () => {
     const { transport, accept } = start();
     const first = outcome(short(transport));
     const line = accept();
-    line.speak(settings([3, 1]));
+    line.send(settings([3, 1]));
     const others = [100, 200].map((timeoutMs) => outcome(short(transport, { timeoutMs })));
     for (const id of [1, 3]) {
       vi.advanceTimersByTime(80);
-      line.speak(answer(id, message));
+      line.send(responseFrames(id, message));
     }
     expect(await Promise.all([first, others[0]])).toEqual(["answered", "answered"]);
     vi.advanceTimersByTime(250);
@@ -141,7 +141,7 @@ describe("timeouts", () => {
     const call = outcome(short(transport, { timeoutMs: 100 }));
     const old = accept();
     vi.advanceTimersByTime(60);
-    old.speak(goaway(0));
+    old.send(goaway(0));
     const line = accept();
     vi.advanceTimersByTime(60);
     expect(await call).toMatchObject({ kind: "deadline" });
@@ -156,23 +156,23 @@ describe("cancellation", () => {
     const call = listened(transport);
     call.cancel();
     const line = accept();
-    line.speak(headers(1, ok), data(1, message), headers(1, good, true));
+    line.send(headers(1, ok), data(1, message), headers(1, good, true));
     await turn();
-    expect(call.told).toEqual([]);
+    expect(call.events).toEqual([]);
   });
 
   test("resets the stream when an in-flight call is cancelled", async () => {
     const { transport, accept } = start();
     const call = listened(transport);
     const line = accept();
-    line.speak(headers(1, ok), data(1, message.subarray(0, 3)));
+    line.send(headers(1, ok), data(1, message.subarray(0, 3)));
     await turn();
     line.frames();
     call.cancel();
-    line.speak(data(1, message.subarray(3)), headers(1, good, true));
+    line.send(data(1, message.subarray(3)), headers(1, good, true));
     await turn();
     expect(line.sent()).toEqual(["RST 1 8"]);
-    expect(call.told).toEqual([]);
+    expect(call.events).toEqual([]);
   });
 
   test("ignores cancel() after the call has ended", async () => {
@@ -180,14 +180,14 @@ describe("cancellation", () => {
     const { transport, accept } = start();
     const calls = [listened(transport), listened(transport)];
     const line = accept();
-    line.speak(headers(1, ok), data(1, message), headers(1, good, true), rst(3, 2));
+    line.send(headers(1, ok), data(1, message), headers(1, good, true), rst(3, 2));
     await turn();
     line.frames();
     for (const call of calls) {
       call.cancel();
     }
     await turn();
-    expect(calls.map(({ told }) => told)).toEqual([["answered"], [expect.objectContaining({ kind: "reset" })]]);
+    expect(calls.map(({ events }) => events)).toEqual([["answered"], [expect.objectContaining({ kind: "reset" })]]);
     expect(line.sent()).toEqual([]);
     transport.close();
     expect(vi.getTimerCount()).toBe(0);
@@ -208,24 +208,27 @@ test("re-encodes the request headers when the metadata or the timeout changes", 
   const text = blocks.map(({ payload }) => String(payload));
   // The second call reuses the first one's table entries. The third and fourth differ in header and timeout.
   expect(new Set(text.slice(1)).size).toBe(3);
-  line.speak(...[1, 3, 5, 7].flatMap((id) => [headers(id, ok), data(id, message), headers(id, good, true)]));
+  line.send(...[1, 3, 5, 7].flatMap((id) => [headers(id, ok), data(id, message), headers(id, good, true)]));
   expect(await Promise.all(calls)).toEqual(Array(4).fill(response));
 });
 
 test("retries a refused call on the next connection", async () => {
   const { transport, lines, accept } = start();
   const call = short(transport);
-  accept().speak(rst(1, 7), goaway(1));
-  accept().speak(headers(1, ok), data(1, message), headers(1, good, true));
+  accept().send(rst(1, 7), goaway(1));
+  accept().send(headers(1, ok), data(1, message), headers(1, good, true));
   expect(await call).toEqual(response);
   expect(lines).toHaveLength(2);
 });
 
 test("an invalid request header fails only its own call", async () => {
   const { transport, accept } = start();
-  const bad = { forEach: (each: (value: string, name: string) => void) => each("\u{100}", "x"), has: () => false };
+  const bad = {
+    forEach: (callback: (value: string, name: string) => void) => callback("\u{100}", "x"),
+    has: () => false,
+  };
   await expect(short(transport, { header: bad as unknown as Headers })).rejects.toThrow();
   const call = short(transport);
-  accept().speak(frame(6, 0, 0, new Uint8Array(8)), headers(1, ok), data(1, message), headers(1, good, true));
+  accept().send(frame(6, 0, 0, new Uint8Array(8)), headers(1, ok), data(1, message), headers(1, good, true));
   expect(await call).toEqual(response);
 });

@@ -5,7 +5,7 @@ import { StreamMessageSchema } from "../../../../../gen/danube/danube_api_pb.ts"
 import { BrokerInfoSchema } from "../../../../../gen/danube_admin/danube_admin_pb.ts";
 import { RegisterSchemaRequestSchema } from "../../../../../gen/danube_schema/schema_registry_pb.ts";
 import { bundleProto } from "../../../../../src/cli/protobuf-source.ts";
-import { protobufFaults } from "../../../../../src/cli/schema/evolution/protobuf.ts";
+import { protobufIncompatibilities } from "../../../../../src/cli/schema/evolution/protobuf.ts";
 import { protobuf } from "../../../../../src/schema/protobuf/protobuf.ts";
 
 const message = (...fields: string[]) => `syntax = "proto3";\nmessage Order { ${fields.join(" ")} }`;
@@ -65,7 +65,7 @@ test.each<[string, string, string, string[]]>([
   ],
   ["a renamed message", message(), "message Other {}", ["written as Other, read as Order"]],
 ])("checks the compatibility of a Protobuf schema with %s", (_, reader, writer, expected) => {
-  expect(protobufFaults(reader, writer)).toEqual(expected);
+  expect(protobufIncompatibilities(reader, writer)).toEqual(expected);
 });
 
 test.each<[string, DescMessage]>([
@@ -75,27 +75,27 @@ test.each<[string, DescMessage]>([
 ])("treats the source file %s as equivalent to its compiled descriptors", (file, descriptor) => {
   const text = readFileSync(new URL(`../../../../../proto/${file}`, import.meta.url), "utf8");
   const descriptors = protobuf("s", descriptor).definition as string;
-  expect(protobufFaults(text, descriptors)).toEqual([]);
-  expect(protobufFaults(descriptors, text)).toEqual([]);
+  expect(protobufIncompatibilities(text, descriptors)).toEqual([]);
+  expect(protobufIncompatibilities(descriptors, text)).toEqual([]);
   const changed = text.replaceAll(" string ", " fixed32 ");
-  expect(protobufFaults(changed, descriptors).length).toBeGreaterThan(5);
+  expect(protobufIncompatibilities(changed, descriptors).length).toBeGreaterThan(5);
 });
 
 test.each(["{}", "message A {", "message A { string = 1; }"])("rejects %s as an invalid .proto file", (text) => {
-  expect(() => protobufFaults(text, message())).toThrow("invalid .proto file: illegal");
+  expect(() => protobufIncompatibilities(text, message())).toThrow("invalid .proto file: illegal");
 });
 
 test("requires a definition to contain at least one message type", () => {
-  expect(() => protobufFaults("enum A { B = 0; }", message())).toThrow("contains no message types");
+  expect(() => protobufIncompatibilities("enum A { B = 0; }", message())).toThrow("contains no message types");
   const imports = 'syntax = "proto3"; import "shop/money.proto"; message Order { shop.Money m = 1; }';
-  expect(protobufFaults(imports, imports.replace("Money", "Price"))).toEqual([
+  expect(protobufIncompatibilities(imports, imports.replace("Money", "Price"))).toEqual([
     "Order, field 1: written as Price, read as Money",
   ]);
 });
 
 const edition = (text: string, options = "") =>
   `edition = "2023"; ${options} message Order { ${text} } message Line {}`;
-const twins = (type: string) =>
+const sameNamedMessages = (type: string) =>
   `${message(`${type} a = 1;`)} message A { message S { string x = 1; } } message B { message S { int32 x = 1; } } message C { enum S { Z = 0; } }`;
 
 const entries = (key: string, value: string) =>
@@ -120,8 +120,8 @@ test.each<[string, string, string, boolean]>([
     message("oneof x { bool a = 1; bool b = 2; }"),
     true,
   ],
-  ["a type becomes a message with the same short name", twins("B.S"), twins("A.S"), false],
-  ["a type becomes an enum with the same short name", twins("C.S"), twins("A.S"), false],
+  ["a type becomes a message with the same short name", sameNamedMessages("B.S"), sameNamedMessages("A.S"), false],
+  ["a type becomes an enum with the same short name", sameNamedMessages("C.S"), sameNamedMessages("A.S"), false],
   ["a map becomes a list of its entries", entries("string", "int32"), message("map<string, int32> a = 1;"), true],
   ["a list of entries becomes a map", message("map<string, int64> a = 1;"), entries("string", "int32"), true],
   [
@@ -156,8 +156,10 @@ test.each<[string, string, string, boolean]>([
     edition("Line a = 1;", "option features.message_encoding = DELIMITED;"),
     false,
   ],
-])("checks Protobuf compatibility when %s", (_, reader, writer, fits) => {
+])("checks Protobuf compatibility when %s", (_, reader, writer, isCompatible) => {
   const described = (text: string) => bundleProto(text, () => undefined);
-  expect(protobufFaults(reader, writer).length === 0).toBe(fits);
-  expect(protobufFaults(described(reader), described(writer))).toEqual(protobufFaults(reader, writer));
+  expect(protobufIncompatibilities(reader, writer).length === 0).toBe(isCompatible);
+  expect(protobufIncompatibilities(described(reader), described(writer))).toEqual(
+    protobufIncompatibilities(reader, writer),
+  );
 });
