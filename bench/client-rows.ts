@@ -1,8 +1,8 @@
 import { type ConnectOptions, connect, type Producer, type TransportName } from "../src/entries/main.ts";
 import type { Connect } from "./checkout.ts";
-import { producerFor, sendPatterns } from "./loads.ts";
 import { measure, type Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";
+import { producerFor, sendPatterns } from "./workloads.ts";
 
 /**
  * The rows for this client. Each row keeps one client, connection and topic for all rounds, as applications do, because

@@ -6,11 +6,11 @@ import { environment } from "../scripts/run.ts";
 import { commandOf, type Runtime, runtimes } from "../scripts/runtimes.ts";
 import type { TransportName } from "../src/entries/main.ts";
 import { entryOf } from "./checkout.ts";
-import { uniqueTopic } from "./loads.ts";
 import { natsSubject, withNats } from "./nats.ts";
 import { build, withBroker } from "./servers.ts";
 import { bundleSingleFile } from "./single-file.ts";
 import { median } from "./table.ts";
+import { uniqueTopic } from "./workloads.ts";
 
 export interface ColdOptions {
   rounds: number;

@@ -1,9 +1,9 @@
 import { connect, type Danube, type Subscription } from "../src/entries/main.ts";
 import type { Connect } from "./checkout.ts";
 import type { Feed, Feeder } from "./feed.ts";
-import { type Load, payload, uniqueTopic } from "./loads.ts";
 import { measure, type Row } from "./row.ts";
 import type { Server } from "./servers.ts";
+import { type Load, payload, uniqueTopic } from "./workloads.ts";
 
 /** For a server that generates its own messages. */
 const noFeed: Feed = { start() {}, recordAck() {}, end() {} };

@@ -6,7 +6,7 @@ import { createServer, type Socket } from "node:net";
 import process from "node:process";
 import { connect } from "../src/entries/main.ts";
 import { batchSize } from "./feed.ts";
-import { payload } from "./loads.ts";
+import { payload } from "./workloads.ts";
 
 const danube = connect({ brokers: process.argv.slice(2) });
 

@@ -12,9 +12,9 @@ import { run } from "../scripts/run.ts";
 import { type ConnectOptions, connect } from "../src/entries/main.ts";
 import { frameMessage } from "../src/transport/grpc/messages.ts";
 import { createNodeConnectTransport } from "../src/transport/node/transport.ts";
-import { payload as defaultPayload, uniqueTopic } from "./loads.ts";
 import type { Measurement, Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";
+import { payload as defaultPayload, uniqueTopic } from "./workloads.ts";
 
 /**
  * The baseline: h2load, an HTTP/2 load generator in C, sends the same SendMessage request over one connection. Returns

@@ -1,10 +1,10 @@
 import { connect, type Danube } from "../src/entries/main.ts";
 import { now } from "../src/lib/time.ts";
-import { payload, uniqueTopic } from "./loads.ts";
 import { runRounds } from "./rounds.ts";
 import { type Latency, measureRustLatency } from "./rust-consumer.ts";
 import type { Server } from "./servers.ts";
 import { median } from "./table.ts";
+import { payload, uniqueTopic } from "./workloads.ts";
 
 export interface LatencyLine extends Latency {
   name: string;

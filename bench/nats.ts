@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { AckPolicy, jetstream, jetstreamManager, StorageType } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { run } from "../scripts/run.ts";
-import { type Load, payload } from "./loads.ts";
 import { measure, type Row } from "./row.ts";
+import { type Load, payload } from "./workloads.ts";
 
 const name = "bench";
 /** The subject of the stream that `withNats` creates. */

@@ -2,11 +2,11 @@ import { connect as connectNats } from "@nats-io/transport-node";
 import { connect } from "../src/entries/main.ts";
 import { now } from "../src/lib/time.ts";
 import { measureClientLatency } from "./latency.ts";
-import { payload, uniqueTopic } from "./loads.ts";
 import { withNats } from "./nats.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import { withBroker } from "./servers.ts";
 import { median } from "./table.ts";
+import { payload, uniqueTopic } from "./workloads.ts";
 
 type Timings = { medianMs: number; p99Ms: number; perSecond?: number };
 const concurrency = 64;

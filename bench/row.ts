@@ -1,7 +1,7 @@
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Load } from "./loads.ts";
 import type { ServerName } from "./servers.ts";
+import type { Load } from "./workloads.ts";
 
 /** The result of one row in one round. */
 export interface Measurement {

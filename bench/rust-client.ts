@@ -2,11 +2,11 @@ import { run } from "../scripts/run.ts";
 import type { TransportName } from "../src/entries/main.ts";
 import { cargoBuild } from "./cargo.ts";
 import { clientRows } from "./client-rows.ts";
-import { payload } from "./loads.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import type { Measurement, Row } from "./row.ts";
 import { type Server, withBroker } from "./servers.ts";
 import { formatInteger, medianRatios } from "./table.ts";
+import { payload } from "./workloads.ts";
 
 export interface RustComparisonOptions extends RunSettings {
   transports: readonly TransportName[];

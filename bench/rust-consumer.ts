@@ -1,8 +1,8 @@
 import { run } from "../scripts/run.ts";
 import { batchSize, type Feeder, maxBatchesAhead } from "./feed.ts";
-import { payload, uniqueTopic } from "./loads.ts";
 import type { Measurement, Row } from "./row.ts";
 import type { Server } from "./servers.ts";
+import { payload, uniqueTopic } from "./workloads.ts";
 
 /** Latency from `send` to the handler, in milliseconds. */
 export interface Latency {

@@ -14,11 +14,11 @@ import { connect, type Producer, type Telemetry } from "../src/entries/main.ts";
 import { openTelemetry } from "../src/entries/otel.ts";
 import { consumerRow } from "./consumer-rows.ts";
 import { type Feeder, withFeeder } from "./feed.ts";
-import { producerFor, sendPatterns } from "./loads.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import { measure, type Row } from "./row.ts";
 import { type Server, withBroker } from "./servers.ts";
 import { median } from "./table.ts";
+import { producerFor, sendPatterns } from "./workloads.ts";
 
 /** Spans are created and batched as in production, then discarded. */
 const noopExporter: SpanExporter = {

@@ -1,11 +1,11 @@
 import { run } from "../scripts/run.ts";
 import { connect } from "../src/entries/main.ts";
 import { runH2load } from "./h2load.ts";
-import { uniqueTopic } from "./loads.ts";
 import { formatRunInfo, getRunInfo, type RunSettings } from "./rounds.ts";
 import { withBroker } from "./servers.ts";
 import { type LinkProfile, type ShapedLink, startShapedLink } from "./shaped-link.ts";
 import { median } from "./table.ts";
+import { uniqueTopic } from "./workloads.ts";
 
 export interface WanOptions extends RunSettings {
   rttMs: number;

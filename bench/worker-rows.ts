@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { bundle } from "../test/bundle.ts";
 import { serveWorkerd } from "../test/contract-edge/workerd-process.ts";
-import { sendPatterns } from "./loads.ts";
 import { type Row, warmUpMs } from "./row.ts";
 import type { ServerName } from "./servers.ts";
 import type { WorkerRequest, WorkerResponse } from "./worker.ts";
+import { sendPatterns } from "./workloads.ts";
 
 /**
  * Rows that run the client in workerd, over its sockets. Each run is one request with its own client and connection.

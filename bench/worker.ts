@@ -1,6 +1,6 @@
 // A Worker that sends messages for the requested duration and responds with the result.
 import { connect } from "../src/entries/edge.ts";
-import { type SendPattern, sendPatterns, startLoad } from "./loads.ts";
+import { type SendPattern, sendPatterns, startLoad } from "./workloads.ts";
 
 /** The request body. */
 export interface WorkerRequest {

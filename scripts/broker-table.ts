@@ -1,7 +1,7 @@
 // Writes the feature table in docs/compatibility.md from src/protocol/features.ts. With `check`, fails if the table is out of
 // date. With `hiddenRows`, prints the differences between broker versions that the client hides.
 import { type Feature, features, type VersionRange } from "../src/protocol/features.ts";
-import { openGeneratedTable, renderMarkdownTable } from "./written-table.ts";
+import { openGeneratedTable, renderMarkdownTable } from "./generated-table.ts";
 
 interface Row {
   feature: Feature;
@@ -77,7 +77,7 @@ const visibleRows: readonly Row[] = [
     ],
   },
   {
-    feature: "restartsServe",
+    feature: "servesAfterRestart",
     cells: [
       "A standalone broker serves its topics after a restart",
       "After a restart, the broker rejects messages for its existing topics.",
@@ -98,7 +98,7 @@ const visibleRows: readonly Row[] = [
     ],
   },
   {
-    feature: "adminWithClients",
+    feature: "adminOnClientPort",
     cells: [
       "[Administration](administration.md) on the client port",
       "The admin API has a separate port, 50051 by default.",
@@ -115,7 +115,7 @@ const hiddenRows: readonly Row[] = [
     ],
   },
   {
-    feature: "ownRetention",
+    feature: "brokerRetention",
     isAbsent: true,
     cells: [
       "CreateProducer has a message for the dispatch; a reliable topic without retention becomes non-reliable",
@@ -131,12 +131,12 @@ const hiddenRows: readonly Row[] = [
     ],
   },
   {
-    feature: "schemaByNumber",
+    feature: "schemaById",
     isAbsent: true,
     cells: ["GetSchema does not find a version by schema ID", "compares fingerprints only."],
   },
   {
-    feature: "schemaNumbersApart",
+    feature: "uniqueSchemaIds",
     isAbsent: true,
     cells: [
       "Subjects that are registered at the same time get the same ID; a new one is missing from GetLatestSchema for a moment",
@@ -144,7 +144,7 @@ const hiddenRows: readonly Row[] = [
     ],
   },
   {
-    feature: "shapeCompared",
+    feature: "layoutCheck",
     isAbsent: true,
     cells: [
       "A plain topic can be created beside partitions of its name",
@@ -163,7 +163,7 @@ const hiddenRows: readonly Row[] = [
     cells: ["Lookups return `host:port` without a scheme", "uses the scheme of the URLs in `brokers`."],
   },
   {
-    feature: "tokenAlone",
+    feature: "bareToken",
     cells: [
       "A token is the whole `authorization` header, without `Bearer`",
       "retries without `Bearer` after a rejection.",
@@ -181,33 +181,33 @@ const hiddenRows: readonly Row[] = [
     ],
   },
   {
-    feature: "missingIdRefused",
+    feature: "rejectsMissingId",
     isAbsent: true,
     cells: ["Ack and Nack without a message's id crash their handler", "always sends the id."],
   },
   {
-    feature: "presentByStream",
+    feature: "streamBasedPresence",
     cells: [
       "A consumer without a stream receives nothing, and every new stream redelivers unacknowledged messages, not only the first after a Subscribe",
       "subscribes before it opens a stream.",
     ],
   },
   {
-    feature: "healthOfKnown",
+    feature: "healthyIfRegistered",
     cells: [
       "HealthCheck returns OK for a disconnected consumer",
       "calls ExplainConsumerStall to see whether another consumer holds the stream. Without that permission, it periodically takes the stream.",
     ],
   },
   {
-    feature: "rightsOfKnown",
+    feature: "topicScopedPermissions",
     cells: [
       "Consuming requires a permission only on the topic, not also on the cluster",
       "requests a stream before it subscribes, to detect a missing permission.",
     ],
   },
   {
-    feature: "producerOfTopic",
+    feature: "producerTopicCheck",
     cells: [
       "SendMessage first checks whether the producer belongs to the topic",
       "creates separate producers for each topic.",
@@ -223,7 +223,7 @@ const hiddenRows: readonly Row[] = [
   {
     feature: "tasks",
     cells: [
-      "Reliable topics skip messages whose `x-danube-deadline-ms` has passed or whose task was cancelled, which leaves gaps in the offsets",
+      "Reliable topics skip messages whose `x-danube-deadline-ms` has passed or whose task was canceled, which leaves gaps in the offsets",
       "does not treat gaps as losses.",
     ],
   },

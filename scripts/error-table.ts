@@ -1,6 +1,6 @@
 import { allRpcs, type ErrorRow, type Setup } from "../test/errors/row.ts";
 import { statusName } from "../test/errors/wire.ts";
-import { renderMarkdownTable } from "./written-table.ts";
+import { renderMarkdownTable } from "./generated-table.ts";
 
 /** The result of running a row against one broker setup or the embedded broker. */
 export interface RowResult {

@@ -12,7 +12,7 @@ const danube = connect(brokers);
 const { send } = await danube.createProducer({ topic: jobs, subscriptions: [{ name: "workers" }] });
 const reports = await danube.subscribe({ topic: progress, subscription: "page", create: { dispatch: "reliable" } });
 
-type Shown = Partial<Progress> & { id: string; question?: string; cancelled?: boolean };
+type Shown = Partial<Progress> & { id: string; question?: string; canceled?: boolean };
 const known = new Map<string, Shown>();
 const pages = new Set<ServerResponse>();
 const eventOf = (job: Shown) => `data: ${JSON.stringify(job)}\n\n`;
@@ -35,7 +35,7 @@ async function route(request: IncomingMessage, response: ServerResponse): Promis
   } else if (method === "DELETE" && url.startsWith("/jobs/")) {
     const id = url.slice("/jobs/".length);
     await danube.cancel({ topics: [jobs], task: id });
-    show({ id, cancelled: true });
+    show({ id, canceled: true });
     response.writeHead(204).end();
   } else if (url === "/events") {
     response.writeHead(200, { "content-type": "text/event-stream" });

@@ -24,7 +24,7 @@ await queue.run(
     const { id, question } = message.json<Job>();
     const notes = message.checkpoint?.json<string[]>() ?? [];
     const report = () => reports.send(JSON.stringify({ id, notes, steps: steps.length } satisfies Progress));
-    signal.addEventListener("abort", () => console.log(`${id} cancelled`));
+    signal.addEventListener("abort", () => console.log(`${id} canceled`));
     // The previous worker may have crashed between its checkpoint and its report.
     await report();
     for (const step of steps.slice(notes.length)) {

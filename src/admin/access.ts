@@ -14,7 +14,7 @@ const permissions: readonly Permission[] = [
   "Lookup", "Produce", "Consume", "Replicate", "ReadPayload", "ManageNamespace", "ManageTopic", "ManageSchema", "ManageBroker", "ManageCluster",
 ];
 
-export const principalTypes: readonly PrincipalType[] = ["service_account", "user"];
+const principalTypes: readonly PrincipalType[] = ["service_account", "user"];
 
 export function createAdminRoles({ call }: AdminCalls): AdminRoles {
   return {

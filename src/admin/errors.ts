@@ -15,21 +15,21 @@ const rules: readonly ErrorRule<string>[] = [
   { calls: ["CreateTopic"], status: NotFound, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
   { calls: ["CreateTopic"], status: NotFound, text: /already exist/i, code: "TOPIC_CONFLICT" },
   // The topic exists but has no owner yet.
-  { calls: ["DeleteTopic", "UnloadTopic"], status: NotFound, text: /find topic/i, code: "UNAVAILABLE", action: "again" },
+  { calls: ["DeleteTopic", "UnloadTopic"], status: NotFound, text: /find topic/i, code: "UNAVAILABLE", action: "retry-limited" },
   { calls: ["DeleteTopic"], status: NotFound, text: /delete individual/i, code: "UNSUPPORTED" },
   // Brokers also report "active consumers" for a subscription that no consumer has used since the topic was loaded.
-  { calls: ["Unsubscribe"], status: NotFound, text: /active consumers/i, code: "EXCLUSIVE_CONSUMER", action: "again", hint: "brokers also return this error if no consumer has connected since the topic was loaded, or if the subscription name was truncated at a slash" },
+  { calls: ["Unsubscribe"], status: NotFound, text: /active consumers/i, code: "EXCLUSIVE_CONSUMER", action: "retry-limited", hint: "brokers also return this error if no consumer has connected since the topic was loaded, or if the subscription name was truncated at a slash" },
   { calls: ["SetSubscriptionFailurePolicy"], status: FailedPrecondition, code: "DISPATCH_MISMATCH" },
   { calls: ["DeleteNamespace"], status: NotFound, text: /non empty/i, code: "TOPIC_CONFLICT", hint: "brokers also count topics in namespaces that start with this name" },
   { calls: ["GetNamespacePolicies", "DeleteNamespace"], status: NotFound, code: "NAMESPACE_NOT_FOUND" },
   { calls: ["DeleteRole"], status: FailedPrecondition, code: "PERMISSION_DENIED" },
   // No other broker is available to take over the topics.
-  { status: FailedPrecondition, code: "UNAVAILABLE", action: "again" },
+  { status: FailedPrecondition, code: "UNAVAILABLE", action: "retry-limited" },
   // Arguments are validated before sending, so INVALID_ARGUMENT means that this broker does not support the value.
   { status: InvalidArgument, code: "UNSUPPORTED" },
   // Writes fail while the brokers elect a leader.
-  { status: NotFound, code: "UNAVAILABLE", action: "again" },
-  { status: Internal, code: "UNAVAILABLE", action: "again" },
+  { status: NotFound, code: "UNAVAILABLE", action: "retry-limited" },
+  { status: Internal, code: "UNAVAILABLE", action: "retry-limited" },
 ];
 
 export const classifyAdminError: Classifier<string> = createClassifier(rules);

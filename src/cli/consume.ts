@@ -7,6 +7,7 @@ import { subscriptionTypes } from "../protocol/subscription-type.ts";
 import { type Command, defineCommand } from "./command.ts";
 import { withCompanionAdmin } from "./companion-admin.ts";
 import { adminUrlOption, connectClient, connectionOptions } from "./connection.ts";
+import { createSchemaLookup } from "./consume/dump-schemas.ts";
 import {
   createJsonFormatter,
   createTemplateFormatter,
@@ -14,7 +15,6 @@ import {
   formatOfficialJsonLine,
   placeholders,
 } from "./consume/format.ts";
-import { createSchemaLookup } from "./consume/line-schemas.ts";
 import { type Payload, resolveDecoding, schemaForms } from "./consume/payload.ts";
 import { watchOutputPipe } from "./consume/pipe.ts";
 import { parseRange, prepareRange, rangeOptions } from "./consume/range.ts";

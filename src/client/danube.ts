@@ -9,7 +9,7 @@ import type { Producer, ProducerStatus } from "../producer/types.ts";
 import type { Schemas } from "../registry/schemas.ts";
 import type { CancelOptions } from "../requester/cancel.ts";
 import type { Requester, RequesterOptions } from "../requester/types.ts";
-import type { BinaryData } from "../schema/plain.ts";
+import type { BinaryData } from "../schema/primitives.ts";
 import type { Schema } from "../schema/schema.ts";
 import type { Generation } from "../wire/generation.ts";
 

@@ -49,7 +49,7 @@ export function createHealth(
     }
     const hasResult = lastCheck || events.count("owner-found") > 0 || brokers.status().some(({ answered }) => answered);
     const outage = hasResult ? lastCheck?.failure : noResponseMessage;
-    const conditions = stalls.conditions(options.stuckAfterMs).filter(({ level }) => level !== "note");
+    const conditions = stalls.conditions(options.stuckAfterMs).filter(({ level }) => level !== "info");
     return {
       ready: !outage && conditions.every(({ level }) => level === "degraded"),
       live: conditions.every(({ level }) => level !== "dead"),

@@ -14,7 +14,7 @@ import {
 } from "../producer/options.ts";
 import { createSharedRoutes } from "../producer/routing.ts";
 import type { CreateProducer, Producer } from "../producer/types.ts";
-import type { BinaryData } from "../schema/plain.ts";
+import type { BinaryData } from "../schema/primitives.ts";
 import { checkRegistryProperties, type Schema } from "../schema/schema.ts";
 import type { Danube } from "./danube.ts";
 

@@ -81,7 +81,7 @@ export function createCluster(
     credentials,
     events,
     sweeper,
-    // A call that is cancelled before the attempt timeout never reaches the deadline that reveals a dead connection, so
+    // A call that is canceled before the attempt timeout never reaches the deadline that reveals a dead connection, so
     // connections also track the total time without a response.
     maxUnresponsiveMs: attemptTimeoutMs,
   });

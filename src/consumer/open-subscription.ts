@@ -19,11 +19,11 @@ import { createPayloadDecoder, resolveDecoder } from "./decoding/payload-decoder
 import { createWriterSchemas, type WriterSchemas } from "./decoding/writer-schemas.ts";
 import type { RequestDeduplication } from "./deduplication/duplicate-filter.ts";
 import type { Delivery } from "./delivery.ts";
-import { checkDispatch, createConcurrencyCheck, warnIfCloseTimedOut } from "./diagnostics/advice.ts";
 import { explain } from "./diagnostics/explain.ts";
 import { collectFindings } from "./diagnostics/findings.ts";
 import { type Outages, ReceiveStallDetector } from "./diagnostics/receive-stall.ts";
 import { detectStalls, detectTokenStall } from "./diagnostics/stalls.ts";
+import { checkDispatch, createConcurrencyCheck, warnIfCloseTimedOut } from "./diagnostics/usage-warnings.ts";
 import { getCallerMessages } from "./dispatch/caller-context.ts";
 import { Dispatcher } from "./dispatch/dispatcher.ts";
 import { isStopped } from "./dispatch/dispatcher-state.ts";
@@ -35,8 +35,8 @@ import { deleteLocalCheckpoint } from "./jobs/checkpoint.ts";
 import { noopReplySender } from "./jobs/replies.ts";
 import type { TaskServices } from "./jobs/services.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
+import type { PartitionConsumer, PartitionEvent, PartitionListener, PartitionOptions } from "./partition/interfaces.ts";
 import { createPartitionConsumer } from "./partition/partition-consumer.ts";
-import type { PartitionConsumer, PartitionEvent, PartitionListener, PartitionOptions } from "./partition/ports.ts";
 import { PartitionSet } from "./partition-set.ts";
 import { TemporarySubscription } from "./provisioning/temporary-subscription.ts";
 import type { createRepairedConsumer } from "./repair/repaired-consumer.ts";
@@ -142,7 +142,7 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
         throw closedError("the client");
       }
     } catch (error) {
-      // Clean up in the background, so that a cancelled caller does not wait for brokers. Messages that arrive
+      // Clean up in the background, so that a canceled caller does not wait for brokers. Messages that arrive
       // meanwhile are left for the next subscription.
       keepOpenUntil(this.#consumers.close().then(() => this.#cleanUp()));
       this.#dispatcher.releaseClaims();
@@ -261,7 +261,7 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
       ...this.#stallDetector.stalls(this.options),
       ...detectStalls(snapshot, this.#consumers.all(), this.options),
       ...findings.map(({ level, message }): Condition => {
-        return { level: isNonCritical && level !== "dead" ? "note" : level, message, topic, subscription };
+        return { level: isNonCritical && level !== "dead" ? "info" : level, message, topic, subscription };
       }),
     ];
   }

@@ -11,7 +11,7 @@ import type { Producers } from "../producer/create-producer.ts";
 import { createWithIntent } from "../producer/setup/intents.ts";
 import type { CallFailure } from "../transport/call-failure.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
-import { isBlocked, type Outage, type PartitionConsumer } from "./partition/ports.ts";
+import { isBlocked, type Outage, type PartitionConsumer } from "./partition/interfaces.ts";
 import { setStartPosition, startAtBeginning } from "./provisioning/start-position.ts";
 import type { TemporarySubscription } from "./provisioning/temporary-subscription.ts";
 

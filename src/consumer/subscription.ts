@@ -39,7 +39,7 @@ export interface HandlerContext {
    * - The `stop()` timeout expires.
    * - The `close()` timeout is about to expire.
    * - Another consumer takes over the message.
-   * - The message's task is cancelled.
+   * - The message's task is canceled.
    */
   readonly signal: AbortSignal;
   /**

@@ -7,7 +7,7 @@ export { lazyProducer } from "../client/lazy-producer.ts";
 export { cacheIn } from "../producer/cache/external-cache.ts";
 export { reliable } from "../protocol/dispatch.ts";
 export { json } from "../schema/json/json.ts";
-export { bytes, double, int64, text } from "../schema/plain.ts";
+export { bytes, double, int64, text } from "../schema/primitives.ts";
 export { ownSchema } from "../schema/custom-schema.ts";
 
 export type { DeadLetter } from "../consumer/dead-letters/attributes.ts";
@@ -58,7 +58,7 @@ export type { ProducerCache } from "../producer/cache/snapshot.ts";
 export type { CacheStore } from "../producer/cache/external-cache.ts";
 export type { Access } from "../producer/setup/access.ts";
 export type { Dispatch, Intent, ReliableDispatch, ReliableOptions } from "../protocol/dispatch.ts";
-export type { BinaryData } from "../schema/plain.ts";
+export type { BinaryData } from "../schema/primitives.ts";
 export type { MessageId, Payload } from "../producer/message.ts";
 export type { CloseOptions, Order, ProducerOptions, ProducerSubscription, SendOptions } from "../producer/options.ts";
 export type { Producer, ProducerStatus } from "../producer/types.ts";

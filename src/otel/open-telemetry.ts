@@ -3,11 +3,11 @@ import type { Telemetry } from "../client/telemetry.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
 import type { OpenTelemetryApi } from "./api.ts";
-import { ClientMetrics, SubscriptionMetrics } from "./metric-readings.ts";
+import { type MetricSource, sourcesOf } from "./metric-sources.ts";
+import { ClientMetrics, SubscriptionMetrics } from "./metrics.ts";
 import { createOperationFactory, type Operation } from "./operations.ts";
 import { instrumentProducer } from "./producer.ts";
 import { SendTracker } from "./send-tracker.ts";
-import { type MetricSource, sourcesOf } from "./sources.ts";
 import { instrumentSubscription, type ProcessTracer } from "./subscription.ts";
 
 /** The OpenTelemetry integration returned by {@link openTelemetry}. Pass it as the `telemetry` option of `connect`. */

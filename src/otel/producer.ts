@@ -2,7 +2,7 @@ import type { SendOptions } from "../producer/options.ts";
 import type { Producer } from "../producer/types.ts";
 import { createWritable } from "../producer/writable.ts";
 import type { OpenTelemetryApi } from "./api.ts";
-import type { Outbox } from "./metric-readings.ts";
+import type { Outbox } from "./metrics.ts";
 import type { OperationFactory } from "./operations.ts";
 import { SendTracker } from "./send-tracker.ts";
 

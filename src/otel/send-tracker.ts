@@ -1,6 +1,6 @@
 import { isDanubeError } from "../errors.ts";
 import type { SentMessage } from "../producer/hooks.ts";
-import type { Outbox } from "./metric-readings.ts";
+import type { Outbox } from "./metrics.ts";
 import type { OperationEnd } from "./operations.ts";
 
 /** The key that attaches a `SendTracker` to a message's attributes. Symbol keys are not sent to brokers. */

@@ -23,7 +23,7 @@ import {
   type ReliableDispatch,
 } from "../protocol/dispatch.ts";
 import { subscriptionTypes } from "../protocol/subscription-type.ts";
-import { defaultSchema } from "../schema/plain.ts";
+import { defaultSchema } from "../schema/primitives.ts";
 import { checkSchema, type Schema } from "../schema/schema.ts";
 import type { Payload } from "./message.ts";
 import { defaultRoute, type Route } from "./routing.ts";

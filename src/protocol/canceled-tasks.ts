@@ -2,10 +2,10 @@ import { RecentSet } from "../lib/bounded-collections.ts";
 import { attribute } from "../wire/attributes.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
 
-/** Tasks recently cancelled by this process. The set holds as many tasks as a broker remembers. */
+/** Tasks recently canceled by this process. The set holds as many tasks as a broker remembers. */
 const canceledTasks = /* @__PURE__ */ new RecentSet<string>(10_000);
 
-/** Records a task that this process has cancelled in a topic or partition. Brokers do not report cancelled tasks. */
+/** Records a task that this process has canceled in a topic or partition. Brokers do not report canceled tasks. */
 export function recordCanceled(topic: string, task: string): void {
   canceledTasks.add(`${topic} ${task}`);
 }

@@ -5,8 +5,8 @@ import { singleFlight } from "../lib/single-flight.ts";
 import { isStatusFailure } from "../transport/call-failure.ts";
 import { type Generation, latestGeneration, type ProtocolState } from "../wire/generation.ts";
 import type { Dialect } from "./dialect.ts";
-import { hasRegistry, isFromBroker } from "./has-registry.ts";
 import type { Protocol } from "./protocol.ts";
+import { hasRegistry, isFromBroker } from "./registry-probe.ts";
 import { isVersionMismatch } from "./version-mismatch.ts";
 
 export interface DetectingProtocolOptions {
@@ -85,8 +85,8 @@ export function createDetectingProtocol(options: DetectingProtocolOptions): Prot
   }
 
   return {
-    withDialect: (target, operation, signal, { proves = true } = {}) =>
-      runWithDetection(target, operation, signal, proves),
+    withDialect: (target, operation, signal, { identifiesVersion = true } = {}) =>
+      runWithDetection(target, operation, signal, identifiesVersion),
     generation: () => protocolState.generation,
   };
 }

@@ -17,15 +17,15 @@ export type Feature =
   | "inlineSchema"
   | "safeGetSchema"
   | "registry"
-  | "schemaByNumber"
-  | "schemaNumbersApart"
+  | "schemaById"
+  | "uniqueSchemaIds"
   | "dispatchCompared"
-  | "ownRetention"
-  | "shapeCompared"
+  | "brokerRetention"
+  | "layoutCheck"
   | "errorTrailer"
   | "bareAddress"
   | "apiKeys"
-  | "tokenAlone"
+  | "bareToken"
   | "standalone"
   | "nack"
   | "redelivery"
@@ -39,14 +39,14 @@ export type Feature =
   | "tasks"
   | "intents"
   | "softDispatch"
-  | "adminWithClients"
-  | "missingIdRefused"
-  | "presentByStream"
-  | "healthOfKnown"
+  | "adminOnClientPort"
+  | "rejectsMissingId"
+  | "streamBasedPresence"
+  | "healthyIfRegistered"
   | "topicPaths"
-  | "producerOfTopic"
-  | "rightsOfKnown"
-  | "restartsServe"
+  | "producerTopicCheck"
+  | "topicScopedPermissions"
+  | "servesAfterRestart"
   | "cursorTimer";
 
 export const features: Readonly<Record<Feature, VersionRange>> = {
@@ -59,15 +59,15 @@ export const features: Readonly<Record<Feature, VersionRange>> = {
   /** CreateProducer refers to a subject of the schema registry. */
   registry: { from: "0.6" },
   /** The registry's GetSchema finds a version by schema ID. */
-  schemaByNumber: { from: "0.6.1" },
+  schemaById: { from: "0.6.1" },
   /** Subjects that are registered concurrently get distinct schema IDs. */
-  schemaNumbersApart: { from: "0.8" },
+  uniqueSchemaIds: { from: "0.8" },
   /** A producer is rejected if its dispatch mode differs from the topic's. */
   dispatchCompared: { from: "0.5" },
   /** The dispatch field of CreateProducer is an enum, and retention is part of the broker configuration. */
-  ownRetention: { from: "0.5" },
+  brokerRetention: { from: "0.5" },
   /** A non-partitioned and a partitioned topic cannot share a name. */
-  shapeCompared: { from: "0.6.2" },
+  layoutCheck: { from: "0.6.2" },
   /** The error type is sent in the `error-message-bin` trailer, and a missing topic is reported as INVALID_ARGUMENT. */
   errorTrailer: { to: "0.7.1" },
   /** Lookups return a single address. A broker reports its own address as `host:port`, without a scheme. */
@@ -75,7 +75,7 @@ export const features: Readonly<Record<Feature, VersionRange>> = {
   /** Authenticate exchanges an API key for a JWT. */
   apiKeys: { to: "0.10" },
   /** The authorization header is the bare token, without `Bearer`. */
-  tokenAlone: { to: "0.10" },
+  bareToken: { to: "0.10" },
   /** A broker can run with `--mode standalone`, and then serves new topics immediately. */
   standalone: { from: "0.14" },
   /** Consumers can nack a message. */
@@ -96,42 +96,42 @@ export const features: Readonly<Record<Feature, VersionRange>> = {
   listSubjects: { from: "0.14.1" },
   /** A consumer can extend the acknowledgement deadline of a message (ExtendVisibility). */
   leases: { from: "0.17" },
-  /** Reliable topics skip expired and cancelled messages (CancelTaskTree), and store checkpoints (ReportProgress). */
+  /** Reliable topics skip expired and canceled messages (CancelTaskTree), and store checkpoints (ReportProgress). */
   tasks: { from: "0.17" },
   /** An administrator can specify the intent of a new topic, from which the broker chooses its settings. */
   intents: { from: "0.17" },
   /** A non-reliable producer is accepted on a reliable topic. */
   softDispatch: { from: "0.17" },
   /** The admin API is served on the client port. Earlier versions use a separate port. */
-  adminWithClients: { from: "0.17" },
+  adminOnClientPort: { from: "0.17" },
   /**
    * Ack and Nack requests without a message ID are rejected. In earlier versions, they crash the broker's request
    * handler.
    */
-  missingIdRefused: { from: "0.17" },
+  rejectsMissingId: { from: "0.17" },
   /**
    * A consumer is connected while its stream is open, and each new stream redelivers unacknowledged messages. In
    * earlier versions, it is connected from Subscribe onwards, and only the first stream after Subscribe redelivers.
    */
-  presentByStream: { from: "0.17" },
+  streamBasedPresence: { from: "0.17" },
   /**
    * HealthCheck returns OK for every known consumer. Earlier versions return OK only while the consumer is connected.
    */
-  healthOfKnown: { from: "0.17" },
+  healthyIfRegistered: { from: "0.17" },
   /**
    * Topic names may contain dots and more than two segments. A name with a single segment belongs to the `default`
    * namespace.
    */
   topicPaths: { from: "0.17" },
   /** SendMessage first checks that the producer belongs to the topic. */
-  producerOfTopic: { from: "0.16" },
+  producerTopicCheck: { from: "0.16" },
   /**
    * Consumers need a permission only on the topic. ReceiveMessages checks the permission if the broker knows the
    * consumer. Earlier versions require a cluster-wide permission.
    */
-  rightsOfKnown: { from: "0.17" },
+  topicScopedPermissions: { from: "0.17" },
   /** A standalone broker serves its topics after a restart. */
-  restartsServe: { from: "0.18" },
+  servesAfterRestart: { from: "0.18" },
   /** Cursors are stored periodically, so the backlog that ExplainConsumerStall reports is up to date. */
   cursorTimer: { from: "0.18" },
 };

@@ -33,17 +33,17 @@ const registryRules: readonly ErrorRule<RegistryCall>[] = [
   { calls: topicSchemaCalls, status: NotFound, text: /not found on this broker/i, code: "UNAVAILABLE", action: "locate" },
   { calls: topicSchemaCalls, status: FailedPrecondition, text: /no schema subject/i, code: "SCHEMA_NOT_FOUND" },
   // A new subject takes a moment to propagate through the cluster.
-  { calls: topicSchemaCalls, status: NotFound, text: /schema subject/i, code: "SCHEMA_NOT_FOUND", action: "again" },
+  { calls: topicSchemaCalls, status: NotFound, text: /schema subject/i, code: "SCHEMA_NOT_FOUND", action: "retry-limited" },
   { calls: registryCalls, status: NotFound, code: "SCHEMA_NOT_FOUND" },
   { calls: registryCalls, status: Internal, text: /not compatible/i, code: "SCHEMA_INCOMPATIBLE" },
   { calls: registryCalls, status: Internal, text: /metadata not found|no existing versions|no versions found/i, code: "SCHEMA_NOT_FOUND" },
   { calls: registryCalls, status: Internal, text: /unknown schema type|invalid (avro|json|utf-8)|failed to parse/i, code: "SCHEMA_REJECTED" },
-  { calls: topicSchemaCalls, status: Internal, text: /failed to set schema subject/i, code: "SCHEMA_NOT_FOUND", action: "again" },
+  { calls: topicSchemaCalls, status: Internal, text: /failed to set schema subject/i, code: "SCHEMA_NOT_FOUND", action: "retry-limited" },
   // The version was written, but has not replicated to this broker yet or was overwritten by a concurrent write.
-  { calls: registryCalls, status: Internal, text: /version not found after/i, code: "UNAVAILABLE", action: "again" },
-  { calls: registryCalls, status: Internal, text: /timed out waiting/i, code: "UNAVAILABLE", action: "again" },
+  { calls: registryCalls, status: Internal, text: /version not found after/i, code: "UNAVAILABLE", action: "retry-limited" },
+  { calls: registryCalls, status: Internal, text: /timed out waiting/i, code: "UNAVAILABLE", action: "retry-limited" },
   { calls: registryCalls, status: Internal, text: /unknown error occurred|leader unknown|to leader/i, code: "UNAVAILABLE", action: "locate" },
-  { calls: registryCalls, status: Internal, text: /failed to/i, code: "UNAVAILABLE", action: "again" },
+  { calls: registryCalls, status: Internal, text: /failed to/i, code: "UNAVAILABLE", action: "retry-limited" },
   // The client validates arguments before sending them, so INVALID_ARGUMENT means that the broker does not support a
   // value.
   { calls: registryCalls, status: InvalidArgument, code: "UNSUPPORTED" },

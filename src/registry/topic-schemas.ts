@@ -112,7 +112,7 @@ export function createTopicSchemas(cluster: Cluster, registry: Registry, protoco
           ({ topicSchema = getRegisteredSchema }) => topicSchema(target, topicName, limits),
           signal,
           {
-            proves: false,
+            identifiesVersion: false,
           },
         );
       return requestFromOwner("GetTopicSchemaConfig", topicName, call, signal);

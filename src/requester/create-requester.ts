@@ -41,7 +41,7 @@ function chooseReplyTopic({ topic, replyTopic }: Pick<RequesterOptions, "topic" 
 /** The requesters of one client. */
 export interface Requesters {
   readonly create: <T, R>(options: RequesterOptions<T, R>) => Promise<Requester<T, R>>;
-  /** Rejects the pending requests of a task that was cancelled. */
+  /** Rejects the pending requests of a task that was canceled. */
   readonly cancel: (task: string) => void;
   /** Closes all requesters. Returns a promise only if there is something to wait for. */
   close(): Promise<unknown> | undefined;

@@ -151,7 +151,7 @@ export class ReplyInbox {
   cancel(task: string): void {
     for (const request of this.#pending.values()) {
       if (request.tasks.includes(task)) {
-        const message = `the request to ${request.topic} was cancelled because its task was cancelled`;
+        const message = `the request to ${request.topic} was canceled because its task was canceled`;
         request.reject(new DanubeError("CANCELED", message));
       }
     }

@@ -5,11 +5,11 @@ import { hasFeature } from "../protocol/features.ts";
 import type { ClusterContext } from "./cluster-context.ts";
 import type { ConsumerEntry } from "./consumers/subscription.ts";
 import type { TopicRecord } from "./metadata.ts";
-import { createTopicRecord } from "./new-topic.ts";
 import { panic } from "./panic.ts";
 import type { RequestedProducer } from "./producer-request.ts";
 import { randomId } from "./random-id.ts";
 import { loadTopic, type ProducerEntry, type Topic } from "./topic.ts";
+import { createTopicRecord } from "./topic-record.ts";
 
 /**
  * A broker and its loaded topics. Its responses match those of a real broker, including the exact text of the error
@@ -38,7 +38,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
   const { enforceExclusive = false, autoCreateTopics = true, maxProducersPerTopic = 0, maxMessageSize = 0 } = options;
   const comparesDispatch = hasFeature(version, "dispatchCompared");
   const softDispatch = hasFeature(version, "softDispatch");
-  const checksProducerTopic = hasFeature(version, "producerOfTopic");
+  const checksProducerTopic = hasFeature(version, "producerTopicCheck");
   // Versions whose CreateProducer request has `reliableOptions` use an older error message.
   const wrongBrokerMessage = hasFeature(version, "reliableOptions")
     ? "The topic exist on the namespace but it is served by another broker, redo the Lookup request"

@@ -1,8 +1,8 @@
 import type { Version } from "../protocol/features.ts";
-import type { MessageLoss } from "./bug-reports.ts";
 import type { DispatchSettings } from "./consumers/subscription.ts";
 import type { Authenticator } from "./credentials.ts";
 import type { BrokerErrors } from "./errors.ts";
+import type { MessageLoss } from "./fault-effects.ts";
 import type { ClusterMetadata, TopicRecord } from "./metadata.ts";
 import type { TopicNameResolver } from "./topic-names.ts";
 import type { BrokerOptions, PublishOptions } from "./types.ts";

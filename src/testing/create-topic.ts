@@ -5,7 +5,7 @@ import { hasFeature } from "../protocol/features.ts";
 import type { ClusterContext } from "./cluster-context.ts";
 import { type IntentSettings, intentNames, resolveIntent } from "./intents.ts";
 import type { TopicRecord } from "./metadata.ts";
-import { createTopicRecord } from "./new-topic.ts";
+import { createTopicRecord } from "./topic-record.ts";
 import type { NewTopicOptions } from "./types.ts";
 
 /** Adds a topic, or its partitions, to the cluster metadata for `EmbeddedBroker.createTopic()`. */

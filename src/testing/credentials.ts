@@ -18,7 +18,7 @@ export interface Authenticator {
 export function createAuthenticator(options: BrokerOptions, version: Version, errors: BrokerErrors): Authenticator {
   const { tokens, apiKeys = [] } = options;
   const isAuthDisabled = tokens === undefined && options.apiKeys === undefined;
-  const usesBareToken = hasFeature(version, "tokenAlone");
+  const usesBareToken = hasFeature(version, "bareToken");
   const toHeader = (token: string) => (usesBareToken ? token : `Bearer ${token}`);
   const validHeaders = new Set(tokens?.map(toHeader));
   const missingCredentialsMessage = usesBareToken

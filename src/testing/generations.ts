@@ -24,5 +24,5 @@ export function versionOf(generation: BrokerGeneration = "0.15"): Version {
 
 /** Whether brokers of a generation serve the admin API on a separate port. */
 export function hasAdminPort(generation?: BrokerGeneration): boolean {
-  return !hasFeature(versionOf(generation), "adminWithClients");
+  return !hasFeature(versionOf(generation), "adminOnClientPort");
 }

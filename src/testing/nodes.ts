@@ -113,7 +113,7 @@ export class BrokerNodes {
     await Promise.all([node.server.start(), node.admin?.start()]);
     const { standalone, version } = this.#options;
     for (const record of this.#metadata.topics.values()) {
-      if (record.owner === index || (standalone && hasFeature(version, "restartsServe"))) {
+      if (record.owner === index || (standalone && hasFeature(version, "servesAfterRestart"))) {
         node.broker.load(record);
       }
     }

@@ -4,7 +4,7 @@ import { utf8 } from "../lib/bytes.ts";
 import { checkOptions, checkString } from "../lib/check.ts";
 import { asBytes } from "../lib/cross-realm.ts";
 import { defaultRoute, type Route } from "../producer/routing.ts";
-import type { BinaryData } from "../schema/plain.ts";
+import type { BinaryData } from "../schema/primitives.ts";
 import type { ClusterTopics } from "./cluster-topics.ts";
 import { randomId } from "./random-id.ts";
 import type { PublishOptions } from "./types.ts";

@@ -145,7 +145,7 @@ const featureGatedPaths: readonly (readonly [feature: Feature, path: string])[] 
   ["leases", "/danube.ConsumerService/ExtendVisibility"],
   ["tasks", "/danube.ConsumerService/ReportProgress"],
   ["tasks", "/danube.ConsumerService/CancelTaskTree"],
-  ["adminWithClients", "/danube_admin."],
+  ["adminOnClientPort", "/danube_admin."],
 ];
 
 /** Removes from the router the RPCs that the given Danube version does not implement. */

@@ -2,7 +2,7 @@ import { clearInterval, setInterval } from "../lib/time.ts";
 import { delay, unrefTimer } from "../lib/timers.ts";
 
 /**
- * The timers of an embedded cluster. They are cancelled when the cluster closes, because test runners would otherwise
+ * The timers of an embedded cluster. They are canceled when the cluster closes, because test runners would otherwise
  * report them as leaks.
  */
 export interface Timers {

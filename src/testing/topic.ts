@@ -2,7 +2,6 @@ import type {
   StreamMessage,
   ConsumerRequest_SubscriptionType as SubscriptionType,
 } from "../../gen/danube/danube_api_pb.ts";
-import type { BugStall, MessageLoss } from "./bug-reports.ts";
 import type { ClusterContext } from "./cluster-context.ts";
 import { createNonReliableSubscription } from "./consumers/non-reliable.ts";
 import { createReliableSubscription } from "./consumers/reliable.ts";
@@ -10,6 +9,7 @@ import { createSkipFilter } from "./consumers/skipped-messages.ts";
 import type { LogEntry } from "./consumers/stored-message.ts";
 import type { ConsumerEntry, Subscription } from "./consumers/subscription.ts";
 import { defaultPolicyForTopic } from "./dead-letters.ts";
+import type { BugStall, MessageLoss } from "./fault-effects.ts";
 import type { TopicLog, TopicRecord } from "./metadata.ts";
 import { createTopicSchema, type StoredTopicSchema } from "./schema/topic-schema.ts";
 

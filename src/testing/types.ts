@@ -1,4 +1,4 @@
-import type { BinaryData } from "../schema/plain.ts";
+import type { BinaryData } from "../schema/primitives.ts";
 import type { AdminRpc } from "./admin/rpc.ts";
 import type { BrokerGeneration } from "./generations.ts";
 

@@ -117,7 +117,7 @@ export function withResponsePacing(transport: BrokerTransport, url: string, isCu
         queue.delete(partition, call);
         call.running?.cancel();
         end(call, false);
-        // Later, so that cancelling several calls at once does not send the next one of them.
+        // Later, so that canceling several calls at once does not send the next one of them.
         nextMicrotask(() => pump(partition));
       },
       isUnsent: () => call.state === "queued",

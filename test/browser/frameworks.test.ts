@@ -47,6 +47,6 @@ test("the agent example shows progress and cancels a job", async () => {
   const worker = startProgram(["examples/agent/worker.ts"], { ...env, STEP_MS: "3000" });
   await page.getByText(": How long").waitFor();
   await page.getByRole("button", { name: "Cancel" }).click();
-  await worker.prints("cancelled");
+  await worker.prints("canceled");
   expect(uncaught).toEqual([]);
 });

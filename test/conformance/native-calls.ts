@@ -93,7 +93,7 @@ function startCall(
     resolve(result);
   }
 
-  /** A cancelled call does not notify its listener, but the runner expects a CANCELED status. */
+  /** A canceled call does not notify its listener, but the runner expects a CANCELED status. */
   function cancelCall(running: Cancelable): void {
     running.cancel();
     result.error = create(ErrorSchema, { code: Code.Canceled });

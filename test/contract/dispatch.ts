@@ -125,7 +125,7 @@ export const dispatchCases: Case[] = [
   },
   {
     name: "warns with RETENTION_IGNORED if the broker ignores the retention options",
-    needs: ["ownRetention"],
+    needs: ["brokerRetention"],
     async run(context) {
       equal(await warningsOf(context, options.map(reliable)), ["RETENTION_IGNORED"]);
       equal(await warningsOf(context, [reliable(), "reliable", reliable({})]), []);

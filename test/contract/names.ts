@@ -120,7 +120,7 @@ export const nameCases: Case[] = [
   },
   {
     name: "fails with TOPIC_CONFLICT if the name of a new topic is a prefix of an existing topic's name",
-    needs: ["shapeCompared"],
+    needs: ["layoutCheck"],
     async run({ connect, topic }) {
       const danube = connect();
       await danube.createProducer({ topic: topic("conflict-long") });

@@ -100,7 +100,7 @@ export const protocolCases: Case[] = [
   },
   {
     name: 'skips version detection on Danube 0.5 if "protocol" is "0.5"',
-    needs: ["inlineSchema", "ownRetention"],
+    needs: ["inlineSchema", "brokerRetention"],
     run: (context) => checkMatchingProtocol(context, "0.5"),
   },
   {
@@ -115,7 +115,7 @@ export const protocolCases: Case[] = [
   },
   {
     name: 'fails with PROTOCOL if the "protocol" option does not match Danube 0.5',
-    needs: ["inlineSchema", "ownRetention"],
+    needs: ["inlineSchema", "brokerRetention"],
     run: (context) => checkMismatchedProtocol(context, "0.4", "0.6"),
   },
   {

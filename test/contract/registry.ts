@@ -108,7 +108,7 @@ export const registryCases: Case[] = withRequiredFeatures(
     },
     {
       name: "schemas.get() finds a schema by ID",
-      needs: ["schemaByNumber"],
+      needs: ["schemaById"],
       async run({ connect, subject }) {
         const { schemas } = connect();
         const type = "json_schema";
@@ -127,7 +127,7 @@ export const registryCases: Case[] = withRequiredFeatures(
     },
     {
       name: "concurrently registered subjects get distinct schema IDs",
-      needs: ["schemaNumbersApart"],
+      needs: ["uniqueSchemaIds"],
       async run({ urls, connect, subject }) {
         const subjects = Array.from({ length: 12 }, (_, i) => subject(`at-once-${i}`));
         const clients = urls.map((url) => connect({ brokers: url }));

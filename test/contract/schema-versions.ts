@@ -33,7 +33,7 @@ export const schemaVersionCases: Case[] = withRequiredFeatures(
   [
     {
       name: "a producer uses its pinned schema version even if newer versions exist",
-      needs: ["schemaByNumber"],
+      needs: ["schemaById"],
       async run(context) {
         const { connect, topic, subject, read } = context;
         await registerVersions(context, 2);
@@ -46,7 +46,7 @@ export const schemaVersionCases: Case[] = withRequiredFeatures(
     },
     {
       name: "uses the latest schema version if no version or definition is specified",
-      needs: ["schemaByNumber"],
+      needs: ["schemaById"],
       async run(context) {
         const { connect, topic, subject, read } = context;
         await registerVersions(context, 2);
@@ -97,12 +97,12 @@ export const schemaVersionCases: Case[] = withRequiredFeatures(
     },
     {
       name: "fails with SCHEMA_NOT_FOUND if the pinned schema version does not exist",
-      needs: ["schemaByNumber"],
+      needs: ["schemaById"],
       run: (context) => expectMissingVersionError(context, 99),
     },
     {
       name: "a topic accepts producers that use different versions of its subject",
-      needs: ["schemaByNumber"],
+      needs: ["schemaById"],
       async run(context) {
         const { connect, topic, subject, read } = context;
         await registerVersions(context, 2);

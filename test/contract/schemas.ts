@@ -120,7 +120,7 @@ export const schemaCases: Case[] = withRequiredFeatures(
     },
     {
       name: 'register: "evolve" registers only compatible schema versions',
-      needs: ["schemaByNumber"],
+      needs: ["schemaById"],
       async run({ connect, topic, subject, read }) {
         const name = topic();
         const danube = connect();
@@ -203,7 +203,7 @@ export const schemaCases: Case[] = withRequiredFeatures(
     },
     {
       name: "every schema ID is valid when eight clients concurrently bind a topic to a subject",
-      needs: ["schemaByNumber"],
+      needs: ["schemaById"],
       async run({ urls, connect, topic, subject, read }) {
         const name = topic();
         await connect().createProducer({ topic: name, dispatch: "reliable" });

@@ -66,7 +66,7 @@ test("cancels a running job with an HTTP DELETE request", async () => {
   const worker = start("worker");
   await worker.prints(`${id} plan`);
   expect((await fetch(`${url}/jobs/${id}`, { method: "DELETE" })).status).toBe(204);
-  await worker.prints(`${id} cancelled`);
+  await worker.prints(`${id} canceled`);
   await broker.acknowledged("/default/agent-jobs", "workers");
-  expect(await readFirstEvent()).toMatchObject({ cancelled: true, notes: [] });
+  expect(await readFirstEvent()).toMatchObject({ canceled: true, notes: [] });
 });

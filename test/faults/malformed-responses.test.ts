@@ -117,7 +117,7 @@ describe("retries a send when", () => {
     },
     "the stream is reset (INTERNAL_ERROR)": (stream) => stream.close(2),
     "the stream is refused": (stream) => stream.close(7),
-    "the stream is cancelled": (stream) => stream.close(8),
+    "the stream is canceled": (stream) => stream.close(8),
     "a proxy responds with HTTP 503": (stream) => {
       stream.respond({ ":status": 503 });
       stream.end("no upstream");

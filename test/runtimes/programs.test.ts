@@ -27,7 +27,7 @@ test("an idle client does not keep the process alive", async () => {
 });
 
 test("a client that timed out does not keep the process alive", async () => {
-  expect(await outputOf(["test/runtimes/gives-up.ts"], 8_000)).toContain("TIMEOUT");
+  expect(await outputOf(["test/runtimes/cancellation.ts"], 8_000)).toContain("TIMEOUT");
 });
 
 test("handlers and message loops run in the OpenTelemetry context of the current message", async () => {

@@ -1,6 +1,6 @@
 import type { Message, RunOptions, SubscribeOptions, Subscription } from "@danube-messaging/client";
 import type { Random } from "../unit/support/random.ts";
-import type { OrderScope } from "./handled.ts";
+import type { OrderScope } from "./handled-ledger.ts";
 
 /** Handles messages and resolves to whether it succeeded. If not, the messages must be redelivered. */
 type BatchHandler = (messages: readonly Message[], signal?: AbortSignal) => Promise<boolean>;

@@ -3,7 +3,7 @@ import type { EmbeddedBroker } from "../../src/testing/types.ts";
 import type { Random } from "../unit/support/random.ts";
 import type { BugWindows } from "./bug-windows.ts";
 import type { Fixture } from "./fixture.ts";
-import type { HandledLedger, HandlingReport } from "./handled.ts";
+import type { HandledLedger, HandlingReport } from "./handled-ledger.ts";
 import type { SendReport } from "./ledger.ts";
 import { type ProducerConfig, type Publisher, startPublisher } from "./publisher.ts";
 import type { ReadMode } from "./read-modes.ts";

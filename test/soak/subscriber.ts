@@ -3,7 +3,7 @@ import { sleep } from "../../src/lib/timers.ts";
 import { type Random, seeded } from "../unit/support/random.ts";
 import { BugWindows } from "./bug-windows.ts";
 import type { Fixture } from "./fixture.ts";
-import { type Consumer, HandledLedger, type HandlingReport } from "./handled.ts";
+import { type Consumer, HandledLedger, type HandlingReport } from "./handled-ledger.ts";
 import { type ReadMode, workMs } from "./read-modes.ts";
 import type { Oracle } from "./violations.ts";
 

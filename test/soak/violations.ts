@@ -1,7 +1,7 @@
 import type { EmbeddedBroker } from "@danube-messaging/client/testing";
 import { sleep } from "../../src/lib/timers.ts";
 import type { BugWindows } from "./bug-windows.ts";
-import type { HandledLedger, HandlingReport } from "./handled.ts";
+import type { HandledLedger, HandlingReport } from "./handled-ledger.ts";
 import type { Publisher } from "./publisher.ts";
 
 /** The source of truth that a subscription's handled messages are compared with. */

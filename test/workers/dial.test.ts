@@ -2,7 +2,7 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { refusingPort } from "../refusing-port.ts";
-import type { DialResult, DialScript } from "./dialler.ts";
+import type { DialResult, DialScript } from "./dial-worker.ts";
 import { pem, startWorker, type Worker } from "./workerd.ts";
 
 // Tests the Workers byte stream in workerd, and the events that it emits for each connection outcome.
@@ -11,7 +11,7 @@ let worker: Worker;
 const closing: (() => void)[] = [];
 
 beforeAll(async () => {
-  worker = await startWorker("dialler.ts");
+  worker = await startWorker("dial-worker.ts");
 });
 
 afterAll(() => worker.close());

@@ -1,5 +1,5 @@
 import { formatCount } from "../progress.ts";
-import type { LatencyHistogram } from "./latencies.ts";
+import type { LatencyHistogram } from "./latency-histogram.ts";
 import type { LatencyResult, Throughput } from "./workloads.ts";
 
 /** The benchmark results. Measurements that were skipped are `undefined`. */

@@ -3,7 +3,7 @@ import type { Subscription } from "../../consumer/subscription.ts";
 import { now } from "../../lib/time.ts";
 import { delay, sleep } from "../../lib/timers.ts";
 import type { Producer } from "../../producer/types.ts";
-import { createLatencyHistogram, type LatencyHistogram } from "./latencies.ts";
+import { createLatencyHistogram, type LatencyHistogram } from "./latency-histogram.ts";
 
 /** The producer and settings for a measurement. */
 export interface Workload {

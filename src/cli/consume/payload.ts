@@ -3,7 +3,7 @@ import { DanubeError } from "../../errors.ts";
 import { parseJson } from "../../lib/json.ts";
 import type { RegisteredSchema } from "../../registry/schemas.ts";
 import type { AvroOptions } from "../../schema/avro/avro.ts";
-import { double, int64 } from "../../schema/plain.ts";
+import { double, int64 } from "../../schema/primitives.ts";
 import type { PayloadDecoder, Schema } from "../../schema/schema.ts";
 import { cliName } from "../invocation.ts";
 import { withPackage } from "../optional-package.ts";

@@ -112,14 +112,14 @@ function cellAt(text: string, from: number, { separator, hasEscapes }: Dialect, 
 }
 
 /**
- * Classifies the quoting of a line: `"open"` if it ends inside a quoted cell, `"broken"` if text follows a closing
- * quote, which is invalid CSV, and `"whole"` otherwise. `startsInQuotes` indicates whether the line starts inside a quoted cell.
+ * Classifies the quoting of a line: `"open"` if it ends inside a quoted cell, `"malformed"` if text follows a closing
+ * quote, which is invalid CSV, and `"complete"` otherwise. `startsInQuotes` indicates whether the line starts inside a quoted cell.
  */
 export function classifyQuoting(
   line: string,
   { separator, hasEscapes }: Dialect,
   startsInQuotes: boolean,
-): "whole" | "open" | "broken" {
+): "complete" | "open" | "malformed" {
   const mayBeLiteral = allowsLiteralQuotes(separator);
   let isBroken = false;
   for (let from = 0, isOpen = startsInQuotes; from <= line.length; isOpen = false) {
@@ -135,7 +135,7 @@ export function classifyQuoting(
       end = close === undefined || isLiteral ? undefined : findQuotedCellEnd(line, close, separator);
       if (end === undefined) {
         if (isOpen && mayBeLiteral) {
-          return "broken";
+          return "malformed";
         }
         isBroken ||= !mayBeLiteral;
         end = mayBeLiteral ? undefined : findCellEnd(line, close as number, separator);
@@ -143,7 +143,7 @@ export function classifyQuoting(
     }
     from = (end ?? findCellEnd(line, from, separator)) + separator.length;
   }
-  return isBroken ? "broken" : "whole";
+  return isBroken ? "malformed" : "complete";
 }
 
 /**

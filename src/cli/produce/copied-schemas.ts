@@ -1,6 +1,6 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { Registration, Schemas } from "../../registry/schemas.ts";
-import type { DumpedSchema } from "../consume/line-schemas.ts";
+import type { DumpedSchema } from "../consume/dump-schemas.ts";
 import { cliName } from "../invocation.ts";
 
 /**

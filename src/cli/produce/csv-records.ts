@@ -59,7 +59,7 @@ export async function* readCsvRecords(
       records.push(line);
       return;
     }
-    if (pendingLines.length > 0 && quoting === "broken" && allowsLiteralQuotes(dialect.separator)) {
+    if (pendingLines.length > 0 && quoting === "malformed" && allowsLiteralQuotes(dialect.separator)) {
       for (const pendingLine of pendingLines) {
         records.push(pendingLine);
       }
@@ -75,7 +75,7 @@ export async function* readCsvRecords(
     }
     if (size > maxBytes || line.problem) {
       records.push(unterminatedRecord());
-    } else if (quoting === "broken") {
+    } else if (quoting === "malformed") {
       records.push(invalidRecord(`unexpected text after the closing quote on line ${line.number}`));
     } else {
       const pieces = pendingLines.flatMap(({ data, end }) => [data, Buffer.from(end, "latin1")]);
@@ -111,9 +111,9 @@ function usesBackslashEscapes(text: string, dialect: Dialect, columns: number): 
   const escapeDialect = { ...dialect, hasEscapes: true };
   const withoutEscapes = classifyQuoting(text, dialect, false);
   const withEscapes = classifyQuoting(text, escapeDialect, false);
-  return withoutEscapes === "whole"
-    ? withEscapes === "whole" &&
+  return withoutEscapes === "complete"
+    ? withEscapes === "complete" &&
         countColumns(text, dialect) !== columns &&
         countColumns(text, escapeDialect) === columns
-    : withEscapes === "whole" || (withoutEscapes === "broken" && withEscapes === "open");
+    : withEscapes === "complete" || (withoutEscapes === "malformed" && withEscapes === "open");
 }

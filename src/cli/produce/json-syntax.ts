@@ -75,7 +75,7 @@ function describeToken({ text, from, to }: JsonTokens, expected: ExpectedToken, 
  * Detects a line whose JSON continues on the next line, as in an indented file, or that contains several JSON values,
  * as in AWS Firehose output.
  */
-export function detectJsonLayout(line: string): "multi-line" | "several" | undefined {
+export function detectJsonLayout(line: string): "multi-line" | "multiple" | undefined {
   if (!/^\s*[[{]/.test(line)) {
     return undefined;
   }
@@ -93,5 +93,5 @@ export function detectJsonLayout(line: string): "multi-line" | "several" | undef
     return "multi-line";
   }
   // Require a leading object, because log lines may begin with a number in brackets.
-  return /^,?[[{]/.test(rest) && /^\s*(?:\{|\[\s*\{)/.test(line) ? "several" : undefined;
+  return /^,?[[{]/.test(rest) && /^\s*(?:\{|\[\s*\{)/.test(line) ? "multiple" : undefined;
 }

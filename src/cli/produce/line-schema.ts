@@ -6,7 +6,7 @@ import { bundleIncludes, includeOption } from "../schema/includes.ts";
 import { protobufMessageOption, resolveLineKind } from "../schema-names.ts";
 import { findSimilar } from "../suggestions.ts";
 import { parseChoice, parseInteger, UsageError, unreadableFileError } from "../usage.ts";
-import { lineSchemaFactories } from "./line-kinds.ts";
+import { lineSchemaFactories } from "./line-schema-factories.ts";
 import { findRegisteredSchema } from "./registered-schema.ts";
 
 /** The options that select the schema of the input lines. */

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import type { DumpedSchema } from "../consume/line-schemas.ts";
+import type { DumpedSchema } from "../consume/dump-schemas.ts";
 import { tooLargeError } from "../input.ts";
 
 /** A unit of input that becomes one message, unless `problem` is set. */

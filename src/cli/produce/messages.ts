@@ -2,9 +2,9 @@ import { Buffer, isUtf8 } from "node:buffer";
 import { transcodeToUtf8 } from "../encoding.ts";
 import type { Input } from "../input.ts";
 import { findColumn, readCells, type Table } from "./columns.ts";
-import { parseDumpLine } from "./consumed-message.ts";
 import { readCsvRecords } from "./csv-records.ts";
 import { inspectRecord } from "./csv-sample.ts";
+import { parseDumpLine } from "./dump-line.ts";
 import { detectJsonLayout } from "./json-syntax.ts";
 import { splitJsonValues } from "./json-values.ts";
 import { invalidUtf8Error } from "./line-values.ts";
@@ -127,11 +127,11 @@ function inspectFirstLine(name: string, { data, number }: Line, table: Table): b
   const layout = detectJsonLayout(first);
   if (layout) {
     const problem =
-      layout === "several"
+      layout === "multiple"
         ? `line ${number} of ${name} contains multiple JSON values`
         : `${name} contains multi-line JSON, which cannot be sent line by line`;
     const alternative =
-      layout === "several"
+      layout === "multiple"
         ? "--format lines to send the line as one message"
         : "--file to send the file as one message";
     throw new Error(`${problem}; use --format json to send each array element or value, or ${alternative}`);

@@ -6,7 +6,7 @@ import { interruptedExitCode, watchInterrupt } from "../interrupt.ts";
 import { createProgress } from "../progress.ts";
 import type { KeyedPayload } from "./key-from.ts";
 import type { Line } from "./lines.ts";
-import { createResultTracker } from "./outcome.ts";
+import { createResultTracker } from "./result-tracker.ts";
 import type { Source } from "./source.ts";
 
 export interface PublishOptions {

@@ -1,5 +1,5 @@
 import { Buffer, isUtf8 } from "node:buffer";
-import { isDumpLine } from "./consumed-message.ts";
+import { isDumpLine } from "./dump-line.ts";
 import { decodeLatin1, type Line } from "./lines.ts";
 
 /** Warns about lines that look malformed. */

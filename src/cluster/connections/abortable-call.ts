@@ -4,7 +4,7 @@ import type { BrokerCall } from "./broker-call.ts";
 
 /**
  * Wraps a callback-based call in a promise. `createCall` creates the call from the promise's callbacks. When `signal` aborts,
- * the call is cancelled and the promise rejects with a `CallFailure` of kind `"aborted"`.
+ * the call is canceled and the promise rejects with a `CallFailure` of kind `"aborted"`.
  */
 export function runAbortable<T>(
   signal: AbortSignal | undefined,

@@ -77,7 +77,7 @@ export class BrokerCall<A> implements Cancelable {
 
   /**
    * Handles the response. Like `onFailure`, has no effect after `cancel`, because some transports still report the
-   * result of a cancelled call.
+   * result of a canceled call.
    */
   onResponse(response: A): void {
     const lease = this.#lease;
@@ -85,7 +85,7 @@ export class BrokerCall<A> implements Cancelable {
       return;
     }
     lease.recordResponse();
-    // A listener of the "connected" event may have cancelled the call.
+    // A listener of the "connected" event may have canceled the call.
     if (!this.#isEnded) {
       this.#isEnded = true;
       this.#request.onResponse(response, lease);
@@ -99,7 +99,7 @@ export class BrokerCall<A> implements Cancelable {
     }
     const failure = this.normalizeFailure(reason, lease);
     this.#end(failure);
-    // A listener of the "disconnected" event may have cancelled the call.
+    // A listener of the "disconnected" event may have canceled the call.
     if (this.#isEnded) {
       return;
     }
@@ -146,7 +146,7 @@ export class BrokerCall<A> implements Cancelable {
     this.#authorization = authorization;
     const lease = this.#request.lease?.(pool) ?? pool.lease(target);
     if (this.#isEnded) {
-      // Creating a custom transport runs user code, which may have cancelled the call.
+      // Creating a custom transport runs user code, which may have canceled the call.
       lease.release();
       return;
     }

@@ -19,7 +19,7 @@ export interface CallOptions {
   signal?: AbortSignal | undefined;
   /** Whether to send the call without a token. Set for the call that obtains the token. */
   withoutToken?: boolean | undefined;
-  /** Whether the call may create a topic. Such a call is not cancelled; see {@link UninterruptedCalls.run}. */
+  /** Whether the call may create a topic. Such a call is not canceled; see {@link UninterruptedCalls.run}. */
   mayCreateTopic?: boolean | undefined;
 }
 

@@ -168,7 +168,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
     }
     this.#end();
     if (this.#isOpen) {
-      // Cancelling an open stream does not indicate a dead connection, no matter how long the stream was idle.
+      // Canceling an open stream does not indicate a dead connection, no matter how long the stream was idle.
       this.#takeLease();
     }
     if (this.#hasResponded) {
@@ -229,7 +229,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
       );
       return;
     }
-    // A listener of the "connected" event may have cancelled the stream.
+    // A listener of the "connected" event may have canceled the stream.
     if (!this.#isEnded) {
       this.#listener.onMessage(message, bytes.length);
     }

@@ -61,7 +61,7 @@ export interface ConnectionOptions {
   transportOptions: BrokerTransportOptions;
   events: EventLog;
   /**
-   * A connection is discarded once its cancelled calls have waited this many milliseconds in total without any
+   * A connection is discarded once its canceled calls have waited this many milliseconds in total without any
    * response.
    */
   maxUnresponsiveMs: number;
@@ -80,7 +80,7 @@ interface PoolContext<T> {
 }
 
 /**
- * A call with a shorter timeout is a probe that expects to time out, and counts like a cancelled call. Replacing the
+ * A call with a shorter timeout is a probe that expects to time out, and counts like a canceled call. Replacing the
  * connection would reopen its streams, and non-reliable topics drop the messages that are published meanwhile.
  */
 const probeThresholdMs = 2_000;
@@ -103,15 +103,15 @@ export function openConnection<T extends { url: string }>(
   const transport = baseTransport.isTransferring
     ? baseTransport
     : withResponsePacing(baseTransport, url, () => connection.current);
-  // Tracks how long cancelled calls have waited since the last response. Only used if the transport has no `silentMs`.
+  // Tracks how long canceled calls have waited since the last response. Only used if the transport has no `silentMs`.
   let responsesBefore = 0;
   let waitedMs = 0;
   let waitedUntil = 0;
 
   /**
-   * Returns how long calls have waited since the broker last responded. A single cancelled call does not indicate a
+   * Returns how long calls have waited since the broker last responded. A single canceled call does not indicate a
    * dead connection, because another seed may have responded first or the timeout may have been short. The waiting
-   * times are summed so that a dead connection is detected even if every call is cancelled before its deadline.
+   * times are summed so that a dead connection is detected even if every call is canceled before its deadline.
    */
   function measureUnresponsiveMs({ startedAt }: CallTiming): number {
     if (transport.silentMs) {

@@ -14,7 +14,7 @@ const closeTimeoutMs = 5_000;
 /** Starts a call, and calls `onSending` when the request may reach the broker. */
 type StartCall<T> = (limits: { timeoutMs: number; signal: AbortSignal }, onSending: () => void) => Promise<T>;
 
-/** The calls that are not cancelled once they have been sent. */
+/** The calls that are not canceled once they have been sent. */
 export interface UninterruptedCalls {
   /**
    * Runs a call that `signal` cancels only until it is sent. After `timeoutMs`, the promise rejects and the call

@@ -28,7 +28,7 @@ export const decodeErrorPattern: RegExp =
 
 // The table below maps call failures to an error code and a recovery action. Brokers use UNAVAILABLE, PERMISSION_DENIED
 // and ALREADY_EXISTS for unrelated problems, so some rules also match the error message, ignoring case. The first
-// matching rule wins. No rule retries forever: "again" has a retry limit, "outlast" has a time limit, and "locate"
+// matching rule wins. No rule retries forever: "retry-limited" has a retry limit, "retry-timed" has a time limit, and "locate"
 // backs off until the call's timeout expires. Modules that make other calls add rules with `createClassifier`.
 
 /** The calls that every producer makes. */
@@ -44,15 +44,15 @@ export type Action =
   /** Do not retry, and pass the error to the caller. */
   | "fail"
   /** Retry on the same broker a limited number of times. */
-  | "again"
+  | "retry-limited"
   /** Retry on the same broker for a few seconds, in case a proxy is restarting. */
-  | "outlast"
+  | "retry-timed"
   /** Retry without limiting the number of attempts, because the broker did not start to process the call. */
-  | "repeat"
+  | "retry"
   /** Look up the topic's owner again, recreate the producer and retry, until the timeout expires. */
   | "locate"
   /** Send a HealthCheck for the producer to choose between "locate" and "fail". Used for unrecognized errors. */
-  | "ask";
+  | "health-check";
 
 export interface ErrorRule<C extends string = CallName> {
   /** The calls that the rule applies to. By default, the rule applies to all calls. */
@@ -84,14 +84,14 @@ const commonRules: readonly ErrorRule[] = [
   // Transport failures.
   { kind: "unreachable", code: "UNAVAILABLE", action: "locate", outcome: "not-sent" },
   { kind: "silent", code: "UNAVAILABLE", action: "locate" },
-  { kind: "refused", code: "UNAVAILABLE", action: "repeat", outcome: "not-sent" },
+  { kind: "refused", code: "UNAVAILABLE", action: "retry", outcome: "not-sent" },
   { kind: "lost", code: "UNAVAILABLE", action: "locate" },
   // The other RST_STREAM codes are transient.
   { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },
   // Either a proxy is restarting, or the broker's handler crashed and would crash again on a retry. The calls listed
   // here wait for a restart, while all other calls fail after a few attempts.
-  { calls: ["TopicLookup", "TopicPartitions", "CreateProducer", "SendMessage"], kind: "reset", code: "UNAVAILABLE", action: "outlast" },
-  { kind: "reset", code: "UNAVAILABLE", action: "again" },
+  { calls: ["TopicLookup", "TopicPartitions", "CreateProducer", "SendMessage"], kind: "reset", code: "UNAVAILABLE", action: "retry-timed" },
+  { kind: "reset", code: "UNAVAILABLE", action: "retry-limited" },
   { kind: "deadline", code: "TIMEOUT", action: "locate" },
   { kind: "aborted", code: "CANCELED" },
   { kind: "untrusted", code: "PROTOCOL", outcome: "not-sent" },
@@ -125,11 +125,11 @@ const commonRules: readonly ErrorRule[] = [
   { calls: createCalls, status: FailedPrecondition, text: /dispatch strategy does not match/i, code: "DISPATCH_MISMATCH" },
   { calls: createCalls, status: FailedPrecondition, text: /uses schema subject/i, code: "SCHEMA_MISMATCH" },
   // The client has already resolved the subject, but the subject may not have reached every broker yet.
-  { calls: createCalls, status: FailedPrecondition, text: /failed to assign schema|schema \S+ not found in registry/i, code: "SCHEMA_NOT_FOUND", action: "again" },
+  { calls: createCalls, status: FailedPrecondition, text: /failed to assign schema|schema \S+ not found in registry/i, code: "SCHEMA_NOT_FOUND", action: "retry-limited" },
   // A producer limit is reported as RESOURCE_EXHAUSTED, or as PERMISSION_DENIED if the broker detects it late.
   { calls: createCalls, text: /producer limit/i, code: "PRODUCER_LIMIT" },
   { calls: createCalls, status: PermissionDenied, text: /exclusive/i, code: "EXCLUSIVE_PRODUCER" },
-  { calls: createCalls, status: PermissionDenied, text: /not able to create the producer/i, code: "UNAVAILABLE", action: "again" },
+  { calls: createCalls, status: PermissionDenied, text: /not able to create the producer/i, code: "UNAVAILABLE", action: "retry-limited" },
 
   // SendMessage. Brokers report all but three kinds of failure as PERMISSION_DENIED "Unable to publish the message: …".
   { calls: sendCalls, status: NotFound, text: /producer with id/i, code: "UNAVAILABLE", action: "locate" },
@@ -137,13 +137,13 @@ const commonRules: readonly ErrorRule[] = [
   { calls: sendCalls, text: /exceeds maximum allowed/i, code: "MESSAGE_TOO_LARGE" },
   { calls: sendCalls, status: PermissionDenied, text: /draining or closed|not (attached to|authorized for) topic|topic \S+ not found in (registry|worker)/i, code: "UNAVAILABLE", action: "locate" },
   // The schema ID propagates through a cluster later than the subject.
-  { calls: sendCalls, status: PermissionDenied, text: /schema id \S+ not found/i, code: "SCHEMA_REJECTED", action: "again" },
+  { calls: sendCalls, status: PermissionDenied, text: /schema id \S+ not found/i, code: "SCHEMA_REJECTED", action: "retry-limited" },
   { calls: sendCalls, status: PermissionDenied, text: /missing schema_id|schema subject mismatch|requires schema|payload validation failed|schema version not found|failed to create validator/i, code: "SCHEMA_REJECTED" },
-  { calls: sendCalls, status: PermissionDenied, text: /WAL is not configured/i, code: "UNAVAILABLE", action: "again" },
+  { calls: sendCalls, status: PermissionDenied, text: /WAL is not configured/i, code: "UNAVAILABLE", action: "retry-limited" },
   // The message may already have been written to the log.
-  { calls: sendCalls, status: PermissionDenied, text: /wal writer|write buffer/i, code: "UNAVAILABLE", action: "again", outcome: "unknown" },
-  { calls: sendCalls, status: PermissionDenied, code: "PERMISSION_DENIED", action: "ask" },
-  { calls: sendCalls, status: NotFound, code: "UNAVAILABLE", action: "ask" },
+  { calls: sendCalls, status: PermissionDenied, text: /wal writer|write buffer/i, code: "UNAVAILABLE", action: "retry-limited", outcome: "unknown" },
+  { calls: sendCalls, status: PermissionDenied, code: "PERMISSION_DENIED", action: "health-check" },
+  { calls: sendCalls, status: NotFound, code: "UNAVAILABLE", action: "health-check" },
 ];
 
 // biome-ignore format: one rule per line
@@ -154,9 +154,9 @@ const fallbackRules: readonly ErrorRule[] = [
   { status: Canceled, code: "UNAVAILABLE", action: "locate", outcome: "unknown" },
   { status: Aborted, code: "UNAVAILABLE", action: "locate", outcome: "unknown" },
   { status: DeadlineExceeded, code: "TIMEOUT", action: "locate", outcome: "unknown" },
-  { status: ResourceExhausted, code: "UNAVAILABLE", action: "again" },
+  { status: ResourceExhausted, code: "UNAVAILABLE", action: "retry-limited" },
   { status: PermissionDenied, code: "PERMISSION_DENIED" },
-  { calls: sendCalls, kind: "status", code: "PROTOCOL", action: "ask", outcome: "unknown" },
+  { calls: sendCalls, kind: "status", code: "PROTOCOL", action: "health-check", outcome: "unknown" },
   { kind: "status", code: "PROTOCOL" },
 ];
 
@@ -184,8 +184,8 @@ function classifierFromRules<C extends string>(table: readonly ErrorRule<C>[]): 
   return (call, reason, topic) => {
     if (reason instanceof DanubeError) {
       // The error is already classified.
-      const action = reason.retryable ? "again" : "fail";
-      return { error: reason, action: isTokenFailure(reason) ? "repeat" : action };
+      const action = reason.retryable ? "retry-limited" : "fail";
+      return { error: reason, action: isTokenFailure(reason) ? "retry" : action };
     }
     if (!(reason instanceof CallFailure)) {
       return {
@@ -202,7 +202,7 @@ function classifierFromRules<C extends string>(table: readonly ErrorRule<C>[]): 
     const error = new DanubeError(rule.code, `${call} for ${topic}: ${detail}`, {
       cause: reason,
       outcome,
-      retryable: action !== "fail" && action !== "ask",
+      retryable: action !== "fail" && action !== "health-check",
     });
     return { error: withDetails(error, rule.options && { options: rule.options }), action };
   };

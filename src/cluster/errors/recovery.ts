@@ -6,9 +6,9 @@ import { sleep } from "../../lib/timers.ts";
 import { syncResult } from "../../lib/user-callbacks.ts";
 import type { Classification } from "./error-table.ts";
 
-/** Maximum number of consecutive retries for the "again" action. */
+/** Maximum number of consecutive retries for the "retry-limited" action. */
 const maxRetries = 5;
-/** Maximum time to keep retrying consecutive failures with the "outlast" action. */
+/** Maximum time to keep retrying consecutive failures with the "retry-timed" action. */
 const retryWindowMs = 10_000;
 
 export interface RecoveryOptions {
@@ -17,9 +17,9 @@ export interface RecoveryOptions {
   events: EventLog;
   /** The topic, partition or schema subject that the attempts refer to. */
   topic: string;
-  /** Stops the retries when the operation times out or is cancelled, or when the client closes. */
+  /** Stops the retries when the operation times out or is canceled, or when the client closes. */
   signal: AbortSignal;
-  /** Classifies a failed attempt using the error table. The callback must resolve the "ask" action itself. */
+  /** Classifies a failed attempt using the error table. The callback must resolve the "health-check" action itself. */
   classify(reason: unknown): Promise<Classification> | Classification;
   /** Called for the "locate" action, to discard the cached route. */
   invalidateRoute?(error: DanubeError): void;
@@ -41,15 +41,15 @@ export async function recover<T>(attempt: () => Promise<T>, options: RecoveryOpt
       return await attempt();
     } catch (reason) {
       const { error, action } = await classify(reason);
-      if (action === "again") {
+      if (action === "retry-limited") {
         retries++;
-      } else if (action !== "repeat") {
+      } else if (action !== "retry") {
         retries = 0;
       }
-      windowStartedAt = action === "outlast" ? (windowStartedAt ?? now()) : undefined;
+      windowStartedAt = action === "retry-timed" ? (windowStartedAt ?? now()) : undefined;
       const isExhausted =
         retries > maxRetries || (windowStartedAt !== undefined && now() - windowStartedAt >= retryWindowMs);
-      const isFinal = action === "fail" || action === "ask" || isExhausted;
+      const isFinal = action === "fail" || action === "health-check" || isExhausted;
       if (isFinal || signal.aborted) {
         // If the signal interrupted this attempt, report the previous failure, which is more informative.
         const wasInterrupted = error.code === "CANCELED" || (signal.aborted && reason === signal.reason);

@@ -8,9 +8,9 @@ import { unrefTimer } from "../../lib/timers.ts";
  * - `"dead"`: not live, because the client cannot recover by itself.
  * - `"unready"`: not ready, because work gets no response, or a subscription is not being consumed.
  * - `"degraded"`: only listed as a reason.
- * - `"note"`: not listed. Only `explain()` shows it.
+ * - `"info"`: not listed. Only `explain()` shows it.
  */
-export type Level = "dead" | "unready" | "degraded" | "note";
+export type Level = "dead" | "unready" | "degraded" | "info";
 
 /** Something that currently affects a producer or subscription. */
 export interface Condition extends Partial<Stall> {
@@ -21,7 +21,7 @@ export interface Condition extends Partial<Stall> {
 
 /** A condition with a code. It also raises a warning, and appears in `status()` and the metrics. */
 export interface StallReport extends Stall {
-  readonly level: Exclude<Level, "note">;
+  readonly level: Exclude<Level, "info">;
 }
 
 /** A part of the client that tracks its own progress. */

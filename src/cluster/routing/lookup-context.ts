@@ -21,7 +21,7 @@ export interface LookupContext {
   /**
    * Sends TopicLookup to one broker. `topic` defaults to the topic being looked up. Rejects with `CallFailure`.
    */
-  ask(target: Target, topic?: string): Promise<LookupResponse>;
+  query(target: Target, topic?: string): Promise<LookupResponse>;
   /** Returns the topic names that start with `prefix`, or `undefined` if the broker does not list them. */
   listTopics(target: Target, prefix: string): Promise<string[] | undefined>;
   /** The seeds, and every broker discovered through lookups. */

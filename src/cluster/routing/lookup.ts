@@ -85,7 +85,7 @@ export function createLookups(options: LookupOptions): Lookups {
       isJustCreated: options.isJustCreated?.(topic) ?? false,
       signal,
       seeds: seeds.urls,
-      ask: (target, name = topic) => query(target, name, signal),
+      query: (target, name = topic) => query(target, name, signal),
       listTopics: (target, prefix) => listTopics(target, prefix, signal),
       brokers: () => [
         ...new Map(

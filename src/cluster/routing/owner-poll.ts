@@ -17,7 +17,7 @@ const maxCandidates = 5;
  * `signal` aborts. Never rejects.
  */
 export async function waitForNewOwner(
-  { ask, brokers }: Pick<LookupContext, "ask" | "brokers">,
+  { query, brokers }: Pick<LookupContext, "query" | "brokers">,
   owner: Pick<LookupResponse, "target" | "brokerUrl">,
   signal: AbortSignal,
 ): Promise<LookupResponse | undefined> {
@@ -28,8 +28,8 @@ export async function waitForNewOwner(
   const candidates = brokers().filter(isOtherTarget).slice(0, maxCandidates);
 
   async function poll(): Promise<LookupResponse | undefined> {
-    const first = await hedge(candidates, (target) => ask(target), { hedgeDelayMs, isFinal: () => signal.aborted });
-    const response = first.type === "redirect" && isOtherBroker(first) ? await ask(first.target) : first;
+    const first = await hedge(candidates, (target) => query(target), { hedgeDelayMs, isFinal: () => signal.aborted });
+    const response = first.type === "redirect" && isOtherBroker(first) ? await query(first.target) : first;
     return response.type === "connect" && isOtherBroker(response) ? response : undefined;
   }
 

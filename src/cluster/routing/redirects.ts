@@ -72,7 +72,7 @@ function queryTarget(context: LookupContext, redirect: LookupResponse): Promise<
       ownerPollDelayMs,
     );
     context
-      .ask(redirect.target)
+      .query(redirect.target)
       .then(resolve, reject)
       .finally(() => {
         stopListening?.();
@@ -218,10 +218,10 @@ async function handleUnloadedTopic(context: LookupContext, redirect: LookupRespo
  * the topic a second time if it is already loading it, and the next unload would then drop acknowledged messages.
  * Returns `redirect` if the wait expires, so that those calls load a topic whose assignment the owner has missed.
  */
-async function waitUntilLoaded({ ask, signal }: LookupContext, redirect: LookupResponse): Promise<LookupResponse> {
+async function waitUntilLoaded({ query, signal }: LookupContext, redirect: LookupResponse): Promise<LookupResponse> {
   for (const deadline = now() + loadTimeoutMs; now() < deadline; ) {
     await sleep(pollMs, signal);
-    const response = await ask(redirect.target);
+    const response = await query(redirect.target);
     if (response.type === "connect") {
       return response;
     }
@@ -253,7 +253,7 @@ async function findOwner(
   const excluded = new Set(excludedTargets.map(targetKey));
   const others = brokers.filter((target) => !excluded.has(targetKey(target)));
   const controller = new AbortController();
-  // Calls that are still in flight after this delay are cancelled when the inquiry's signal aborts.
+  // Calls that are still in flight after this delay are canceled when the inquiry's signal aborts.
   const timeout = sleep(probeTimeoutMs, controller.signal).then(() => undefined);
   try {
     return await Promise.race([raceForOwner(context, others), timeout]);
@@ -265,7 +265,7 @@ async function findOwner(
 /** Resolves to the first Connect response, or to `undefined` once every broker has responded otherwise or failed. */
 function raceForOwner(context: LookupContext, brokers: readonly Target[]): Promise<LookupResponse | undefined> {
   const connects = brokers.map(async (target) => {
-    const response = await context.ask(target);
+    const response = await context.query(target);
     if (response.type !== "connect") {
       // Exclude this broker from `Promise.any`. The error never reaches a caller.
       throw new Error();
@@ -280,7 +280,7 @@ function raceForOwner(context: LookupContext, brokers: readonly Target[]): Promi
  * namespace.
  */
 async function discoverBrokers(
-  { topic, ask, listTopics }: LookupContext,
+  { topic, query, listTopics }: LookupContext,
   queriedBroker: Target,
   similarTopics: readonly string[],
 ): Promise<void> {
@@ -293,5 +293,5 @@ async function discoverBrokers(
     sample.add(namespaceTopics[Math.floor(Math.random() * namespaceTopics.length)] as string);
   }
   sample.delete(topic);
-  await Promise.all([...sample].map((name) => ask(queriedBroker, name).catch(() => undefined)));
+  await Promise.all([...sample].map((name) => query(queriedBroker, name).catch(() => undefined)));
 }

@@ -33,7 +33,7 @@ export function createSeeds(urls: readonly string[]): Seeds {
   // to the next seed would not help.
   const respondedAt = new Map<string, number>();
   const isBusy = (url: string) => now() - (respondedAt.get(url) ?? Number.NEGATIVE_INFINITY) < hedgeDelayMs;
-  /** Rotates the seeds after a cancelled query, so that a caller with a short timeout can reach the next seed. */
+  /** Rotates the seeds after a canceled query, so that a caller with a short timeout can reach the next seed. */
   const rotateSeeds = (url: string, queriedAt: number) => {
     if (urls[preferredIndex] === url && (respondedAt.get(url) ?? 0) < queriedAt) {
       preferredIndex = (preferredIndex + 1) % urls.length;

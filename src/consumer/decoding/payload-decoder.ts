@@ -4,7 +4,7 @@ import { classify } from "../../cluster/errors/error-table.ts";
 import { recover } from "../../cluster/errors/recovery.ts";
 import { DanubeError } from "../../errors.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
-import { hasRegistry } from "../../protocol/has-registry.ts";
+import { hasRegistry } from "../../protocol/registry-probe.ts";
 import { isStackOverflow, stackLimitMessage } from "../../schema/limits.ts";
 import type { PayloadDecoder, Schema, WarningListener } from "../../schema/schema.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";

@@ -3,7 +3,7 @@ import { now } from "../../lib/time.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
 import type { DispatcherSnapshot } from "../dispatch/dispatcher.ts";
 import { isStopped } from "../dispatch/dispatcher-state.ts";
-import type { PartitionConsumer } from "../partition/ports.ts";
+import type { PartitionConsumer } from "../partition/interfaces.ts";
 
 type Finding = Pick<Condition, "level" | "message">;
 
@@ -32,7 +32,7 @@ export function collectFindings<T>(
   } else if (dispatcher.runFailure) {
     add("unready", `not consuming because run() failed: ${errorMessage(dispatcher.runFailure.error)}`);
   } else if (!reader) {
-    add("note", `no loop or run() is consuming the subscription; ${queued} message(s) queued`);
+    add("info", `no loop or run() is consuming the subscription; ${queued} message(s) queued`);
   }
   const running = [...inFlight].filter(({ finishedAt }) => finishedAt === undefined);
   const [oldest] = running;
@@ -42,26 +42,26 @@ export function collectFindings<T>(
     const problem = `a handler or loop has been processing message ${oldest.message.id} for ${ms} ms, with ${Math.max(0, waitingCount)} other message(s) unacknowledged`;
     const stuckHint = reader?.hasHandlerTimeout ? "" : "; if it is stuck, add a timeout to the operation it awaits";
     const slowHint = running.length < (reader?.concurrency ?? 1) ? "" : '; if it is slow, increase "concurrency"';
-    add(ms >= stuckAfterMs ? "dead" : "note", `${problem}${stuckHint}${slowHint}`);
+    add(ms >= stuckAfterMs ? "dead" : "info", `${problem}${stuckHint}${slowHint}`);
   }
   const awaitingAckCount = [...inFlight].filter(
     ({ finishedAt, outcome }) => finishedAt !== undefined && !outcome,
   ).length;
   if (awaitingAckCount > 0) {
     add(
-      "note",
+      "info",
       `${awaitingAckCount} message(s) waiting for message.ack(); call ack() or nack() for every message, including skipped ones`,
     );
   }
   if (waitingCount > 0 && reader?.parked?.().length) {
     const alternative = dispatcher.config.deadLetters ? "" : ' or set "deadLetter"';
-    add("note", `messages were parked after repeated handler failures; call run() again${alternative}`);
+    add("info", `messages were parked after repeated handler failures; call run() again${alternative}`);
   } else if (reader && waitingCount > 0 && inFlight.size === 0) {
-    add("note", `${waitingCount} message(s) waiting for a retry; see the "handler-failed" event for the errors`);
+    add("info", `${waitingCount} message(s) waiting for a retry; see the "handler-failed" event for the errors`);
   }
   for (const { topic, unacknowledged } of partitions.filter(({ isFull }) => isFull)) {
     add(
-      "note",
+      "info",
       `the delivery window for ${topic} is full: the broker pauses delivery until one of ${unacknowledged} outstanding messages is acknowledged`,
     );
   }

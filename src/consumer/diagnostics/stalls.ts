@@ -5,7 +5,7 @@ import { errorMessage } from "../../lib/user-callbacks.ts";
 import { type Delivery, publicId } from "../delivery.ts";
 import type { DispatcherSnapshot } from "../dispatch/dispatcher.ts";
 import { isStopped } from "../dispatch/dispatcher-state.ts";
-import type { PartitionConsumer } from "../partition/ports.ts";
+import type { PartitionConsumer } from "../partition/interfaces.ts";
 
 type StallFinding = Pick<StallReport, "code" | "level" | "message">;
 

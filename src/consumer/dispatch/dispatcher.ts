@@ -76,7 +76,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
   #retryDelays = new LazyAbortController();
   /** Ends when the timeout of `stop()` or `close()` expires. */
   #shutdownTimeout = new LazyAbortController();
-  /** The source of {@link resumeSignal}. */
+  /** The source of `resumeSignal()`. */
   #resumeController: AbortController | undefined;
   #failure: DanubeError | undefined;
   #runFailure: DispatcherSnapshot<T>["runFailure"];
@@ -322,10 +322,10 @@ export class Dispatcher<T> implements InFlightListener<T> {
 
   /**
    * Reports the error to the message's requester and dead-letters the message. Resolves with `"settled"` if the message
-   * was acknowledged, `"aborted"` if `stop()`, `close()` or a takeover interrupted the operation, and `"open"`
+   * was acknowledged, `"aborted"` if `stop()`, `close()` or a takeover interrupted the operation, and `"unacked"`
    * otherwise.
    */
-  async abandon(attempt: InFlightMessage<T>, error: unknown): Promise<"settled" | "open" | "aborted"> {
+  async abandon(attempt: InFlightMessage<T>, error: unknown): Promise<"settled" | "unacked" | "aborted"> {
     const { deadLetters, events, tasks } = this.config;
     const { delivery } = attempt;
     // Create a new attempt with a fresh signal, because `handlerTimeoutMs` may have aborted the failed attempt's
@@ -346,7 +346,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
       } else if (replyOutcome) {
         // Acknowledge instead of parking, so that one requester's failures cannot fill the window and block others.
         delivery.source.markHandled(delivery);
-        if (replyOutcome === "unanswered") {
+        if (replyOutcome === "not-notified") {
           const problem = `request ${publicId(delivery)} failed (${errorText(error)}) and was dropped without notifying the requester`;
           events.warn("REQUEST_DROPPED", `${problem}; set "deadLetter" to keep failed requests`);
         }
@@ -359,7 +359,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     }
     this.#inFlight.delete(finalAttempt);
     this.#notifyIfIdle();
-    return delivery.isHandled ? "settled" : signal.aborted ? "aborted" : "open";
+    return delivery.isHandled ? "settled" : signal.aborted ? "aborted" : "unacked";
   }
 
   onAck({ delivery, message }: InFlightMessage<T>, counter: "handled" | "deadLettered" = "handled"): void {
@@ -377,7 +377,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     if (attempt.finishedAt) {
       this.#longestAckDelayMs = Math.max(this.#longestAckDelayMs, now() - attempt.finishedAt);
     }
-    if (attempt.outcome === "left") {
+    if (attempt.outcome === "interrupted") {
       this.#queue.requeue(attempt.delivery);
     } else if (typeof attempt.outcome === "object") {
       this.#pendingNacks++;

@@ -21,10 +21,10 @@ export class InFlightMessage<T> implements Attempt<T> {
   readonly message: Message<T>;
   readonly startedAt: number = now();
   /**
-   * The result of the attempt, once known. `"left"` means that a loop exited with `break` or an error, and the message
+   * The result of the attempt, once known. `"interrupted"` means that a loop exited with `break` or an error, and the message
    * can still be acknowledged. `"failed"` means that `run` decides whether to retry it.
    */
-  outcome: "ack" | "left" | "failed" | NackOptions | undefined;
+  outcome: "ack" | "interrupted" | "failed" | NackOptions | undefined;
   /**
    * The time at which the application finished with the message, or 0 if the outcome was already known at that time.
    * With `ack: "manual"`, the application may ack or nack the message much later.
@@ -50,7 +50,7 @@ export class InFlightMessage<T> implements Attempt<T> {
   }
 
   onAck(): void {
-    if (this.outcome === undefined || this.outcome === "left") {
+    if (this.outcome === undefined || this.outcome === "interrupted") {
       this.outcome = "ack";
       this.#listener.onAck(this);
       this.#notifyIfComplete();
@@ -65,7 +65,7 @@ export class InFlightMessage<T> implements Attempt<T> {
   }
 
   /** Marks the attempt as finished. `outcome` applies unless the application has already acked or nacked. */
-  finish(outcome?: "ack" | "left" | "failed"): void {
+  finish(outcome?: "ack" | "interrupted" | "failed"): void {
     if (outcome === "ack") {
       this.onAck();
     }

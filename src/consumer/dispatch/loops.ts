@@ -126,7 +126,7 @@ class Loop<T, V> implements AsyncIterableIterator<V>, LockstepSource<V> {
       }
     } finally {
       for (const attempt of caller.messages.splice(0)) {
-        attempt.finish("left");
+        attempt.finish("interrupted");
       }
       dispatcher.endReader();
     }

@@ -20,7 +20,7 @@ interface BlockedPartition {
 }
 
 /**
- * Detects cancelled tasks by periodically requesting a zero-length lease extension for each task message. Brokers do
+ * Detects canceled tasks by periodically requesting a zero-length lease extension for each task message. Brokers do
  * not notify consumers of cancellations.
  */
 export class CancellationPoller {

@@ -11,8 +11,8 @@ import { createKeyedLock } from "../../lib/keyed-lock.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
 import { type DispatcherCall, runUnlessBlocked } from "../../protocol/blocked-dispatcher.ts";
+import { isNonReliable } from "../../protocol/dispatch-probe.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
-import { isNonReliable } from "../../protocol/is-non-reliable.ts";
 import { epochOf } from "../../protocol/subscription-epochs.ts";
 import { attribute } from "../../wire/attributes.ts";
 import { checkpointAttributes, checkpointOwner, ownerName } from "../../wire/checkpoint-owner.ts";
@@ -177,7 +177,7 @@ export function createCheckpointWriter({
       return "expired";
     }
     delivery.source.abandon(delivery);
-    const problem = `message ${publicId(delivery)} was reassigned to another consumer, cancelled or already acknowledged`;
+    const problem = `message ${publicId(delivery)} was reassigned to another consumer, canceled or already acknowledged`;
     throw new DanubeError("CANCELED", `checkpoint not saved: ${problem}`);
   }
 

@@ -3,7 +3,7 @@ import { tasksOf, wasCanceledLocally } from "../../protocol/canceled-tasks.ts";
 import { attribute } from "../../wire/attributes.ts";
 import { type Delivery, publicId } from "../delivery.ts";
 
-// Danube 0.17 or later drops every expired unacknowledged message when any task on the topic is cancelled, and after a
+// Danube 0.17 or later drops every expired unacknowledged message when any task on the topic is canceled, and after a
 // topic move. No other consumer will receive a dropped message, so the running handler must be allowed to finish.
 
 /** How far the local clock may be behind the broker's clock. */
@@ -23,7 +23,7 @@ export function continueIfExpired(delivery: Delivery, events: Pick<EventLog, "wa
   if (isRunning && isExpired && !dropped.has(delivery) && !wasCanceledLocally(delivery.message)) {
     dropped.add(delivery);
     const problem = `the broker dropped message ${publicId(delivery)} because its time to live expired`;
-    const caveat = tasksOf(attributes).length > 0 ? " even if another process has cancelled its task" : "";
+    const caveat = tasksOf(attributes).length > 0 ? " even if another process has canceled its task" : "";
     const effect = `the handler continues${caveat}, but the broker will not redeliver it or store its checkpoints`;
     events.warn("JOB_EXPIRED", `${problem}; ${effect}; raise "ttlMs" to cover processing`);
   }

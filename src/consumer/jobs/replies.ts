@@ -26,7 +26,7 @@ export interface ReplySender {
    * Reports a permanent handler failure to the requester, if the requester accepts error replies. Resolves with
    * `undefined` if no requester is waiting.
    */
-  fail(request: Delivery, signal: AbortSignal, error: unknown): Promise<"notified" | "unanswered" | undefined>;
+  fail(request: Delivery, signal: AbortSignal, error: unknown): Promise<"notified" | "not-notified" | undefined>;
   /** Whether a reply to the request has failed permanently because of its reply topic. */
   isUnreachable(request: Delivery): boolean;
 }
@@ -103,7 +103,7 @@ export function createReplySender(createProducer: CreateProducer, sendTimeoutMs:
         // The request has timed out, so the requester is no longer waiting.
         return;
       }
-      const message = `the reply to request ${publicId(request)} was cancelled because its handler was aborted`;
+      const message = `the reply to request ${publicId(request)} was canceled because its handler was aborted`;
       throw isExpired || limit.signal.aborted
         ? new DanubeError("CANCELED", message, { cause: handlerSignal.reason })
         : error;
@@ -115,7 +115,7 @@ export function createReplySender(createProducer: CreateProducer, sendTimeoutMs:
   async function fail(request: Delivery, signal: AbortSignal, error: unknown): ReturnType<ReplySender["fail"]> {
     const { attributes } = request.message;
     if (unreachable.has(request)) {
-      return "unanswered";
+      return "not-notified";
     }
     // If the handler failed after replying, its remaining work is unfinished, so the message must not be dropped.
     if (!attributes[attribute.replyTo] || replied.has(request)) {
@@ -123,7 +123,7 @@ export function createReplySender(createProducer: CreateProducer, sendTimeoutMs:
     }
     if (!(attribute.acceptsError in attributes)) {
       // A job with a reply topic but no correlation ID or deadline can wait for the next run.
-      return attribute.correlation in attributes || attribute.deadline in attributes ? "unanswered" : undefined;
+      return attribute.correlation in attributes || attribute.deadline in attributes ? "not-notified" : undefined;
     }
     const text = errorMessage(error).slice(0, maxErrorLength).toWellFormed();
     // The handler's span has ended, so continue the request's trace.
@@ -132,7 +132,7 @@ export function createReplySender(createProducer: CreateProducer, sendTimeoutMs:
       attributes: { ...(traceparent && { traceparent }), [attribute.error]: text },
     }).then(
       () => "notified",
-      () => "unanswered",
+      () => "not-notified",
     );
   }
 

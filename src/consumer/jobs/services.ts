@@ -9,7 +9,7 @@ import { createReplySender, type ReplySender } from "./replies.ts";
 export interface TaskServices {
   checkpoint(delivery: Delivery, signal: AbortSignal, value: unknown): Promise<void>;
   readonly replies: ReplySender;
-  /** Creates a watcher for cancelled tasks. Called once per subscription. */
+  /** Creates a watcher for canceled tasks. Called once per subscription. */
   createCancellationPoller(): CancellationPoller;
 }
 

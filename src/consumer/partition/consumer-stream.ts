@@ -24,7 +24,7 @@ export type StreamEnd =
   /** The consumer should resubscribe. If the `after` signal is set, the consumer first waits for it to abort. */
   | { kind: "resubscribe"; after?: AbortSignal }
   /** A standby consumer had to resubscribe and is yielding the stream to the active consumer. */
-  | { kind: "offered" };
+  | { kind: "yielded" };
 
 /** Identifies a consumer on its broker. */
 export interface ConsumerRef {

@@ -7,7 +7,7 @@ import { delay } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { classifyConsumerError } from "../errors.ts";
 import { isNoResponseFailure } from "./broker-liveness.ts";
-import type { SessionView } from "./ports.ts";
+import type { SessionView } from "./interfaces.ts";
 
 /**
  * Looks for a new owner while the broker of a session's stream is unresponsive. Silence alone changes nothing, because

@@ -3,7 +3,7 @@ import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
 import { type Delivery, offsetOf } from "../delivery.ts";
 import { streamEndDelayMs } from "./consumer-stream.ts";
-import type { SessionView } from "./ports.ts";
+import type { SessionView } from "./interfaces.ts";
 
 /**
  * The polling interval, which is also the delay before any message is released. Most applications close the

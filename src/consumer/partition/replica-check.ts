@@ -1,5 +1,5 @@
 import type { Owner } from "../../cluster/routing/ownership.ts";
-import type { SessionView } from "./ports.ts";
+import type { SessionView } from "./interfaces.ts";
 import type { Workaround } from "./workarounds/workaround.ts";
 
 /**

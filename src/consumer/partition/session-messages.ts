@@ -2,16 +2,16 @@ import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { offsetOf } from "../delivery.ts";
 import { continueIfExpired } from "../jobs/expired-jobs.ts";
 import type { ConsumerStream } from "./consumer-stream.ts";
+import type { SessionView } from "./interfaces.ts";
 import { createLeases } from "./leases.ts";
 import { Ledger } from "./ledger.ts";
 import { LossThrottle, republishAdvice } from "./loss-reports.ts";
 import { type GapListener, OffsetGaps } from "./offset-gaps.ts";
-import type { SessionView } from "./ports.ts";
 import type { Workaround } from "./workarounds/workaround.ts";
 
 type MessageState = NonNullable<SessionView["messages"]>;
 
-/** Connects the ledger of a session with its leases, its rules and its driver. */
+/** Connects the ledger of a session with its leases, its workarounds and its driver. */
 export function createMessageState(session: SessionView, workarounds: readonly Workaround[]): MessageState {
   const { options, driver, closing } = session;
   const { topicName, type, listener, ackTimeoutMs = 30_000 } = options;
@@ -23,7 +23,7 @@ export function createMessageState(session: SessionView, workarounds: readonly W
     isLossUncertain = false;
     const problem = `${caveat}the broker skipped ${loss.count} message(s) of subscription ${options.subscription} on ${topicName}`;
     const oldBrokerCase = "a disconnected or lagging consumer";
-    const newBrokerCase = "expired and cancelled messages";
+    const newBrokerCase = "expired and canceled messages";
     const cause = `Danube 0.16 and earlier retain only the newest 256 messages for ${oldBrokerCase}, and later versions skip ${newBrokerCase}`;
     const condition = options.recoversGaps ? "unless a topic move recovers them (see status().missed), " : "";
     driver.events.warn("MESSAGES_MISSED", `${problem} (${cause}); ${condition}${republishAdvice(loss)}`);

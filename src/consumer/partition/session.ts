@@ -25,7 +25,7 @@ import type {
   PartitionOptions,
   SessionView,
   Suspicion,
-} from "./ports.ts";
+} from "./interfaces.ts";
 import { releaseMessages } from "./release-messages.ts";
 import { createMessageState } from "./session-messages.ts";
 import { bufferUntilStable, type StreamContention, standBy } from "./standby.ts";
@@ -207,7 +207,7 @@ export class Session implements PartitionConsumer, SessionView {
     this.messages?.leases.onNewStream();
     if (!isSameConsumer && this.#state === "standby") {
       // The topic has moved, and the active consumer has followed it.
-      opened.end({ kind: "offered" });
+      opened.end({ kind: "yielded" });
     }
   }
 
@@ -357,7 +357,7 @@ export class Session implements PartitionConsumer, SessionView {
     this.#lastFailure = undefined;
     const isNewConsumer = this.#activeStream !== undefined && this.#activeStream.consumerId !== stream.consumerId;
     this.#activeStream = stream;
-    const isAttaching = this.#state !== "attached" && stream.result?.kind !== "offered";
+    const isAttaching = this.#state !== "attached" && stream.result?.kind !== "yielded";
     if (isAttaching) {
       this.#state = "attached";
       if (lastFailure) {

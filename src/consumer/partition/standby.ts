@@ -13,7 +13,7 @@ import {
   type ConsumerStreamListener,
   streamEndDelayMs,
 } from "./consumer-stream.ts";
-import type { Driver } from "./ports.ts";
+import type { Driver } from "./interfaces.ts";
 
 /** The state and actions available to a session that has lost its stream, possibly to a competing consumer. */
 export interface StreamContention {

@@ -1,6 +1,6 @@
 import type { Credentials } from "../../cluster/auth/credentials.ts";
 import { now } from "../../lib/time.ts";
-import type { SessionView } from "./ports.ts";
+import type { SessionView } from "./interfaces.ts";
 import type { Workaround } from "./workarounds/workaround.ts";
 
 /** The time without a token after which the stream is closed, in ack timeouts. */

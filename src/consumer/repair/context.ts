@@ -1,7 +1,7 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { supportsExtendVisibility } from "../../protocol/feature-probes.ts";
-import type { PartitionOptions } from "../partition/ports.ts";
+import type { PartitionOptions } from "../partition/interfaces.ts";
 
 export interface RepairContext {
   readonly cluster: Cluster;
@@ -14,7 +14,7 @@ export interface RepairContext {
 }
 
 /**
- * Checks whether the broker runs Danube 0.16 or earlier. Later versions skip expired and cancelled messages, so neither
+ * Checks whether the broker runs Danube 0.16 or earlier. Later versions skip expired and canceled messages, so neither
  * an offset gap nor a probe proves that those versions have lost a message.
  */
 export async function needsRepairs({ cluster, options }: RepairContext, signal: AbortSignal): Promise<boolean> {

@@ -1,7 +1,7 @@
 import { unlessAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
-import type { CommandQueueState } from "../../protocol/blocked-subscription.ts";
+import type { CommandQueueState } from "../../protocol/command-queue-probe.ts";
 import type { StallEvidence } from "./stall-evidence.ts";
 
 /** The actions on a subscription that may have stalled. */

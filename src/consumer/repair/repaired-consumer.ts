@@ -4,11 +4,11 @@ import { untilAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import type { Delivery } from "../delivery.ts";
+import type { PartitionConsumer, PartitionEvent, PartitionOptions } from "../partition/interfaces.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
-import type { PartitionConsumer, PartitionEvent, PartitionOptions } from "../partition/ports.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
 import { Repairer } from "./repairer.ts";
-import { SubscriptionPolicy } from "./sixth-delivery-stops-subscription.ts";
+import { SubscriptionPolicy } from "./subscription-policy.ts";
 
 /**
  * A partition consumer that uses the admin API to work around the stalls of Danube 0.16 and earlier. A watcher compares

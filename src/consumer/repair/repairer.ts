@@ -2,13 +2,13 @@ import { type DanubeError, isDanubeError } from "../../errors.ts";
 import { untilAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
-import { type CommandQueueState, checkCommandQueue } from "../../protocol/blocked-subscription.ts";
+import { type CommandQueueState, checkCommandQueue } from "../../protocol/command-queue-probe.ts";
 import { streamEndDelayMs } from "../partition/consumer-stream.ts";
+import type { PartitionConsumer } from "../partition/interfaces.ts";
 import { republishAdvice } from "../partition/loss-reports.ts";
-import type { PartitionConsumer } from "../partition/ports.ts";
 import { Backfill, type BackfillResult } from "./backfill.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
-import type { SubscriptionPolicy } from "./sixth-delivery-stops-subscription.ts";
+import type { SubscriptionPolicy } from "./subscription-policy.ts";
 import { SubscriptionWatcher, type WatchedSubscription } from "./subscription-watcher.ts";
 
 /** The time limit for recreating a deleted subscription while the application is shutting down. */
@@ -16,7 +16,7 @@ const shutdownTimeoutMs = 5_000;
 
 /** An attempt to delete the subscription. `backfillResult` is set once a new consumer has taken over. */
 interface Deletion {
-  outcome?: Promise<"deleted" | "refused" | "unknown">;
+  outcome?: Promise<"deleted" | "rejected" | "unknown">;
   backfillResult?: BackfillResult;
 }
 
@@ -118,7 +118,7 @@ export class Repairer implements WatchedSubscription {
     if (outcome === "deleted") {
       await (deletion.backfillResult ?? this.#replaceConsumer());
       reportRenewal(this.#context, deletion.backfillResult ?? this.backfill.unmergedResult());
-    } else if (outcome === "refused") {
+    } else if (outcome === "rejected") {
       this.#deletion = undefined;
     } else if (this.#context.closing.aborted) {
       await (deletion.backfillResult ?? this.#replaceConsumer());
@@ -136,16 +136,16 @@ export class Repairer implements WatchedSubscription {
     this.backfill.close();
   }
 
-  async #unsubscribe(): Promise<"deleted" | "refused" | "unknown"> {
+  async #unsubscribe(): Promise<"deleted" | "rejected" | "unknown"> {
     const { admin, options, closing, reportFailure } = this.#context;
     await sleep(streamEndDelayMs, closing);
     try {
       const isDeleted =
         !closing.aborted && (await admin.subscriptions.unsubscribe(options.topicName, options.subscription));
-      return isDeleted ? "deleted" : "refused";
+      return isDeleted ? "deleted" : "rejected";
     } catch (error) {
       if (isDanubeError(error) && error.code === "EXCLUSIVE_CONSUMER") {
-        return "refused";
+        return "rejected";
       }
       reportFailure(`recreate subscription ${options.subscription}`, error);
       return "unknown";
@@ -156,7 +156,7 @@ export class Repairer implements WatchedSubscription {
   async #replaceConsumer(): Promise<void> {
     const { options, closing, reportFailure } = this.#context;
     await Promise.all([this.consumer.close(), this.#finishing]);
-    if (closing.aborted && (await this.#deletion?.outcome) === "refused") {
+    if (closing.aborted && (await this.#deletion?.outcome) === "rejected") {
       // The subscription still has its messages, so a backfill would only report them as lost.
       this.#deletion = undefined;
     }

@@ -4,11 +4,11 @@ import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import { probeSubscription } from "../../protocol/subscription-probe.ts";
 import type { Delivery } from "../delivery.ts";
-import { isBlocked, type PartitionConsumer, type Suspicion } from "../partition/ports.ts";
+import { isBlocked, type PartitionConsumer, type Suspicion } from "../partition/interfaces.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
 import { type Repairable, RepairSchedule } from "./repair-schedule.ts";
-import type { SubscriptionPolicy } from "./sixth-delivery-stops-subscription.ts";
 import { StallEvidence } from "./stall-evidence.ts";
+import type { SubscriptionPolicy } from "./subscription-policy.ts";
 import { UndeliveredMessages } from "./undelivered-messages.ts";
 import { Witness } from "./witness.ts";
 

@@ -4,8 +4,8 @@ import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import type { Delivery } from "../delivery.ts";
 import { streamEndDelayMs } from "../partition/consumer-stream.ts";
+import type { PartitionConsumer, PartitionEvent } from "../partition/interfaces.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
-import type { PartitionConsumer, PartitionEvent } from "../partition/ports.ts";
 import type { RepairContext } from "./context.ts";
 
 /** Maximum number of deletion attempts. Brokers take a moment to notice that a consumer has disconnected. */

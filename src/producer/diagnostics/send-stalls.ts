@@ -10,7 +10,7 @@ import { type DanubeError, isDanubeError } from "../../errors.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
-import { watchRetries } from "./retried-failure.ts";
+import { watchRetries } from "./retry-watcher.ts";
 
 /** Where messages go: a partition, a non-partitioned topic, or a producer that is still being created. */
 export interface Destination {

@@ -1,7 +1,7 @@
 import { tokenTimeoutError } from "../../cluster/auth/token-failure.ts";
 import { DanubeError, isDanubeError, withOutcome } from "../../errors.ts";
 import { onAbort } from "../../lib/abort.ts";
-import { watchRetries } from "../diagnostics/retried-failure.ts";
+import { watchRetries } from "../diagnostics/retry-watcher.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import type { Producer, ProducerStatus } from "../types.ts";
 import type { ClientScope } from "./client-scope.ts";

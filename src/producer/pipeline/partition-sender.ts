@@ -213,7 +213,7 @@ export function createPartitionSender(
         recordFailure(entry, classification.error);
         const resolved = await classifyByHealthCheck(classification, producer, entry.signal);
         // An unrecognized broker error does not show whether the message was accepted.
-        const mayBeAccepted = classification.action === "ask" && resolved.action === "locate";
+        const mayBeAccepted = classification.action === "health-check" && resolved.action === "locate";
         return resend === "never" && (mayBeAccepted || entry.outcome === "unknown")
           ? failWithoutRetry(resolved, entry, producer)
           : resolved;
@@ -249,13 +249,13 @@ export function createPartitionSender(
     return { error: action === "fail" ? error : unknownOutcomeError(error), action: "fail" };
   }
 
-  /** Classifies an unrecognized error (the "ask" action) by checking whether the broker still knows the producer. */
+  /** Classifies an unrecognized error (the "health-check" action) by checking whether the broker still knows the producer. */
   async function classifyByHealthCheck(
     classification: Classification,
     producer: BrokerProducer,
     signal: AbortSignal,
   ): Promise<Classification> {
-    if (classification.action !== "ask") {
+    if (classification.action !== "health-check") {
       return classification;
     }
     try {

@@ -88,7 +88,10 @@ function topicProducerFactory(
     withWarnings,
     schema.subject === undefined ? undefined : registry,
   );
-  return (overrides: Pick<TopicProducerOptions, "state" | "likely" | "shape">, partition: number | undefined) => {
+  return (
+    overrides: Pick<TopicProducerOptions, "state" | "defaultDispatch" | "layout">,
+    partition: number | undefined,
+  ) => {
     const isNonPartitioned = partition === undefined;
     const names = isNonPartitioned
       ? { topic, name }
@@ -118,7 +121,7 @@ async function attach(
   const createProducer = topicProducerFactory(context, options, candidates);
   if (partitions === undefined) {
     const layout = prefetchLayout(cluster, topic, signal);
-    const singleProducer = createProducer({ shape: layout }, undefined);
+    const singleProducer = createProducer({ layout }, undefined);
     const register = () => singleProducer.get(signal).then(() => 0);
     const adoptedCount = await register().catch((reason) =>
       adoptPartitions(reason, () => resolveLayout(cluster, topic, layout, signal)),
@@ -151,7 +154,7 @@ async function attach(
     const all = Array.from({ length: count }, (_, i) =>
       existingProducer && i === existing - 1
         ? existingProducer
-        : createProducer({ likely: existingProducer?.dispatch() ?? (i > 0 ? dispatch : undefined) }, i),
+        : createProducer({ defaultDispatch: existingProducer?.dispatch() ?? (i > 0 ? dispatch : undefined) }, i),
     );
     await Promise.all(all.map((topicProducer) => topicProducer.get(signal)));
     return { partitions: count, all };

@@ -55,14 +55,14 @@ export interface TopicProducerOptions {
   /** The requested dispatch strategy, or `undefined` to use the strategy of the existing topic. */
   dispatch: Dispatch | undefined;
   /** The strategy for a new topic if `dispatch` is unset. Default `"non-reliable"`. */
-  likely?: Dispatch | undefined;
+  defaultDispatch?: Dispatch | undefined;
   access: Access;
   /** Retention settings, used by Danube 0.4 and earlier. */
   retention: ReliableDispatch | undefined;
   /** Whether this is a non-partitioned topic rather than a partition. A partitioned topic may have the same name. */
   isNonPartitioned: boolean;
   /** The prefetched partition layout. Set only if `isNonPartitioned` is `true`. */
-  shape?: PrefetchedLayout | undefined;
+  layout?: PrefetchedLayout | undefined;
   mustExist?: boolean;
   /** Existing state to resume from. */
   state?: TopicProducerState | undefined;
@@ -120,8 +120,8 @@ class OwnerProducer implements TopicProducer {
   #failedAt = 0;
 
   constructor(cluster: Cluster, createOnBroker: CreateProducerCall, options: TopicProducerOptions) {
-    const { topic, name, likely } = options;
-    const dispatch = options.dispatch ?? likely ?? "non-reliable";
+    const { topic, name, defaultDispatch } = options;
+    const dispatch = options.dispatch ?? defaultDispatch ?? "non-reliable";
     this.topic = topic;
     this.state = options.state ?? { current: undefined, last: undefined, dispatch };
     this.#cluster = cluster;
@@ -228,7 +228,7 @@ class OwnerProducer implements TopicProducer {
 
   /** Rejects if CreateProducer could create or load a topic that it must not. */
   async #checkTopic({ assigned, isAuthoritative }: Owner, signal: AbortSignal): Promise<void> {
-    const { topic, isNonPartitioned, mustExist, shape: prefetched } = this.#options;
+    const { topic, isNonPartitioned, mustExist, layout: prefetched } = this.#options;
     const mayBePartitioned = isNonPartitioned && !this.state.last && !isAuthoritative;
     if (assigned && !mayBePartitioned && !mustExist) {
       return;
@@ -254,7 +254,7 @@ class OwnerProducer implements TopicProducer {
     const settings = {
       ...options,
       dispatch: state.dispatch,
-      isDispatchKnown: state.last?.isDispatchConfirmed ?? options.likely !== undefined,
+      isDispatchKnown: state.last?.isDispatchConfirmed ?? options.defaultDispatch !== undefined,
       isNew: !owner.assigned,
     };
     const limits = { timeoutMs: attemptTimeoutMs, signal, mayCreateTopic: settings.isNew };

@@ -25,7 +25,7 @@ import {
 // uncertain cases are reported as incompatible. The check assumes that messages never contain a property that only the
 // reader's schema lists, and that the branches of a oneOf are mutually exclusive.
 
-type Incompatibility = readonly [path: string, words: string];
+type Incompatibility = readonly [path: string, message: string];
 /** Lists the reasons why the reader's schema may reject a value that satisfies all of the writer's schemas. */
 type Compare = (readerSchema: unknown, writerSchemas: readonly unknown[], pathPrefix?: string) => Incompatibility[];
 

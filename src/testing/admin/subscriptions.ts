@@ -12,7 +12,7 @@ export function registerSubscriptions(
 ): void {
   const { metadata, dispatch } = clusterContext;
 
-  const deduplicatesNames = hasFeature(clusterContext.version, "adminWithClients");
+  const deduplicatesNames = hasFeature(clusterContext.version, "adminOnClientPort");
 
   /**
    * Lists a topic's subscription names as real brokers do. Each name is truncated at its first slash. Before Danube
@@ -104,7 +104,7 @@ export function registerSubscriptions(
       return resolved ? { failurePolicy: resolved.policy } : {};
     }),
   );
-  if (hasFeature(clusterContext.version, "adminWithClients")) {
+  if (hasFeature(clusterContext.version, "adminOnClientPort")) {
     router.rpc(method.explainConsumerStall, ({ topic, subscription }, context) =>
       intercept("ExplainConsumerStall", context, () => ({ topic, subscription, ...explainStall(topic, subscription) })),
     );

@@ -144,7 +144,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
     }),
   );
   registerSubscriptions(router, options);
-  if (hasFeature(clusterContext.version, "adminWithClients")) {
+  if (hasFeature(clusterContext.version, "adminOnClientPort")) {
     registerStoredMessages(router, options);
   }
 }

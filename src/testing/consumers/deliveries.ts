@@ -23,7 +23,7 @@ export function createReceiveHandler(
   faults: Faults,
   intercept: RpcInterceptor,
 ): RequestHandler {
-  const looksUpConsumerFirst = hasFeature(version, "rightsOfKnown");
+  const looksUpConsumerFirst = hasFeature(version, "topicScopedPermissions");
 
   /**
    * Selects the error for a failed call. Danube versions with the `looksUpConsumerFirst` feature look up the consumer before

@@ -8,7 +8,7 @@ import type { Broker } from "../broker.ts";
 import type { ClusterContext } from "../cluster-context.ts";
 import type { RpcInterceptor } from "../middleware.ts";
 import { decode } from "../prost.ts";
-import { createMessageFinder, queueCommand } from "./acknowledged-message.ts";
+import { createMessageFinder, queueCommand } from "./ack-commands.ts";
 import { joinTopic } from "./subscribe.ts";
 
 const maxCheckpointBytes = 65_536;
@@ -19,7 +19,7 @@ export interface ConsumerServiceOptions {
   intercept: RpcInterceptor;
 }
 
-/** Registers a broker's consumer RPCs, except Ack and ReceiveMessages (see message-calls.ts). */
+/** Registers a broker's consumer RPCs, except Ack and ReceiveMessages (see fast-path.ts). */
 export function registerConsumerService(
   router: ConnectRouter,
   { broker, clusterContext, intercept }: ConsumerServiceOptions,

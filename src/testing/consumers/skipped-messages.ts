@@ -1,7 +1,7 @@
 import { now } from "../../lib/time.ts";
 import type { LogEntry } from "./stored-message.ts";
 
-/** Maximum number of cancelled tasks that real brokers remember. Each entry expires after an hour. */
+/** Maximum number of canceled tasks that real brokers remember. Each entry expires after an hour. */
 const maxTasks = 10_000;
 const taskTtlMs = 3_600_000;
 
@@ -9,7 +9,7 @@ const taskTtlMs = 3_600_000;
 export interface SkipFilter {
   /** Cancels a task. `id` is the task ID in the message attributes, or the offset of the task's first message. */
   cancel(id: string): void;
-  /** Whether the message belongs to a cancelled task or is past its deadline. */
+  /** Whether the message belongs to a canceled task or is past its deadline. */
   includes(entry: LogEntry): boolean;
 }
 

@@ -42,7 +42,7 @@ export interface Subscription {
   extend(offset: bigint, extensionMs: number): Promise<boolean>;
   /** Stores a checkpoint for the message's next delivery. Returns whether the message is unacknowledged. */
   storeCheckpoint(offset: bigint, checkpoint: Uint8Array): Promise<boolean>;
-  /** Evicts the unacknowledged messages that are cancelled or past their deadline, and returns their count. */
+  /** Evicts the unacknowledged messages that are canceled or past their deadline, and returns their count. */
   evictSkipped(): Promise<number>;
   /** Returns the offset before which all messages are acknowledged. */
   cursor(): bigint;

@@ -9,7 +9,7 @@ import { createFrameReader } from "../../transport/http2/frame-reader.ts";
 import { createFrameWriter, preface } from "../../transport/http2/frame-writer.ts";
 import { createEncoder, type PreparedFields, prepareFields } from "../../transport/http2/hpack/encoder.ts";
 import { createOutgoing } from "../../transport/http2/outgoing.ts";
-import * as Setting from "../../transport/http2/setting.ts";
+import * as Setting from "../../transport/http2/setting-id.ts";
 import { initialSettings } from "../../transport/http2/settings.ts";
 import type { RequestHandler } from "./exchange.ts";
 import { createRequestReceiver, type IncomingRequest, type ServerStream } from "./requests.ts";

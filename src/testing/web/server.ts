@@ -3,8 +3,8 @@ import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { listenOnFreePort } from "../ports.ts";
 import type { BrokerOptions, WebOptions } from "../types.ts";
-import { createGrpcWebHandler, type Route } from "./calls.ts";
 import { applyCors } from "./cors.ts";
+import { createGrpcWebHandler, type Route } from "./handler.ts";
 
 export interface WebServerOptions extends WebOptions {
   host: string;

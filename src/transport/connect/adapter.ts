@@ -15,8 +15,8 @@ import { type ProducerRequest, SchemaReferenceSchema } from "../../../gen/danube
 import { errorText, syncResult } from "../../lib/user-callbacks.ts";
 import { maxTimeoutMs, prefixBytes, type StreamingTransport } from "../broker-transport.ts";
 import { CallFailure, isStatusFailure } from "../call-failure.ts";
+import { createAsyncStream } from "../grpc/async-stream.ts";
 import { frameMessage } from "../grpc/messages.ts";
-import { createAsyncStream } from "../grpc/promised-stream.ts";
 import { methodOf } from "./methods.ts";
 import { createResponseTimers } from "./response-timer.ts";
 

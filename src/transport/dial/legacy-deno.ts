@@ -12,12 +12,12 @@ import { delay } from "../../lib/timers.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { DialOptions } from "../transport-options.ts";
 import type { Dial } from "./byte-stream.ts";
-import { defaultDialTimeoutMs, resolveTls, tlsFailure } from "./current-tls.ts";
 import { endpointOf } from "./endpoint.ts";
 import { classifyConnectionError, dialFailure } from "./failure.ts";
 import { createTunnelHandshake, type HttpProxy, parseProxy } from "./http-proxy.ts";
 import { http1Failure } from "./http1-response.ts";
 import { type Pems, readPems } from "./pem.ts";
+import { defaultDialTimeoutMs, resolveTls, tlsFailure } from "./resolve-tls.ts";
 
 export const isOldDeno: boolean = isRuntimeBefore("Deno", "2.8");
 

@@ -3,12 +3,12 @@ import type { ConnectionOptions } from "node:tls";
 import { CallFailure } from "../call-failure.ts";
 import type { DialOptions, TlsOptions } from "../transport-options.ts";
 import { checkTls } from "./check-tls.ts";
-import { defaultDialTimeoutMs, resolveTls, tlsFailure } from "./current-tls.ts";
 import { endpointOf } from "./endpoint.ts";
 import { classifySocketException } from "./failure.ts";
 import { parseProxy } from "./http-proxy.ts";
 import { openTunnel } from "./node-tunnel.ts";
 import { readPems } from "./pem.ts";
+import { defaultDialTimeoutMs, resolveTls, tlsFailure } from "./resolve-tls.ts";
 
 /** Throws a `TypeError` for invalid settings. Function-valued settings are validated later, when they are called. */
 export function checkDialOptions({ tls, proxy }: DialOptions): void {

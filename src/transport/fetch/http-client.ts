@@ -2,7 +2,7 @@ import { getAbortSignalReason, type UniversalClientFn } from "@connectrpc/connec
 import { concat } from "../../lib/bytes.ts";
 import { CallFailure } from "../call-failure.ts";
 import { toConnectError } from "../connect/connect-errors.ts";
-import type { GrpcWebClient } from "./calls.ts";
+import type { GrpcWebClient } from "./grpc-web-client.ts";
 
 /** An HTTP client for Connect, built on `fetch`. Used for calls that go through Connect. */
 export interface FetchHttpClient {

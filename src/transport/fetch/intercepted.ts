@@ -4,7 +4,7 @@ import { type ConnectTransport, fromConnectTransport } from "../connect/adapter.
 import { protocolOptions } from "../connect/protocol-options.ts";
 import { withCallFailures } from "../connect/translate.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";
-import { createGrpcWebClient } from "./calls.ts";
+import { createGrpcWebClient } from "./grpc-web-client.ts";
 import { createFetchHttpClient } from "./http-client.ts";
 
 /** Creates a Connect gRPC-Web transport that uses the runtime's `fetch`. */

@@ -1,9 +1,9 @@
 import { type CreateStreamingTransport, maxReceiveBytes, type StreamRequest } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
-import { type AsyncMessageStream, createAsyncStream, type StreamSink } from "../grpc/promised-stream.ts";
+import { type AsyncMessageStream, createAsyncStream, type StreamSink } from "../grpc/async-stream.ts";
 import { webRequestHeader } from "../grpc/request-header.ts";
-import { createGrpcWebClient, type GrpcWebClient } from "./calls.ts";
 import { interruptedFailure } from "./failure.ts";
+import { createGrpcWebClient, type GrpcWebClient } from "./grpc-web-client.ts";
 import { isTrailer } from "./grpc-web-frames.ts";
 import { failureOf } from "./grpc-web-trailer.ts";
 import { createFetchUnary } from "./unary.ts";

@@ -1,7 +1,7 @@
 import { bunBuildHint } from "../../lib/bun-build-hint.ts";
 import { type CreateTransport, maxReceiveBytes } from "../broker-transport.ts";
 import type { BuiltInTransport } from "../select-transport.ts";
-import { createGrpcWebClient } from "./calls.ts";
+import { createGrpcWebClient } from "./grpc-web-client.ts";
 import { createFetchUnary } from "./unary.ts";
 
 /**

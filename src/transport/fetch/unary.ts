@@ -3,8 +3,8 @@ import { now } from "../../lib/time.ts";
 import type { BrokerTransport, Metadata, UnaryRequest } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import { webRequestHeader } from "../grpc/request-header.ts";
-import type { GrpcWebClient } from "./calls.ts";
 import { interruptedFailure } from "./failure.ts";
+import type { GrpcWebClient } from "./grpc-web-client.ts";
 import { failureOf } from "./grpc-web-trailer.ts";
 
 // Unary calls that bypass Connect. Interceptors are not supported.

@@ -10,8 +10,8 @@ import { createFrameWriter } from "./frame-writer.ts";
 import { createIncoming } from "./incoming.ts";
 import { createMarkers, type Marker } from "./markers.ts";
 import { createOutgoing } from "./outgoing.ts";
-import { createResetLimiter, type ResetLimiter } from "./resets.ts";
-import * as Setting from "./setting.ts";
+import { createResetLimiter, type ResetLimiter } from "./reset-limiter.ts";
+import * as Setting from "./setting-id.ts";
 import { initialSettings } from "./settings.ts";
 import { type Http2StreamListener, newStream, noopListener, type Stream } from "./stream.ts";
 

@@ -2,7 +2,7 @@ import { readUint32 } from "../../lib/bytes.ts";
 import { defaultMaxFrameSize, defaultWindow, maxWindow } from "./constants.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError } from "./failures.ts";
-import * as Setting from "./setting.ts";
+import * as Setting from "./setting-id.ts";
 
 /** The settings that the peer has advertised (§6.5.2). */
 export interface PeerSettings {

@@ -6,7 +6,7 @@ import { dialFailure } from "../dial/failure.ts";
 import { openSocket } from "../dial/node-socket.ts";
 import { formatCauses, notHttp2Hint } from "../error-causes.ts";
 import type { DialOptions } from "../transport-options.ts";
-import { createResetScheduler } from "./resets.ts";
+import { createResetScheduler } from "./reset-scheduler.ts";
 
 /** A request that was sent or is queued. */
 export interface NodeRequest {

@@ -1,6 +1,6 @@
 import type { Dial } from "../dial/byte-stream.ts";
 import { checkTls } from "../dial/check-tls.ts";
-import { resolveTls } from "../dial/current-tls.ts";
+import { resolveTls } from "../dial/resolve-tls.ts";
 import { streamingFetchTransport } from "../fetch/stream.ts";
 import { builtInFetch } from "../fetch/transport.ts";
 import { lazyTransport } from "../lazy-transport.ts";

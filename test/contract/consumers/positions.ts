@@ -6,7 +6,7 @@ import { reliableTopic } from "./reliable-topic.ts";
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 export const positionCases: Case[] = withRequiredFeatures(
-  ["adminWithClients"],
+  ["adminOnClientPort"],
   [
     {
       name: 'from: "beginning" replays each partition in order for a new subscription',

@@ -53,7 +53,7 @@ export const taskCases: Case[] = [
     },
   },
   {
-    name: "cancelling a task aborts its handler's signal",
+    name: "canceling a task aborts its handler's signal",
     needs: ["tasks"],
     async run({ connect, topic }) {
       const jobs = await connect().subscribe({ topic: topic(), subscription: "workers", create });

@@ -1,6 +1,6 @@
 import process from "node:process";
 import type { BrokerOptions, SuspendableBroker } from "../../../src/entries/testing.ts";
-import type { BugStall, MessageLoss } from "../../../src/testing/bug-reports.ts";
+import type { BugStall, MessageLoss } from "../../../src/testing/fault-effects.ts";
 import { type Random, seeded } from "../../unit/support/random.ts";
 import { Clock, epochMs } from "./clock.ts";
 import type { LinkShape } from "./link.ts";

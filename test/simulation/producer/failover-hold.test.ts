@@ -112,17 +112,17 @@ describe("after a failover", () => {
     expect(Math.min(...(await Promise.all(sending)))).toBeGreaterThan(failoverMs + 3_000);
   });
 
-  scenario("a held message can be cancelled", async (sim) => {
+  scenario("a held message can be canceled", async (sim) => {
     const { cluster, send, owner, recovered } = await start(sim);
     await cluster.kill(owner);
     await sim.sleep(100);
     const cancel = new AbortController();
-    const sending = rejection(send("cancelled", { signal: cancel.signal }));
+    const sending = rejection(send("canceled", { signal: cancel.signal }));
     await recovered();
     cancel.abort();
     expect(await sending).toMatchObject({ code: "CANCELED", outcome: "not-sent" });
     await send("after");
-    expect(cluster.messages(topic).map(({ text }) => text)).not.toContain("cancelled");
+    expect(cluster.messages(topic).map(({ text }) => text)).not.toContain("canceled");
   });
 });
 

@@ -17,32 +17,32 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   "unknown-outcome-is-forgotten": {
     file: "producer/pipeline/partition-sender.ts",
-    original: 'entry.outcome = before === "unknown" ? "unknown" : (error.outcome ?? before);',
-    replacement: "entry.outcome = error.outcome ?? before;",
+    original: 'entry.outcome = previousOutcome === "unknown" ? "unknown" : (error.outcome ?? previousOutcome);',
+    replacement: "entry.outcome = error.outcome ?? previousOutcome;",
   },
   "at-most-once-is-resent": {
     file: "producer/pipeline/partition-sender.ts",
-    original: 'resend === "never" && (doubtful || entry.outcome === "unknown")',
-    replacement: 'resend === "never" && doubtful',
+    original: 'resend === "never" && (mayBeAccepted || entry.outcome === "unknown")',
+    replacement: 'resend === "never" && mayBeAccepted',
   },
   "owner-is-never-forgotten": {
     file: "cluster/errors/recovery.ts",
-    original: "forget?.(error);",
+    original: "invalidateRoute?.(error);",
     replacement: "",
   },
   "retries-end-after-five": {
     file: "cluster/errors/recovery.ts",
-    original: 'if (action === "again") {',
-    replacement: 'if (action === "again" || action === "locate") {',
+    original: 'if (action === "retry-limited") {',
+    replacement: 'if (action === "retry-limited" || action === "locate") {',
   },
   "stalls-are-sampled-rarely": {
     file: "cluster/health/stall-monitor.ts",
-    original: "setInterval(sampleAll, sampleMs)",
-    replacement: "setInterval(sampleAll, 10 * sampleMs)",
+    original: "setInterval(sampleAll, sampleIntervalMs)",
+    replacement: "setInterval(sampleAll, 10 * sampleIntervalMs)",
   },
   "leases-are-never-extended": {
     file: "consumer/partition/leases.ts",
-    original: "stream.due = open.filter((delivery) => at >= leaseOf(delivery).askAt).values();",
+    original: "stream.due = unacked.filter((delivery) => currentTime >= leaseOf(delivery).extendAt).values();",
     replacement: "",
   },
   "aborted-job-is-acknowledged": {
@@ -52,12 +52,12 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   "moved-stream-is-kept": {
     file: "consumer/partition/session.ts",
-    original: 'kept.end({ why: "moved", mayBeProbe: !this.options.isNameUnique });',
+    original: 'activeStream.end({ kind: "moved", mayBeProbe: !this.options.isNameUnique });',
     replacement: "",
   },
   "handled-ids-are-not-recorded": {
     file: "consumer/deduplication/duplicate-filter.ts",
-    original: "this.#handled.add(delivery, id);",
+    original: "this.#handledIds.add(delivery, id);",
     replacement: "",
   },
 };

@@ -101,7 +101,7 @@ describe.each([undefined, "own"])("a job that outlives its TTL (task: %s)", (tas
     return { ...fixture, job };
   }
 
-  scenario("cancelling another task does not abort an expired job", async (sim) => {
+  scenario("canceling another task does not abort an expired job", async (sim) => {
     const { danube, job } = await overdue(sim);
     await job.checkpoint(1);
     // Past the first extension of its lease.

@@ -202,7 +202,7 @@ scenario('sends no replies if the "replies" option is false', async (sim) => {
   ]);
 });
 
-scenario("cancel() rejects only the pending requests of the cancelled task", async (sim) => {
+scenario("cancel() rejects only the pending requests of the canceled task", async (sim) => {
   const { danube } = await setUp(sim);
   const prices = await danube.subscribe(service);
   const { request } = await danube.createRequester({ topic });

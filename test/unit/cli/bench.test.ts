@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { createLatencyHistogram } from "../../../src/cli/bench/latencies.ts";
+import { createLatencyHistogram } from "../../../src/cli/bench/latency-histogram.ts";
 import { formatTextReport } from "../../../src/cli/bench/report.ts";
 import { type ArrivalTracker, measureLatency } from "../../../src/cli/bench/workloads.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";

@@ -5,7 +5,7 @@ import { connectShared } from "../../../src/client/workers/shared-client.ts";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import type { DanubeEvent } from "../../../src/events.ts";
-import { int64, text } from "../../../src/schema/plain.ts";
+import { int64, text } from "../../../src/schema/primitives.ts";
 import { nodeTransports } from "../../../src/transport/tables/node.ts";
 
 // Tests which state the requests of a Worker share. test/workers verifies in workerd that they share no I/O objects.

@@ -118,7 +118,7 @@ describe("stream connections", () => {
   test.each([
     ["without messages", 0],
     ["with messages", 2],
-  ])("keeps the connection open after cancelling an hour-old stream %s", (_, messages) => {
+  ])("keeps the connection open after canceling an hour-old stream %s", (_, messages) => {
     const { open, last, inFlight, events } = setUp();
     const { callbackLog, stream } = open();
     last().broker.onOpen();
@@ -239,7 +239,7 @@ describe("stream failures", () => {
   });
 });
 
-test("invokes no callbacks if the stream is cancelled while opening", async () => {
+test("invokes no callbacks if the stream is canceled while opening", async () => {
   const { open, requests, inFlight } = setUp(() => "a-token");
   const { callbackLog, stream } = open();
   stream.cancel();

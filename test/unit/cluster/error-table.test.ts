@@ -25,7 +25,11 @@ const classify = (call: AnyCall, reason: unknown, resource = topic): Classificat
 const status = (code: Code, message: string) => new CallFailure("status", message, { status: code });
 
 describe("known broker errors and variants of their messages", () => {
-  const actions = { none: ["fail", "ask"], few: ["again"], time: ["locate", "repeat", "outlast"] } as const;
+  const actions = {
+    none: ["fail", "health-check"],
+    few: ["retry-limited"],
+    time: ["locate", "retry", "retry-timed"],
+  } as const;
   // The other rows are not failures, or are not reported to the caller: see cluster/routing/lookup.ts.
   const classifiedRows = errorRows.filter(({ id, status, error }) => status !== 0 && error && id !== "lookup-no-owner");
 
@@ -60,9 +64,9 @@ describe("other calls and partial error messages", () => {
     ["CreateProducer", Code.Internal, "buffer underflow", "PROTOCOL", "fail"],
     ["CreateProducer", Code.Internal, "invalid tag value: 0", "PROTOCOL", "fail"],
     ["CreateProducer", Code.Internal, "invalid varint", "PROTOCOL", "fail"],
-    ["CreateProducer", Code.FailedPrecondition, "Schema orders not found in registry", "SCHEMA_NOT_FOUND", "again"],
+    ["CreateProducer", Code.FailedPrecondition, "Schema orders not found in registry", "SCHEMA_NOT_FOUND", "retry-limited"],
     ["SendMessage", Code.PermissionDenied, "Unable to publish the message: Topic /default/a not found in worker 3", "UNAVAILABLE", "locate"],
-    ["SendMessage", Code.NotFound, "what is this", "UNAVAILABLE", "ask"],
+    ["SendMessage", Code.NotFound, "what is this", "UNAVAILABLE", "health-check"],
     ["GetSchema", Code.Internal, "No versions found for subject: a", "SCHEMA_NOT_FOUND", "fail"],
     ["RegisterSchema", Code.Internal, "Failed to parse the definition", "SCHEMA_REJECTED", "fail"],
     ["RegisterSchema", Code.Internal, "raft propose failed: leader unknown (election in progress?)", "UNAVAILABLE", "locate"],
@@ -83,7 +87,14 @@ describe("transport failures", () => {
       "ReceiveMessages",
       "GetSchema",
     ] as const;
-    expect(calls.map(actionOf)).toEqual(["outlast", "outlast", "outlast", "locate", "locate", "again"]);
+    expect(calls.map(actionOf)).toEqual([
+      "retry-timed",
+      "retry-timed",
+      "retry-timed",
+      "locate",
+      "locate",
+      "retry-limited",
+    ]);
     expect(classify("SendMessage", new CallFailure("reset", "")).error).toMatchObject({
       code: "UNAVAILABLE",
       outcome: "unknown",
@@ -94,7 +105,7 @@ describe("transport failures", () => {
   test.each<[FailureKind, ErrorDetails, DanubeErrorCode, Action, SendOutcome]>([
     ["unreachable", {}, "UNAVAILABLE", "locate", "not-sent"],
     ["silent", {}, "UNAVAILABLE", "locate", "unknown"],
-    ["refused", {}, "UNAVAILABLE", "repeat", "not-sent"],
+    ["refused", {}, "UNAVAILABLE", "retry", "not-sent"],
     ["lost", {}, "UNAVAILABLE", "locate", "unknown"],
     ["reset", { resetCode: 12 }, "PERMISSION_DENIED", "fail", "unknown"],
     ["deadline", {}, "TIMEOUT", "locate", "unknown"],
@@ -124,7 +135,7 @@ describe("unrecognized error messages", () => {
     [Code.Canceled, "UNAVAILABLE", "locate"],
     [Code.Aborted, "UNAVAILABLE", "locate"],
     [Code.DeadlineExceeded, "TIMEOUT", "locate"],
-    [Code.ResourceExhausted, "UNAVAILABLE", "again"],
+    [Code.ResourceExhausted, "UNAVAILABLE", "retry-limited"],
     [Code.Unauthenticated, "UNAUTHENTICATED", "fail"],
     [Code.Unimplemented, "UNSUPPORTED", "fail"],
     [Code.DataLoss, "PROTOCOL", "fail"],
@@ -137,7 +148,7 @@ describe("unrecognized error messages", () => {
   test("requests a producer health check when SendMessage fails with PERMISSION_DENIED", () => {
     for (const text of ["", "Unable to publish the message: the disk is full", "something else altogether"]) {
       expect(classify("SendMessage", status(Code.PermissionDenied, text))).toMatchObject({
-        action: "ask",
+        action: "health-check",
         error: { code: "PERMISSION_DENIED", outcome: "rejected" },
       });
     }
@@ -148,7 +159,7 @@ describe("unrecognized error messages", () => {
     for (const code of [...numbers, 0, 99]) {
       const { error, action } = classify("SendMessage", status(code, "what is this"));
       expect(error).toBeInstanceOf(DanubeError);
-      expect(["fail", "again", "repeat", "locate", "ask"]).toContain(action);
+      expect(["fail", "retry-limited", "retry", "locate", "health-check"]).toContain(action);
       expect(error.message).toContain("what is this");
     }
   });
@@ -170,7 +181,7 @@ describe("keywords in topic and subscription names", () => {
   test('ignores the word "exclusive" in a topic name when classifying a producer error', () => {
     const text = `Not able to create the Producer: ${topicName} could not be locked`;
     expect(classify("CreateProducer", status(Code.PermissionDenied, text), topicName)).toMatchObject({
-      action: "again",
+      action: "retry-limited",
       error: { code: "UNAVAILABLE" },
     });
   });

@@ -52,7 +52,7 @@ describe("recover", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test.each<Action>(["fail", "ask"])('does not retry if the recovery action is "%s"', async (action) => {
+  test.each<Action>(["fail", "health-check"])('does not retry if the recovery action is "%s"', async (action) => {
     const { result, log, errors, attempts } = setUp([action]);
     await settled();
     expect(result).toEqual({ state: "rejected", value: errors[0] });
@@ -75,25 +75,25 @@ describe("recover", () => {
     expect(log.slice(2)).toEqual(["forget failure 2", "retry 2 of /default/t in 200: failure 2"]);
   });
 
-  test('keeps the cached topic owner and retries if the recovery action is "again"', async () => {
-    const { result, log } = setUp(["again"]);
+  test('keeps the cached topic owner and retries if the recovery action is "retry-limited"', async () => {
+    const { result, log } = setUp(["retry-limited"]);
     await vi.advanceTimersByTimeAsync(100);
     expect(result.state).toBe("resolved");
     expect(log).toEqual(["retry 1 of /default/t in 100: failure 1"]);
   });
 
-  test('retries at most five times in a row if the recovery action is "again"', async () => {
-    const five = setUp(repeat("again", 5));
+  test('retries at most five times in a row if the recovery action is "retry-limited"', async () => {
+    const five = setUp(repeat("retry-limited", 5));
     await vi.advanceTimersByTimeAsync(100_000);
     expect(five.result.state).toBe("resolved");
-    const six = setUp(repeat("again", 6));
+    const six = setUp(repeat("retry-limited", 6));
     await vi.advanceTimersByTimeAsync(100_000);
     expect(six.result).toEqual({ state: "rejected", value: six.errors[5] });
     expect(six.attempts()).toBe(6);
   });
 
   test('resets the retry count when the recovery action is "locate"', async () => {
-    const { result } = setUp([...repeat("again", 5), "locate", ...repeat("again", 5)]);
+    const { result } = setUp([...repeat("retry-limited", 5), "locate", ...repeat("retry-limited", 5)]);
     await vi.advanceTimersByTimeAsync(100_000);
     expect(result.state).toBe("resolved");
   });
@@ -125,7 +125,7 @@ describe("recover", () => {
     expect(log).toEqual([]);
   });
 
-  test("rejects with the previous failure when an attempt is cancelled", async () => {
+  test("rejects with the previous failure when an attempt is canceled", async () => {
     const ended = new AbortController();
     const failures = [new DanubeError("UNAVAILABLE", "why"), new DanubeError("CANCELED", "the call was aborted")];
     const classifications = failures.map((error, i) => ({
@@ -172,7 +172,7 @@ describe("recover", () => {
   test("supports asynchronous error classification", async () => {
     const error = new DanubeError("PERMISSION_DENIED", "no");
     const classification = Promise.withResolvers<{ action: Action; error: DanubeError }>();
-    const { result } = setUp(["ask"], { classify: () => classification.promise });
+    const { result } = setUp(["health-check"], { classify: () => classification.promise });
     await settled();
     expect(result.state).toBe("pending");
     classification.resolve({ action: "fail", error });
@@ -194,12 +194,12 @@ describe("recover", () => {
     }
   });
 
-  test('retries indefinitely if the recovery action is "repeat"', async () => {
-    const longRetry = setUp(repeat("repeat", 60));
+  test('retries indefinitely if the recovery action is "retry"', async () => {
+    const longRetry = setUp(repeat("retry", 60));
     await vi.advanceTimersByTimeAsync(1_000_000);
     expect(longRetry.result.state).toBe("resolved");
     expect(longRetry.log.filter((line) => line.startsWith("forget"))).toEqual([]);
-    const { result } = setUp([...repeat("again", 3), "repeat", ...repeat("again", 3)]);
+    const { result } = setUp([...repeat("retry-limited", 3), "retry", ...repeat("retry-limited", 3)]);
     await vi.advanceTimersByTimeAsync(1_000_000);
     expect(result.state).toBe("rejected");
   });

@@ -8,7 +8,7 @@ import { connect as connectWeb } from "../../../src/entries/web.ts";
 import { connect as connectWebFull } from "../../../src/entries/web-full.ts";
 import { ownSchema } from "../../../src/schema/custom-schema.ts";
 import { json } from "../../../src/schema/json/json.ts";
-import { bytes, text } from "../../../src/schema/plain.ts";
+import { bytes, text } from "../../../src/schema/primitives.ts";
 import type { Schema } from "../../../src/schema/schema.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import type { EmbeddedBroker } from "../../../src/testing/types.ts";

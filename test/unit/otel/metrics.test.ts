@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { connect, type Danube } from "../../../src/entries/main.ts";
 import { openTelemetry } from "../../../src/entries/otel.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
-import { ClientMetrics } from "../../../src/otel/metric-readings.ts";
+import { ClientMetrics } from "../../../src/otel/metrics.ts";
 import { startSdk } from "./sdk.ts";
 
 const sdk = startSdk();

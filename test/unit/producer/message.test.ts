@@ -11,7 +11,7 @@ import {
   sizeOf,
 } from "../../../src/producer/message.ts";
 import { encodedSize, type MessageAddress, type MessageFields } from "../../../src/producer/message-encoder.ts";
-import { defaultSchema, int64 } from "../../../src/schema/plain.ts";
+import { defaultSchema, int64 } from "../../../src/schema/primitives.ts";
 import { utf8Length } from "../../../src/wire/bytes.ts";
 import { check, choices } from "../support/property.ts";
 import type { Random } from "../support/random.ts";

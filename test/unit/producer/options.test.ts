@@ -7,7 +7,7 @@ import {
   type SendOptions,
 } from "../../../src/producer/options.ts";
 import { reliable } from "../../../src/protocol/dispatch.ts";
-import { defaultSchema, text } from "../../../src/schema/plain.ts";
+import { defaultSchema, text } from "../../../src/schema/primitives.ts";
 import { thrown } from "../support/outcomes.ts";
 
 const topic = "/default/topic";

@@ -11,7 +11,7 @@ import type { ProducerSettings } from "../../../src/protocol/dialect.ts";
 import { reliable } from "../../../src/protocol/dispatch.ts";
 import { createRegistryClient } from "../../../src/registry/registry-client.ts";
 import { json } from "../../../src/schema/json/json.ts";
-import { bytes, defaultSchema, double, int64, text } from "../../../src/schema/plain.ts";
+import { bytes, defaultSchema, double, int64, text } from "../../../src/schema/primitives.ts";
 import type { Schema, SchemaVersion } from "../../../src/schema/schema.ts";
 import { decode } from "../../../src/testing/prost.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";

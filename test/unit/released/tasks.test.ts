@@ -33,7 +33,7 @@ describe("task and deadline attributes of 1631781", () => {
   test.each([
     ["report", ["numeric", "expiring"]],
     ["42", ["root", "child", "expiring"]],
-  ])("cancelling task %s drops only its messages", async (task, remaining) => {
+  ])("canceling task %s drops only its messages", async (task, remaining) => {
     const { broker, danube } = await createFixture();
     await danube.createProducer({ topic, subscriptions: [{ name: "s" }], ...create });
     await restore(broker, root, child, numeric, expiring);

@@ -65,7 +65,7 @@ test("handles close() before the transport has loaded", async () => {
   expect(otherEvents).toEqual(["loaded", "made http://b", "closed", "call 1"]);
 });
 
-test("does not send a call that is cancelled while the transport loads", async () => {
+test("does not send a call that is canceled while the transport loads", async () => {
   const { events, call, begin } = setUp();
   void call(1, (running) => running.cancel());
   await begin(2);

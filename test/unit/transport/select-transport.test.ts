@@ -11,10 +11,10 @@ import {
 import type { DialOptions, TlsOptions } from "../../../src/transport/transport-options.ts";
 
 const create: CreateTransport = () => ({ close() {} }) as BrokerTransport;
-const socket = { create, checkDialOptions: "it checkDialOptions as it likes" };
+const socket = { create, checkDialOptions: "it dials as it likes" };
 const dialOptions: DialOptions[] = [];
 const createIntercepted: CreateTransport = () => ({ close() {} }) as BrokerTransport;
-const fetch = { create, intercepted, checkDialOptions: (options: DialOptions) => void dialOptions.push(options) };
+const fetch = { create, createIntercepted, checkDialOptions: (options: DialOptions) => void dialOptions.push(options) };
 const proxy = "http://proxy:3128";
 const table: TransportTable = { auto: socket, node: "there is no Node", socket, fetch, adapt: adaptCustomTransport };
 const lean: TransportTable = { ...table, adapt: "it takes Connect" };
@@ -35,7 +35,7 @@ test("explains why a requested transport is unavailable", () => {
 
 test("rejects TLS and proxy settings that the transport does not support", () => {
   expect(() => select("auto", { ca: "pem" })).toThrow(
-    new TypeError(`"tls.ca" is not supported by this transport: it checkDialOptions as it likes`),
+    new TypeError(`"tls.ca" is not supported by this transport: it dials as it likes`),
   );
   expect(() => select("auto", { ca: undefined, key: "k", cert: "c" })).toThrow(/^"tls.key" is not supported/);
   expect(() => selectTransport({ transport: "auto", tls: () => ({}) }, table)).toThrow(/^"tls" is not supported/);
@@ -58,7 +58,7 @@ test("rejects the proxy option with a custom transport", () => {
 
 test("selects a transport that supports interceptors if interceptors are configured", () => {
   const interceptors: Interceptor[] = [(next) => next];
-  expect(selectTransport({ transport: "fetch", interceptors }, table)).toBe(intercepted);
+  expect(selectTransport({ transport: "fetch", interceptors }, table)).toBe(createIntercepted);
   expect(selectTransport({ transport: "fetch", interceptors: [] }, table)).toBe(create);
   expect(() => selectTransport({ transport: "socket", interceptors }, lean)).toThrow(
     new TypeError(`"interceptors" is not supported in this entry point: it takes Connect`),

@@ -5,9 +5,9 @@ import { now } from "../../../lib/time.ts";
 import type { CallFailure } from "../../../transport/call-failure.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { offsetOf } from "../../delivery.ts";
+import type { SessionView, Suspicion } from "../interfaces.ts";
 import { LogPosition } from "../log-position.ts";
 import { rangeBetween, republishAdvice } from "../loss-reports.ts";
-import type { SessionView, Suspicion } from "../ports.ts";
 import { lossReportTtlMs, type Workaround } from "./workaround.ts";
 
 /** Idle time after a failover before the subscription is reported as possibly stalled. */

@@ -3,8 +3,8 @@ import { sleep } from "../../../lib/timers.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { type Delivery, offsetOf } from "../../delivery.ts";
 import { streamEndDelayMs } from "../consumer-stream.ts";
+import type { SessionView } from "../interfaces.ts";
 import { republishAdvice, unhandledLoss } from "../loss-reports.ts";
-import type { SessionView } from "../ports.ts";
 import type { Workaround } from "./workaround.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { now } from "../../../lib/time.ts";
 import type { ConsumerRef } from "../consumer-stream.ts";
-import type { SessionView } from "../ports.ts";
+import type { SessionView } from "../interfaces.ts";
 import type { Workaround } from "./workaround.ts";
 
 const nameTtlMs = 2_000;

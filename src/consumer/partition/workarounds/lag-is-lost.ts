@@ -2,8 +2,8 @@ import { now } from "../../../lib/time.ts";
 import { isSingleConsumer } from "../../../protocol/subscription-type.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { offsetOf } from "../../delivery.ts";
+import type { SessionView, Suspicion } from "../interfaces.ts";
 import { type Loss, LossThrottle, rangeBetween, republishAdvice } from "../loss-reports.ts";
-import type { SessionView, Suspicion } from "../ports.ts";
 import { lossReportTtlMs, type Workaround } from "./workaround.ts";
 
 /** The lag range that matches the broker's 256-message limit, with tolerance for other consumers and latency. */

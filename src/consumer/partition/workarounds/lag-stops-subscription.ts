@@ -1,7 +1,7 @@
 import { isSingleConsumer } from "../../../protocol/subscription-type.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { offsetOf } from "../../delivery.ts";
-import type { SessionView, Suspicion } from "../ports.ts";
+import type { SessionView, Suspicion } from "../interfaces.ts";
 import type { Workaround } from "./workaround.ts";
 
 /**

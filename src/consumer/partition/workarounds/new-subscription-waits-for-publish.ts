@@ -4,7 +4,7 @@ import { DanubeError } from "../../../errors.ts";
 import { withDetails } from "../../../lib/error-details.ts";
 import { sleep } from "../../../lib/timers.ts";
 import { isTimeout } from "../../../protocol/blocked-dispatcher.ts";
-import type { SessionView, Suspicion } from "../ports.ts";
+import type { SessionView, Suspicion } from "../interfaces.ts";
 import type { Workaround } from "./workaround.ts";
 
 /** The shortest interval between checks. It is randomized, because concurrent checks of replicas are inconclusive. */

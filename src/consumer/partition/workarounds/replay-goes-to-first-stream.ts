@@ -2,7 +2,7 @@ import { now } from "../../../lib/time.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { offsetOf } from "../../delivery.ts";
 import { streamEndDelayMs } from "../consumer-stream.ts";
-import type { SessionView } from "../ports.ts";
+import type { SessionView } from "../interfaces.ts";
 import type { Workaround } from "./workaround.ts";
 
 /**

@@ -3,7 +3,7 @@ import { now } from "../../../lib/time.ts";
 import { sleepUnref } from "../../../lib/timers.ts";
 import { CallFailure } from "../../../transport/call-failure.ts";
 import type { ConsumerRef } from "../consumer-stream.ts";
-import type { SessionView } from "../ports.ts";
+import type { SessionView } from "../interfaces.ts";
 import { maxProbeHoldMs, type StreamContention, waitWhileConnected } from "../standby.ts";
 import type { Workaround } from "./workaround.ts";
 

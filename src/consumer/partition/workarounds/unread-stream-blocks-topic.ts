@@ -4,10 +4,10 @@ import type { Owner } from "../../../cluster/routing/ownership.ts";
 import { timeLimit } from "../../../lib/timeout.ts";
 import { sleep } from "../../../lib/timers.ts";
 import { type ConsumerRef, type ConsumerStream, isNotFound, streamEndDelayMs } from "../consumer-stream.ts";
-import type { AttachCalls, SessionView } from "../ports.ts";
+import type { AttachCalls, SessionView } from "../interfaces.ts";
 import type { Attach, Workaround } from "./workaround.ts";
 
-/** How long the session keeps trying to open a stream after the caller has cancelled. */
+/** How long the session keeps trying to open a stream after the caller has canceled. */
 const releaseTimeoutMs = 60_000;
 /** Subscriptions whose permission to read streams has been verified. The check runs once for all partitions. */
 const authorizedListeners = new WeakSet<object>();
@@ -15,7 +15,7 @@ const authorizedListeners = new WeakSet<object>();
 /**
  * On Danube 0.15 and earlier, a topic that has a consumer without a stream stops accepting messages, and soon stops
  * responding to Subscribe. Only opening a stream unblocks the topic. The client therefore opens a stream after every
- * Subscribe that may have reached the broker, even if the caller has cancelled.
+ * Subscribe that may have reached the broker, even if the caller has canceled.
  */
 export class UnreadStreamBlocksTopic implements Workaround {
   #released: Promise<unknown> | undefined;
@@ -93,7 +93,7 @@ function createGuardedCalls({ driver, options, stream }: SessionView): AttachCal
         hasResponded = true;
       }
     }
-    // Do not pass a signal: a cancelled Subscribe may leave a partially created consumer that has no ID and blocks the
+    // Do not pass a signal: a canceled Subscribe may leave a partially created consumer that has no ID and blocks the
     // topic permanently.
     const response = (pendingConsumer?.key === key && pendingConsumer.response) || driver.subscribe(owner, name);
     pendingConsumer = { key, name, response };

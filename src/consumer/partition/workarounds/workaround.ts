@@ -3,8 +3,8 @@ import type { DanubeError } from "../../../errors.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import type { Delivery } from "../../delivery.ts";
 import type { ConsumerStream } from "../consumer-stream.ts";
+import type { AttachCalls, SessionView, Suspicion } from "../interfaces.ts";
 import type { Ledger } from "../ledger.ts";
-import type { AttachCalls, SessionView, Suspicion } from "../ports.ts";
 import type { StreamContention } from "../standby.ts";
 
 export type Attach = (calls: AttachCalls, signal: AbortSignal) => Promise<ConsumerStream>;
@@ -15,7 +15,7 @@ export type Attach = (calls: AttachCalls, signal: AbortSignal) => Promise<Consum
  */
 export const lossReportTtlMs = 300_000;
 
-/** A workaround for one broker bug. Sessions do not depend on any rule being present. */
+/** A workaround for one broker bug. Sessions do not depend on any workaround being present. */
 export interface Workaround {
   /** The stall or message loss that the bug may have caused, or `undefined` if there is currently nothing to report. */
   readonly suspicion?: Suspicion | undefined;
@@ -23,12 +23,12 @@ export interface Workaround {
   readonly isBlocking?: boolean;
   /** Returns the consumer name to subscribe with. */
   name?(baseName: string): string;
-  /** Wraps the function that opens the session's stream. At most one rule may define this hook. */
+  /** Wraps the function that opens the session's stream. At most one workaround may define this hook. */
   attach?(session: SessionView, attach: Attach, signal: AbortSignal): Promise<ConsumerStream>;
   /** Called before each Subscribe. A rejection prevents the Subscribe. */
   beforeSubscribe?(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void>;
   /**
-   * Overrides the standby logic. Resolves with `false` to use the default logic instead. At most one rule may define
+   * Overrides the standby logic. Resolves with `false` to use the default logic instead. At most one workaround may define
    * this hook.
    */
   standBy?(session: SessionView, contention: StreamContention): Promise<boolean>;

@@ -71,7 +71,7 @@ describe("--key-from", () => {
     expect(code).toBe(1);
     expect(stderr).toMatch(/^danube: line 301: cannot extract key with field:2: too few columns: found 1$/m);
     expect(stderr).toContain("300 messages");
-    expect(stderr).toContain("; 1 line failed or cancelled");
+    expect(stderr).toContain("; 1 line failed or canceled");
     expect(texts(topic)).toEqual(before);
   });
 

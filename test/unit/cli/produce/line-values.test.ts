@@ -9,7 +9,7 @@ import {
 } from "../../../../src/cli/produce/line-values.ts";
 import { DanubeError } from "../../../../src/errors.ts";
 import { schemaRejectedError } from "../../../../src/schema/encode.ts";
-import { int64 } from "../../../../src/schema/plain.ts";
+import { int64 } from "../../../../src/schema/primitives.ts";
 import { thrown } from "../../support/outcomes.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from "vitest";
-import type { SessionView } from "../../../../src/consumer/partition/ports.ts";
+import type { SessionView } from "../../../../src/consumer/partition/interfaces.ts";
 import { LagStopsSubscription } from "../../../../src/consumer/partition/workarounds/lag-stops-subscription.ts";
 import { LazyAbortController } from "../../../../src/lib/abort.ts";
 import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts";

@@ -7,7 +7,7 @@ import type {
   ConsumerStreamListener,
   StreamEnd,
 } from "../../../../src/consumer/partition/consumer-stream.ts";
-import type { Driver, PartitionEvent } from "../../../../src/consumer/partition/ports.ts";
+import type { Driver, PartitionEvent } from "../../../../src/consumer/partition/interfaces.ts";
 import { Session } from "../../../../src/consumer/partition/session.ts";
 import { createWorkarounds } from "../../../../src/consumer/partition/workarounds/index.ts";
 import type { Workaround } from "../../../../src/consumer/partition/workarounds/workaround.ts";
@@ -69,7 +69,7 @@ export function newSession(
   };
   let latest: Delivery | undefined;
   let consumedBytes = 0;
-  const call = { taken: (bytes: number) => (consumedBytes += bytes), isLeftBehind: () => false } as never;
+  const call = { release: (bytes: number) => (consumedBytes += bytes), isLeftBehind: () => false } as never;
   const driver: Driver = {
     events: { emit() {}, warn: (code) => out.warnings.push(code) },
     async callOwner(fn, signal) {

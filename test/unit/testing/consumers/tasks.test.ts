@@ -55,7 +55,7 @@ test.concurrent("Danube 0.15 ignores deadlines and does not implement the task R
   expect(await failure(consumers.cancelTaskTree({}))).toBe("Unimplemented: ");
 });
 
-test.concurrent("stops delivering the messages of a cancelled task to any subscription", async () => {
+test.concurrent("stops delivering the messages of a canceled task to any subscription", async () => {
   await using fixture = await start({ maxUnackedMessages: 3 });
   const consumers = [await fixture.subscribe(), await fixture.subscribe(Type.Shared, "d", "other")];
   const streams = consumers.map((consumer) => consumer.receive());

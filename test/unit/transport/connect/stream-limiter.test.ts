@@ -67,7 +67,7 @@ test("queues calls that exceed the concurrent stream limit", () => {
   expect(calls).toHaveLength(6);
 });
 
-test("never sends a queued call that is cancelled or times out", () => {
+test("never sends a queued call that is canceled or times out", () => {
   const { calls, canceled, call, allow } = setUp(0);
   const [first, second] = [call(), call()];
   first.cancel();

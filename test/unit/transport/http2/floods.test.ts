@@ -31,8 +31,8 @@ describe("flood protection", () => {
     ["interim responses", headers(1, [":status", "103"])],
     ["RST_STREAM on a closed stream", rst(3, 0)],
     ["WINDOW_UPDATE on a closed stream", windowUpdate(3, 1)],
-    ["empty DATA on a cancelled stream", data(9, "")],
-    ["HEADERS on a cancelled stream", headers(9, ok)],
+    ["empty DATA on a canceled stream", data(9, "")],
+    ["HEADERS on a canceled stream", headers(9, ok)],
   ];
 
   test.each(kinds)("closes the connection with ENHANCE_YOUR_CALM on a flood of %s", (_, bytes) => {

@@ -13,7 +13,7 @@ function callers(random: Random, { call, connection, socket, clock }: Harness) {
   const bodies = [undefined, new Uint8Array(0), new Uint8Array(10), new Uint8Array(3_000), new Uint8Array(150_000)];
   const calls = Array.from({ length: 1 + random.below(5) }, () => {
     const more = random.below(3) === 0;
-    return { ...{ more, cancelled: false }, it: call(random.pick(bodies), { more, consume: random.below(3) > 0 }) };
+    return { ...{ more, canceled: false }, it: call(random.pick(bodies), { more, consume: random.below(3) > 0 }) };
   });
   return {
     calls,
@@ -27,9 +27,9 @@ function callers(random: Random, { call, connection, socket, clock }: Harness) {
         () => connection.handleDrain(),
         () => (socket.isWritable = !socket.isWritable),
         () => (clock.ms += random.below(100)),
-        () => calls.push({ more: false, cancelled: false, it: call(random.pick(bodies)) }),
+        () => calls.push({ more: false, canceled: false, it: call(random.pick(bodies)) }),
         () => {
-          testCall.cancelled = true;
+          testCall.canceled = true;
           connection.cancel(testCall.it.stream);
         },
       ])();
@@ -37,7 +37,7 @@ function callers(random: Random, { call, connection, socket, clock }: Harness) {
   };
 }
 
-/** Checks that a call ended exactly once (at most once if cancelled) and had no events afterwards. */
+/** Checks that a call ended exactly once (at most once if canceled) and had no events afterwards. */
 function checkEnd({ events, stream }: Call, canceled: boolean): void {
   const endEvents = events.filter((text) => text.startsWith("failed ") || text.endsWith(" end"));
   if (canceled ? endEvents.length > 1 : endEvents.length !== 1) {
@@ -74,8 +74,8 @@ function run(seed: number): { ended: boolean; answers: number } {
   expect(all.connection.streamCount()).toBe(0);
   expect(all.events.filter((text) => text.startsWith("end"))).toHaveLength(1);
   expect(all.socket.ended).toBe(1);
-  for (const { it, cancelled } of calls) {
-    checkEnd(it, cancelled);
+  for (const { it, canceled } of calls) {
+    checkEnd(it, canceled);
   }
   return { ended, answers: calls.filter(({ it }) => it.events.at(-1)?.endsWith(" end")).length };
 }

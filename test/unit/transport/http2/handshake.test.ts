@@ -109,7 +109,7 @@ describe("connection close", () => {
     expect(events).toEqual(["end Error"]);
   });
 
-  test("does not notify a call that another call's failure handler has cancelled", () => {
+  test("does not notify a call that another call's failure handler has canceled", () => {
     const { connection, call } = harness();
     const others: ReturnType<typeof call>[] = [];
     connection.request(Uint8Array.of(0x82), undefined, false, {

@@ -28,7 +28,7 @@ const open = frame(HEADERS, 0, 1, block(ok));
 
 type Case = [name: string, code: number, bytes: Uint8Array[]];
 
-/** Stream 1 is open, 3 is closed, 5 was reset by the peer, 7 has received headers, and 9 was cancelled. */
+/** Stream 1 is open, 3 is closed, 5 was reset by the peer, 7 has received headers, and 9 was canceled. */
 const violations: Case[] = [
   ["an oversized frame", FRAME_SIZE, [frame(DATA, 0, 7, new Uint8Array(16_385))]],
   ["the header of an oversized frame", FRAME_SIZE, [frame(0x42, 0, 0, new Uint8Array(70_000)).subarray(0, 9)]],
@@ -91,7 +91,7 @@ const violations: Case[] = [
   ["HPACK index 0", COMPRESSION, [frame(HEADERS, 4, 1, [0x80])]],
   ["a truncated header block", COMPRESSION, [frame(HEADERS, 4, 1, block(ok).subarray(0, -1))]],
   ["a table size above the limit", COMPRESSION, [frame(HEADERS, 4, 1, [0x3f, 0x61, 0x88])]],
-  ["invalid HPACK on a cancelled stream", COMPRESSION, [frame(HEADERS, 4, 9, [0x80])]],
+  ["invalid HPACK on a canceled stream", COMPRESSION, [frame(HEADERS, 4, 9, [0x80])]],
 ];
 
 test.each(violations)("on %s, closes the connection with error code %d", (_, code, bytes) => {

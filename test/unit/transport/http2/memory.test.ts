@@ -64,7 +64,7 @@ test("a long-lived connection does not retain finished streams", async () => {
   expect(streams.filter((stream) => stream.deref()).length).toBeLessThan(5);
 });
 
-test("limits the number of cancelled streams that are tracked", () => {
+test("limits the number of canceled streams that are tracked", () => {
   const canceledStreams = createCanceledStreams(100);
   const add = (id: number) => canceledStreams.add({ id, credit: 10, gotHeaders: false });
   add(1);

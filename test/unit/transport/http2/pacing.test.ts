@@ -95,7 +95,7 @@ test("does not let a stream that the peer does not read block its flow", () => {
   expect(sent(peer)).toMatchObject({ order: [1], bytes: 2 * KiB });
 });
 
-test("never sends the rest of a cancelled request, or a cancelled request that has not started", () => {
+test("never sends the rest of a canceled request, or a canceled request that has not started", () => {
   const peer = open();
   const calls = [100, 1, 2].map((size) => peer.call(new Uint8Array(size * KiB), { flow }));
   const { acks } = sent(peer);

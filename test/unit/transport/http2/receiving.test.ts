@@ -50,7 +50,7 @@ describe("inbound flow control", () => {
     expect(testCall.events.slice(1)).toEqual(["data 1", "headers grpc-status 0 end"]);
   });
 
-  test("counts data on cancelled streams against the connection window", () => {
+  test("counts data on canceled streams against the connection window", () => {
     const { connection, call, feed, sent } = harness({ streamWindow: 65_536, connectionWindow: 100_000 });
     const testCall = call();
     connection.cancel(testCall.stream);

@@ -22,8 +22,8 @@ function begin(greeted = true) {
 
 const idsOf = (calls: Call[]) => calls.map(({ stream }) => stream.id);
 
-describe("cancelled calls", () => {
-  test("resets streams immediately if only a few calls are cancelled", () => {
+describe("canceled calls", () => {
+  test("resets streams immediately if only a few calls are canceled", () => {
     const { call, cancel, resets } = begin();
     const calls = call(15);
     cancel(calls);
@@ -39,7 +39,7 @@ describe("cancelled calls", () => {
     expect(resets().reset).toEqual(idsOf(calls).slice(16, 40));
   });
 
-  test("resets cancelled streams in batches of 16", () => {
+  test("resets canceled streams in batches of 16", () => {
     const { call, cancel, resets, feed, wait, connection } = begin();
     const calls = call(40);
     cancel(calls);

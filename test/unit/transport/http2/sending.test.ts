@@ -147,7 +147,7 @@ describe("socket backpressure", () => {
     ]);
   });
 
-  test("does not send the data of a call that is cancelled while paused", () => {
+  test("does not send the data of a call that is canceled while paused", () => {
     const { connection, call, frames } = full();
     call(patternBytes(10));
     frames();

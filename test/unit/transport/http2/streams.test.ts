@@ -159,7 +159,7 @@ describe("RST_STREAM", () => {
 });
 
 describe("cancellation", () => {
-  test("ignores in-flight frames for a cancelled stream", () => {
+  test("ignores in-flight frames for a canceled stream", () => {
     const { connection, call, feed, sent, events } = harness();
     const [one, two, three, four] = [call(), call(), call(), call()];
     sent();
@@ -183,7 +183,7 @@ describe("cancellation", () => {
     expect(connection.acceptsRequests()).toBe(true);
   });
 
-  test("tolerates in-flight responses to thousands of cancelled streams", () => {
+  test("tolerates in-flight responses to thousands of canceled streams", () => {
     const { connection, call, feed, sent } = harness();
     const calls = Array.from({ length: 12_000 }, () => call());
     for (const { stream } of calls) {
@@ -201,7 +201,7 @@ describe("cancellation", () => {
     expect(connection.acceptsRequests()).toBe(true);
   });
 
-  test("tolerates many small in-flight DATA frames on a cancelled stream", () => {
+  test("tolerates many small in-flight DATA frames on a canceled stream", () => {
     const { connection, call, feed } = harness();
     const testCall = call(undefined, { consume: false });
     feed(headers(1, ok));

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { createNodeSession, type NodeSession } from "../../../../src/transport/node/session.ts";
 
-describe("cancelled calls over node:http2", () => {
+describe("canceled calls over node:http2", () => {
   let server: Http2Server;
   let session: NodeSession;
   /** The streams that the server has received, and how many of them were reset. */
@@ -69,7 +69,7 @@ describe("cancelled calls over node:http2", () => {
     expect(reset).toBe(16);
   });
 
-  test("never sends a queued call that is cancelled", async () => {
+  test("never sends a queued call that is canceled", async () => {
     await serve({ maxConcurrentStreams: 1 });
     const first = await call();
     await expect.poll(() => accepted.length).toBe(1);

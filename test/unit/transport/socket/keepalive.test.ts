@@ -132,7 +132,7 @@ describe("keepalive", () => {
     expect(lines).toHaveLength(2);
   });
 
-  test("counts the wait time of cancelled calls toward the keepalive timeout", async () => {
+  test("counts the wait time of canceled calls toward the keepalive timeout", async () => {
     const { call, accept, lines } = setUpKeepalive();
     const line = called(call, accept);
     line.send(responseFrames(1));

@@ -149,7 +149,7 @@ describe("transparent retries", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("does not retry partially answered, client-streaming or cancelled calls", () => {
+  test("does not retry partially answered, client-streaming or canceled calls", () => {
     const { call, lines, accept } = start();
     const [completed, pieces, canceled] = [call(), call("pieces"), call()];
     const line = accept();

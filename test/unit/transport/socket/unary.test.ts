@@ -151,7 +151,7 @@ describe("timeouts", () => {
 });
 
 describe("cancellation", () => {
-  test("does not notify the listener if a call is cancelled while connecting", async () => {
+  test("does not notify the listener if a call is canceled while connecting", async () => {
     const { transport, accept } = start();
     const call = listened(transport);
     call.cancel();
@@ -161,7 +161,7 @@ describe("cancellation", () => {
     expect(call.events).toEqual([]);
   });
 
-  test("resets the stream when an in-flight call is cancelled", async () => {
+  test("resets the stream when an in-flight call is canceled", async () => {
     const { transport, accept } = start();
     const call = listened(transport);
     const line = accept();

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import type { Job, JobResult } from "./keeper.ts";
+import type { Job, JobResult } from "./reuse-worker.ts";
 import { createWire, type Wire } from "./wire.ts";
 import { pem, startWorker, type Worker } from "./workerd.ts";
 
@@ -13,7 +13,7 @@ const closing: (() => unknown)[] = [];
 const topic = "/default/kept";
 
 beforeAll(async () => {
-  worker = await startWorker("keeper.ts", { durableObjects: { OBJECTS: "Keeper" }, kvNamespaces: ["OWNERS"] });
+  worker = await startWorker("reuse-worker.ts", { durableObjects: { OBJECTS: "Keeper" }, kvNamespaces: ["OWNERS"] });
 });
 
 afterAll(() => worker.close());

@@ -1,4 +1,4 @@
-// The interfaces between a session and its subscription, its I/O driver, and its workarounds for broker bugs (rules).
+// The interfaces between a session and its subscription, its I/O driver, and its workarounds for broker bugs.
 
 import type { CallOptions } from "../../cluster/connections/broker-client.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
@@ -6,7 +6,7 @@ import type { DanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
 import type { LazyAbortController } from "../../lib/abort.ts";
 import type { KeyedLock } from "../../lib/keyed-lock.ts";
-import type { CommandQueueState } from "../../protocol/blocked-subscription.ts";
+import type { CommandQueueState } from "../../protocol/command-queue-probe.ts";
 import type { LeaseResult } from "../../protocol/extend-visibility.ts";
 import type { SubscriptionType } from "../../protocol/subscription-type.ts";
 import type { CallFailure } from "../../transport/call-failure.ts";
@@ -179,7 +179,7 @@ export interface Driver extends AttachCalls {
   close(): void;
 }
 
-/** The view of a session that rules and helper functions use. */
+/** The view of a session that workarounds and helper functions use. */
 export interface SessionView extends Pick<PartitionConsumer, "flush"> {
   readonly options: PartitionOptions;
   readonly driver: Driver;

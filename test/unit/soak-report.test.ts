@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Message } from "../../src/entries/main.ts";
 import { type BugTrigger, BugWindows } from "../soak/bug-windows.ts";
-import { HandledLedger } from "../soak/handled.ts";
+import { HandledLedger } from "../soak/handled-ledger.ts";
 import { acceptedBy } from "../soak/violations.ts";
 
 // The soak test must still detect failures on brokers with known bugs.

@@ -12,7 +12,7 @@ import { hasFeature, type Version } from "../protocol/features.ts";
 import { receiveMessages } from "../wire/delivered-message.ts";
 import type { Broker } from "./broker.ts";
 import type { ClusterContext } from "./cluster-context.ts";
-import { createMessageFinder, queueCommand } from "./consumers/acknowledged-message.ts";
+import { createMessageFinder, queueCommand } from "./consumers/ack-commands.ts";
 import { createReceiveHandler } from "./consumers/deliveries.ts";
 import { decodeRequest } from "./grpc-request.ts";
 import { requireGrpc, sendError, sendResponse } from "./grpc-response.ts";

@@ -4,7 +4,7 @@ import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
 import { now } from "../lib/time.ts";
 import { destinationAttributes } from "./conventions.ts";
-import type { Measurement, MetricSource } from "./sources.ts";
+import type { Measurement, MetricSource } from "./metric-sources.ts";
 
 /** Counts the pending sends for a topic. */
 export interface Outbox {

@@ -43,7 +43,7 @@ export function queueCommand(
 }
 
 export function createMessageFinder(broker: Broker, { version, resolveTopicName }: ClusterContext): FindMessage {
-  const rejectsMissingId = hasFeature(version, "missingIdRefused");
+  const rejectsMissingId = hasFeature(version, "rejectsMissingId");
   const resolveName = hasFeature(version, "topicPaths") ? resolveTopicName : (name: string) => name;
 
   function throwMissingId(): never {

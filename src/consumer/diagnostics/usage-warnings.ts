@@ -2,7 +2,7 @@
 
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { EventLog } from "../../events.ts";
-import { isNonReliable } from "../../protocol/is-non-reliable.ts";
+import { isNonReliable } from "../../protocol/dispatch-probe.ts";
 import type { InFlightMessage } from "../dispatch/in-flight-message.ts";
 import type { DequeueListener } from "../dispatch/run.ts";
 import type { RunOptions } from "../subscription.ts";

@@ -1,8 +1,7 @@
 import { once } from "node:events";
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from "node:http2";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
-import { startBroker } from "../../../src/entries/testing.ts";
+import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 
 let broker: EmbeddedBroker;
 let session: ClientHttp2Session;

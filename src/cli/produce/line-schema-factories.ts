@@ -3,7 +3,7 @@ import type { AvroEncoding } from "../../schema/avro/avro.ts";
 import { ownSchema } from "../../schema/custom-schema.ts";
 import { json } from "../../schema/json/json.ts";
 import { LongNumber, parseExact } from "../../schema/long-numbers.ts";
-import { bytes, double, int64, text } from "../../schema/plain.ts";
+import { bytes, double, int64, text } from "../../schema/primitives.ts";
 import type { Register, Schema, SchemaVersion } from "../../schema/schema.ts";
 import { withPackage } from "../optional-package.ts";
 import { UsageError } from "../usage.ts";

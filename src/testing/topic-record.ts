@@ -29,7 +29,7 @@ export function createTopicRecord(
       Code.Unavailable,
     );
   }
-  if (hasFeature(version, "shapeCompared")) {
+  if (hasFeature(version, "layoutCheck")) {
     checkNameConflict(name, metadata);
   }
   return {

@@ -74,7 +74,7 @@ export function createResultTracker(source: Source, progress: Progress, failFast
       const { skipped, sent } = source.blankLines;
       const parts = [
         formatSummary(counts.acknowledged, counts.bytes, now() - startedAt),
-        counts.failed > 0 && `${formatCount(counts.failed, unit)} failed or cancelled`,
+        counts.failed > 0 && `${formatCount(counts.failed, unit)} failed or canceled`,
         skipped > 0 && `${formatCount(skipped, "blank line")} skipped`,
         sent > 0 && `${formatCount(sent, "blank line")} sent (omit with --blank-lines skip)`,
         interrupted && `interrupted after ${formatCount(tracker.lastReadLine, unit)}`,

@@ -1,7 +1,7 @@
 import { connect, type Danube, type Health } from "@danube-messaging/client";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import type { Order } from "./vanisher.ts";
+import type { Order } from "./abort-worker.ts";
 import { bundle, serveWorker, type Worker } from "./workerd.ts";
 
 // Requests and Durable Objects that end without closing anything, in workerd. Each test gets a new isolate.
@@ -18,7 +18,7 @@ const request = <A>(action: Order["action"], order: Partial<Order> = {}) =>
 const progress = (object: string) => request<{ started: string[]; handled: string[] }>("progress", { object });
 
 beforeAll(async () => {
-  ({ code } = await bundle("vanisher.ts"));
+  ({ code } = await bundle("abort-worker.ts"));
 }, 30_000);
 
 beforeEach(async () => {

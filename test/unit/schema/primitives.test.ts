@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { bytes, defaultSchema, double, int64, text } from "../../../src/schema/plain.ts";
+import { bytes, defaultSchema, double, int64, text } from "../../../src/schema/primitives.ts";
 import type { Schema } from "../../../src/schema/schema.ts";
 import { thrown } from "../support/outcomes.ts";
 

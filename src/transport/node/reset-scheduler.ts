@@ -1,7 +1,7 @@
 import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import { now } from "../../lib/time.ts";
 import { delay } from "../../lib/timers.ts";
-import { createResetLimiter } from "../http2/resets.ts";
+import { createResetLimiter } from "../http2/reset-limiter.ts";
 
 /** Number of unsent bytes above which a canceled stream is reset immediately, to free the buffered data. */
 const maxUnsentBytes = 16_384;
