@@ -53,6 +53,8 @@ export class Session implements PartitionConsumer, SessionView {
   #state: SubscribedPartition["state"] = "recovering";
   /** The stream whose end triggers recovery. Set to `stream` once the attempt that opened it has completed. */
   #activeStream: ConsumerStream | undefined;
+  /** The ID with which the session last attached. A standby reports a reload of the topic only when it takes over. */
+  #attachedConsumerId: bigint | undefined;
   #openedAt = 0;
   #receivingSince = 0;
   #streamLossCount = 0;
@@ -355,7 +357,7 @@ export class Session implements PartitionConsumer, SessionView {
     const { url } = stream.owner.target;
     const lastFailure = this.#lastFailure;
     this.#lastFailure = undefined;
-    const isNewConsumer = this.#activeStream !== undefined && this.#activeStream.consumerId !== stream.consumerId;
+    const isNewConsumer = this.#attachedConsumerId !== undefined && this.#attachedConsumerId !== stream.consumerId;
     this.#activeStream = stream;
     const isAttaching = this.#state !== "attached" && stream.result?.kind !== "yielded";
     if (isAttaching) {
@@ -368,6 +370,7 @@ export class Session implements PartitionConsumer, SessionView {
     // A topic may be reloaded so quickly that no attempt fails. The subscription then needs the same checks as after a
     // retry.
     if (isAttaching || (this.#state === "attached" && isNewConsumer)) {
+      this.#attachedConsumerId = stream.consumerId;
       listener.onEvent?.({ type: "attached", isNewConsumer });
     }
     if (stream.result) {
