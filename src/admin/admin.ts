@@ -272,7 +272,7 @@ export interface AdminSubscriptions {
    * await admin.subscriptions.seek("/default/orders", "billing", new Date(Date.now() - 3_600_000));
    * ```
    */
-  seek(topic: string, subscription: string, position: Position): Promise<{ topic: string; offset: number }[]>;
+  seek(topic: string, subscription: string, to: Position): Promise<{ topic: string; offset: number }[]>;
   /**
    * Republishes a subscription's dead-lettered messages to `topic`. The messages keep their keys and schemas. Every
    * subscription of `topic` receives the republished messages. Requires Danube 0.17 or later.
