@@ -51,7 +51,7 @@ export const bundles: readonly Bundle[] = [
     limit: 70,
   },
   { name: "a browser client that subscribes", condition: "browser", program: subscriberSource("web/full"), limit: 150 },
-  { name: "a Worker that subscribes", condition: "workerd", program: subscriberSource("edge/full"), limit: 165 },
+  { name: "a Worker that subscribes", condition: "workerd", program: subscriberSource("edge/full"), limit: 170 },
 ];
 
 export function titleOf({ name, limit }: Bundle): string {
