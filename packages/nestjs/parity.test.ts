@@ -36,7 +36,7 @@ import {
 } from "rxjs";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../test/interop/programs.ts";
-import { world } from "../../test/unit/support/fixture.ts";
+import { createFixture } from "../../test/unit/support/fixture.ts";
 import { DanubeClient, type DanubeContext, DanubeRecord, DanubeServer } from "./src/index.ts";
 
 type Context = { getPattern(): string; getMetadata(): unknown };
@@ -81,7 +81,7 @@ const transports: Record<string, () => Promise<Setup>> = {
     };
   },
   async Danube() {
-    const { broker } = await world();
+    const { broker } = await createFixture();
     const options = { brokers: broker.urls, onEvent() {} };
     return {
       client: new DanubeClient(options),
@@ -294,7 +294,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
 describe("services that share a pattern on Danube", () => {
   /** Starts one service per list of handlers, and collects the warnings that they log. */
   async function start(...services: Handlers[]) {
-    const { broker } = await world();
+    const { broker } = await createFixture();
     const brokers = broker.urls;
     const warnings: string[] = [];
     const logger = { log() {}, error() {}, warn: (text: string) => void warnings.push(text) };

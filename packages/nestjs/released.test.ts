@@ -2,7 +2,7 @@
 import "reflect-metadata";
 import { concat, lastValueFrom, of, throwError } from "rxjs";
 import { expect, onTestFinished, test } from "vitest";
-import { world } from "../../test/unit/support/fixture.ts";
+import { createFixture } from "../../test/unit/support/fixture.ts";
 import {
   answer,
   restore,
@@ -22,7 +22,7 @@ const { events, sum, count } = stored<Stored>("1631781", "nestjs.json");
 const order = { sku: 1, note: "✓" };
 
 async function service(add: (server: DanubeServer) => void = () => {}) {
-  const { broker } = await world();
+  const { broker } = await createFixture();
   const options = { brokers: broker.urls, onEvent: () => {} };
   const [server, client] = [new DanubeServer({ ...options, subscription: "s" }), new DanubeClient(options)];
   onTestFinished(async () => void (await Promise.all([server.close(), client.close()])));

@@ -2,11 +2,11 @@ import { Logger } from "@nestjs/common";
 import "reflect-metadata";
 import { concat, delay, lastValueFrom, of, throwError } from "rxjs";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { soon, world } from "../../test/unit/support/fixture.ts";
+import { createFixture, soon } from "../../test/unit/support/fixture.ts";
 import { DanubeClient, DanubeRecord, DanubeServer } from "./src/index.ts";
 
 async function service(add: (server: DanubeServer) => void) {
-  const { broker } = await world();
+  const { broker } = await createFixture();
   const options = { brokers: broker.urls, onEvent: () => {} };
   const [server, client] = [
     new DanubeServer({ ...options, subscription: "s", consumer: { retries: 0 } }),

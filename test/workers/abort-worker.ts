@@ -119,7 +119,7 @@ async function perform(order: Order, memory: Memory): Promise<Response> {
   }
 }
 
-export class Vanisher {
+export class AbortingObject {
   readonly #memory: Memory;
 
   constructor(state: { abort(): void; storage: { put(key: string, value: string): unknown } }) {

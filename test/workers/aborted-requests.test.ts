@@ -25,7 +25,7 @@ beforeEach(async () => {
   broker = await startBroker({ generation: "0.19" });
   await broker.createTopic(topic, { dispatch: "reliable" });
   danube = connect({ brokers: broker.urls });
-  worker = await serveWorker(code, { durableObjects: { OBJECTS: "Vanisher" } });
+  worker = await serveWorker(code, { durableObjects: { OBJECTS: "AbortingObject" } });
 }, 30_000);
 
 afterEach(async () => {

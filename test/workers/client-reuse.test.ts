@@ -13,7 +13,10 @@ const closing: (() => unknown)[] = [];
 const topic = "/default/kept";
 
 beforeAll(async () => {
-  worker = await startWorker("reuse-worker.ts", { durableObjects: { OBJECTS: "Keeper" }, kvNamespaces: ["OWNERS"] });
+  worker = await startWorker("reuse-worker.ts", {
+    durableObjects: { OBJECTS: "ReusingObject" },
+    kvNamespaces: ["OWNERS"],
+  });
 });
 
 afterAll(() => worker.close());

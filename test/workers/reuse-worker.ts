@@ -160,7 +160,7 @@ interface Env {
 }
 
 /** A long-lived Durable Object, whose requests all share one I/O context. */
-export class Keeper {
+export class ReusingObject {
   readonly #run = createKeeper();
 
   async fetch(request: Request): Promise<Response> {

@@ -69,7 +69,7 @@ export function newSession(
   };
   let latest: Delivery | undefined;
   let consumedBytes = 0;
-  const call = { release: (bytes: number) => (consumedBytes += bytes), isLeftBehind: () => false } as never;
+  const call = { release: (bytes: number) => (consumedBytes += bytes), isConnectionReplaced: () => false } as never;
   const driver: Driver = {
     events: { emit() {}, warn: (code) => out.warnings.push(code) },
     async callOwner(fn, signal) {
