@@ -219,6 +219,11 @@ test.each<[string, z.ZodType, unknown, unknown]>([
 
 test.each<[string, z.ZodType, unknown]>([
   ["#/field: JSON cannot represent an invalid Date", z.coerce.date(), new Date(Number.NaN)],
+  [
+    "#/field: JSON cannot represent an invalid Date",
+    z.coerce.date(),
+    { valueOf: () => Number.NaN, toJSON: () => null },
+  ],
   ["#/field: JSON cannot represent NaN", z.number(), Number.NaN],
   ["#/field/1: JSON cannot represent Infinity", z.tuple([z.iso.datetime(), z.coerce.number()]), [at, 1 / 0]],
   [

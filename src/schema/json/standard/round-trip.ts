@@ -185,9 +185,12 @@ function jsonFormOf(value: unknown): unknown {
   return JSON.parse(stringifyWithBigints(value) ?? "null");
 }
 
-/** Whether the value is `NaN`, infinite or an invalid date. */
+/** Whether the value is `NaN`, infinite or an invalid date, including that of a date library. */
 function isNonFinite(value: unknown): boolean {
-  return (typeof value === "number" || classOf(value) === "Date") && !Number.isFinite(Number(value));
+  const isInstanceSentAsNull =
+    typeof value === "object" && value !== null && !isContainer(value) && jsonFormOf(value) === null;
+  const primitive: unknown = isInstanceSentAsNull ? value.valueOf() : value;
+  return typeof primitive === "number" && !Number.isFinite(primitive);
 }
 
 /** Whether JSON omits the value, or writes `null` in its place. */
@@ -233,7 +236,7 @@ function describeMember(value: unknown): string {
   const isDate = classOf(value) === "Date";
   if (isLostInJson(value)) {
     const name = typeof value === "number" || value === undefined ? value : `a ${typeof value}`;
-    return `JSON cannot represent ${isDate ? "an invalid Date" : name}; send another value, or omit an optional field`;
+    return `JSON cannot represent ${typeof value === "object" ? "an invalid Date" : name}; send another value, or omit an optional field`;
   }
   if (isDate || typeof value === "bigint") {
     const type = isDate ? "Date" : "bigint";
