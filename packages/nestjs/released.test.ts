@@ -4,7 +4,7 @@ import { concat, lastValueFrom, of, throwError } from "rxjs";
 import { expect, onTestFinished, test } from "vitest";
 import { createFixture } from "../../test/unit/support/fixture.ts";
 import {
-  answer,
+  respond,
   restore,
   type StoredExchange,
   type StoredMessage,
@@ -76,6 +76,6 @@ test.each(exchanges)("reads the stored reply of pattern $pattern", async ({ patt
   setTime(request.publishTime);
   const received: unknown[] = [];
   const receiving = client.send(pattern, JSON.parse(request.text)).forEach((value) => void received.push(value));
-  await Promise.all([receiving.catch((error) => received.push(error)), answer(broker, { request, reply })]);
+  await Promise.all([receiving.catch((error) => received.push(error)), respond(broker, { request, reply })]);
   expect(received).toEqual(outcome);
 });

@@ -2,7 +2,7 @@ import { Logger } from "@nestjs/common";
 import "reflect-metadata";
 import { concat, delay, lastValueFrom, of, throwError } from "rxjs";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { createFixture, soon } from "../../test/unit/support/fixture.ts";
+import { createFixture, pollOptions } from "../../test/unit/support/fixture.ts";
 import { DanubeClient, DanubeRecord, DanubeServer } from "./src/index.ts";
 
 async function service(add: (server: DanubeServer) => void) {
@@ -42,7 +42,7 @@ test("fails the liveness check when a failing event handler blocks delivery", as
     );
   const { client, server } = await service((server) => server.addHandler("orders", failing, true));
   await Promise.all([1, 2, 3, 4, 5].map((n) => lastValueFrom(client.emit("orders", n))));
-  await expect.poll(() => server.health("live"), soon).toMatchObject({ danube: { status: "down" } });
+  await expect.poll(() => server.health("live"), pollOptions).toMatchObject({ danube: { status: "down" } });
 });
 
 test("close() flushes a pending event", async () => {
@@ -65,7 +65,7 @@ test("resumes event delivery when a failing handler recovers", async () => {
   const save = async (order: unknown) => (isReady ? saved.push(order) : Promise.reject(new Error("no database")));
   const { client, server } = await service((server) => server.addHandler("orders", save, true));
   await Promise.all([1, 2, 3, 4, 5, 6, 7].map((n) => lastValueFrom(client.emit("orders", n))));
-  await expect.poll(() => server.health(), soon).toMatchObject({ danube: { status: "down" } });
+  await expect.poll(() => server.health(), pollOptions).toMatchObject({ danube: { status: "down" } });
   isReady = true;
   await expect.poll(() => saved.toSorted()).toEqual([1, 2, 3, 4, 5, 6, 7]);
   expect(server.health()).toMatchObject({ danube: { status: "up" } });
