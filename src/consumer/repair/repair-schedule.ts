@@ -69,8 +69,14 @@ export class RepairSchedule {
   }
 
   async tickWhileBlocked(signal: AbortSignal): Promise<void> {
-    if (this.#blockedChecks >= minBlockedChecks) {
-      await unlessAborted(this.#subscription.prepare(), signal);
+    if (this.#blockedChecks < minBlockedChecks) {
+      return;
+    }
+    await unlessAborted(this.#subscription.prepare(), signal);
+    // Since the consumer's last check, another replica may have recreated the subscription and exited.
+    if ((await this.#subscription.checkCommandQueue()) === "responsive") {
+      this.#blockedChecks = 0;
+    } else if (!signal.aborted) {
       await this.#attempt(0, signal);
     }
   }
