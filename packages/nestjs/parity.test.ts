@@ -7,6 +7,7 @@ import {
   Module,
   NotFoundException,
   UseFilters,
+  UseInterceptors,
 } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
 import {
@@ -341,7 +342,10 @@ describe("services that share a pattern on Danube", () => {
     expect(warnings).toEqual([]);
   });
 
-  test("the retry of a timed-out event handler waits for the handler to stop", async () => {
+  test.each([
+    ["without an interceptor", []],
+    ["behind an interceptor", [UseInterceptors({ intercept: (_, next) => next.handle() })]],
+  ])("the retry of a timed-out event handler waits for the handler to stop, %s", async (_, decorators) => {
     const steps: string[] = [];
     const encode = async (_: never, context: Context) => {
       const { signal } = context as DanubeContext;
@@ -352,7 +356,7 @@ describe("services that share a pattern on Danube", () => {
       }
     };
     const danube = { handlerTimeoutMs: 300, retries: () => 0 };
-    const { client } = await start([[[EventPattern("videos", { danube })], encode]]);
+    const { client } = await start([[[EventPattern("videos", { danube }), ...decorators], encode]]);
     await lastValueFrom(client.emit("videos", 1));
     await expect.poll(() => steps).toEqual(["started", "stopped", "started"]);
   });

@@ -59,6 +59,15 @@ function isEmptyEventOutcome({ isEventHandler, next }: MessageHandler, { values,
 }
 
 /**
+ * Unsubscribing from a timed-out observable does not stop a promise behind it, such as an intercepted handler. Its end
+ * cannot be observed, so the attempt stays pending, and `run` frees its slot and key when the grace period ends.
+ */
+function holdSlotIfTimedOut(error: unknown, { signal }: DanubeContext): Promise<never> {
+  const isTimeout = error === signal.reason && isDanubeError(error) && error.code === "TIMEOUT";
+  return isTimeout ? new Promise(() => {}) : Promise.reject(error);
+}
+
+/**
  * A NestJS transport strategy that consumes events and requests from Danube. Each pattern maps to one topic.
  *
  * @example
@@ -226,7 +235,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
 
   async #handle(handler: MessageHandler, context: DanubeContext, repliesEnabled: boolean): Promise<void> {
     const { message } = context;
-    const outcome = await this.#invokeHandler(handler, context);
+    const outcome = await this.#invokeHandler(handler, context).catch((error) => holdSlotIfTimedOut(error, context));
     const expectsReply = repliesEnabled && isRequest(message);
     if (!outcome) {
       return;
