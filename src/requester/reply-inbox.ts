@@ -5,6 +5,7 @@ import type { Subscribe, Subscription } from "../consumer/subscription.ts";
 import { DanubeError } from "../errors.ts";
 import { detailsOf } from "../lib/error-details.ts";
 import { now } from "../lib/time.ts";
+import { maxTimeoutMs } from "../transport/broker-transport.ts";
 import { attribute } from "../wire/attributes.ts";
 import { RequestSlots } from "./request-slots.ts";
 
@@ -78,15 +79,20 @@ export class ReplyInbox {
   /**
    * Subscribes to the reply topic. Uses a shared subscription, since an exclusive one would warn of skipped replies.
    */
-  #open(name: string = `${this.#options.subscription}-${crypto.randomUUID().slice(0, 8)}`): Promise<Subscription> {
+  #open(name: string, createTimeoutMs?: number): Promise<Subscription> {
     const { topic } = this.#options;
     return this.#subscribe({
       topic,
       subscription: name,
       name,
       create: { dispatch: "reliable" },
+      createTimeoutMs,
       signal: this.#closing.signal,
     });
+  }
+
+  #newName(): string {
+    return `${this.#options.subscription}-${crypto.randomUUID().slice(0, 8)}`;
   }
 
   /** Passes replies to their requests. */
@@ -116,7 +122,7 @@ export class ReplyInbox {
       // The subscription's pending acknowledgements target a broker that has failed, so do not wait for them.
       reader.opened.then(({ close }) => close({ timeoutMs: 0 })).catch(() => {});
       this.#strandedError = error as DanubeError;
-      this.#current = this.#startReader(this.#open().finally(() => (this.#replacedAt = now())));
+      this.#replaceReader();
       return;
     }
     this.#failure = error;
@@ -125,17 +131,30 @@ export class ReplyInbox {
     }
   }
 
+  /** Waits out an outage of any length, as the reconnection of an open subscription does. */
+  #replaceReader(): void {
+    const opening = this.#open(this.#newName(), maxTimeoutMs);
+    this.#current = this.#startReader(opening.finally(() => (this.#replacedAt = now())));
+  }
+
   /** Registers a request. Returns a promise if the request must wait before it is sent. */
   add(id: string, request: PendingRequest): Promise<unknown> | undefined {
-    if (this.#failure) {
+    if (this.#failure && this.#current.subscription) {
       throw this.#failure;
+    }
+    if (this.#failure) {
+      // The broker has rejected the replacement. No subscription exists that `health()` could report as failed.
+      this.#failure = undefined;
+      this.#replaceReader();
     }
     if (this.#current.lag.isBehind()) {
       this.#onBehind();
     }
     this.#pending.set(id, request);
     const slotReady = this.#slots.acquire(request.topic, id);
-    return this.#skipping ? Promise.all([slotReady, this.#skipping]) : slotReady;
+    // A new subscription would skip an earlier reply. If it fails to open, `#onFailure` rejects the request.
+    const opening = this.#current.subscription ? this.#skipping : this.#current.opened;
+    return opening ? Promise.all([slotReady, opening]) : slotReady;
   }
 
   delete(id: string): void {
@@ -199,7 +218,7 @@ export class ReplyInbox {
   /** Skips the backlog by switching to a new subscription, which starts at the end of the topic. */
   async #skipBacklog(): Promise<void> {
     const pendingIds = [...this.#pending.keys()];
-    const opening = this.#open();
+    const opening = this.#open(this.#newName());
     try {
       await opening;
     } catch {

@@ -94,7 +94,11 @@ export async function request<T, R>(
     };
     const cause = inbox.outage();
     if (cause) {
-      const progress = stage === "published" ? "the request was published, but" : `${reasons[stage]}, and`;
+      const progress = {
+        waiting: "the request was not sent, and",
+        sending: `${reasons.sending}, and`,
+        published: "the request was published, but",
+      }[stage];
       const problem = `this client is not receiving from the reply topic ${replyTopic}: ${cause.message}`;
       return new DanubeError("TIMEOUT", `${summary}: ${progress} ${problem}`, { cause });
     }

@@ -1,0 +1,49 @@
+import { expect } from "vitest";
+import { denied, setUp } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+// After a failover, a requester replaces its reply subscription.
+
+const topic = "/default/prices";
+
+/** Starts a requester whose reply topic is on broker 1, and is old enough to have a stored cursor. */
+async function start(sim: Simulation) {
+  const fixture = await setUp(sim, { generation: "0.15", brokers: 3, failoverMs: 5_000 });
+  for (const [owner, name] of [topic, "/default/_replies"].entries()) {
+    await fixture.cluster.createTopic(name);
+    await fixture.cluster.moveTopic(name, owner);
+  }
+  const service = await sim.spawn().connect().subscribe({ topic, subscription: "service" });
+  void service.run(({ text, reply }) => reply(text()));
+  const { request } = await fixture.danube.createRequester({ topic });
+  await sim.sleep(10_000);
+  await request("before");
+  return { ...fixture, request };
+}
+
+scenario("a requester recovers from an outage that outlasts createTimeoutMs", async (sim) => {
+  const { cluster, danube, request } = await start(sim);
+  const endFault = cluster.fault({ rpc: "Subscribe", code: 14, message: "unavailable", times: 1_000 });
+  await cluster.kill(1);
+  await sim.sleep(200_000);
+  expect(danube.health()).toMatchObject({ ready: false, live: true });
+  await expect(request("during", { timeoutMs: 1_000 })).rejects.toThrow("the request was not sent");
+
+  const waiting = request("waiting");
+  await sim.sleep(5_000);
+  endFault();
+  expect((await waiting).text()).toBe("waiting");
+  expect(danube.health().ready).toBe(true);
+  expect(cluster.messages(topic)).toHaveLength(2);
+});
+
+scenario("a requester recovers once the broker stops rejecting its new subscription", async (sim) => {
+  const { cluster, request } = await start(sim);
+  const endFault = cluster.fault({ rpc: "Subscribe", ...denied });
+  await cluster.kill(1);
+  await sim.sleep(20_000);
+  await expect(request("during")).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
+  endFault();
+  expect((await request("after")).text()).toBe("after");
+});
