@@ -107,6 +107,20 @@ export async function run<T>(
       }
     }
     dispatcher.requeue(delivery);
+    if (delivery.isLost) {
+      // If the partition comes back, a later message that kept its place would overtake the redelivery of this one.
+      requeueWaiting(({ isLost }) => isLost);
+    }
+  }
+
+  /** Returns messages whose handler has not started to the dispatcher, which drops the lost ones. */
+  function requeueWaiting(predicate: (delivery: Delivery) => boolean): void {
+    for (const task of waiting) {
+      if (predicate(task.delivery) && window.remove(task)) {
+        waiting.delete(task);
+        dispatcher.requeue(task.delivery);
+      }
+    }
   }
 
   /**
@@ -137,12 +151,7 @@ export async function run<T>(
   };
   const reader = dispatcher.startReader(options, info, () => {
     endController.abort();
-    // Requeue the messages whose handler has not started, so that the next reader receives them.
-    for (const task of waiting) {
-      if (window.remove(task) && waiting.delete(task)) {
-        dispatcher.requeue(task.delivery);
-      }
-    }
+    requeueWaiting(() => true);
   });
   try {
     while ((dequeuedCount < limit || running > 0) && !reader.reason) {

@@ -179,3 +179,24 @@ describe.each(["0.15", "0.19"] as const)("a consumer that returns after an outag
     );
   });
 });
+
+scenario("run() keeps the order of a partition that it loses and gets back", async (sim) => {
+  const cluster = await sim.startCluster({ generation: "0.19" });
+  await cluster.createTopic(topic, { partitions: 2 });
+  const billing = { topic, subscription: "billing", type: "exclusive" } as const;
+  const app = sim.spawn();
+  const orders = await app.connect().subscribe(billing);
+  const handled: string[] = [];
+  void orders.run(({ text, partition }) => (partition === 0 ? void handled.push(text()) : app.sleep(15_000)));
+  // "first" has its turn between the two jobs, while the partition is lost. "second" has its turn after them.
+  for (const text of ["job", "first", "job", "second"]) {
+    await cluster.publish(`${topic}-part-${text === "job" ? 1 : 0}`, text);
+    await sim.sleep(10);
+  }
+  const other = sim.spawn().connect();
+  await other.subscribe({ ...billing, partitions: [0] });
+  await sim.sleep(16_000);
+  await other.close();
+  await sim.until(() => handled.length === 2, 60_000);
+  expect(handled).toEqual(["first", "second"]);
+});
