@@ -147,7 +147,7 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
   }
 
   const subscribeForProducer: Subscribe = (subscribeOptions) => subscribeAs(true, subscribeOptions);
-  const setup = { ...client, closing: closing.signal, subscribe: subscribeForProducer };
+  const setup = { ...client, closing: closing.signal, subscribe: subscribeForProducer, creations: new Map() };
   return {
     subscribe,
     subscriptionHooks: {

@@ -4,6 +4,7 @@ import { recover } from "../../cluster/errors/recovery.ts";
 import { brokerTopicNames, partitionName } from "../../cluster/topics/partition-layout.ts";
 import type { ClientContext } from "../../context.ts";
 import { closedError, DanubeError, isDanubeError } from "../../errors.ts";
+import { unlessAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
@@ -20,6 +21,8 @@ import { createPresenceQueries } from "./subscription-presence.ts";
 
 export interface SubscriptionSetupContext extends ClientContext {
   readonly subscribe: Subscribe;
+  /** The subscriptions that the client's producers are creating. Each promise resolves with whether it succeeded. */
+  readonly creations: Map<string, Promise<boolean>>;
 }
 
 /**
@@ -61,7 +64,7 @@ export async function checkSubscriptionSupport(
  * confirms that the subscription does not exist, or an interrupted `grow` may have left it out.
  */
 export async function createMissingSubscriptions(
-  { cluster, protocol, closing, subscribe }: SubscriptionSetupContext,
+  { cluster, protocol, closing, subscribe, creations }: SubscriptionSetupContext,
   options: ResolvedProducerOptions,
   { partitions, created, seed }: ProducedTopic,
   timeoutMs: number,
@@ -73,6 +76,8 @@ export async function createMissingSubscriptions(
     throw new DanubeError("UNSUPPORTED", message);
   }
   const { lookUp, isLoaded, isNewlyLoaded } = createPresenceQueries(cluster, options, seed);
+  const limits = { name: `createProducer for ${topic}`, timeoutMs, closing, signal: userSignal };
+  const remainingMs = () => Math.max(1, Math.ceil(startedAt + timeoutMs - now()));
   const warn = (spec: ProducerSubscription) =>
     cluster.events.warn("SUBSCRIPTION_MISSING", formatMissingWarning(options, spec));
   /** The subscriptions to verify before the first message, by partition name. */
@@ -121,19 +126,38 @@ export async function createMissingSubscriptions(
   }
 
   async function prepare(spec: ProducerSubscription): Promise<void> {
-    const limits = { name: `createProducer for ${topic}`, timeoutMs, closing, signal: userSignal };
     const results = await runWithTimeout(cluster, limits, (signal) =>
       Promise.all(brokerTopicNames(topic, partitions).map((name) => isMissing(name, spec, signal))),
     );
     const missing = results.flatMap((isAbsent, i) => (isAbsent ? [i] : []));
     if (missing.length > 0) {
-      const { name: subscription, type = "shared" } = spec;
-      const createTimeoutMs = Math.max(1, Math.ceil(startedAt + timeoutMs - now()));
-      const consumer = { topic, subscription, type, createTimeoutMs, signal: userSignal };
-      await createSubscription({ subscribe }, partitions > 0 ? { ...consumer, partitions: missing } : consumer).catch(
-        ignoreExclusiveConflict,
-      );
+      await createOnce(spec, missing);
     }
+  }
+
+  /** Concurrent producers share one creation, because each would take the stream from a consumer that has just started. */
+  async function createOnce(spec: ProducerSubscription, missing: number[]): Promise<void> {
+    const key = `${topic} ${spec.name} ${missing}`;
+    const pending = creations.get(key);
+    if (pending) {
+      const isCreated = await runWithTimeout(cluster, { ...limits, timeoutMs: remainingMs() }, (signal) =>
+        unlessAborted(pending, signal),
+      );
+      return isCreated ? undefined : createOnce(spec, missing);
+    }
+    const creation = create(spec, missing).finally(() => creations.delete(key));
+    creations.set(
+      key,
+      creation.then(() => true).catch(() => false),
+    );
+    await creation;
+  }
+
+  function create({ name: subscription, type = "shared" }: ProducerSubscription, missing: number[]): Promise<void> {
+    const consumer = { topic, subscription, type, createTimeoutMs: remainingMs(), signal: userSignal };
+    return createSubscription({ subscribe }, partitions > 0 ? { ...consumer, partitions: missing } : consumer).catch(
+      ignoreExclusiveConflict,
+    );
   }
 
   async function verify(name: string, specs: readonly ProducerSubscription[]): Promise<void> {

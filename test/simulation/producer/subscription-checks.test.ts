@@ -128,3 +128,20 @@ scenario("sends the messages of a producer that closes before its partitions are
   await Promise.all([send("1"), send("2"), danube.close()]);
   expect((await texts(orders, 2)).sort()).toEqual(["1", "2"]);
 });
+
+scenario("concurrent producers connect one consumer to create a missing subscription", async (sim) => {
+  const { cluster, app, danube, admin } = await setUp(sim);
+  await cluster.createTopic(topic);
+  await Promise.all(Array.from({ length: 10 }, () => danube.createProducer({ topic, subscriptions })));
+  expect(app.events.filter(({ type }) => type === "attached")).toHaveLength(1);
+  expect(await admin.subscriptions.exists(topic, "billing")).toBe(true);
+});
+
+scenario("a producer creates the subscription itself if a concurrent producer fails to", async (sim) => {
+  const { cluster, danube, admin } = await setUp(sim);
+  await cluster.createTopic(topic);
+  cluster.fault({ rpc: "Subscribe", ...denied, times: 1 });
+  const results = await Promise.allSettled([0, 1].map(() => danube.createProducer({ topic, subscriptions })));
+  expect(results.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
+  expect(await admin.subscriptions.exists(topic, "billing")).toBe(true);
+});
