@@ -14,10 +14,20 @@ export class ReplicaCheck implements Workaround {
     this.#wasDisconnected = !options.isNameUnique;
   }
 
-  async beforeSubscribe({ messages, driver }: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
+  async beforeSubscribe(
+    { messages, driver, options, stream }: SessionView,
+    owner: Owner,
+    signal: AbortSignal,
+  ): Promise<void> {
     const gaps = messages?.gaps;
-    if (this.#wasDisconnected && gaps?.next !== undefined) {
+    if (gaps?.next === undefined) {
+      return;
+    }
+    if (this.#wasDisconnected) {
       gaps.onReconnect();
+    }
+    // A session that ends its own stream cannot tell whether another replica had just taken it.
+    if (this.#wasDisconnected || (stream?.result?.kind === "renew" && !options.isNameUnique)) {
       // The Subscribe need not wait, because this consumer counts as connected only when its stream opens.
       driver.isConnected(owner, signal).then(
         (isConnected) => isConnected && gaps.onOtherReplica(),

@@ -129,13 +129,15 @@ export class CursorIsStoredLate implements Workaround {
     if (offset < (isOnlyConsumer ? 1 : minSkipped)) {
       return;
     }
+    const range = rangeBetween(this.#position.publishTime);
     if (isOnlyConsumer) {
+      messages?.gaps?.recordSkippedStart(offset, range);
       options.listener.onEvent?.({ type: "missed", count: offset });
     }
     const effect = isOnlyConsumer ? `lost at least ${offset} message(s)` : "may have lost messages";
     const problem = `subscription ${options.subscription} on ${options.topicName} ${effect}`;
     const cause = `the log restarted after a broker failover, and delivery resumed at offset ${offset}`;
-    const fix = `${republishAdvice(rangeBetween(this.#position.publishTime))}, and upgrade to Danube 0.18 or later`;
+    const fix = `${republishAdvice(range)}, and upgrade to Danube 0.18 or later`;
     this.suspicion = { code: "BACKLOG_SUSPECT", message: `${problem}: ${cause}; ${fix}` };
     this.#suspicionExpiresAt = now() + lossReportTtlMs;
     driver.events.warn("BACKLOG_SUSPECT", this.suspicion.message);
