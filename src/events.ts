@@ -301,7 +301,9 @@ const adviceCodes: ReadonlySet<WarningEvent["code"]> = new Set([
   "TOPIC_NOT_RELIABLE",
 ]);
 
-/** Incidents that are raised for every affected message or call. All other incidents are raised once by their source. */
+/**
+ * Incidents that are raised for every affected message or call. All other incidents are raised once by their source.
+ */
 const repeatingCodes: ReadonlySet<WarningEvent["code"]> = new Set([
   "ADMIN_FAILED",
   "BROKER_UNTRUSTED",

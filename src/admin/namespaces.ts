@@ -9,7 +9,10 @@ import { matchesBrokerMessage } from "./errors.ts";
 const { createNamespace, deleteNamespace, getNamespacePolicies } = NamespaceAdmin.method;
 
 export function createAdminNamespaces({ call }: AdminCalls): AdminNamespaces {
-  /** Resolves with `true` if `operation` succeeds, and with `false` if it fails with a broker error that matches `pattern`. */
+  /**
+   * Resolves with `true` if `operation` succeeds, and with `false` if it fails with a broker error that matches
+   * `pattern`.
+   */
   async function falseIfErrorMatches(pattern: RegExp, operation: Promise<unknown>): Promise<boolean> {
     try {
       await operation;

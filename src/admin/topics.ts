@@ -53,8 +53,9 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
   }
 
   /**
-   * Returns all topics in the namespace (`allTopics`) and the entries that belong to `topic` (`parts`). Repeats the query
-   * once if the dispatch mode is unexpected, because the mode of a new topic takes longest to propagate in a cluster.
+   * Returns all topics in the namespace (`allTopics`) and the entries that belong to `topic` (`parts`). Repeats the
+   * query once if the dispatch mode is unexpected, because the mode of a new topic takes longest to propagate in a
+   * cluster.
    */
   async function lookUpTopic(
     topic: string,

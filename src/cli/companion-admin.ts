@@ -3,8 +3,8 @@ import type { Admin } from "../admin/admin.ts";
 import { type ConnectionValues, resolveConnectOptions } from "./connection.ts";
 
 /**
- * Runs `callback` with an admin client for the brokers in `values`. Intended for commands that also connect as a regular
- * client. The default timeout is short, because most of these commands use the admin API only for cleanup.
+ * Runs `callback` with an admin client for the brokers in `values`. Intended for commands that also connect as a
+ * regular client. The default timeout is short, because most of these commands use the admin API only for cleanup.
  */
 export async function withCompanionAdmin<T>(
   values: ConnectionValues & { admin?: string | undefined; adminTimeoutMs?: string | undefined },

@@ -14,8 +14,8 @@ interface Terminal {
 }
 
 /**
- * Prompts for confirmation of the irreversible action described by `description`, unless `--yes` is set. Throws if a prompt is
- * needed and there is no terminal.
+ * Prompts for confirmation of the irreversible action described by `description`, unless `--yes` is set. Throws if a
+ * prompt is needed and there is no terminal.
  */
 export async function confirmAction(
   description: string,

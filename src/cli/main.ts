@@ -35,7 +35,9 @@ const commandSuggestions: Readonly<Record<string, string>> = {
 
 const isHelp = (arg: string | undefined) => arg === "--help" || arg === "-h";
 
-/** Runs the subcommand of `group` that `words` selects, and resolves with its exit code. `parentPath` is the group path. */
+/**
+ * Runs the subcommand of `group` that `words` selects, and resolves with its exit code. `parentPath` is the group path.
+ */
 async function main(group: CommandGroup, args: string[], parentPath: string[] = []): Promise<number> {
   const [name, ...rest] = args;
   if (name === "help" && rest.length > 0) {

@@ -1,4 +1,6 @@
-/** Returns the word in `candidates` that the user most likely meant to type, or `undefined` if no word is close enough. */
+/**
+ * Returns the word in `candidates` that the user most likely meant to type, or `undefined` if no word is close enough.
+ */
 export function findSimilar(input: string, candidates: readonly string[]): string | undefined {
   const word = input.toLowerCase();
   const [nearest] = candidates

@@ -69,8 +69,8 @@ export function createCluster(
       onConnect?.();
       return createTransport(url, transportOptions);
     },
-    // `dialTimeoutMs` is shorter than the call timeouts, so that a stuck connection attempt reports its cause before the
-    // call times out.
+    // `dialTimeoutMs` is shorter than the call timeouts, so that a stuck connection attempt reports its cause before
+    // the call times out.
     transportOptions: {
       tls,
       proxy,

@@ -168,8 +168,9 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
 }
 
 /**
- * Reports a `subscribe` call that has not resolved. An application is not ready until its subscriptions are open, except
- * for the temporary ones that it opens per request. The client's own subscriptions count once they take too long.
+ * Reports a `subscribe` call that has not resolved. An application is not ready until its subscriptions are open,
+ * except for the temporary ones that it opens per request. The client's own subscriptions count once they take too
+ * long.
  */
 function createPendingCondition(
   { topic, subscription, temporary }: ResolvedSubscribeOptions,

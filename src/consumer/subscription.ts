@@ -271,8 +271,8 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
    * acknowledgement, a message is acknowledged when the destination has written it and requested the next one. If a
    * write fails, the message is redelivered.
    *
-   * If the stream cannot determine whether a message was written, for example behind a generator stage, gzip or `tee()`,
-   * it acknowledges the message and the client warns with `STREAM_READS_AHEAD`.
+   * If the stream cannot determine whether a message was written, for example behind a generator stage, gzip or
+   * `tee()`, it acknowledges the message and the client warns with `STREAM_READS_AHEAD`.
    *
    * @example
    * ```ts

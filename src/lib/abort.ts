@@ -10,8 +10,8 @@ class AbortCallbacks extends Set<() => void> {
 const callbacksBySignal = new WeakMap<AbortSignal, AbortCallbacks>();
 
 /**
- * Runs `callback` when `signal` aborts, or immediately if it is already aborted. Returns a function that unregisters the
- * callback. All callbacks for a signal share one event listener, because Node 20 prints a memory leak warning if a
+ * Runs `callback` when `signal` aborts, or immediately if it is already aborted. Returns a function that unregisters
+ * the callback. All callbacks for a signal share one event listener, because Node 20 prints a memory leak warning if a
  * signal has more than ten listeners.
  */
 export function onAbort(signal: AbortSignal | undefined, callback: () => void): (() => void) | undefined {

@@ -8,7 +8,9 @@ export interface PooledBuffer {
 
 interface Slab {
   readonly memory: ArrayBuffer;
-  /** Views into the slab. The first `allocatedCount` views have been allocated. The remaining views are kept for reuse. */
+  /**
+   * Views into the slab. The first `allocatedCount` views have been allocated. The remaining views are kept for reuse.
+   */
   readonly buffers: PooledBuffer[];
   allocatedCount: number;
   /** Number of allocated views that have not been freed. */

@@ -1,6 +1,8 @@
 import { unlessAborted } from "./abort.ts";
 
-/** Runs calls with the same key sequentially. If `signal` aborts while a call waits, its `operation` starts immediately. */
+/**
+ * Runs calls with the same key sequentially. If `signal` aborts while a call waits, its `operation` starts immediately.
+ */
 export type KeyedLock = <T>(key: string, signal: AbortSignal, operation: () => Promise<T>) => Promise<T>;
 
 export function createKeyedLock(): KeyedLock {

@@ -1,9 +1,9 @@
 import { unlessAborted } from "./abort.ts";
 
 /**
- * Deduplicates concurrent calls: callers with the same key share one run of `operation`. Results are not cached. A caller
- * whose `signal` aborts is rejected with the signal's reason. When no caller is left, the signal passed to `operation`
- * aborts, and the next caller starts a new run.
+ * Deduplicates concurrent calls: callers with the same key share one run of `operation`. Results are not cached. A
+ * caller whose `signal` aborts is rejected with the signal's reason. When no caller is left, the signal passed to
+ * `operation` aborts, and the next caller starts a new run.
  */
 export type SingleFlight<K, V> = (
   key: K,

@@ -110,7 +110,9 @@ export function createOperationFactory<Context>(api: OpenTelemetryApi<Context>):
     // Attributes are cached by partition, broker and error type. There are few combinations, so the cache stays small.
     const attributeCache = new Map<string, { all: Attributes; specific: Attributes }>();
 
-    /** Returns the cached attributes for a partition, broker and error type. `specific` excludes the common attributes. */
+    /**
+     * Returns the cached attributes for a partition, broker and error type. `specific` excludes the common attributes.
+     */
     function attributesFor(partition: number | undefined, url?: string, error?: string) {
       const key = `${partition} ${url} ${error}`;
       let attributes = attributeCache.get(key);

@@ -8,7 +8,9 @@ import type { OpenTelemetryApi } from "./api.ts";
 import { enterContext } from "./enter-context.ts";
 import type { ActiveOperation, OperationEnd } from "./operations.ts";
 
-/** Starts the processing span for a message or batch. `outerContext` is the application's active context at delivery. */
+/**
+ * Starts the processing span for a message or batch. `outerContext` is the application's active context at delivery.
+ */
 export type ProcessTracer<Context> = (
   messages: Message<unknown> | readonly Message<unknown>[],
   outerContext: Context,

@@ -6,7 +6,9 @@ import type { Dialect } from "./dialect.ts";
 import type { Protocol } from "./protocol.ts";
 import { isUnknownCall, isVersionMismatch, requiresNewerProtocol } from "./version-mismatch.ts";
 
-/** Creates a protocol layer with a fixed version. `description` completes the message "the broker does not understand". */
+/**
+ * Creates a protocol layer with a fixed version. `description` completes the message "the broker does not understand".
+ */
 export function createFixedProtocol(dialect: Dialect, description: string): Protocol {
   return {
     async withDialect(_, operation) {

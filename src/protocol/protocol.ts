@@ -5,10 +5,10 @@ import type { Dialect } from "./dialect.ts";
 /** Selects the protocol version for calls to brokers. */
 export interface Protocol {
   /**
-   * Runs `operation` against `target` with the assumed protocol version. If the broker does not understand that version,
-   * detects the correct version and retries. `operation` may therefore run several times, but only the last run can take
-   * effect. Set `identifiesVersion` to `false` for calls other than CreateProducer, because their success does not identify the
-   * version.
+   * Runs `operation` against `target` with the assumed protocol version. If the broker does not understand that
+   * version, detects the correct version and retries. `operation` may therefore run several times, but only the last
+   * run can take effect. Set `identifiesVersion` to `false` for calls other than CreateProducer, because their success
+   * does not identify the version.
    */
   withDialect<T>(
     target: Target,

@@ -3,8 +3,8 @@
 // reserve capacity for requests to other services.
 
 /**
- * Concurrency tiers. A request may start if, in any tier, its topic has fewer than `perTopic` requests in flight and all
- * topics together have fewer than `total`.
+ * Concurrency tiers. A request may start if, in any tier, its topic has fewer than `perTopic` requests in flight and
+ * all topics together have fewer than `total`.
  */
 const tiers = [
   { perTopic: 200, total: 200 },

@@ -86,7 +86,9 @@ function encodeVarint(value: number | bigint): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
-/** Calls the `onField` callback for each field. Fixed-width fields, which no Danube message uses, are passed as bytes. */
+/**
+ * Calls the `onField` callback for each field. Fixed-width fields, which no Danube message uses, are passed as bytes.
+ */
 function readFields(bytes: Uint8Array, onField: (no: number, wireType: number, raw: WireValue) => void): void {
   let offset = 0;
   const readVarint = () => {

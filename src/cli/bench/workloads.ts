@@ -76,8 +76,8 @@ export function watchArrivals(subscription: Subscription): ArrivalTracker {
 }
 
 /**
- * Sends at full speed with `concurrency` messages in flight. If `arrivals` is set, a message counts as in flight until it is
- * consumed.
+ * Sends at full speed with `concurrency` messages in flight. If `arrivals` is set, a message counts as in flight until
+ * it is consumed.
  */
 export async function measureThroughput(
   { producer, size, durationMs, signal }: Workload,

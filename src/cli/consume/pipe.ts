@@ -83,8 +83,8 @@ function findReaders(pipe: string): string[] {
 }
 
 /**
- * Checks whether the `/proc` file descriptor `fdPath` is a read end of the pipe. Returns `undefined` if access is denied,
- * which happens when the process has switched users, as sudo does.
+ * Checks whether the `/proc` file descriptor `fdPath` is a read end of the pipe. Returns `undefined` if access is
+ * denied, which happens when the process has switched users, as sudo does.
  */
 function isReader(fdPath: string, pipe: string): boolean | undefined {
   try {

@@ -113,7 +113,8 @@ function cellAt(text: string, from: number, { separator, hasEscapes }: Dialect, 
 
 /**
  * Classifies the quoting of a line: `"open"` if it ends inside a quoted cell, `"malformed"` if text follows a closing
- * quote, which is invalid CSV, and `"complete"` otherwise. `startsInQuotes` indicates whether the line starts inside a quoted cell.
+ * quote, which is invalid CSV, and `"complete"` otherwise. `startsInQuotes` indicates whether the line starts inside a
+ * quoted cell.
  */
 export function classifyQuoting(
   line: string,

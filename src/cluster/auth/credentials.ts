@@ -29,8 +29,8 @@ export interface Credentials {
    */
   authorization(url: string): string | undefined | ((signal: AbortSignal) => Promise<string>);
   /**
-   * Records that a broker rejected `header`. `rejections` is the number of rejections of the current call. Returns whether
-   * the call should be retried with a different header.
+   * Records that a broker rejected `header`. `rejections` is the number of rejections of the current call. Returns
+   * whether the call should be retried with a different header.
    */
   handleRejection(header: string, rejections: number): boolean;
   /** Returns the outage of the token service, if it has left the client without a valid token. */

@@ -3,8 +3,8 @@ import { CallFailure } from "../../transport/call-failure.ts";
 import type { BrokerCall } from "./broker-call.ts";
 
 /**
- * Wraps a callback-based call in a promise. `createCall` creates the call from the promise's callbacks. When `signal` aborts,
- * the call is canceled and the promise rejects with a `CallFailure` of kind `"aborted"`.
+ * Wraps a callback-based call in a promise. `createCall` creates the call from the promise's callbacks. When `signal`
+ * aborts, the call is canceled and the promise rejects with a `CallFailure` of kind `"aborted"`.
  */
 export function runAbortable<T>(
   signal: AbortSignal | undefined,

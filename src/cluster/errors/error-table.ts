@@ -28,8 +28,8 @@ export const decodeErrorPattern: RegExp =
 
 // The table below maps call failures to an error code and a recovery action. Brokers use UNAVAILABLE, PERMISSION_DENIED
 // and ALREADY_EXISTS for unrelated problems, so some rules also match the error message, ignoring case. The first
-// matching rule wins. No rule retries forever: "retry-limited" has a retry limit, "retry-timed" has a time limit, and "locate"
-// backs off until the call's timeout expires. Modules that make other calls add rules with `createClassifier`.
+// matching rule wins. No rule retries forever: "retry-limited" has a retry limit, "retry-timed" has a time limit, and
+// "locate" backs off until the call's timeout expires. Modules that make other calls add rules with `createClassifier`.
 
 /** The calls that every producer makes. */
 export type CallName =

@@ -27,7 +27,8 @@ export interface StallReport extends Stall {
 /** A part of the client that tracks its own progress. */
 export interface ConditionSource {
   /**
-   * Called every {@link sampleIntervalMs} milliseconds. Returns `false` to stop being sampled until `watch` is called again.
+   * Called every {@link sampleIntervalMs} milliseconds. Returns `false` to stop being sampled until `watch` is called
+   * again.
    */
   sample?(): boolean;
   /** Returns the current conditions, with at most one stall per code and topic. Has no side effects. */

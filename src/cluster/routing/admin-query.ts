@@ -56,8 +56,8 @@ export function isUnavailableFeature(error: unknown): boolean {
 export type TimedQuery = <I, O>(rpc: RpcMethod<I, O>, request: Partial<I>, timeoutMs?: number) => Promise<O>;
 
 /**
- * Runs `operation` against the owner of a topic or partition, and retries transient failures. The call must go to the owner,
- * because any other broker would respond from its local log.
+ * Runs `operation` against the owner of a topic or partition, and retries transient failures. The call must go to the
+ * owner, because any other broker would respond from its local log.
  */
 export function queryOwner<T>(
   cluster: Cluster,

@@ -12,9 +12,9 @@ const pollMs = 500;
 const maxCandidates = 5;
 
 /**
- * Polls the other brokers while a topic's owner is unresponsive. A call to a hung broker ends only at its timeout, which
- * is too late to notice a failover. Resolves when another broker itself claims the topic, or with `undefined` when
- * `signal` aborts. Never rejects.
+ * Polls the other brokers while a topic's owner is unresponsive. A call to a hung broker ends only at its timeout,
+ * which is too late to notice a failover. Resolves when another broker itself claims the topic, or with `undefined`
+ * when `signal` aborts. Never rejects.
  */
 export async function waitForNewOwner(
   { query, brokers }: Pick<LookupContext, "query" | "brokers">,

@@ -244,7 +244,10 @@ async function listSimilarTopics(
   return names?.[0] === prefix ? listSimilarTopics(context, queriedBroker, prefix.slice(0, -1)) : names;
 }
 
-/** Finds a broker in `brokers` that has loaded the topic, skipping those in `excludedTargets`. Waits at most `probeTimeoutMs`. */
+/**
+ * Finds a broker in `brokers` that has loaded the topic, skipping those in `excludedTargets`. Waits at most
+ * `probeTimeoutMs`.
+ */
 async function findOwner(
   context: LookupContext,
   brokers: readonly Target[],

@@ -21,7 +21,10 @@ export interface TopicCreations {
   isRecent(topic: string): boolean;
   /** Releases the creation lock of a topic. Called once a broker serves the topic. */
   markServed(topic: string): void;
-  /** Runs `operation` with a live set of the topics and partitions that this client creates while `operation` is running. */
+  /**
+   * Runs `operation` with a live set of the topics and partitions that this client creates while `operation` is
+   * running.
+   */
   track<T>(operation: (created: ReadonlySet<string>) => Promise<T>): Promise<T>;
 }
 

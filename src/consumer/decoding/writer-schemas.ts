@@ -14,8 +14,8 @@ type Decode = (bytes: Uint8Array) => unknown;
 /** Fetches and caches writer schemas, for formats that need the writer schema to decode a payload. */
 export interface WriterSchemas {
   /**
-   * Calls `callback` once the message's writer schema has loaded or failed to load, synchronously if possible. Callbacks
-   * run in call order.
+   * Calls `callback` once the message's writer schema has loaded or failed to load, synchronously if possible.
+   * Callbacks run in call order.
    */
   whenLoaded(message: DeliveredMessage, callback: () => void): void;
   /** Returns the decoder for the message. Throws a `DanubeError` if its writer schema failed to load. */

@@ -92,7 +92,8 @@ function detectBlockedWindow<T>(
   if (!cause) {
     return undefined;
   }
-  // The client cannot tell a hung handler from a long job, and neither a restart nor less traffic would help a long job.
+  // The client cannot tell a hung handler from a long job, and neither a restart nor less traffic would help a long
+  // job.
   const problem = `subscription ${subscription} on ${consumer.status().topic} may delay other keys: ${blocking.length} unacknowledged messages fill its delivery window`;
   return { code: "WINDOW_BLOCKED", level: "degraded", message: `${problem}, ${cause}` };
 }

@@ -21,8 +21,8 @@ export class InFlightMessage<T> implements Attempt<T> {
   readonly message: Message<T>;
   readonly startedAt: number = now();
   /**
-   * The result of the attempt, once known. `"interrupted"` means that a loop exited with `break` or an error, and the message
-   * can still be acknowledged. `"failed"` means that `run` decides whether to retry it.
+   * The result of the attempt, once known. `"interrupted"` means that a loop exited with `break` or an error, and the
+   * message can still be acknowledged. `"failed"` means that `run` decides whether to retry it.
    */
   outcome: "ack" | "interrupted" | "failed" | NackOptions | undefined;
   /**

@@ -47,8 +47,8 @@ export interface PartitionConsumer {
    */
   pause(resumed: AbortSignal, isBusy: () => boolean): Promise<void>;
   /**
-   * Closes the stream until `resumed` aborts, then reopens it. If the broker has forgotten the consumer in the meantime,
-   * resolves with `false` and leaves the stream closed. Never rejects.
+   * Closes the stream until `resumed` aborts, then reopens it. If the broker has forgotten the consumer in the
+   * meantime, resolves with `false` and leaves the stream closed. Never rejects.
    */
   suspend(resumed: AbortSignal): Promise<boolean>;
   /** Ends the stream. The next consumer gets the messages that were not acknowledged. */
@@ -128,8 +128,8 @@ export interface Driver extends AttachCalls {
   /** Aborted when the client has closed its connections. */
   readonly disconnected?: AbortSignal;
   /**
-   * Runs `operation` against the topic's owner until it succeeds or fails permanently. Calls the session's `onRetry` before
-   * each retry.
+   * Runs `operation` against the topic's owner until it succeeds or fails permanently. Calls the session's `onRetry`
+   * before each retry.
    */
   callOwner<T>(operation: (owner: Owner) => Promise<T>, signal: AbortSignal): Promise<T>;
   isOwner(owner: Owner, signal: AbortSignal): Promise<boolean>;

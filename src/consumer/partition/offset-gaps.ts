@@ -42,8 +42,8 @@ export class OffsetGaps {
   }
 
   /**
-   * Records a received message. Ignores gaps among the first `windowSize` messages, which may be redeliveries of messages
-   * that another consumer left unacknowledged.
+   * Records a received message. Ignores gaps among the first `windowSize` messages, which may be redeliveries of
+   * messages that another consumer left unacknowledged.
    */
   record(offset: number, publishTime: number, windowSize: number): void {
     const { next } = this;

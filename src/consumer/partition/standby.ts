@@ -112,9 +112,9 @@ export async function waitWhileConnected(
 }
 
 /**
- * How many times a consumer reclaims its stream before it concedes. Consumers younger than `newConsumerAgeMs` try more often, so
- * that the newest consumer wins. The last attempt is slightly delayed, so that standbys that probe simultaneously do
- * not win.
+ * How many times a consumer reclaims its stream before it concedes. Consumers younger than `newConsumerAgeMs` try more
+ * often, so that the newest consumer wins. The last attempt is slightly delayed, so that standbys that probe
+ * simultaneously do not win.
  */
 const maxReclaims = 2;
 const maxReclaimsWhenNew = 4;
@@ -154,8 +154,8 @@ async function standByWithProbes(
   let nextProbeAt = now() + withJitter(firstProbeDelayMs);
   let probedMessage: DeliveredMessage | undefined;
   const takeoverAfterMs = takeoverDelayMs + takeoverJitterMs * Math.random();
-  // If the broker still does not know the consumer after `takeoverAfterMs`, the topic has moved and the active consumer has
-  // followed it.
+  // If the broker still does not know the consumer after `takeoverAfterMs`, the topic has moved and the active consumer
+  // has followed it.
   for (let unknownMs = 0; unknownMs < takeoverAfterMs && !signal.aborted; ) {
     await sleep(pollMs, signal);
     unknownMs = (await isKnown()) ? 0 : unknownMs + pollMs;

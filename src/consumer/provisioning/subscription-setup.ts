@@ -135,7 +135,9 @@ export async function createMissingSubscriptions(
     }
   }
 
-  /** Concurrent producers share one creation, because each would take the stream from a consumer that has just started. */
+  /**
+   * Concurrent producers share one creation, because each would take the stream from a consumer that has just started.
+   */
   async function createOnce(spec: ProducerSubscription, missing: number[]): Promise<void> {
     const key = `${topic} ${spec.name} ${missing}`;
     const pending = creations.get(key);

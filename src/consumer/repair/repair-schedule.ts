@@ -24,7 +24,9 @@ const deliveryWaitMs = 1_000;
 const maxPingMs = 1_000;
 /** The length of a round. It covers the admin calls and the clock skew between replicas. */
 const roundMs = 2_000;
-/** The intervals between rounds. The short one applies at first if the consumer has a full view, and divides the other. */
+/**
+ * The intervals between rounds. The short one applies at first if the consumer has a full view, and divides the other.
+ */
 const shortIntervalMs = 5_000;
 const longIntervalMs = 60_000;
 /** How late a replica may join a round. */

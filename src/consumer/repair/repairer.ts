@@ -32,7 +32,8 @@ export class Repairer implements WatchedSubscription {
   #deletion: Deletion | undefined;
   /**
    * Set if the subscription has been seen dead since the consumer last connected. This process then backfills too:
-   * another replica with a younger witness may have deleted the subscription, or it may have resumed only to stall again.
+   * another replica with a younger witness may have deleted the subscription, or it may have resumed only to stall
+   * again.
    */
   #wasDead = false;
   #finishing: Promise<void> | undefined;

@@ -69,8 +69,8 @@ export class SubscriptionWatcher {
    * Opens a new witness before the consumer subscribes. Afterwards may be too late, because a subscription with a stale
    * cursor blocks its topic within 33 messages of getting a consumer.
    *
-   * Then checks whether the subscription is blocked, even if the admin API is unavailable. A Subscribe call to a blocked
-   * subscription leaves a consumer on the broker that prevents every later repair.
+   * Then checks whether the subscription is blocked, even if the admin API is unavailable. A Subscribe call to a
+   * blocked subscription leaves a consumer on the broker that prevents every later repair.
    */
   async beforeSubscribe({ target }: Owner, signal: AbortSignal): Promise<"no-response" | undefined> {
     const { cluster, options } = this.#context;
@@ -180,8 +180,8 @@ export class SubscriptionWatcher {
   }
 
   /**
-   * Runs `#watch` with retries, because the broker failure that caused a stall may also take down the admin API. No error
-   * is final: an unreachable admin port or a rejected token looks the same as a wrong configuration.
+   * Runs `#watch` with retries, because the broker failure that caused a stall may also take down the admin API. No
+   * error is final: an unreachable admin port or a rejected token looks the same as a wrong configuration.
    */
   async #watchWithRetries(signal: AbortSignal): Promise<void> {
     for (let failures = 1; !signal.aborted; failures++) {

@@ -1,7 +1,9 @@
 import type { DanubeError } from "../../errors.ts";
 import type { DanubeEvent, EventLog } from "../../events.ts";
 
-/** Returns a function that reports the latest failure, from now on, that was retried for a topic or a schema subject. */
+/**
+ * Returns a function that reports the latest failure, from now on, that was retried for a topic or a schema subject.
+ */
 export function watchRetries(
   events: Pick<EventLog, "recent">,
   topic: string,

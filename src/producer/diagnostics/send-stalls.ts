@@ -49,7 +49,9 @@ const continuedAfterMs = 5_000;
 /** A call that the application abandons sooner than this says nothing about the broker. */
 const minAbandonedMs = 1_000;
 
-/** Reports `SEND_STALLED` per topic, because producers may be too short-lived, and sends too rare, to notice a stall. */
+/**
+ * Reports `SEND_STALLED` per topic, because producers may be too short-lived, and sends too rare, to notice a stall.
+ */
 export class SendStalls implements ConditionSource {
   readonly #cluster: Cluster;
   readonly #outages: SendOutages;

@@ -15,7 +15,9 @@ export interface PendingProducer {
   close(options: CloseOptions): Promise<void>;
 }
 
-/** The part of a client within which promises and timers can be shared: the whole client, or one request of a Worker. */
+/**
+ * The part of a client within which promises and timers can be shared: the whole client, or one request of a Worker.
+ */
 export interface ClientScope {
   readonly cluster: Pick<Cluster, "events" | "tokenOutage"> & { brokers: Pick<Cluster["brokers"], "status"> };
   readonly routeFor: RouteProvider;

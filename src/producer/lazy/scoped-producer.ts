@@ -33,7 +33,9 @@ export function createScopedProducer<T>(
 ): ScopedProducer<T> {
   const { topic, name, sendTimeoutMs, maxQueuedMessages: maxMessages, maxQueuedBytes: maxBytes } = options;
   const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, wouldBeLate: () => false, rate: noRate });
-  /** One promise per buffered message. It resolves when the producer has the message, or when the message has failed. */
+  /**
+   * One promise per buffered message. It resolves when the producer has the message, or when the message has failed.
+   */
   const buffered = new Set<Promise<void>>();
   const pendingProducer: PendingProducer = { status, close };
   let producer: Producer<T> | undefined;

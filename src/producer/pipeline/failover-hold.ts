@@ -54,7 +54,10 @@ export class FailoverHold {
     }
   }
 
-  /** Schedules an early release if a message, which has `messagesAhead` messages before it, cannot wait for the whole hold. */
+  /**
+   * Schedules an early release if a message, which has `messagesAhead` messages before it, cannot wait for the whole
+   * hold.
+   */
   scheduleRelease(entry: QueueEntry, messagesAhead: number): void {
     const releaseAt = this.#releaseAt(entry, messagesAhead);
     if (releaseAt < this.#endsAt) {

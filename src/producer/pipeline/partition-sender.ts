@@ -165,7 +165,9 @@ export function createPartitionSender(
     }
   }
 
-  /** Sends a message, retrying until it is settled. `priorErrors` contains the error of a failed first attempt, if any. */
+  /**
+   * Sends a message, retrying until it is settled. `priorErrors` contains the error of a failed first attempt, if any.
+   */
   async function deliver(entry: QueueEntry, priorErrors: unknown[]): Promise<void> {
     const stopTracking = cluster.outages.trackOperation(entry.limitMs);
     await send(entry, priorErrors).then(
@@ -249,7 +251,10 @@ export function createPartitionSender(
     return { error: action === "fail" ? error : unknownOutcomeError(error), action: "fail" };
   }
 
-  /** Classifies an unrecognized error (the "health-check" action) by checking whether the broker still knows the producer. */
+  /**
+   * Classifies an unrecognized error (the "health-check" action) by checking whether the broker still knows the
+   * producer.
+   */
   async function classifyByHealthCheck(
     classification: Classification,
     producer: BrokerProducer,

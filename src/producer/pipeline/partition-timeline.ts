@@ -62,8 +62,8 @@ export class PartitionTimeline {
   }
 
   /**
-   * Whether a broker that can respond quickly now acknowledges only old messages. Concurrent sends then wait behind each
-   * other on the link, although they count as sent.
+   * Whether a broker that can respond quickly now acknowledges only old messages. Concurrent sends then wait behind
+   * each other on the link, although they count as sent.
    */
   isCongested({ limitMs }: TimedMessage): boolean {
     return this.#shortestMs < limitMs / 2 && this.#latestMs > limitMs / 2;

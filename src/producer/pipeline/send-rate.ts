@@ -23,7 +23,9 @@ export interface SendRateOptions {
 const minMessages = 2;
 /** The most messages that are queued without evidence of the rate. This is enough to saturate any ordering mode. */
 const initialMessages = 64;
-/** A slow link: the assumed round trip until the rate has been measured, and the lowest assumed bandwidth (1 Mbit/s). */
+/**
+ * A slow link: the assumed round trip until the rate has been measured, and the lowest assumed bandwidth (1 Mbit/s).
+ */
 const slowRoundTripMs = 200;
 const slowBytesPerMs = 125;
 /** Weight of one sample in the exponential moving averages. */

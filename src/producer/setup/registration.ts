@@ -242,7 +242,8 @@ class OwnerProducer implements TopicProducer {
       throw new DanubeError("TOPIC_CONFLICT", `${topic} already exists with ${layout.partitions} partitions`);
     }
     if (layout.kind === "plain" && !assigned) {
-      // The topic may be on its way to this very seed, which would then load it twice; see cluster/routing/redirects.ts.
+      // The topic may be on its way to this very seed, which would then load it twice; see
+      // cluster/routing/redirects.ts.
       throw new CallFailure("refused", `${topic} exists, but no broker serves it`);
     }
   }

@@ -18,7 +18,10 @@ const { ArrayType, EnumType, FixedType, MapType, RecordType, UnwrappedUnionType,
 /** Reads a value and advances the cursor. */
 type ReadFn = (cursor: AvroCursor) => unknown;
 
-/** Creates a decoder that reads data written with the definition `writerDefinition` and resolves it to the reader's schema. */
+/**
+ * Creates a decoder that reads data written with the definition `writerDefinition` and resolves it to the reader's
+ * schema.
+ */
 export function createResolvingDecoder(reader: AvroType, writerDefinition: string): (data: Buffer) => unknown {
   const writer = compileWithoutDefaults(parseExact(writerDefinition));
   const read = createCompiler(reader, writer.scales)(reader.type, writer.type);

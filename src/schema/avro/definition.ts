@@ -33,7 +33,9 @@ const logicalTypes: Readonly<Record<string, readonly string[]>> = {
 
 export const logicalTypeNames: readonly string[] = Object.keys(logicalTypes);
 
-/** Returns a copy of the schema in a form that avsc accepts. If `keepLogicalTypes` is set, valid logical types are kept. */
+/**
+ * Returns a copy of the schema in a form that avsc accepts. If `keepLogicalTypes` is set, valid logical types are kept.
+ */
 export function toAvscDefinition(schema: unknown, keepLogicalTypes: boolean): AvscDefinition {
   const unsupportedDefaults = new Map<unknown, unknown>();
   const scales = new Map<unknown, number>();

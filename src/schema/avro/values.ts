@@ -371,7 +371,8 @@ function commitAttempt(
 }
 
 /**
- * Returns the union branch that a single-key object specifies. `isFullName` is set if the key is the branch's full name.
+ * Returns the union branch that a single-key object specifies. `isFullName` is set if the key is the branch's full
+ * name.
  */
 function findExplicitBranch(
   union: avsc.types.WrappedUnionType,

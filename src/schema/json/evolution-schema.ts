@@ -24,8 +24,8 @@ export type Alternative = readonly Constraints[];
  */
 const maxAlternatives = 100;
 /**
- * Maps each schema with a `$ref` to its target. `ignoresSiblings` is set for draft 7 and earlier, which ignore the keywords
- * next to `$ref`.
+ * Maps each schema with a `$ref` to its target. `ignoresSiblings` is set for draft 7 and earlier, which ignore the
+ * keywords next to `$ref`.
  */
 const targets = new WeakMap<object, { schema: unknown; ignoresSiblings: boolean }>();
 

@@ -6,8 +6,8 @@ import type { Budget } from "../limits.ts";
 const maxPairwise = 64;
 
 /**
- * Builds the rule that replaces `uniqueItems: true`. Before each validation, `arraysWithDuplicates` is filled with the result
- * of {@link findDuplicates}.
+ * Builds the rule that replaces `uniqueItems: true`. Before each validation, `arraysWithDuplicates` is filled with the
+ * result of {@link findDuplicates}.
  */
 export function uniqueItemsRule(arraysWithDuplicates: unknown[]): object {
   const isLong = { type: "array", minItems: maxPairwise + 1 };

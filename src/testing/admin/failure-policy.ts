@@ -32,7 +32,8 @@ export function defaultPolicy(redelivery: RedeliverySettings): ResolvedPolicy {
 }
 
 /**
- * Derives the redelivery behavior from an explicit policy. Settings that the policy does not cover come from `defaults`.
+ * Derives the redelivery behavior from an explicit policy. Settings that the policy does not cover come from
+ * `defaults`.
  */
 export function resolvePolicy(
   policy: SubscriptionFailurePolicy,

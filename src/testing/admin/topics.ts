@@ -47,8 +47,8 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
   }
 
   /**
-   * Deletes a topic's metadata. `brokerIndex` is the index of the broker that the lookup returned. The topic is unloaded only
-   * if that broker owns it.
+   * Deletes a topic's metadata. `brokerIndex` is the index of the broker that the lookup returned. The topic is
+   * unloaded only if that broker owns it.
    */
   function remove(name: string, brokerIndex = metadata.topics.get(name)?.owner): void {
     const record = metadata.topics.get(name);

@@ -26,8 +26,8 @@ export function createReceiveHandler(
   const looksUpConsumerFirst = hasFeature(version, "topicScopedPermissions");
 
   /**
-   * Selects the error for a failed call. Danube versions with the `looksUpConsumerFirst` feature look up the consumer before
-   * they check permissions, so NOT_FOUND takes precedence over an injected PERMISSION_DENIED.
+   * Selects the error for a failed call. Danube versions with the `looksUpConsumerFirst` feature look up the consumer
+   * before they check permissions, so NOT_FOUND takes precedence over an injected PERMISSION_DENIED.
    */
   function selectError(exchange: Exchange, reason: unknown): unknown {
     if (looksUpConsumerFirst && ConnectError.from(reason).code === Code.PermissionDenied) {

@@ -227,7 +227,9 @@ export function createReliableSubscription(options: ReliableOptions): Subscripti
     return false;
   }
 
-  /** A disconnected KeyShared consumer keeps its messages until it is evicted, even if their keys have been reassigned. */
+  /**
+   * A disconnected KeyShared consumer keeps its messages until it is evicted, even if their keys have been reassigned.
+   */
   function isHeldForConsumer({ consumer }: UnackedMessage): boolean {
     return consumer !== undefined && !consumer.isActive() && consumer.disconnectedMs() < redelivery.keyRetentionMs;
   }

@@ -27,8 +27,8 @@ export interface ServerConnection {
 
 export interface ServerConnectionOptions {
   /**
-   * Writes bytes, and may retain them until `isFlushed()` is true. Returns `false` to pause writing until `onDrain()` is
-   * called.
+   * Writes bytes, and may retain them until `isFlushed()` is true. Returns `false` to pause writing until `onDrain()`
+   * is called.
    */
   write(bytes: Uint8Array): boolean;
   /** Whether all written bytes have been flushed. */

@@ -38,7 +38,9 @@ function describePossibleCauses(url: string): string {
     : `this runtime does not report the cause; possible causes: ${list}`;
 }
 
-/** Classifies a rejection from `fetch`, other than an abort. `hasResponded` is true if the server has ever responded. */
+/**
+ * Classifies a rejection from `fetch`, other than an abort. `hasResponded` is true if the server has ever responded.
+ */
 export function fetchFailure(reason: unknown, url: string, hasResponded: boolean): CallFailure {
   const detail = formatCauses(reason);
   const failure = (kind: CallFailure["kind"], message: string) => new CallFailure(kind, message, { cause: reason });

@@ -26,8 +26,8 @@ export function statusFailure(code: number, message: string, metadata?: Headers,
 }
 
 /**
- * Returns the failure for the gRPC status of a response, or `undefined` on success. `trailer` holds the trailers, or the
- * headers of a trailers-only response. Ignores `grpc-status-details-bin`, which only adds detail to the status and
+ * Returns the failure for the gRPC status of a response, or `undefined` on success. `trailer` holds the trailers, or
+ * the headers of a trailers-only response. Ignores `grpc-status-details-bin`, which only adds detail to the status and
  * which brokers do not send.
  */
 export function failureFromGrpcStatus(

@@ -18,9 +18,9 @@ import { type Http2StreamListener, newStream, noopListener, type Stream } from "
 /** The client side of an HTTP/2 connection (RFC 9113). The caller performs the I/O. */
 export interface Http2Connection<Head> {
   /**
-   * Starts a request. `head` is passed to `encodeHead`. If `hasMore` is true, the caller sends the rest of the body with
-   * `write()`. If the connection no longer accepts requests, the listener is notified synchronously with a failure of
-   * kind `"refused"`. A request with a `flow` is paced by the send window, and must have a complete, non-empty body.
+   * Starts a request. `head` is passed to `encodeHead`. If `hasMore` is true, the caller sends the rest of the body
+   * with `write()`. If the connection no longer accepts requests, the listener is notified synchronously with a failure
+   * of kind `"refused"`. A request with a `flow` is paced by the send window, and must have a complete, non-empty body.
    */
   request(
     head: Head,
@@ -69,8 +69,8 @@ export interface Http2Connection<Head> {
 
 export interface Http2ConnectionOptions<Head> {
   /**
-   * Writes bytes, and may retain them until `isFlushed()` is true. Returns `false` to pause writing until `handleDrain()` is
-   * called.
+   * Writes bytes, and may retain them until `isFlushed()` is true. Returns `false` to pause writing until
+   * `handleDrain()` is called.
    */
   write(bytes: Uint8Array): boolean;
   /** Whether the socket no longer needs any of the written buffers, so that they can be reused. */
@@ -80,7 +80,8 @@ export interface Http2ConnectionOptions<Head> {
   /** Schedules a function to run at the end of the current turn of the event loop, or shortly after. */
   schedule(callback: () => void): void;
   /**
-   * Runs `callback` after `ms` milliseconds without keeping the process alive. Returns a function that cancels the timer.
+   * Runs `callback` after `ms` milliseconds without keeping the process alive. Returns a function that cancels the
+   * timer.
    */
   delay(callback: () => void, ms: number): () => void;
   /** Encodes the header block of a request. Called in the order in which requests are sent. */
@@ -97,8 +98,8 @@ export interface Http2ConnectionOptions<Head> {
   /** Called when the peer acknowledges a {@link Http2Connection.ping}. */
   onPingAck?: (() => void) | undefined;
   /**
-   * Called when the connection stops accepting requests. Open streams continue. `code` and `debugData` are the error code
-   * and debug data of the GOAWAY frame.
+   * Called when the connection stops accepting requests. Open streams continue. `code` and `debugData` are the error
+   * code and debug data of the GOAWAY frame.
    */
   onDraining(code: number, debugData: string): void;
   /** Called when the connection has ended. `failure` is set if the peer or the network caused it. */

@@ -44,7 +44,8 @@ export interface ResetLimiterOptions<S> {
   /** Returns the time in milliseconds since an arbitrary origin. */
   now(): number;
   /**
-   * Runs `callback` after `ms` milliseconds without keeping the process alive. Returns a function that cancels the timer.
+   * Runs `callback` after `ms` milliseconds without keeping the process alive. Returns a function that cancels the
+   * timer.
    */
   delay(callback: () => void, ms: number): () => void;
 }
@@ -59,8 +60,8 @@ export function createResetLimiter<S extends { readonly id: number }>(
   let lastRespondedId = 0;
   // Reset streams that the peer may not have accepted yet.
   let unacceptedIds: number[] = [];
-  // `probedIds` holds the streams that were reset before the pending SETTINGS probe was sent. `readIds` holds the streams that
-  // the last probe confirmed as read, and `readAt` is the time of that confirmation.
+  // `probedIds` holds the streams that were reset before the pending SETTINGS probe was sent. `readIds` holds the
+  // streams that the last probe confirmed as read, and `readAt` is the time of that confirmation.
   let probedIds: number[] | undefined;
   let readIds: number[] = [];
   let readAt = 0;

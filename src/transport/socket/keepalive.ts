@@ -85,8 +85,8 @@ export interface KeepaliveTarget
 export function startKeepalive(peer: KeepaliveTarget, pingInterval: Pick<PingInterval, "ms">): Keepalive {
   let timer: ReturnType<typeof setInterval> | undefined;
   let chunksReceived = peer.chunksReceived();
-  // `bytesSent` is the total number of bytes sent as of the last tick. `sentBefore` is the total as of the tick before data
-  // last arrived.
+  // `bytesSent` is the total number of bytes sent as of the last tick. `sentBefore` is the total as of the tick before
+  // data last arrived.
   let sent = 0;
   let sentBefore = 0;
   // Number of ticks since data last arrived during which any stream was open (`silentTicks`) or a call was waiting for

@@ -47,7 +47,8 @@ export class KeySharedLosesMessages implements Workaround {
   }
 
   onTick(session: SessionView): void {
-    // The next acknowledgement has the same effect, whereas a new stream may hand a running message to another consumer.
+    // The next acknowledgement has the same effect, whereas a new stream may hand a running message to another
+    // consumer.
     const isBusy = (session.messages?.ledger.unhandledCount() ?? 0) > 0;
     if (now() >= this.#dueAt && !isBusy) {
       this.#waitMs = Math.min(maxDelayMs, 2 * this.#waitMs);

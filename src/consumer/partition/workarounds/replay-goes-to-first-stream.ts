@@ -11,8 +11,8 @@ import type { Workaround } from "./workaround.ts";
  * arrive 30 s later. The session therefore resubscribes if a stream starts at a higher offset than expected. If the
  * second stream also starts too high, the broker has lost the messages.
  *
- * A session that reclaims the stream from another consumer may not know which offset to expect. A replay arrives as soon
- * as the stream opens, so any later first message is treated as too high.
+ * A session that reclaims the stream from another consumer may not know which offset to expect. A replay arrives as
+ * soon as the stream opens, so any later first message is treated as too high.
  */
 export class ReplayGoesToFirstStream implements Workaround {
   /** The highest offset that the stream may begin with. */

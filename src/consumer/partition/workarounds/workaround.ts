@@ -28,8 +28,8 @@ export interface Workaround {
   /** Called before each Subscribe. A rejection prevents the Subscribe. */
   beforeSubscribe?(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void>;
   /**
-   * Overrides the standby logic. Resolves with `false` to use the default logic instead. At most one workaround may define
-   * this hook.
+   * Overrides the standby logic. Resolves with `false` to use the default logic instead. At most one workaround may
+   * define this hook.
    */
   standBy?(session: SessionView, contention: StreamContention): Promise<boolean>;
   onRetry?(session: SessionView, error: DanubeError): void;

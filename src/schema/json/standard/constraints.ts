@@ -30,7 +30,10 @@ export function stopEnforcing(node: SchemaNode): void {
   }
 }
 
-/** Reduces a node to the constraints that held `inputConstraints` a value was normalized, and those that hold either way. */
+/**
+ * Reduces a node to the constraints that held `inputConstraints` a value was normalized, and those that hold either
+ * way.
+ */
 export function keepInputConstraints(
   node: SchemaNode,
   inputConstraints: SchemaNode,

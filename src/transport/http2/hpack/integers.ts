@@ -43,8 +43,8 @@ export function readInteger(cursor: Cursor, prefixBits: number): number {
 export const maxIntegerLength: number = maxContinuation + 1;
 
 /**
- * Writes `value` at offset `offset` and returns the end offset (RFC 7541 §5.1). `pattern` provides the bits of the first
- * octet above its lowest `prefixBits` bits.
+ * Writes `value` at offset `offset` and returns the end offset (RFC 7541 §5.1). `pattern` provides the bits of the
+ * first octet above its lowest `prefixBits` bits.
  */
 export function writeInteger(
   bytes: Uint8Array,
