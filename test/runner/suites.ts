@@ -106,6 +106,8 @@ const edgeHosts: Run[] = (["edge-runtime", "workerd", "miniflare"] as const).map
 }));
 
 const fakeTime = ["test/unit/support/fake-time.ts"];
+/** Simulations allocate many short-lived objects. */
+const largeYoungGeneration = ["--min-semi-space-size=64"];
 
 export const suites: Readonly<Record<string, Suite>> = {
   checks: { stage: 0, test: { include: ["test/checks/*.test.ts"] }, runs: [{ run: {}, tier: "quick" }] },
@@ -125,13 +127,18 @@ export const suites: Readonly<Record<string, Suite>> = {
     stage: 0,
     buildsOnDemand: true,
     // Simulated processes have their own module state, so test files can share a worker and its bundles.
-    test: { include: ["test/simulation/**/*.test.ts"], exclude: ["**/lifetime/**"], isolate: false },
+    test: {
+      include: ["test/simulation/**/*.test.ts"],
+      exclude: ["**/lifetime/**"],
+      isolate: false,
+      execArgv: largeYoungGeneration,
+    },
     runs: [{ run: {}, tier: "quick" }],
   },
   lifetime: {
     stage: 0,
     buildsOnDemand: true,
-    test: { include: ["test/simulation/lifetime/*.test.ts"], isolate: false },
+    test: { include: ["test/simulation/lifetime/*.test.ts"], isolate: false, execArgv: largeYoungGeneration },
     runs: singleRun,
   },
   load: { stage: 0, test: { include: ["test/load/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
