@@ -344,8 +344,15 @@ export class Session implements PartitionConsumer, SessionView {
   }
 
   onRetry(error: DanubeError): void {
-    this.#lastFailure = { error, since: this.#lastFailure?.since ?? now(), outageSince: this.outage()?.since ?? now() };
-    this.#state = this.#state === "standby" ? "standby" : "recovering";
+    // A renewal that overlaps a working stream can fail without an outage.
+    if (!this.#overlappingStream || this.receivingSince() === undefined) {
+      this.#lastFailure = {
+        error,
+        since: this.#lastFailure?.since ?? now(),
+        outageSince: this.outage()?.since ?? now(),
+      };
+      this.#state = this.#state === "standby" ? "standby" : "recovering";
+    }
     for (const workaround of this.#workarounds) {
       workaround.onRetry?.(this, error);
     }

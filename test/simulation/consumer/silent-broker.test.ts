@@ -189,3 +189,23 @@ scenario("a request whose reply subscription was replaced blames the failover", 
   await expect(request("ignored")).rejects.toThrow("lost in a failover of the reply topic /default/_replies");
   await expect(request("ignored")).rejects.toThrow("check that a consumer is running");
 });
+
+scenario("a key-shared consumer whose renewal hangs is ready for as long as its broker responds", async (sim) => {
+  const cluster = await sim.startCluster({ generation: "0.17", failoverMs: 600_000 });
+  const app = sim.spawn();
+  const danube = app.connect();
+  await cluster.createTopic(topic);
+  const orders = await danube.subscribe({ ...billing, type: "key-shared" });
+  const handled: string[] = [];
+  void orders.run(({ text }) => void handled.push(text()));
+  cluster.fault({ rpc: "Subscribe", delayMs: 600_000, times: 1_000 });
+  await sim.sleep(60_000);
+  await cluster.publish(topic, "order");
+  await sim.until(() => handled.length > 0, 1_000);
+  expect([danube.health().ready, codesOf(app)]).toEqual([true, []]);
+
+  await cluster.suspend(0);
+  await sim.sleep(30_000);
+  expect(danube.health().ready).toBe(false);
+  expect(codesOf(app)).toContain("RECEIVE_STALLED");
+});
