@@ -23,10 +23,10 @@ export async function versionsOf({ schemas }, subject) {
 }
 
 /** Saves the output of `danube consume --json` for the first `count` messages of a topic. */
-export async function saveDump(file, broker, topic, count) {
+export async function saveDump(file, broker, topic, count, flags = []) {
   const cli = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
   const args = [cli, "consume", topic, "--broker", broker.urls[0], "--from", "beginning", "--count", count, "--json"];
-  writeFileSync(file, (await promisify(execFile)(process.execPath, args)).stdout);
+  writeFileSync(file, (await promisify(execFile)(process.execPath, [...args, ...flags])).stdout);
 }
 
 /** Saves a checkpoint for each value, and returns the messages as the broker redelivers them to the next consumer. */

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { avro } from "../../../src/entries/avro.ts";
 import { run } from "../support/command.ts";
 import { createFixture } from "../support/fixture.ts";
-import { storedText, take } from "../support/released.ts";
+import { restoreSchemas, type StoredSchema, stored, storedText, take } from "../support/released.ts";
 
 const topic = "/default/copy";
 
@@ -61,4 +61,17 @@ test("restores the schema versions and the compatibility mode in a dump of b97d5
     { id: 100, name: "", age: 0 },
     { id: 200, name: "Ada", age: 36 },
   ]);
+});
+
+test("encodes the decimal strings in a dump of f61a2115 to the original bytes", async () => {
+  type StoredDecimals = { schemas: StoredSchema[]; payloadsBase64: string[] };
+  const { schemas, payloadsBase64 } = stored<StoredDecimals>("f61a2115", "decimals.json");
+  const { broker, danube } = await createFixture();
+  await restoreSchemas(danube, schemas);
+  await broker.createTopic(topic);
+  const flags = ["--json", "--quiet", "--schema", "avro:payments", "--avro-encoding", "datum"];
+  const dump = storedText("f61a2115", "dump-decimals.jsonl");
+  const { code, stderr } = await run(["produce", topic, ...flags, "--broker", broker.urls.join()], dump);
+  expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+  expect(broker.messages(topic).map(({ payload }) => Buffer.from(payload).toString("base64"))).toEqual(payloadsBase64);
 });

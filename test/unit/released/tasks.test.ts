@@ -25,6 +25,52 @@ test.each(["1631781", "b97d5b85"])("reads the JSON, text and binary checkpoints 
   expect([...((await checkpointOf(bytes))?.bytes ?? [])]).toEqual([0, 251, 255, 254]);
 });
 
+describe("checkpoint owners of f61a2115", () => {
+  type StoredOwners = Record<"replayed" | "deadLetter", StoredMessage>;
+  const { replayed, deadLetter } = stored<StoredOwners>("f61a2115", "checkpoint-owners.json");
+  const topic = "/default/documents";
+
+  /** Subscribes as "render", which wrote the checkpoint, and as "index". `checkpoints` reads one message from each. */
+  async function subscribed(topic: string) {
+    const { broker, danube, admin } = await createFixture();
+    await danube.createProducer({ topic, partitions: 2, ...create });
+    const render = await danube.subscribe({ topic, subscription: "render" });
+    const index = await danube.subscribe({ topic, subscription: "index" });
+    async function checkpoints() {
+      const messages = [...(await take(render, 1)), ...(await take(index, 1))];
+      return messages.map(({ checkpoint }) => checkpoint?.json());
+    }
+    return { broker, admin, checkpoints };
+  }
+
+  test.each([0, 1])("only the owner resumes from a replayed checkpoint on partition %i", async (partition) => {
+    const { broker, checkpoints } = await subscribed(topic);
+    await restore(broker, { ...replayed, topic: `${topic}-part-${partition}` });
+    expect(await checkpoints()).toStrictEqual([{ page: 70 }, undefined]);
+  });
+
+  test("a subscription with the owner's name on another topic ignores the checkpoint", async () => {
+    const { broker, checkpoints } = await subscribed("/default/other");
+    await restore(broker, { ...replayed, topic: "/default/other-part-0" });
+    expect(await checkpoints()).toStrictEqual([undefined, undefined]);
+  });
+
+  test("the owner does not apply to a checkpoint that has replaced the replayed one", async () => {
+    const { broker, checkpoints } = await subscribed(topic);
+    const attributes = { ...replayed.attributes, "x-danube-checkpoint-b64": btoa('{"page":3}') };
+    await restore(broker, { ...replayed, attributes });
+    expect(await checkpoints()).toStrictEqual([{ page: 3 }, { page: 3 }]);
+  });
+
+  test("replaying another subscription's dead letter keeps the owner", async () => {
+    const { broker, admin, checkpoints } = await subscribed(topic);
+    await broker.createTopic(deadLetter.topic);
+    await restore(broker, deadLetter);
+    await admin.subscriptions.replayDeadLetters(replayed.topic, "index", { deadLetterTopic: deadLetter.topic });
+    expect(await checkpoints()).toStrictEqual([{ page: 70 }, undefined]);
+  });
+});
+
 describe("task and deadline attributes of 1631781", () => {
   type StoredTasks = Record<"root" | "child" | "numeric" | "expiring", StoredMessage>;
   const { root, child, numeric, expiring } = stored<StoredTasks>("1631781", "tasks.json");
