@@ -30,6 +30,8 @@ export interface InFlightWindow<T> {
   remove(item: T): boolean;
   /** Returns the items that have not started, in no particular order. */
   waiting(): T[];
+  /** How many items may have to run one after another before a new one starts, if `extra` others are added first. */
+  roundsAhead(extra: number): number;
 }
 
 export function createInFlightWindow<T extends InFlightItem>({
@@ -42,6 +44,8 @@ export function createInFlightWindow<T extends InFlightItem>({
   // Maps each key that has a runnable or in-flight item to the items waiting behind that item.
   const queuesByKey = order === "key" ? new Map<string, Queue<T>>() : undefined;
   const runnable = createQueue<T>();
+  // The longest queue of a key, as of the latest addition.
+  let longest: Queue<T> | undefined;
   let inFlight = 0;
 
   function enqueue(item: T, queue: Queue<T>): void {
@@ -78,6 +82,7 @@ export function createInFlightWindow<T extends InFlightItem>({
       const keyQueue = queuesByKey?.get(key);
       if (keyQueue) {
         enqueue(item, keyQueue);
+        longest = longest && longest.size() > keyQueue.size() ? longest : keyQueue;
         return;
       }
       queuesByKey?.set(key, createQueue());
@@ -100,6 +105,11 @@ export function createInFlightWindow<T extends InFlightItem>({
         promoteNext(item);
       }
       return true;
+    },
+    roundsAhead(extra) {
+      const rounds = Math.floor((inFlight + runnable.size() + extra) / limit);
+      // The new items may all have the busiest key.
+      return queuesByKey ? Math.max(rounds, 1 + (longest?.size() ?? 0) + extra) : rounds;
     },
     waiting: () => [runnable, ...(queuesByKey?.values() ?? [])].flatMap((queue) => queue.toArray()),
   };

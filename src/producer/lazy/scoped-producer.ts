@@ -24,15 +24,12 @@ export interface ScopedProducerOptions<T> {
   capture(payload: T): CapturedPayload<T>;
 }
 
-/** Nothing is sent while messages are buffered, so there is no rate to measure. */
-const noRate = { begin() {}, step() {} };
-
 export function createScopedProducer<T>(
   { cluster, pending }: ClientScope,
   { options, maxMessageBytes, create, capture }: ScopedProducerOptions<T>,
 ): ScopedProducer<T> {
   const { topic, name, sendTimeoutMs, maxQueuedMessages: maxMessages, maxQueuedBytes: maxBytes } = options;
-  const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, wouldBeLate: () => false, rate: noRate });
+  const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, wouldBeLate: () => false });
   /**
    * One promise per buffered message. It resolves when the producer has the message, or when the message has failed.
    */
@@ -100,7 +97,7 @@ export function createScopedProducer<T>(
       }
 
       function remove(): void {
-        limit.release(captured.size, false);
+        limit.release(captured.size);
         buffered.delete(removed);
         if (buffered.size === 0) {
           pending.delete(pendingProducer);

@@ -37,6 +37,8 @@ export interface PartitionSender extends MessageSender {
   add(entry: QueueEntry): void;
   /** Announces that pending messages will be failed in `timeoutMs`, so that a failover hold ends in time. */
   closeWithin(timeoutMs: number): void;
+  /** Estimates how long a new message may wait for its turn, if `extra` others are added first. */
+  expectedWaitMs(extra: number): number;
   readonly counts: Readonly<SenderCounts>;
 }
 
@@ -281,6 +283,12 @@ export function createPartitionSender(
     }
   }
 
+  function expectedWaitMs(extra: number): number {
+    const rounds = window.roundsAhead(extra);
+    // One message may always wait, so that the next send does not have to wait for the application.
+    return rounds <= 1 ? 0 : rounds * (latency.averageMs ?? Number.POSITIVE_INFINITY);
+  }
+
   function closeWithin(ms: number): void {
     closeAt = Math.min(closeAt, now() + ms);
     currentHold()?.scheduleReleases(window.waiting());
@@ -290,6 +298,7 @@ export function createPartitionSender(
     destination,
     add,
     closeWithin,
+    expectedWaitMs,
     counts,
     drop: settle,
     currentError: () => topicProducer.currentError(),

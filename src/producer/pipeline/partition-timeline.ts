@@ -1,6 +1,9 @@
 import type { DanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
-import { shortIntervalMs, timedBatchSize } from "./send-rate.ts";
+
+/** If acknowledgments arrive at shorter intervals than this, they are timed in batches to read the clock less often. */
+const shortIntervalMs = 0.1;
+const timedBatchSize = 8;
 
 /** The part of a queued message that a timeline reads. */
 export interface TimedMessage {

@@ -2,7 +2,6 @@ import { DanubeError } from "../../errors.ts";
 import { nextMicrotask } from "../../lib/event-loop.ts";
 import { createQueue } from "../../lib/queue.ts";
 import { clearTimeout, setTimeout } from "../../lib/time.ts";
-import type { SendRate } from "./send-rate.ts";
 
 /** The limits of a producer's queue. */
 export interface QueueLimitOptions {
@@ -12,7 +11,6 @@ export interface QueueLimitOptions {
   maxMessageBytes: number;
   /** Whether a new message would wait too long if `messages` others, of `bytes` in total, are ahead of it. */
   wouldBeLate(messages: number, bytes: number): boolean;
-  rate: Pick<SendRate, "begin" | "step">;
 }
 
 /**
@@ -22,8 +20,8 @@ export interface QueueLimitOptions {
 export interface QueueLimit {
   /** Counts a new message, or returns `false` if the queue is full. */
   tryAcquire(size: number): boolean;
-  /** Removes a message. Pass `false` for `succeeded` if the message failed, to exclude it from the send rate. */
-  release(size: number, succeeded?: boolean): void;
+  /** Removes a message. */
+  release(size: number): void;
   /** Resolves when the queue has capacity for a new message and can send it well before its timeout. */
   ready(): Promise<void>;
   /** Whether the application awaited `ready()` before its latest message. */
@@ -45,7 +43,6 @@ export function createQueueLimit({
   maxBytes,
   maxMessageBytes,
   wouldBeLate,
-  rate,
 }: QueueLimitOptions): QueueLimit {
   // The free space that `ready()` waits for. If `maxBytes` is small, space for the largest message would require an
   // empty queue, and small messages would be sent one at a time.
@@ -105,21 +102,18 @@ export function createQueueLimit({
         expectedSends--;
         reservations = Math.max(0, reservations - 1);
       }
-      if (messages === 1) {
-        rate.begin();
-      }
       messages++;
       bytes += size;
       latestSize = size;
       // The message is usually much smaller than its reservation, so the next caller need not wait for a response.
-      admitWaiters();
+      if (waiters.size() > 0) {
+        // Later, because `wouldBeLate` depends on where the message is queued.
+        nextMicrotask(admitWaiters);
+      }
       return true;
     },
-    release(size, succeeded = true) {
+    release(size) {
       messages--;
-      if (succeeded && messages > 0) {
-        rate.step(size);
-      }
       bytes -= size;
       admitWaiters();
     },

@@ -10,7 +10,6 @@ import { PartitionTimeline } from "./partition-timeline.ts";
 import type { QueueEntry, SettlementListener } from "./queue-entry.ts";
 import { createQueueLimit, type QueueLimit } from "./queue-limit.ts";
 import { createSendQueue, type SendPartition, type SendQueue } from "./send-queue.ts";
-import { createSendRate } from "./send-rate.ts";
 
 /** The send dependencies shared by all producers of a client. */
 export interface SendContext extends ClientContext {
@@ -29,9 +28,6 @@ export interface SendPipeline {
   readonly progress: SendProgress;
 }
 
-/** The fraction of `sendTimeoutMs` that a message may wait before `ready()` applies backpressure. */
-const maxWaitFraction = 0.25;
-
 export function createSendPipeline(
   { cluster, options: { maxMessageBytes }, deadlines, sendStalls, onSendAttempt }: SendContext,
   options: ResolvedProducerOptions,
@@ -39,13 +35,8 @@ export function createSendPipeline(
 ): SendPipeline {
   const { order, resend, maxInFlight, maxQueuedMessages: maxMessages, maxQueuedBytes: maxBytes } = options;
   // Limit the expected wait as well as the queue size. With a slow broker, messages in a full queue would time out.
-  const horizonMs = options.sendTimeoutMs * maxWaitFraction;
-  const rate = createSendRate({ horizonMs, concurrency: order === "none" ? maxInFlight : 1 });
-  const wouldBeLate = (messages: number, bytes: number) =>
-    !rate.allows(messages, bytes) || queue.oldestAgeMs() > horizonMs;
-  const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, wouldBeLate, rate });
-  const onSettled: SettlementListener["settled"] = (entry, error) => progress.onSettled(entry, error);
-  const queue = createSendQueue(options, limit, deadlines, cluster.events.tally, onSettled);
+  const wouldBeLate = (messages: number, bytes: number): boolean => queue.wouldBeLate(messages, bytes);
+  const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, wouldBeLate });
   const { topic, failoverHoldMs } = options;
   const partitions = topicProducers.map((topicProducer) => {
     const destination = { name: topicProducer.topic, topic };
@@ -53,6 +44,8 @@ export function createSendPipeline(
     return { sender: createPartitionSender(cluster, topicProducer, senderOptions), timeline: new PartitionTimeline() };
   });
   const senders = partitions.map(({ sender }) => sender);
+  const onSettled: SettlementListener["settled"] = (entry, error) => progress.onSettled(entry, error);
+  const queue = createSendQueue(options, senders, limit, deadlines, cluster.events.tally, onSettled);
   const progress: SendProgress = new SendProgress(cluster.stalls, sendStalls, options, queue, senders);
   return { limit, queue, partitions, progress };
 }

@@ -9,6 +9,7 @@ import type { PartitionSender } from "./partition-sender.ts";
 import type { PartitionTimeline } from "./partition-timeline.ts";
 import { QueueEntry, type SettlementListener } from "./queue-entry.ts";
 import type { QueueLimit } from "./queue-limit.ts";
+import { createSendRate } from "./send-rate.ts";
 import { backlogAdvice, handleTimeout } from "./send-timeout.ts";
 
 /** The destination of a message: a partition, or a non-partitioned topic. */
@@ -34,6 +35,8 @@ export interface SendQueue {
   failAll(createError: (entry: QueueEntry) => DanubeError): void;
   /** Age of the oldest message in milliseconds, or 0 if the queue is empty. */
   oldestAgeMs(): number;
+  /** Whether a new message would wait too long if `messages` others, of `bytes` in total, are ahead of it. */
+  wouldBeLate(messages: number, bytes: number): boolean;
   /** Whether the oldest message of `sender` is waiting for a slow link rather than for the broker. */
   isDelayed(sender: PartitionSender): boolean;
   /** Returns the ways to keep the queue short that the application does not use yet. */
@@ -42,9 +45,13 @@ export interface SendQueue {
   failed(): number;
 }
 
+/** The fraction of its timeout that a message may wait before `ready()` applies backpressure. */
+const maxWaitFraction = 0.25;
+
 /** Creates a producer's send queue, which also updates the client-wide counters in `tally`. */
 export function createSendQueue(
-  { topic, order }: Pick<ResolvedProducerOptions, "topic" | "order">,
+  { topic, order, sendTimeoutMs }: Pick<ResolvedProducerOptions, "topic" | "order" | "sendTimeoutMs">,
+  senders: readonly PartitionSender[],
   limit: QueueLimit,
   deadlines: Deadlines<QueueEntry>,
   tally: Pick<Tally, "acknowledged" | "failed">,
@@ -52,7 +59,12 @@ export function createSendQueue(
 ): SendQueue {
   const outstanding = deadlines.createGroup();
   let flushes: { maxSequence: number; remaining: number; resolve(): void }[] = [];
+  const rate = createSendRate();
   let latestSequence = 0;
+  // The next message probably has the same timeout as the latest one.
+  let latestTimeoutMs = sendTimeoutMs;
+  // The partition with the longest wait, as of the latest message. The next message may go there.
+  let busiest = senders[0] as PartitionSender;
   let acknowledged = 0;
   let failed = 0;
   const advice = () => backlogAdvice(order, limit.isPaced());
@@ -66,6 +78,22 @@ export function createSendQueue(
     }
   }
 
+  function oldestAgeMs(): number {
+    const oldest = outstanding.oldest();
+    return oldest ? now() - oldest.deadline + oldest.limitMs : 0;
+  }
+
+  function wouldBeLate(messages: number, bytes: number): boolean {
+    const maxWaitMs = maxWaitFraction * Math.min(sendTimeoutMs, latestTimeoutMs);
+    // Messages that `ready()` has promised a place, and whose partition is unknown.
+    const expected = messages - outstanding.size();
+    return (
+      !rate.allows(messages, bytes, maxWaitMs) ||
+      busiest.expectedWaitMs(expected) > maxWaitMs ||
+      oldestAgeMs() > maxWaitMs
+    );
+  }
+
   const listener: SettlementListener = {
     responded(entry) {
       if (outstanding.size() > 1) {
@@ -74,14 +102,15 @@ export function createSendQueue(
     },
     settled(entry, error) {
       outstanding.delete(entry);
-      limit.release(entry.size, error === undefined);
       if (error) {
         failed++;
         tally.failed++;
       } else {
         acknowledged++;
         tally.acknowledged++;
+        rate.record(entry.size);
       }
+      limit.release(entry.size);
       advanceFlushes(entry.message.fields.sequence);
       onSettled(entry, error);
     },
@@ -93,11 +122,16 @@ export function createSendQueue(
       const entry = new QueueEntry(message, queuedAt, timeoutMs, signal, partition, listener);
       entry.result = result;
       latestSequence = message.fields.sequence;
+      latestTimeoutMs = timeoutMs;
       outstanding.add(entry);
       return new Promise((resolve, reject) => {
         entry.resolve = resolve;
         entry.reject = reject;
-        partition.sender.add(entry);
+        const { sender } = partition;
+        sender.add(entry);
+        if (sender !== busiest && sender.expectedWaitMs(1) >= busiest.expectedWaitMs(1)) {
+          busiest = sender;
+        }
       });
     },
     flush: () =>
@@ -111,10 +145,8 @@ export function createSendQueue(
         entry.drop(createError(entry));
       }
     },
-    oldestAgeMs() {
-      const oldest = outstanding.oldest();
-      return oldest ? now() - oldest.deadline + oldest.limitMs : 0;
-    },
+    oldestAgeMs,
+    wouldBeLate,
     isDelayed(sender) {
       for (const entry of outstanding) {
         if (entry.sender === sender) {

@@ -46,6 +46,7 @@ export class Trial {
   readonly #random: Random;
   readonly #options: TrialOptions;
   #producer!: Producer;
+  #hasAwaitedReady = false;
 
   constructor(sim: Simulation, cluster: SimulatedCluster, random: Random, options: TrialOptions) {
     this.#sim = sim;
@@ -124,6 +125,7 @@ export class Trial {
   }
 
   sendWhenReady(): void {
+    this.#hasAwaitedReady = true;
     this.#whenResolved(this.#producer.ready(), () => this.send());
   }
 
@@ -165,6 +167,7 @@ export class Trial {
     const first = this.sends.length;
     for (let i = 0; i < 30; i++) {
       const startedAt = this.#sim.now();
+      this.#hasAwaitedReady = true;
       await this.#producer.ready();
       expect(this.#sim.now() - startedAt).toBeLessThanOrEqual(100);
       this.send(false);
@@ -180,9 +183,10 @@ export class Trial {
     const { producers } = this.danube.status();
     const messages = producers.reduce((sum, { queuedMessages }) => sum + queuedMessages, 0);
     const bytes = producers.reduce((sum, { queuedBytes }) => sum + queuedBytes, 0);
-    // An empty queue always accepts one message.
-    const isOverfull =
-      messages > this.#options.maxQueuedMessages || (messages > 1 && bytes > this.#options.maxQueuedBytes);
+    const { maxQueuedMessages, maxQueuedBytes } = this.#options;
+    // An empty queue always accepts one message. After ready(), so does a queue that is at most half full.
+    const mayHaveLargeMessage = this.#hasAwaitedReady && bytes <= maxQueuedBytes / 2 + maxMessageBytes;
+    const isOverfull = messages > maxQueuedMessages || (messages > 1 && bytes > maxQueuedBytes && !mayHaveLargeMessage);
     if (isOverfull || messages < 0 || bytes < 0 || (messages === 0) !== (bytes === 0)) {
       expect.fail(`the queue holds ${messages} messages and ${bytes} bytes`);
     }

@@ -6,26 +6,7 @@ import { seeded } from "../support/random.ts";
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-const rate = { begin() {}, step() {} };
-const wide = { wouldBeLate: () => false, rate, maxMessages: 1_000, maxBytes: 1_000_000, maxMessageBytes: 100 };
-
-test("measures the send rate only while the queue has a backlog", () => {
-  const steps: string[] = [];
-  const recorder = { begin: () => void steps.push("begin"), step: () => void steps.push("step") };
-  const limit = createQueueLimit({ ...wide, rate: recorder });
-  limit.tryAcquire(1);
-  limit.release(1);
-  expect(steps).toEqual([]);
-  limit.tryAcquire(1);
-  limit.tryAcquire(1);
-  limit.tryAcquire(1);
-  limit.release(1);
-  limit.release(1, false);
-  limit.release(1);
-  limit.tryAcquire(1);
-  limit.tryAcquire(1);
-  expect(steps).toEqual(["begin", "step", "begin"]);
-});
+const wide = { wouldBeLate: () => false, maxMessages: 1_000, maxBytes: 1_000_000, maxMessageBytes: 100 };
 
 test("ready() waits while the queue is draining too slowly", async () => {
   let isLate = false;
@@ -206,7 +187,7 @@ describe("ready", () => {
         maxBytes: 1 + random.below(600),
         maxMessageBytes: 1 + random.below(200),
       };
-      const limit = createQueueLimit({ ...limits, wouldBeLate: () => false, rate });
+      const limit = createQueueLimit({ ...limits, wouldBeLate: () => false });
       const admittedSizes: number[] = [];
       let entered = 0;
       const sender = async () => {

@@ -1,79 +1,66 @@
 import { expect, test } from "vitest";
 import { createSendRate } from "../../../src/producer/pipeline/send-rate.ts";
 
-function setUp(horizonMs: number, concurrency = 1) {
+function setUp(maxWaitMs = 15_000) {
   let time = 0;
-  const rate = createSendRate({ horizonMs, concurrency }, () => time);
-  const steps = (count: number, ms: number, size = 100) => {
-    for (let i = 0; i < count; i++) {
-      time += ms;
-      rate.step(size);
-    }
-  };
-  /** Number of messages allowed in the queue. Above 200, it is rounded up to a multiple of 100. */
+  const rate = createSendRate(() => time);
+  /** Returns the number of messages of `size` bytes that may be queued. */
   const limit = (size = 100) => {
     let messages = 0;
-    while (messages < 100_000 && rate.allows(messages, messages * size)) {
-      messages += messages < 200 ? 1 : 100;
+    while (rate.allows(messages, messages * size, maxWaitMs)) {
+      messages++;
     }
     return messages;
   };
-  return { rate, steps, limit, idle: (ms: number) => (time += ms) };
+  /** Acknowledges `count` messages at once after each of `bursts` pauses, while the application awaits `ready()`. */
+  const acknowledge = (bursts: number, pauseMs: number, count = 1, size = 100) => {
+    for (let i = 0; i < bursts; i++) {
+      time += pauseMs;
+      for (let j = 0; j < count; j++) {
+        rate.record(size);
+        rate.allows(0, 0, maxWaitMs);
+      }
+    }
+  };
+  return { acknowledge, limit };
 }
 
-test("limits the queue to 64 messages until the send rate has been measured", () => {
-  expect(setUp(15_000).limit()).toBe(64);
+test("allows 64 messages, and the bytes of a very slow link, until something is acknowledged", () => {
+  expect([setUp().limit(), setUp().limit(50_000), setUp().limit(500_000), setUp(100).limit()]).toEqual([64, 5, 1, 16]);
 });
 
-test("sizes the queue limit from the send rate and horizonMs", () => {
-  const { steps, limit } = setUp(15_000);
-  steps(200, 10);
-  expect(limit()).toBe(1_500);
-  steps(300, 1);
-  expect(limit()).toBeGreaterThan(14_000);
-  steps(300, 1_000);
-  expect(limit()).toBe(16);
+test("adds the messages that were acknowledged in four seconds, or in the allowed wait if that is shorter", () => {
+  const [long, short] = [setUp(), setUp(1_000)];
+  long.acknowledge(2_000, 10);
+  short.acknowledge(2_000, 10);
+  expect([long.limit(), short.limit()]).toEqual([64 + 400, 64 + 100]);
 });
 
-test("queues fewer messages initially if the timeout is short, unless they are sent concurrently", () => {
-  expect([setUp(1_000).limit(), setUp(100).limit(), setUp(100, 256).limit()]).toEqual([5, 2, 64]);
-});
-
-test("limits large messages by the measured bandwidth, and assumes 1 Mbit/s until then", () => {
-  const size = 500_000;
-  const { steps, limit } = setUp(15_000, 256);
-  expect([limit(size), limit(8 * size)]).toEqual([4, 2]);
-  steps(10, 4_000, size);
-  expect(limit(size)).toBe(4);
-  steps(300, 500, size);
-  expect(limit(size)).toBe(30);
+test("does not take a burst of acknowledgements for a fast link", () => {
+  const { acknowledge, limit } = setUp();
+  acknowledge(1, 400, 256);
+  expect(limit()).toBe(64 + 256);
+  acknowledge(100, 400, 256);
+  expect(limit()).toBeGreaterThan(2_560);
+  expect(limit()).toBeLessThan(3_000);
 });
 
 test("does not apply the rate of small messages to large ones", () => {
-  const { steps, limit } = setUp(15_000);
-  steps(200, 1);
-  expect(limit(500_000)).toBe(4);
+  const { acknowledge, limit } = setUp();
+  acknowledge(10_000, 1);
+  expect(limit(500_000)).toBe(2);
 });
 
-test("detects a slow broker after a burst of fast sends", () => {
-  const { steps, limit } = setUp(15_000);
-  steps(1_000, 0.01);
-  expect(limit()).toBeGreaterThan(99_999);
-  steps(100, 10);
-  expect(limit()).toBeLessThan(2_000);
-  steps(300, 0.01);
-  expect(limit()).toBeGreaterThan(99_999);
+test("follows a broker that slows down", () => {
+  const { acknowledge, limit } = setUp();
+  acknowledge(10_000, 1);
+  acknowledge(100, 100);
+  expect(limit()).toBe(64 + 40);
 });
 
-test("keeps the send rate estimate stable across idle periods and stalls", () => {
-  const { rate, steps, limit, idle } = setUp(15_000);
-  steps(200, 1);
-  idle(3_600_000);
-  rate.begin();
-  steps(10, 1);
-  expect(limit()).toBeGreaterThan(14_000);
-  // A 30 s failover.
-  steps(1, 30_000);
-  steps(100, 1);
-  expect(limit()).toBeGreaterThan(10_000);
+test("starts again from the initial allowance after an idle period", () => {
+  const { acknowledge, limit } = setUp();
+  acknowledge(10_000, 1);
+  acknowledge(1, 3_600_000);
+  expect(limit()).toBeLessThan(70);
 });
