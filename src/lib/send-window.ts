@@ -5,8 +5,12 @@
 export interface SendWindow {
   /** Number of bytes that may be in flight. */
   size(): number;
+  /** The shortest time that a confirmation has taken, or 0 before the first one. */
+  roundTripMs(): number;
+  /** How long the link should need for a full window. `latencyMs` replaces the round trip. */
+  targetMs(latencyMs: number): number;
   /** Records that the peer needed `elapsedMs` milliseconds to confirm the `bytes` that were in flight. */
-  recordSample(bytes: number, elapsedMs: number): void;
+  recordSample(bytes: number, elapsedMs: number, latencyMs?: number): void;
 }
 
 /** How long bytes may queue on the link, in milliseconds. */
@@ -17,17 +21,19 @@ const minBytes = 65_536;
 const maxGrowth = 16;
 
 export function createSendWindow(): SendWindow {
-  let roundTripMs = Number.POSITIVE_INFINITY;
+  let roundTripMs: number | undefined;
   let size = minBytes;
+  const targetMs = (latencyMs: number) => latencyMs + queueMs;
 
   return {
     size: () => size,
-    recordSample(bytes, elapsedMs) {
-      roundTripMs = Math.min(roundTripMs, elapsedMs);
-      const targetMs = roundTripMs + queueMs;
-      const estimatedBytes = bytes * Math.min(maxGrowth, targetMs / elapsedMs);
+    roundTripMs: () => roundTripMs ?? 0,
+    targetMs,
+    recordSample(bytes, elapsedMs, latencyMs) {
+      roundTripMs = Math.min(roundTripMs ?? elapsedMs, elapsedMs);
+      const growth = Math.min(maxGrowth, targetMs(latencyMs ?? roundTripMs) / elapsedMs);
       // A timely confirmation gives only a lower bound, because the link may have been idle for part of the time.
-      size = Math.max(elapsedMs > targetMs ? minBytes : size, estimatedBytes);
+      size = Math.max(growth < 1 ? minBytes : size, Math.floor(bytes * growth));
     },
   };
 }

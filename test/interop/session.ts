@@ -3,7 +3,7 @@ import { sleep } from "../../src/lib/timers.ts";
 import type { CallFailure } from "../../src/transport/call-failure.ts";
 import { dialNode } from "../../src/transport/dial/node.ts";
 import { prepareFields } from "../../src/transport/http2/hpack/encoder.ts";
-import { createPingIntervals } from "../../src/transport/socket/keepalive.ts";
+import { createPeerLimits } from "../../src/transport/socket/peer-limits.ts";
 import { startRequest } from "../../src/transport/socket/request.ts";
 import { createSocketSession } from "../../src/transport/socket/session.ts";
 import type { TlsOptions } from "../../src/transport/transport-options.ts";
@@ -38,7 +38,7 @@ export function openSession(url: string, tls?: TlsOptions): OpenSession {
     url,
     options: { tls },
     dial: dialNode,
-    pingInterval: createPingIntervals()(url),
+    limits: createPeerLimits()(url),
   });
   const post = (
     path: string,

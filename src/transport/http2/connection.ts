@@ -10,6 +10,7 @@ import { createFrameWriter } from "./frame-writer.ts";
 import { createIncoming } from "./incoming.ts";
 import { createMarkers, type Marker } from "./markers.ts";
 import { createOutgoing } from "./outgoing.ts";
+import { createPacer } from "./pacer.ts";
 import { createResetLimiter, type ResetLimiter } from "./reset-limiter.ts";
 import * as Setting from "./setting-id.ts";
 import { initialSettings } from "./settings.ts";
@@ -49,14 +50,18 @@ export interface Http2Connection<Head> {
   bytesSent(): number;
   /** Upper bound on the request bytes that the peer has not yet read. */
   unreadBytes(): number;
-  /** Number of paced bytes that the peer may have to read before it sends anything. */
-  bytesUntilConfirmation(): number;
-  /** When the link last made progress with a backlog, in either direction. */
-  progressAt(): number;
-  /** When a stream last waited for a backlog that was making progress. Stops advancing once the peer has read it. */
-  delayedAt(stream: Stream<Head>): number;
-  /** Returns a marker whose acknowledgement arrives after everything that the peer has sent so far. */
+  /** How long a slow link may need to carry the paced bytes that the peer must read before it responds. */
+  transferMs(): number;
+  /** When at least 4 KiB last arrived. */
+  receivedAt(): number;
+  /** The time until which the link counts as carrying a backlog, in either direction. Progress counts for `graceMs`. */
+  busyUntil(graceMs: number): number;
+  /** Like `busyUntil`, for the backlog that delays one stream. Stops advancing once the peer has read the stream. */
+  delayedUntil(stream: Stream<Head>, graceMs: number): number;
+  /** Returns a marker whose acknowledgement arrives after everything that the peer has sent so far, if it arrives. */
   mark(): Marker;
+  /** Whether a marker is in flight or was just acknowledged, so that it may be why the peer ends the connection. */
+  hasRecentMarker(): boolean;
 
   // The code that performs the I/O calls the following methods.
   /** Processes received bytes. */
@@ -106,6 +111,8 @@ export interface Http2ConnectionOptions<Head> {
   onEnd(failure: Error | undefined): void;
   /** Returns the time in milliseconds since an arbitrary origin. */
   now(): number;
+  /** Whether the peer tolerates markers. Default: true. */
+  allowsMarkers?: boolean;
   /** Receive window of each stream, in bytes. Default: 1 MiB. */
   streamWindow?: number;
   /** Receive window of the connection, in bytes. Default: 16 MiB. */
@@ -121,6 +128,7 @@ const progressBytes = 4_096;
 
 export function createConnection<Head>(options: Http2ConnectionOptions<Head>): Http2Connection<Head> {
   const { streamWindow = 1 << 20, connectionWindow = 1 << 24, maxHeaderBytes = 1 << 16, now } = options;
+  const { allowsMarkers = true } = options;
   const settings = initialSettings();
   const guard = createFloodGuard(now);
   const canceledStreams = createCanceledStreams();
@@ -143,11 +151,16 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       }
     },
   });
-  const markers = createMarkers({ write: () => writer.settings([]), onInitialAck: () => resets.onSettingsAck(), now });
+  const markers = createMarkers({ write: allowsMarkers ? writeMarker : undefined, now });
+  const pacer = createPacer({
+    ...options,
+    requestMarker: allowsMarkers ? markers.sendIfIdle : undefined,
+    onCapacity: () => outgoing.sendBacklog(),
+  });
   const outgoing = createOutgoing<Head>({
     ...options,
     writer,
-    markers,
+    pacer,
     settings,
     firstStreamId: options.firstStreamId ?? 1,
     onSent: guard.recordSent,
@@ -156,7 +169,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   const resets: ResetLimiter<Stream<Head>> = createResetLimiter({
     ...options,
     reset: (stream) => resetStream(stream, ErrorCode.cancel),
-    sendProbe: () => markers.send(resets.onSettingsAck),
+    mark: markers.mark,
   });
   const read = createFrameReader(
     createIncoming<Head>({
@@ -172,6 +185,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       onEnd: finish,
       onFailure: fail,
       onSettingsAck,
+      onPingAck,
       onGoaway: drain,
     }),
   );
@@ -187,30 +201,43 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   ]);
   writer.windowUpdate(0, connectionWindow - 65_535);
 
+  function writeMarker(): void {
+    pacer.onMarkerSent();
+    writer.settings([]);
+  }
+
   function onSettingsAck(): void {
+    pacer.onMarkerAck();
     markers.onAck();
     outgoing.sendBacklog();
   }
 
-  const progressAt = () => Math.max(receivedAt, markers.confirmedAt());
+  function onPingAck(payload: DataView): void {
+    pacer.confirm(Math.min(pacer.position(), Number(payload.getBigUint64(0))));
+    outgoing.sendBacklog();
+    options.onPingAck?.();
+  }
 
-  function delayedAt(stream: Stream<Head>): number {
-    const { flow, marker } = stream;
+  const sendingUntil = (graceMs: number) => Math.max(pacer.progressAt() + graceMs, pacer.transferEndsAt());
+  const busyUntil = (graceMs: number) => Math.max(pacer.transferEndsAt(), receivedAt) + graceMs;
+
+  function delayedUntil(stream: Stream<Head>, graceMs: number): number {
+    const { flow, checkpoint } = stream;
     if (!flow) {
       return Number.NEGATIVE_INFINITY;
     }
-    if (marker?.readAt !== undefined && !outgoing.backlog.has(flow, stream)) {
-      return marker.readAt;
+    if (outgoing.backlog.has(flow, stream)) {
+      // The confirmations that would open the window may be queued behind incoming data.
+      return Math.max(sendingUntil(graceMs), outgoing.hasSlot() ? receivedAt + graceMs : 0);
     }
-    // Incoming data delays the stream only if an acknowledgement is queued behind that data.
-    return markers.isPending() ? progressAt() : markers.confirmedAt();
+    return checkpoint?.readAt === undefined ? sendingUntil(graceMs) : checkpoint.readAt + graceMs;
   }
 
   /** Handles the end of a response. Any unsent part of the request is discarded. */
   function finish(stream: Stream<Head>): void {
     resets.onResponse(stream);
     if (stream.sentEnd) {
-      markers.confirm(stream.position);
+      pacer.confirm(stream.position);
     } else {
       // §8.1: the peer does not need the rest of the request.
       writer.rstStream(stream.id, ErrorCode.noError);
@@ -296,6 +323,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     options.end();
     const { waiting, open } = outgoing.clear();
     resets.clear();
+    pacer.stop();
     const kind = failure instanceof ConnectionError ? "malformed" : "lost";
     const reason = failure?.message ?? "the connection was closed";
     const message = goaway?.debugData ? `${reason} (${goaway.debugData})` : reason;
@@ -356,17 +384,24 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       resets.add(stream);
       endIfDone();
     },
-    ping: () => writer.ping(new Uint8Array(8), false),
+    ping() {
+      // The peer echoes the payload, which then shows how far it has read.
+      const payload = new Uint8Array(8);
+      new DataView(payload.buffer).setBigUint64(0, BigInt(pacer.position()));
+      writer.ping(payload, false);
+    },
     acceptsRequests: () => !draining && !isClosed,
     streamCount,
     queuedCount: () => (outgoing.hasSlot() ? 0 : outgoing.unstartedCount()),
     chunksReceived: () => chunksReceived,
     bytesSent: () => bytesSent,
     unreadBytes: outgoing.unreadBytes,
-    bytesUntilConfirmation: markers.bytesUntilConfirmation,
-    progressAt,
-    delayedAt,
+    transferMs: pacer.transferMs,
+    receivedAt: () => receivedAt,
+    busyUntil,
+    delayedUntil,
     mark: markers.mark,
+    hasRecentMarker: markers.isRecent,
     receive(chunk) {
       if (isClosed) {
         return;

@@ -16,8 +16,8 @@ export interface ControlOptions {
   onSettings(maxStreams: number): void;
   /** Called when the peer has read our SETTINGS frame and all earlier frames (§6.5.3). */
   onSettingsAck(): void;
-  /** Called when the peer acknowledges our PING (§6.7). */
-  onPingAck?: (() => void) | undefined;
+  /** Called with the payload when the peer acknowledges our PING (§6.7). */
+  onPingAck?: ((payload: DataView) => void) | undefined;
   /** Called with the last stream ID, error code and debug data of a GOAWAY frame (§6.8). */
   onGoaway(lastStreamId: number, code: number, debugData: string): void;
 }
@@ -58,7 +58,7 @@ export function createControlFrames(options: ControlOptions, onWindowChange: (de
       checkFrameSize(length === 8, "PING");
       countFrame();
       if (flags & Flag.ack) {
-        options.onPingAck?.();
+        options.onPingAck?.(new DataView(bytes.buffer, bytes.byteOffset + start, 8));
       } else {
         writer.ping(bytes.slice(start, start + 8), true);
       }

@@ -3,8 +3,8 @@ import { defaultWindow, maxStreamId, maxWindow } from "./constants.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError, StreamError } from "./failures.ts";
 import type { FrameWriter } from "./frame-writer.ts";
-import type { Markers } from "./markers.ts";
 import { createOpenStreams, type OpenStreams } from "./open-streams.ts";
+import type { Pacer } from "./pacer.ts";
 import type { PeerSettings } from "./settings.ts";
 import type { Stream } from "./stream.ts";
 
@@ -53,13 +53,17 @@ export interface OutgoingOptions<Head> {
   /** Called when stream IDs are exhausted (§5.1.1). */
   onExhausted(): void;
   /** Tracks paced bytes. Required if streams have a `flow`. */
-  markers?: Markers;
+  pacer?: Pacer;
   /** The ID of the first stream. */
   firstStreamId: number;
 }
 
+/** Paced requests take turns frame by frame, and a frame may exceed the send window. */
+const maxPacedFrameBytes = 16_384;
+
 export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<Head> {
-  const { writer, settings, encodeHead, onSent, onExhausted, markers } = options;
+  const { writer, settings, encodeHead, onSent, onExhausted } = options;
+  const pacer = options.pacer as Pacer;
   const open = createOpenStreams<Stream<Head>>();
   // Unpaced streams that are queued because of the peer's concurrency limit (§5.1.2).
   const waiting = new Set<Stream<Head>>();
@@ -70,12 +74,13 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
   // The streams in the backlog that have started.
   const partlySent = new Set<Stream<Head>>();
   let window = defaultWindow;
-  let peakWindow = window;
+  let peakWindow: number | undefined;
   let isPaused = false;
   let nextId = options.firstStreamId;
 
   const hasSlot = () => open.size() < settings.maxConcurrentStreams && nextId <= maxStreamId;
-  const maySendPaced = () => !isPaused && window > 0 && (markers as Markers).hasCapacity();
+  const maySendPaced = ({ id }: Stream<Head>) => !isPaused && window > 0 && pacer.maySend(id !== 0);
+  const unreadBytes = () => (peakWindow ?? defaultWindow) - window;
 
   function start(stream: Stream<Head>): void {
     stream.id = nextId;
@@ -85,19 +90,11 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
     const isHeadersOnly = stream.ending && stream.outgoing.length === 0;
     const block = encodeHead(stream.head);
     writer.headers(stream.id, block, isHeadersOnly, settings.maxFrameSize);
-    recordWrite(stream, block.length);
+    onSent();
     stream.sentEnd = isHeadersOnly;
     pump(stream);
     if (nextId > maxStreamId) {
       onExhausted();
-    }
-  }
-
-  function recordWrite(stream: Stream<Head>, bytes: number): void {
-    onSent();
-    if (stream.flow && markers) {
-      stream.position = markers.recordWrite(bytes, stream.outgoing[0]?.length ?? 0);
-      stream.marker = markers.latest();
     }
   }
 
@@ -144,11 +141,16 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
     const length = Math.min(remaining, stream.window, window, maxBytes);
     const end = stream.ending && length === remaining && outgoing.length === 1;
     writer.data(stream.id, chunk, stream.sent, length, end);
-    recordWrite(stream, length);
+    onSent();
     stream.sent += length;
     stream.window -= length;
     window -= length;
     stream.sentEnd = end;
+    if (stream.flow) {
+      pacer.recordWrite(length, end || stream.window <= 0);
+      stream.position = pacer.position();
+      stream.checkpoint = pacer.checkpoint();
+    }
     if (length === remaining) {
       outgoing.shift();
       stream.sent = 0;
@@ -160,13 +162,11 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
   }
 
   const hasPacedData = (stream: Stream<Head>) => stream.outgoing.length > 0 && stream.window > 0;
-  const sendPacedFrame = (stream: Stream<Head>) =>
-    sendFrame(stream, Math.min(settings.maxFrameSize, (markers as Markers).spacing()));
 
   /** Sends a started, paced stream directly if nothing is ahead of it, and adds the rest to the backlog. */
   function pumpPaced(stream: Stream<Head>, flow: object): void {
-    while (backlog.size() === 0 && hasPacedData(stream) && maySendPaced()) {
-      sendPacedFrame(stream);
+    while (backlog.size() === 0 && hasPacedData(stream) && maySendPaced(stream)) {
+      sendFrame(stream, maxPacedFrameBytes);
     }
     if (hasPacedData(stream) && !backlog.has(flow, stream)) {
       // A stream that was stopped by its own window has given up its place, and must not queue behind its flow again.
@@ -176,9 +176,19 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
     }
   }
 
+  /** Returns the stream whose turn it is. If that one cannot start, a stream that has started may still continue. */
+  function nextPaced(): Stream<Head> | undefined {
+    const next = backlog.peek() as Stream<Head>;
+    if ((next.id !== 0 || hasSlot()) && maySendPaced(next)) {
+      return next;
+    }
+    const started = partlySent.values().next().value;
+    return started && maySendPaced(started) ? started : undefined;
+  }
+
   function sendBacklog(): void {
-    while (backlog.size() > 0 && maySendPaced()) {
-      const stream = hasSlot() ? backlog.peek() : partlySent.values().next().value;
+    while (backlog.size() > 0) {
+      const stream = nextPaced();
       if (!stream) {
         return;
       }
@@ -188,7 +198,7 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
         stream.listener.onStart?.();
       }
       if (!stream.done && hasPacedData(stream)) {
-        backlog.charge(stream.flow as object, sendPacedFrame(stream));
+        backlog.charge(stream.flow as object, sendFrame(stream, maxPacedFrameBytes));
       }
       if (!hasPacedData(stream)) {
         leaveBacklog(stream);
@@ -223,7 +233,7 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
     hasSlot,
     sendBacklog,
     begin(stream) {
-      if (stream.flow && !(backlog.size() === 0 && hasSlot() && maySendPaced())) {
+      if (stream.flow && !(backlog.size() === 0 && hasSlot() && maySendPaced(stream))) {
         backlog.add(stream.flow, stream);
       } else if (open.size() >= settings.maxConcurrentStreams) {
         waiting.add(stream);
@@ -252,6 +262,9 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
         if (stream.window + increment > maxWindow) {
           throw new StreamError(ErrorCode.flowControlError, "flow-control window exceeds 2^31-1");
         }
+        if (stream.flow) {
+          pacer.recordProgress();
+        }
         stream.window += increment;
         pump(stream);
         sendBacklog();
@@ -261,7 +274,9 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
         throw new ConnectionError(ErrorCode.flowControlError, "flow-control window exceeds 2^31-1");
       }
       window += increment;
-      peakWindow = Math.max(peakWindow, window);
+      // The first update usually enlarges the window, and says nothing about the bytes that were sent before it.
+      peakWindow = Math.max(peakWindow ?? defaultWindow + increment, window);
+      options.pacer?.confirm(pacer.position() - unreadBytes());
       pumpBlocked();
     },
     applySettings(windowChange) {
@@ -289,7 +304,7 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
       blocked.clear();
       return streams;
     },
-    unreadBytes: () => peakWindow - window,
+    unreadBytes,
     nextId: () => nextId,
   };
 }

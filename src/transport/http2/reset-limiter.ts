@@ -1,3 +1,5 @@
+import type { Marker } from "./markers.ts";
+
 // Servers defend against rapid reset attacks (CVE-2023-44487) by closing the connection, which fails every call on it.
 // The h2 library, which brokers use, allows 20 resets of streams that it has not yet accepted. A brief pause of the
 // broker is enough to exceed that limit. nghttp2 allows a burst of 1,000 resets and then 33 per second. Envoy allows
@@ -15,6 +17,8 @@ const maxPending = 10_000;
  * for pending resets.
  */
 const settleMs = 1_000;
+/** How long to wait for a marker. Streams with a pending reset hold slots that new calls may need. */
+const markerTimeoutMs = 10_000;
 
 /**
  * Rate-limits the RST_STREAM frames of canceled streams. If a stream's response completes while its reset is pending,
@@ -25,8 +29,6 @@ export interface ResetLimiter<S> {
   add(stream: S): void;
   /** Records a response. Servers accept streams in order, so all earlier streams have been accepted. */
   onResponse(stream: { readonly id: number }): void;
-  /** Records that the peer has read our SETTINGS frame and all earlier frames (§6.5.3). */
-  onSettingsAck(): void;
   /** Sends the pending resets that the limits now allow. */
   flush(): void;
   /** Removes a closed stream. */
@@ -39,8 +41,8 @@ export interface ResetLimiter<S> {
 
 export interface ResetLimiterOptions<S> {
   reset(stream: S): void;
-  /** Sends an empty SETTINGS frame, whose acknowledgement shows that the peer has read all earlier frames. */
-  sendProbe(): void;
+  /** Returns a marker that follows all frames so far. */
+  mark(): Marker;
   /** Returns the time in milliseconds since an arbitrary origin. */
   now(): number;
   /**
@@ -53,20 +55,15 @@ export interface ResetLimiterOptions<S> {
 export function createResetLimiter<S extends { readonly id: number }>(
   options: ResetLimiterOptions<S>,
 ): ResetLimiter<S> {
-  const { reset, sendProbe, now, delay } = options;
+  const { reset, mark, now, delay } = options;
   const waiting = new Set<S>();
   let tokens = burst;
   let refilledAt = now();
   let lastRespondedId = 0;
   // Reset streams that the peer may not have accepted yet.
   let unacceptedIds: number[] = [];
-  // `probedIds` holds the streams that were reset before the pending SETTINGS probe was sent. `readIds` holds the
-  // streams that the last probe confirmed as read, and `readAt` is the time of that confirmation.
-  let probedIds: number[] | undefined;
-  let readIds: number[] = [];
-  let readAt = 0;
-  // The first acknowledgement is for the initial SETTINGS of the connection.
-  let hasInitialAck = false;
+  // Asks whether the peer has read the resets of these streams.
+  let probe: { marker: Marker; ids: number[]; sentAt: number } | undefined;
   let cancelRetry: (() => void) | undefined;
 
   function mayReset({ id }: S): boolean {
@@ -77,19 +74,18 @@ export function createResetLimiter<S extends { readonly id: number }>(
   }
 
   function hasCapacity(currentTime: number): boolean {
+    if (probe && currentTime >= (probe.marker.readAt ?? probe.sentAt + markerTimeoutMs) + settleMs) {
+      const { ids } = probe;
+      unacceptedIds = unacceptedIds.filter((id) => !ids.includes(id));
+      probe = undefined;
+    }
     if (unacceptedIds.length >= maxUnaccepted) {
-      const settled = currentTime - readAt >= settleMs ? readIds : [];
-      unacceptedIds = unacceptedIds.filter((id) => id > lastRespondedId && !settled.includes(id));
+      unacceptedIds = unacceptedIds.filter((id) => id > lastRespondedId);
     }
     if (unacceptedIds.length < maxUnaccepted) {
       return true;
     }
-    if (!probedIds && unacceptedIds.some((id) => !readIds.includes(id))) {
-      // Probe with SETTINGS instead of PING, because some servers, such as grpc-go, close the connection after a few
-      // pings.
-      probedIds = [...unacceptedIds];
-      sendProbe();
-    }
+    probe ??= { marker: mark(), ids: [...unacceptedIds], sentAt: currentTime };
     return false;
   }
 
@@ -128,14 +124,6 @@ export function createResetLimiter<S extends { readonly id: number }>(
       if (id > lastRespondedId) {
         lastRespondedId = id;
       }
-    },
-    onSettingsAck() {
-      if (hasInitialAck && probedIds) {
-        readIds = probedIds;
-        readAt = now();
-        probedIds = undefined;
-      }
-      hasInitialAck = true;
     },
     flush,
     delete(stream) {

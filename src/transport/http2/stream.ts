@@ -45,9 +45,9 @@ export interface Stream<Head> {
   consumed: number;
   /** Set if the stream is paced. Streams of one flow are sent in order, and flows take turns. */
   flow: object | undefined;
-  /** The position after the last paced byte that the stream has sent, and the latest marker at that time. */
+  /** The position after the last paced byte that the stream has sent, and the latest checkpoint at that time. */
   position: number;
-  marker: Marker | undefined;
+  checkpoint: Marker | undefined;
   /** Whether the stream has completed, failed or been canceled. */
   done: boolean;
 }
@@ -67,7 +67,7 @@ export function newStream<Head>(head: Head, outgoing: Uint8Array[], listener: Ht
     consumed: 0,
     flow: undefined,
     position: 0,
-    marker: undefined,
+    checkpoint: undefined,
     done: false,
   };
 }

@@ -1,6 +1,7 @@
 import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import { now } from "../../lib/time.ts";
 import { delay } from "../../lib/timers.ts";
+import { createMarkers } from "../http2/markers.ts";
 import { createResetLimiter } from "../http2/reset-limiter.ts";
 
 /** Number of unsent bytes above which a canceled stream is reset immediately, to free the buffered data. */
@@ -19,15 +20,16 @@ interface PendingReset {
 export function createResetScheduler(
   session: ClientHttp2Session,
 ): (stream: ClientHttp2Stream) => (reset: () => void) => void {
+  const markers = createMarkers({ write: () => session.destroyed || session.settings({}), now });
   const resets = createResetLimiter<PendingReset>({
     reset: (stream) => stream.reset(),
-    sendProbe: () => session.destroyed || session.settings({}),
+    mark: markers.mark,
     now,
     delay,
   });
   let createdCount = 0;
   let closedCount = 0;
-  session.on("localSettings", resets.onSettingsAck);
+  session.on("localSettings", markers.onAck);
   session.once("close", resets.clear);
 
   return (stream) => {

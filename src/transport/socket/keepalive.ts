@@ -1,6 +1,7 @@
 import { clearInterval, setInterval } from "../../lib/time.ts";
 import { unrefTimer } from "../../lib/timers.ts";
 import type { Http2Connection } from "../http2/connection.ts";
+import { defaultPingIntervalMs } from "./peer-limits.ts";
 
 /** Interval between keepalive checks (ticks), in milliseconds. */
 const tickMs = 500;
@@ -9,35 +10,6 @@ const tickMs = 500;
  * Milliseconds that a call waits without incoming data before a PING (RFC 9113 §6.7) is sent. Rounded to whole ticks.
  */
 const earlyPingMs = 1_000;
-
-/**
- * Default ping interval in milliseconds. It applies if only idle streams are open, or if the peer has responded to a
- * ping but calls are still waiting.
- */
-const defaultPingIntervalMs = 20_000;
-
-/**
- * Maximum ping interval. It exceeds the five-minute minimum that the strictest servers, such as grpc-go, enforce by
- * default.
- */
-const maxPingIntervalMs = 320_000;
-
-/** The ping interval of a broker, which persists across connections. */
-export interface PingInterval {
-  ms(): number;
-  /** Doubles the interval after the broker reports too many pings, as gRPC clients do (gRFC A8). */
-  double(): void;
-}
-
-/** Creates a store of ping intervals by URL. It holds entries only for brokers that reported too many pings. */
-export function createPingIntervals(): (url: string) => PingInterval {
-  const intervalsByUrl = new Map<string, number>();
-  const getIntervalMs = (url: string) => intervalsByUrl.get(url) ?? defaultPingIntervalMs;
-  return (url) => ({
-    ms: () => getIntervalMs(url),
-    double: () => void intervalsByUrl.set(url, Math.min(maxPingIntervalMs, 2 * getIntervalMs(url))),
-  });
-}
 
 /** The GOAWAY debug data that gRPC servers send when a client pings too often. */
 export const tooManyPings = "too_many_pings";
@@ -60,7 +32,7 @@ export interface Keepalive {
   begin(): void;
   /**
    * Returns how many milliseconds pending calls have waited since data last arrived from the peer, rounded to whole
-   * ticks.
+   * ticks. Returns 0 while a transfer explains the silence.
    */
   silentMs(): number;
   stop(): void;
@@ -69,7 +41,7 @@ export interface Keepalive {
 export interface KeepaliveTarget
   extends Pick<
     Http2Connection<never>,
-    "streamCount" | "ping" | "chunksReceived" | "bytesSent" | "unreadBytes" | "bytesUntilConfirmation"
+    "streamCount" | "ping" | "chunksReceived" | "bytesSent" | "unreadBytes" | "transferMs"
   > {
   /** Number of calls waiting for a response, excluding open streams and queued calls. */
   pendingCalls(): number;
@@ -82,7 +54,7 @@ export interface KeepaliveTarget
 }
 
 /** Detects a dead peer, or a connection that a middlebox has silently dropped. */
-export function startKeepalive(peer: KeepaliveTarget, pingInterval: Pick<PingInterval, "ms">): Keepalive {
+export function startKeepalive(peer: KeepaliveTarget, pingIntervalMs: () => number): Keepalive {
   let timer: ReturnType<typeof setInterval> | undefined;
   let chunksReceived = peer.chunksReceived();
   // `bytesSent` is the total number of bytes sent as of the last tick. `sentBefore` is the total as of the tick before
@@ -94,6 +66,8 @@ export function startKeepalive(peer: KeepaliveTarget, pingInterval: Pick<PingInt
   let silentTicks = 0;
   let waitedTicks = 0;
   let pingedAtTick: number | undefined;
+  // How long the PING may be queued behind paced data, which may have been sent long ago if the link has become slow.
+  let pingTransferMs = 0;
   let isPeerSlow = false;
 
   function tick(): void {
@@ -116,15 +90,16 @@ export function startKeepalive(peer: KeepaliveTarget, pingInterval: Pick<PingInt
     } else {
       isPeerSlow = false;
     }
-    const intervalMs = pingInterval.ms();
+    const intervalMs = pingIntervalMs();
     // Do not ping early if the peer has reported too many pings.
     const pingDelayMs = isPeerSlow || intervalMs > defaultPingIntervalMs ? intervalMs : earlyPingMs;
     if (pingedAtTick === undefined) {
       if (waitedTicks * tickMs >= pingDelayMs || silentTicks * tickMs >= intervalMs) {
         pingedAtTick = silentTicks;
+        pingTransferMs = peer.transferMs();
         peer.ping();
       }
-    } else if (silentTicks * tickMs >= intervalMs + pingTimeoutMs) {
+    } else if (silentTicks * tickMs >= Math.max(intervalMs, pingTransferMs) + pingTimeoutMs) {
       stop();
       peer.onDead();
     } else if (silentTicks - pingedAtTick > transferTicks()) {
@@ -135,8 +110,7 @@ export function startKeepalive(peer: KeepaliveTarget, pingInterval: Pick<PingInt
   /** Estimates for how many ticks the client's own data may keep the peer from responding. */
   function transferTicks(): number {
     const recentBytes = Math.min(sent - sentBefore, peer.unreadBytes());
-    // Paced data may have been sent long ago, if a fast link has become slow.
-    return Math.max(recentBytes, 2 * peer.bytesUntilConfirmation()) / bytesPerTick;
+    return Math.max(recentBytes / bytesPerTick, pingTransferMs / tickMs);
   }
 
   function stop(): void {
@@ -153,5 +127,5 @@ export function startKeepalive(peer: KeepaliveTarget, pingInterval: Pick<PingInt
   }
 
   begin();
-  return { begin, silentMs: () => waitedTicks * tickMs, stop };
+  return { begin, silentMs: () => (waitedTicks * tickMs > peer.transferMs() ? waitedTicks * tickMs : 0), stop };
 }

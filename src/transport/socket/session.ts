@@ -12,7 +12,8 @@ import { createFieldsDecoder } from "../http2/fields-decoder.ts";
 import { createEncoder } from "../http2/hpack/encoder.ts";
 import type { DialOptions } from "../transport-options.ts";
 import type { Peer, RequestHead, SocketSession } from "./call.ts";
-import { type PingInterval, startKeepalive, tooManyPings } from "./keepalive.ts";
+import { startKeepalive, tooManyPings } from "./keepalive.ts";
+import type { PeerLimits } from "./peer-limits.ts";
 
 export type { SocketSession };
 
@@ -20,7 +21,7 @@ export interface SocketSessionOptions {
   url: string;
   options: DialOptions | undefined;
   dial: Dial;
-  pingInterval: PingInterval;
+  limits: PeerLimits;
 }
 
 /** Closes a connection without notifying the peer, which may be unreachable. */
@@ -38,7 +39,7 @@ const lingerMs = 1_000;
  */
 const settleMs = 100;
 
-export function createSocketSession({ url, options, dial, pingInterval }: SocketSessionOptions): SocketSession {
+export function createSocketSession({ url, options, dial, limits }: SocketSessionOptions): SocketSession {
   // Includes ended connections until their sockets close.
   const peers = new Set<Peer>();
   let current: Peer | undefined;
@@ -66,6 +67,9 @@ export function createSocketSession({ url, options, dial, pingInterval }: Socket
         closeFailure = failure;
         peers.delete(peer);
         stopLingering?.();
+        if (connection.acceptsRequests() && connection.hasRecentMarker()) {
+          limits.stopMarkers(false);
+        }
         connection.handleClose(failure);
       },
     });
@@ -83,6 +87,7 @@ export function createSocketSession({ url, options, dial, pingInterval }: Socket
       schedule: nextMicrotask,
       delay,
       now,
+      allowsMarkers: limits.allowsMarkers(),
       encodeHead: ({ prepared, rest }) => encoder.encodePrepared(prepared, rest),
       onHeaderTableSize: encoder.setMaxTableSize,
       decodeFields: createFieldsDecoder(),
@@ -96,7 +101,9 @@ export function createSocketSession({ url, options, dial, pingInterval }: Socket
       onPingAck: onAlive,
       onDraining(code, debugData) {
         if (code === ErrorCode.enhanceYourCalm && debugData === tooManyPings) {
-          pingInterval.double();
+          limits.doublePingInterval();
+        } else if (code !== ErrorCode.noError && connection.hasRecentMarker()) {
+          limits.stopMarkers(code === ErrorCode.enhanceYourCalm);
         }
         if (current === peer) {
           current = undefined;
@@ -128,6 +135,8 @@ export function createSocketSession({ url, options, dial, pingInterval }: Socket
         pendingCalls: () => connection.streamCount() - connection.queuedCount() - peer.idleStreams,
         onUnresponsive() {
           options?.onUnresponsive?.();
+          // A peer that ignores pings may still acknowledge a marker.
+          connection.mark();
           const chunksReceived = connection.chunksReceived();
           // A peer that has never sent data would not respond on a new connection either.
           if (chunksReceived > 0 && !(probe && peers.has(probe))) {
@@ -143,7 +152,7 @@ export function createSocketSession({ url, options, dial, pingInterval }: Socket
         onActivity: closeProbe,
         onDead: () => drop(peer, new Error("the peer did not respond to a keepalive ping")),
       },
-      pingInterval,
+      limits.pingIntervalMs,
     );
     const peer: Peer = {
       connection,

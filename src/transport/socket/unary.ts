@@ -52,17 +52,13 @@ export function createSocketUnary(session: SocketSession, url: string, maxBytes:
       return new UnaryCall(shared, head, call, listener).begin();
     },
     silentMs: session.silentMs,
-    isTransferring: () => isRecent(session.current()?.connection.progressAt()),
+    isTransferring: () => now() < (session.current()?.connection.busyUntil(progressMs) ?? 0),
     afterIncoming: (timeoutMs, callback) => afterIncoming(session.current(), timeoutMs, callback),
     close() {
       session.close();
       deadlines.close();
     },
   };
-}
-
-function isRecent(time: number | undefined): boolean {
-  return time !== undefined && now() - time < progressMs;
 }
 
 const noFields: HeaderFields = [];
@@ -113,7 +109,7 @@ class UnaryCall extends SocketCall implements UnaryCallHandle, DeadlineItem<Unar
 
   /** Starts the timeout. Called again when a queued call is sent, so that queueing time does not count. */
   onStart(): void {
-    this.#startTimer(now());
+    this.#startTimer(now() + this.#timeoutMs);
   }
 
   isUnsent(): boolean {
@@ -121,7 +117,7 @@ class UnaryCall extends SocketCall implements UnaryCallHandle, DeadlineItem<Unar
   }
 
   isDelayed(): boolean {
-    return this.#stopWaiting !== undefined || isRecent(this.#delayedAt());
+    return this.#stopWaiting !== undefined || now() < this.#delayedUntil(progressMs);
   }
 
   protected handleHeaders(fields: HeaderFields, end: boolean): void {
@@ -166,21 +162,21 @@ class UnaryCall extends SocketCall implements UnaryCallHandle, DeadlineItem<Unar
 
   /** Handles the deadline. The time that the call spent behind a moving backlog does not count. */
   expire(): void {
-    const delayedAt = this.#delayedAt();
-    if (delayedAt !== undefined && delayedAt + this.#timeoutMs > now()) {
-      this.#startTimer(delayedAt);
+    const deadline = this.#delayedUntil(this.#timeoutMs);
+    if (deadline > now()) {
+      this.#startTimer(deadline);
     } else {
       this.#stopWaiting = afterIncoming(this.peer, this.#timeoutMs, () => this.#timeOut());
     }
   }
 
-  #delayedAt(): number | undefined {
-    return this.stream && this.peer?.connection.delayedAt(this.stream);
+  #delayedUntil(graceMs: number): number {
+    return (this.stream && this.peer?.connection.delayedUntil(this.stream, graceMs)) ?? 0;
   }
 
-  #startTimer(startedAt: number): void {
+  #startTimer(deadline: number): void {
     this.#stopTimer();
-    this.deadline = startedAt + this.#timeoutMs;
+    this.deadline = deadline;
     this.#shared.activeCalls.add(this);
   }
 
@@ -219,6 +215,8 @@ const pollMs = 20;
  * in the network, while a response also waits in the broker for its turn among the other streams.
  */
 const roundTrips = 3;
+/** The round trip to assume if the peer withholds the acknowledgement. */
+const maxRoundTripMs = 10_000;
 
 /** Implements `BrokerTransport.afterIncoming` for one connection. */
 function afterIncoming(peer: Peer | undefined, timeoutMs: number, callback: () => void): () => void {
@@ -228,10 +226,10 @@ function afterIncoming(peer: Peer | undefined, timeoutMs: number, callback: () =
 
   function check(): void {
     const currentTime = now();
-    const hasWaited =
-      marker?.readAt !== undefined && currentTime - startedAt >= roundTrips * (marker.readAt - startedAt);
+    const roundTripMs = marker?.readAt === undefined ? maxRoundTripMs : marker.readAt - startedAt;
+    const hasWaited = currentTime - startedAt >= roundTrips * roundTripMs;
     // Half of the timeout tolerates TCP retransmissions. A dead link has been silent for longer when a call expires.
-    if (peer && !hasWaited && currentTime - peer.connection.progressAt() < timeoutMs / 2) {
+    if (peer && !hasWaited && currentTime - peer.connection.receivedAt() < timeoutMs / 2) {
       marker ??= peer.connection.mark();
       stop = delay(check, pollMs);
     } else {

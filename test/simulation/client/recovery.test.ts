@@ -261,7 +261,7 @@ describe("no broker responds", () => {
 describe("behind a proxy", () => {
   async function startBehindProxy(sim: Simulation, maxStreams?: number) {
     const { cluster, app, stored } = await start(sim, { brokers: 1 });
-    const proxy = await startProxy(sim, cluster.urls[0] as string, maxStreams);
+    const proxy = await startProxy(sim, cluster.urls[0] as string, { maxStreams });
     const danube = app.connect({ brokers: proxy.url, mapBrokerUrl: () => proxy.url });
     return { cluster, app, danube, proxy, stored };
   }

@@ -32,7 +32,8 @@ test("sends one window of a paced request, and more as the peer reads it", () =>
   expect(first.bytes).toBe(64 * KiB);
   peer.wait(250);
   peer.feed(...first.acks);
-  expect(sent(peer).bytes / KiB).toBeCloseTo(256, -2);
+  // The marker confirmed 32 KiB in 250 ms. The window is what that rate carries in 1.5 s, and 32 KiB are in flight.
+  expect(sent(peer).bytes / KiB).toBe(160);
 });
 
 test("shrinks the window when the peer reads more slowly", () => {
@@ -40,10 +41,30 @@ test("shrinks the window when the peer reads more slowly", () => {
   peer.call(new Uint8Array(4_096 * KiB), { flow });
   peer.feed(...sent(peer).acks);
   const fast = sent(peer);
-  expect(fast.bytes).toBeGreaterThan(512 * KiB);
-  peer.wait(8_000);
+  expect(fast.bytes).toBe(480 * KiB);
+  peer.clock.ms += 4_000;
   peer.feed(...fast.acks);
-  expect(sent(peer).bytes).toBeLessThan(fast.bytes / 6);
+  expect(sent(peer).bytes).toBe(0);
+});
+
+test("keeps one marker in flight, because a peer may merge their acknowledgements", () => {
+  const peer = open();
+  peer.call(new Uint8Array(4_096 * KiB), { flow });
+  peer.connection.mark();
+  expect(sent(peer).acks).toHaveLength(1);
+  peer.feed(settingsAck);
+  expect(sent(peer).acks).toHaveLength(1);
+});
+
+test("sends the rest of a request if its marker is not acknowledged", () => {
+  const peer = open();
+  peer.call(new Uint8Array(300 * KiB), { flow });
+  sent(peer);
+  for (let ms = 0; ms < 3_750; ms += 250) {
+    expect(sent(peer).bytes).toBe(0);
+    peer.wait(250);
+  }
+  expect(sent(peer)).toMatchObject({ bytes: 236 * KiB, acks: [] });
 });
 
 test("sends no markers while responses show that the peer keeps up", () => {
@@ -66,11 +87,10 @@ test("sends an unpaced request ahead of the backlog", () => {
 
 test("sends the requests of a flow in order, and lets flows take turns", () => {
   const peer = open();
-  peer.call(new Uint8Array(72 * KiB), { flow });
+  peer.call(new Uint8Array(96 * KiB), { flow });
   peer.call(new Uint8Array(4 * KiB), { flow });
   peer.call(new Uint8Array(4 * KiB), { flow: {} });
   const { acks } = sent(peer);
-  peer.wait(5_000);
   peer.feed(...acks);
   expect(sent(peer).order).toEqual([1, 3, 1, 5]);
 });

@@ -46,7 +46,7 @@ describe("canceled calls", () => {
     expect(connection.streamCount()).toBe(0);
     const first = resets();
     expect([first.reset.length, first.asked]).toEqual([16, 1]);
-    wait(60_000);
+    wait(9_000);
     expect(resets()).toEqual({ reset: [], asked: 0 });
     feed(settingsAck);
     wait(999);
@@ -64,13 +64,23 @@ describe("canceled calls", () => {
   test("does not send the next batch of resets after an unrelated SETTINGS ack", () => {
     const { call, cancel, resets, feed, wait } = begin(false);
     cancel(call(40));
-    expect(resets()).toMatchObject({ reset: { length: 16 }, asked: 2 });
+    expect(resets().reset).toHaveLength(16);
     feed(settings(), settingsAck);
     wait(2_000);
     expect(resets().reset).toHaveLength(0);
     feed(settingsAck);
     wait(1_000);
     expect(resets().reset).toHaveLength(16);
+  });
+
+  test("sends the next batch of resets after 11 s if the marker is not acknowledged", () => {
+    const { call, cancel, resets, wait } = begin();
+    cancel(call(40));
+    resets();
+    wait(10_999);
+    expect(resets().reset).toHaveLength(0);
+    wait(1_000);
+    expect(resets()).toMatchObject({ reset: { length: 16 }, asked: 0 });
   });
 
   test("skips a pending reset if the response arrives first", () => {

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
-import { createPingIntervals } from "../../../../src/transport/socket/keepalive.ts";
+import { createPeerLimits } from "../../../../src/transport/socket/peer-limits.ts";
 import { goaway, PING, ping, responseFrames, settings, windowUpdate } from "../http2/frames.ts";
 import { type FakeLine, turn } from "./fake-peer.ts";
 import { completeEvents, start, type TestSession } from "./test-session.ts";
@@ -105,6 +105,8 @@ describe("keepalive", () => {
     vi.advanceTimersByTime(1_000);
     await turn();
     expect(pings(line)).toBe(1);
+    vi.advanceTimersByTime(500);
+    // The first WINDOW_UPDATE confirms nothing, so all 140,000 bytes may be in transit.
     vi.advanceTimersByTime(500);
     expect(lines).toHaveLength(1);
     vi.advanceTimersByTime(500);
@@ -234,8 +236,8 @@ describe("keepalive", () => {
 });
 
 test("tracks the ping interval separately for each broker", () => {
-  const idleTimers = createPingIntervals();
-  idleTimers("http://a").double();
-  idleTimers("http://a").double();
-  expect([idleTimers("http://a").ms(), idleTimers("http://b").ms()]).toEqual([80_000, 20_000]);
+  const limitsOf = createPeerLimits();
+  limitsOf("http://a").doublePingInterval();
+  limitsOf("http://a").doublePingInterval();
+  expect([limitsOf("http://a").pingIntervalMs(), limitsOf("http://b").pingIntervalMs()]).toEqual([80_000, 20_000]);
 });

@@ -1,6 +1,6 @@
 import type { CallFailure } from "../../../../src/transport/call-failure.ts";
 import { prepareFields } from "../../../../src/transport/http2/hpack/encoder.ts";
-import { createPingIntervals } from "../../../../src/transport/socket/keepalive.ts";
+import { createPeerLimits } from "../../../../src/transport/socket/peer-limits.ts";
 import { type SocketRequest, startRequest } from "../../../../src/transport/socket/request.ts";
 import { createSocketSession, type SocketSession } from "../../../../src/transport/socket/session.ts";
 import { HEADERS } from "../http2/frames.ts";
@@ -27,7 +27,7 @@ export function start(): TestSession {
     url: "http://broker:1",
     options: undefined,
     dial: peer.dial,
-    pingInterval: createPingIntervals()("http://broker:1"),
+    limits: createPeerLimits()("http://broker:1"),
   });
   function call(body: Uint8Array | "pieces" = Uint8Array.of(1)): SessionCall {
     const events: string[] = [];
