@@ -39,7 +39,7 @@ export interface Producer<T = Payload> {
    * Waits until the producer can accept another message. Await it before each `send` to apply backpressure.
    *
    * The producer is ready when its queue has capacity and the estimated queueing delay is at most a quarter of
-   * `sendTimeoutMs`. The estimate is based on the current send rate. A `send` that directly follows `ready()` never
+   * `sendTimeoutMs`. The estimate is based on recent acknowledgements. A `send` that directly follows `ready()` never
    * rejects with `QUEUE_FULL`, even if many callers share the producer.
    *
    * @example

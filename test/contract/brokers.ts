@@ -1,17 +1,16 @@
 import { afterAll } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
-import { freePort, type Program, startEnvoy, startGrpcWebEnvoy, startNghttpx } from "../interop/programs.ts";
+import { freePort, startEnvoy, startGrpcWebEnvoy } from "../interop/programs.ts";
+import { documentedProxies, type StartProxy } from "../proxies/documented-proxies.ts";
 import { realBrokers } from "../real-brokers.ts";
 import { refusingPort } from "../refusing-port.ts";
 import type { Parameters } from "../runner/suites.ts";
 import type { Fixture } from "./fixture.ts";
 
-type StartProxy = (port: number, brokerUrls: string[]) => Promise<Program>;
-
 const proxies: Readonly<Record<NonNullable<Parameters["proxy"]>, StartProxy>> = {
   envoy: startEnvoy,
   "envoy-grpc-web": (port, urls) => startGrpcWebEnvoy(port, urls, { everyCall: true }),
-  nghttpx: (port, urls) => startNghttpx(port, urls[0] as string),
+  ...documentedProxies,
 };
 
 /** Starts a run's embedded brokers and proxy until the test file ends. A run without `brokers` uses real brokers. */

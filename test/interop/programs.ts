@@ -97,13 +97,6 @@ export function startEnvoy(port: number, urls: readonly string[], settings: read
   return startProgram("envoy", ["--config-yaml", config, ...options], port);
 }
 
-/** Starts nghttpx, the nghttp2 proxy, in front of the broker at `url`, with HTTP/2 on both sides. */
-export function startNghttpx(port: number, url: string): Promise<Program> {
-  const broker = `--backend=127.0.0.1,${new URL(url).port};;proto=h2`;
-  const options = ["--conf=/dev/null", "--single-process", "--workers=1", "--log-level=WARN"];
-  return startProgram("nghttpx", [`--frontend=127.0.0.1,${port};no-tls`, broker, ...options], port);
-}
-
 /** Options for {@link startGrpcWebEnvoy}. */
 export interface GrpcWebOptions {
   /** The origins that CORS allows. */

@@ -13,7 +13,7 @@ export interface Parameters {
   generation?: BrokerGeneration;
   /** The number of embedded brokers. */
   brokers?: number;
-  proxy?: "envoy" | "envoy-grpc-web" | "nghttpx";
+  proxy?: "envoy" | "envoy-grpc-web" | "nghttpx" | "caddy" | "nginx" | "haproxy";
   host?: HostName;
   entry?: Entry;
 }
@@ -164,7 +164,10 @@ export const suites: Readonly<Record<string, Suite>> = {
     runs: [
       // The built-in HTTP/2 implementation is the same on every runtime, and the contract suite covers their sockets.
       ...onNodeByDefault({ ...cluster, proxy: "envoy" }),
-      ...onNodeByDefault({ generation: "0.15", brokers: 1, proxy: "nghttpx" }),
+      ...(["nghttpx", "caddy", "nginx", "haproxy"] as const).flatMap((proxy) =>
+        onNodeByDefault({ generation: "0.15", brokers: 1, proxy }),
+      ),
+      ...onEachRuntime({}, { include: ["test/proxies/*.test.ts"] }),
       { run: { runtime: "node", ...cluster, transport: "node", proxy: "envoy" } },
       ...onEachRuntime(overGrpcWeb),
     ],

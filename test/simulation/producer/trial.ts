@@ -165,14 +165,18 @@ export class Trial {
     await this.#producer.flush();
     expect(this.checkQueue().messages).toBe(0);
     const first = this.sends.length;
-    for (let i = 0; i < 30; i++) {
-      const startedAt = this.#sim.now();
-      this.#hasAwaitedReady = true;
-      await this.#producer.ready();
-      expect(this.#sim.now() - startedAt).toBeLessThanOrEqual(100);
-      this.send(false);
+    this.#hasAwaitedReady = true;
+    // The first messages may discover a failover, whose hold keeps them for up to half of their timeout.
+    for (const maxWaitMs of [sendTimeoutMs / 2 + slackMs, 100]) {
+      for (let i = 0; i < 30; i++) {
+        const startedAt = this.#sim.now();
+        await this.#producer.ready();
+        expect(this.#sim.now() - startedAt).toBeLessThanOrEqual(maxWaitMs);
+        this.send(false);
+      }
+      await this.#producer.flush();
+      await this.#sim.sleep(10_000);
     }
-    await this.#producer.flush();
     const errors = this.sends.slice(first).flatMap(({ result }) => result?.error ?? []);
     expect(errors.filter(({ code }) => code !== "MESSAGE_TOO_LARGE")).toEqual([]);
     expect(this.transport.open.size).toBeLessThanOrEqual(this.#cluster.urls.length);
