@@ -16,11 +16,11 @@ import {
   type ResolvedProducerOptions,
   type SendOptions,
 } from "./options.ts";
-import { tooLargeError } from "./pipeline/partition-sender.ts";
+import { type PartitionSender, tooLargeError } from "./pipeline/partition-sender.ts";
 import { sendAbortedError } from "./pipeline/queue-entry.ts";
 import { queueFullError } from "./pipeline/queue-limit.ts";
 import { createSendPipeline, type SendContext, type SendPipeline } from "./pipeline/send-pipeline.ts";
-import { closeSendQueue, type PendingClose, type SendPartition } from "./pipeline/send-queue.ts";
+import { closeSendQueue, type PendingClose } from "./pipeline/send-queue.ts";
 import type { RoutedMessage } from "./routing.ts";
 import type { TopicProducers } from "./setup/partition-set.ts";
 import type { TopicProducer } from "./setup/registration.ts";
@@ -141,15 +141,15 @@ export function createProducerHandle<T>(
     if (size > maxMessageBytes) {
       throw tooLargeError(size, maxMessageBytes);
     }
-    const { limit, queue, partitions: destinations, progress } = ensurePipeline();
+    const { limit, queue, senders, progress } = ensurePipeline();
     if (!limit.tryAcquire(size)) {
       throw queueFullError(topic, limit);
     }
     sequenceState.sequence = sequence;
     const message = encodeMessage(fields, bytes, codec, address, size);
-    const destination = destinations[partition ?? 0] as SendPartition;
+    const sender = senders[partition ?? 0] as PartitionSender;
     const id = new MessageIdConstructor(topic, partition, name, session, sequence);
-    const settled = queue.add(message, queuedAt, timeoutMs, signal, destination, id);
+    const settled = queue.add(message, queuedAt, timeoutMs, signal, sender, id);
     progress.onSend();
     if (sequence === 1) {
       onFirstSend?.(topic);
@@ -180,7 +180,7 @@ export function createProducerHandle<T>(
     pendingClose ??= beginClose();
     if (closeOptions.timeoutMs !== undefined) {
       pendingClose.abandonAfter(closeOptions.timeoutMs);
-      for (const { sender } of pipeline?.partitions ?? []) {
+      for (const sender of pipeline?.senders ?? []) {
         sender.closeWithin(closeOptions.timeoutMs);
       }
     }

@@ -16,7 +16,7 @@ import { isEncodedFor, type MessageId, readdress, release, sizeOf } from "../mes
 import type { Order, Resend } from "../options.ts";
 import type { BrokerProducer, TopicProducer } from "../setup/registration.ts";
 import { FailoverHold } from "./failover-hold.ts";
-import type { MessageSender, QueueEntry } from "./queue-entry.ts";
+import type { MessageSender, QueueEntry, QueueProgress } from "./queue-entry.ts";
 
 export interface PartitionSenderOptions {
   destination: Destination;
@@ -66,6 +66,7 @@ export function createPartitionSender(
   const counts: SenderCounts = { added: 0, settled: 0, responses: 0 };
   const window = createInFlightWindow<QueueEntry>({ order, maxInFlight, keyOf: (entry) => entry.key, start });
   const latency = new SendLatency();
+  const progress: QueueProgress = { advancedAt: 0, recoveredAt: 0, recoveredFrom: undefined };
   let closeAt = Number.POSITIVE_INFINITY;
   let failover: Failover | undefined;
   let hold: FailoverHold | undefined;
@@ -94,7 +95,7 @@ export function createPartitionSender(
 
   function onAcknowledged(entry: QueueEntry): void {
     timeoutStreak = undefined;
-    latency.onAcknowledged(entry);
+    progress.advancedAt = latency.onAcknowledged(entry) ?? progress.advancedAt;
     entry.call = undefined;
     entry.isPending = false;
     counts.settled++;
@@ -200,6 +201,11 @@ export function createPartitionSender(
         return createCall(entry);
       });
       timeoutStreak = undefined;
+      progress.advancedAt = now();
+      if (entry.failure) {
+        progress.recoveredAt = progress.advancedAt;
+        progress.recoveredFrom = entry.failure;
+      }
     }
 
     return recover(sendOnce, {
@@ -296,6 +302,7 @@ export function createPartitionSender(
 
   return {
     destination,
+    progress,
     add,
     closeWithin,
     expectedWaitMs,
@@ -353,12 +360,16 @@ class SendLatency {
     }
   }
 
-  onAcknowledged(message: object): void {
-    if (this.#sampledMessage === message) {
-      const ms = now() - this.#startedAt;
-      this.#averageMs = sampleWeight * ms + (1 - sampleWeight) * (this.#averageMs ?? ms);
-      this.#sampledMessage = undefined;
+  /** Returns the current time if the message was timed. */
+  onAcknowledged(message: object): number | undefined {
+    if (this.#sampledMessage !== message) {
+      return undefined;
     }
+    const time = now();
+    const ms = time - this.#startedAt;
+    this.#averageMs = sampleWeight * ms + (1 - sampleWeight) * (this.#averageMs ?? ms);
+    this.#sampledMessage = undefined;
+    return time;
   }
 
   onFailed(message: object): void {

@@ -10,7 +10,6 @@ import type { BrokerTransport, Cancelable, Metadata, UnaryCallHandle } from "../
 import type { Destination } from "../diagnostics/send-stalls.ts";
 import { type EncodedMessage, sizeOf } from "../message.ts";
 import type { BrokerProducer } from "../setup/registration.ts";
-import type { PartitionTimeline, TimedMessage } from "./partition-timeline.ts";
 
 /** Receives the result of a send attempt, exactly once. */
 export interface AttemptListener {
@@ -18,9 +17,19 @@ export interface AttemptListener {
   onFailed(entry: QueueEntry, reason: unknown): void;
 }
 
+/** Tells a backlog from an outage when a message times out. */
+export interface QueueProgress {
+  /** When the queue last advanced, give or take one round trip. */
+  advancedAt: number;
+  /** When a message last succeeded after a failed attempt, and that failure. */
+  recoveredAt: number;
+  recoveredFrom: DanubeError | undefined;
+}
+
 /** The part of a partition sender that queue entries use. */
 export interface MessageSender extends AttemptListener {
   readonly destination: Destination;
+  readonly progress: QueueProgress;
   /** Timeout of one attempt. Unlike the message's deadline, its expiry indicates an unresponsive broker. */
   readonly timeoutMs: number;
   /** Fails a pending message. */
@@ -33,8 +42,6 @@ export interface MessageSender extends AttemptListener {
 
 /** Receives a notification when a queue entry is settled or expires. */
 export interface SettlementListener {
-  /** Called when the broker has acknowledged the entry, before the sender starts the next one. */
-  responded(entry: QueueEntry): void;
   /** Called exactly once per entry, when it is acknowledged or fails. */
   settled(entry: QueueEntry, error: DanubeError | undefined): void;
   /** Called when the entry's deadline has passed. */
@@ -45,16 +52,14 @@ export interface SettlementListener {
  * A queued message, from the `send` call until it is acknowledged or fails. It also serves as the request object of
  * each attempt. Implemented as a class to avoid allocating closures per message.
  */
-export class QueueEntry implements InFlightItem, DeadlineItem<QueueEntry>, BrokerCallRequest<unknown>, TimedMessage {
+export class QueueEntry implements InFlightItem, DeadlineItem<QueueEntry>, BrokerCallRequest<unknown> {
   readonly sender: MessageSender;
-  readonly timeline: PartitionTimeline;
   readonly listener: SettlementListener;
   /** Total timeout, including queueing and retries. */
   readonly limitMs: number;
   readonly deadline: number;
-  readonly earlierOutageMs: number;
-  /** How long the message waited behind earlier messages, excluding outages. Set when it is first sent. */
-  backlogMs: number | undefined;
+  /** When the message left the queue, as of its latest attempt. */
+  dequeuedAt: number = Number.NEGATIVE_INFINITY;
   /** Encoded size in bytes, as counted against the queue limit. */
   readonly size: number;
   /** The most recent encoding of the message. */
@@ -90,16 +95,14 @@ export class QueueEntry implements InFlightItem, DeadlineItem<QueueEntry>, Broke
     queuedAt: number,
     limitMs: number,
     signal: AbortSignal | undefined,
-    { sender, timeline }: Pick<QueueEntry, "sender" | "timeline">,
+    sender: MessageSender,
     listener: SettlementListener,
   ) {
     this.message = message;
     this.size = sizeOf(message);
     this.limitMs = limitMs;
     this.deadline = queuedAt + limitMs;
-    this.earlierOutageMs = timeline.outageMs;
     this.sender = sender;
-    this.timeline = timeline;
     this.listener = listener;
     this.#stopListening = signal && onAbort(signal, () => this.drop(sendAbortedError(signal, this.outcome)));
   }
@@ -154,11 +157,10 @@ export class QueueEntry implements InFlightItem, DeadlineItem<QueueEntry>, Broke
 
   onSending(): void {
     this.outcome = "unknown";
-    this.backlogMs ??= this.timeline.backlogMsOf(this);
+    this.dequeuedAt = this.sender.progress.advancedAt;
   }
 
   onResponse(_response: unknown, lease: Lease): void {
-    this.listener.responded(this);
     (this.attemptListener ?? this.sender).onAcknowledged(this);
     // Release the connection last, because releasing it may call into a custom transport.
     lease.release();

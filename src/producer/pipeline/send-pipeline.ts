@@ -5,11 +5,10 @@ import type { SendStalls } from "../diagnostics/send-stalls.ts";
 import type { SendAttemptHook } from "../hooks.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import type { TopicProducer } from "../setup/registration.ts";
-import { createPartitionSender } from "./partition-sender.ts";
-import { PartitionTimeline } from "./partition-timeline.ts";
+import { createPartitionSender, type PartitionSender } from "./partition-sender.ts";
 import type { QueueEntry, SettlementListener } from "./queue-entry.ts";
 import { createQueueLimit, type QueueLimit } from "./queue-limit.ts";
-import { createSendQueue, type SendPartition, type SendQueue } from "./send-queue.ts";
+import { createSendQueue, type SendQueue } from "./send-queue.ts";
 
 /** The send dependencies shared by all producers of a client. */
 export interface SendContext extends ClientContext {
@@ -24,7 +23,7 @@ export interface SendPipeline {
   readonly limit: QueueLimit;
   readonly queue: SendQueue;
   /** Indexed by partition. */
-  readonly partitions: readonly SendPartition[];
+  readonly senders: readonly PartitionSender[];
   readonly progress: SendProgress;
 }
 
@@ -38,14 +37,13 @@ export function createSendPipeline(
   const wouldBeLate = (messages: number, bytes: number): boolean => queue.wouldBeLate(messages, bytes);
   const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, wouldBeLate });
   const { topic, failoverHoldMs } = options;
-  const partitions = topicProducers.map((topicProducer) => {
+  const senders = topicProducers.map((topicProducer) => {
     const destination = { name: topicProducer.topic, topic };
     const senderOptions = { destination, order, resend, maxInFlight, failoverHoldMs, maxMessageBytes, onSendAttempt };
-    return { sender: createPartitionSender(cluster, topicProducer, senderOptions), timeline: new PartitionTimeline() };
+    return createPartitionSender(cluster, topicProducer, senderOptions);
   });
-  const senders = partitions.map(({ sender }) => sender);
   const onSettled: SettlementListener["settled"] = (entry, error) => progress.onSettled(entry, error);
   const queue = createSendQueue(options, senders, limit, deadlines, cluster.events.tally, onSettled);
   const progress: SendProgress = new SendProgress(cluster.stalls, sendStalls, options, queue, senders);
-  return { limit, queue, partitions, progress };
+  return { limit, queue, senders, progress };
 }

@@ -6,17 +6,10 @@ import { expireAfter } from "../../lib/timeout.ts";
 import type { EncodedMessage } from "../message.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import type { PartitionSender } from "./partition-sender.ts";
-import type { PartitionTimeline } from "./partition-timeline.ts";
 import { QueueEntry, type SettlementListener } from "./queue-entry.ts";
 import type { QueueLimit } from "./queue-limit.ts";
 import { createSendRate } from "./send-rate.ts";
-import { backlogAdvice, handleTimeout } from "./send-timeout.ts";
-
-/** The destination of a message: a partition, or a non-partitioned topic. */
-export interface SendPartition {
-  readonly sender: PartitionSender;
-  readonly timeline: PartitionTimeline;
-}
+import { backlogAdvice, timeoutError } from "./send-timeout.ts";
 
 /** The pending messages of a producer. Each message is settled exactly once, no later than its deadline. */
 export interface SendQueue {
@@ -26,7 +19,7 @@ export interface SendQueue {
     queuedAt: number,
     timeoutMs: number,
     signal: AbortSignal | undefined,
-    partition: SendPartition,
+    sender: PartitionSender,
     result: T,
   ): Promise<T>;
   /** Resolves when all previously added messages are settled. */
@@ -59,7 +52,7 @@ export function createSendQueue(
 ): SendQueue {
   const outstanding = deadlines.createGroup();
   let flushes: { maxSequence: number; remaining: number; resolve(): void }[] = [];
-  const rate = createSendRate();
+  const rate = createSendRate(now());
   let latestSequence = 0;
   // The next message probably has the same timeout as the latest one.
   let latestTimeoutMs = sendTimeoutMs;
@@ -78,28 +71,24 @@ export function createSendQueue(
     }
   }
 
-  function oldestAgeMs(): number {
+  function oldestAgeMs(time = now()): number {
     const oldest = outstanding.oldest();
-    return oldest ? now() - oldest.deadline + oldest.limitMs : 0;
+    return oldest ? time - oldest.deadline + oldest.limitMs : 0;
   }
 
   function wouldBeLate(messages: number, bytes: number): boolean {
     const maxWaitMs = maxWaitFraction * Math.min(sendTimeoutMs, latestTimeoutMs);
     // Messages that `ready()` has promised a place, and whose partition is unknown.
     const expected = messages - outstanding.size();
+    const time = now();
     return (
-      !rate.allows(messages, bytes, maxWaitMs) ||
+      !rate.allows(messages, bytes, maxWaitMs, time) ||
       busiest.expectedWaitMs(expected) > maxWaitMs ||
-      oldestAgeMs() > maxWaitMs
+      oldestAgeMs(time) > maxWaitMs
     );
   }
 
   const listener: SettlementListener = {
-    responded(entry) {
-      if (outstanding.size() > 1) {
-        entry.timeline.onAcknowledged(entry);
-      }
-    },
     settled(entry, error) {
       outstanding.delete(entry);
       if (error) {
@@ -114,12 +103,12 @@ export function createSendQueue(
       advanceFlushes(entry.message.fields.sequence);
       onSettled(entry, error);
     },
-    expired: (entry) => entry.drop(handleTimeout(entry, topic, advice())),
+    expired: (entry) => entry.drop(timeoutError(entry, topic, advice())),
   };
 
   return {
-    add(message, queuedAt, timeoutMs, signal, partition, result) {
-      const entry = new QueueEntry(message, queuedAt, timeoutMs, signal, partition, listener);
+    add(message, queuedAt, timeoutMs, signal, sender, result) {
+      const entry = new QueueEntry(message, queuedAt, timeoutMs, signal, sender, listener);
       entry.result = result;
       latestSequence = message.fields.sequence;
       latestTimeoutMs = timeoutMs;
@@ -127,7 +116,6 @@ export function createSendQueue(
       return new Promise((resolve, reject) => {
         entry.resolve = resolve;
         entry.reject = reject;
-        const { sender } = partition;
         sender.add(entry);
         if (sender !== busiest && sender.expectedWaitMs(1) >= busiest.expectedWaitMs(1)) {
           busiest = sender;

@@ -1,5 +1,3 @@
-import { now as clock } from "../../lib/time.ts";
-
 /**
  * Limits a queue to what the broker has acknowledged in the last few seconds, plus an initial allowance. Nothing is
  * extrapolated from a shorter period, because responses arrive in bursts that look like a much faster link.
@@ -8,7 +6,7 @@ export interface SendRate {
   /** Records that a message of `size` bytes was acknowledged. */
   record(size: number): void;
   /** Whether a new message would be sent within `maxWaitMs` if `messages` others, of `bytes` in total, are ahead. */
-  allows(messages: number, bytes: number, maxWaitMs: number): boolean;
+  allows(messages: number, bytes: number, maxWaitMs: number, time: number): boolean;
 }
 
 /** A longer queue would not make sending faster, and would time out if the link slowed down. */
@@ -23,11 +21,11 @@ interface Totals {
   readonly bytes: number;
 }
 
-export function createSendRate(now: () => number = clock): SendRate {
+export function createSendRate(startedAt: number): SendRate {
   let totalMessages = 0;
   let totalBytes = 0;
   // The measurement starts at `older`, and moves on to `newer` when that is a period old.
-  let older: Totals = { time: now(), messages: 0, bytes: 0 };
+  let older: Totals = { time: startedAt, messages: 0, bytes: 0 };
   let newer = older;
 
   return {
@@ -35,8 +33,7 @@ export function createSendRate(now: () => number = clock): SendRate {
       totalMessages++;
       totalBytes += size;
     },
-    allows(messages, bytes, maxWaitMs) {
-      const time = now();
+    allows(messages, bytes, maxWaitMs, time) {
       const periodMs = Math.min(maxPeriodMs, maxWaitMs);
       if (time - newer.time >= periodMs) {
         older = newer;

@@ -1,5 +1,6 @@
 import { tokenTimeoutError } from "../../cluster/auth/token-failure.ts";
 import { DanubeError } from "../../errors.ts";
+import { now } from "../../lib/time.ts";
 import type { Order } from "../options.ts";
 import type { QueueEntry } from "./queue-entry.ts";
 
@@ -15,43 +16,31 @@ export function backlogAdvice(order: Order, isPaced: boolean): string {
   return `${backlogFixes[order]}${isPaced ? "" : ", or await ready() before send()"}`;
 }
 
-/** The timeouts that a backlog caused. A sender may report one as its trouble, but it does not indicate an outage. */
-const backlogTimeouts = /* @__PURE__ */ new WeakSet<DanubeError>();
-
-/**
- * Creates the error for a message whose deadline has passed, and records the timeout in the partition's timeline.
- *
- * @param advice The fix to suggest if a backlog caused the timeout.
- */
-export function handleTimeout(entry: QueueEntry, topic: string, advice: string): DanubeError {
-  const { sender, timeline, failure, outcome, limitMs } = entry;
+/** Creates the error for a message whose deadline has passed. Gives `advice` if it spent most of its time in the queue. */
+export function timeoutError(entry: QueueEntry, topic: string, advice: string): DanubeError {
+  const { sender, outcome, deadline, limitMs } = entry;
+  const { progress } = sender;
   const problem = `message to ${topic} was not acknowledged within ${limitMs} ms`;
-  const senderError = sender.currentError();
-  const directCause = senderError && !backlogTimeouts.has(senderError) ? senderError : failure;
-  if (directCause) {
-    timeline.onFailure(directCause);
-  }
   const tokenFailure = sender.tokenFailure();
   if (tokenFailure) {
     return tokenTimeoutError(problem, tokenFailure, outcome);
   }
-
-  const isWaiting = !failure && (outcome === "not-sent" || timeline.isCongested(entry));
-  const backlogMs = Math.min(limitMs, (isWaiting ? undefined : entry.backlogMs) ?? timeline.backlogMsOf(entry));
-  if (backlogMs <= limitMs / 2) {
-    const cause = timeline.failureDuring(entry);
-    const noResponseMessage =
-      outcome === "unknown" ? "no response from the broker" : "no response from the broker to earlier messages";
-    return new DanubeError("TIMEOUT", `${problem}: ${cause?.message ?? noResponseMessage}`, { cause, outcome });
+  const queuedAt = Math.max(deadline - limitMs, progress.recoveredAt);
+  // Concurrent sends also wait behind each other on a slow link.
+  const isOnLink = entry.isDelayed() && progress.advancedAt > queuedAt;
+  const queuedMs = (isOnLink ? deadline : outcome === "not-sent" ? progress.advancedAt : entry.dequeuedAt) - queuedAt;
+  const failure = sender.currentError() ?? entry.failure;
+  if (queuedMs <= limitMs / 2) {
+    const cause = failure ?? (queuedAt === progress.recoveredAt ? progress.recoveredFrom : undefined);
+    const silence = `no response from the broker${outcome === "unknown" ? "" : " to earlier messages"}`;
+    return new DanubeError("TIMEOUT", `${problem}: ${cause?.message ?? silence}`, { cause, outcome });
   }
-
-  const cause = directCause ?? timeline.currentFailure();
-  const waitMessage = `it was queued behind earlier messages for ${backlogMs} ms`;
-  const message = `${problem}: ${waitMessage}${cause ? `, and then: ${cause.message}` : ""}; ${advice}`;
-  const error = new DanubeError("TIMEOUT", message, { cause, outcome });
-  if (!directCause) {
-    backlogTimeouts.add(error);
-    timeline.onBacklogTimeout();
+  const cause = failure?.code === "TIMEOUT" ? undefined : failure;
+  if (!cause) {
+    // Under a lasting overload, every message reaches the front too late, and only timeouts advance the queue.
+    progress.advancedAt = now();
   }
-  return error;
+  const wait = `it was queued behind earlier messages for ${Math.min(limitMs, Math.round(queuedMs))} ms`;
+  const message = `${problem}: ${wait}${cause ? `, and then: ${cause.message}` : ""}; ${advice}`;
+  return new DanubeError("TIMEOUT", message, { cause, outcome });
 }

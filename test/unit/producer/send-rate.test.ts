@@ -3,11 +3,11 @@ import { createSendRate } from "../../../src/producer/pipeline/send-rate.ts";
 
 function setUp(maxWaitMs = 15_000) {
   let time = 0;
-  const rate = createSendRate(() => time);
+  const rate = createSendRate(time);
   /** Returns the number of messages of `size` bytes that may be queued. */
   const limit = (size = 100) => {
     let messages = 0;
-    while (rate.allows(messages, messages * size, maxWaitMs)) {
+    while (rate.allows(messages, messages * size, maxWaitMs, time)) {
       messages++;
     }
     return messages;
@@ -18,7 +18,7 @@ function setUp(maxWaitMs = 15_000) {
       time += pauseMs;
       for (let j = 0; j < count; j++) {
         rate.record(size);
-        rate.allows(0, 0, maxWaitMs);
+        rate.allows(0, 0, maxWaitMs, time);
       }
     }
   };
