@@ -2,7 +2,7 @@ import type { Version } from "../protocol/features.ts";
 import type { DispatchSettings } from "./consumers/subscription.ts";
 import type { Authenticator } from "./credentials.ts";
 import type { BrokerErrors } from "./errors.ts";
-import type { MessageLoss } from "./fault-effects.ts";
+import type { ClusterObserver } from "./fault-effects.ts";
 import type { ClusterMetadata, TopicRecord } from "./metadata.ts";
 import type { TopicNameResolver } from "./topic-names.ts";
 import type { BrokerOptions, PublishOptions } from "./types.ts";
@@ -20,7 +20,7 @@ export interface ClusterContext {
   readonly dispatch: DispatchSettings;
   /** Assigns a new topic to the standalone broker, or to the broker that the cluster leader would choose. */
   assignTopic(record: TopicRecord): void;
-  readonly onLoss: ((loss: MessageLoss) => void) | undefined;
+  readonly observer: ClusterObserver | undefined;
   /** Publishes a message without a producer. Resolves when the message is accepted. */
   publish(topic: string, payload: Uint8Array, options: PublishOptions): Promise<void>;
 }

@@ -2,6 +2,15 @@
 import type { LogEntry } from "./consumers/stored-message.ts";
 import type { BrokerFault } from "./types.ts";
 
+export interface ClusterObserver {
+  onLoss(loss: MessageLoss): void;
+  /**
+   * Called when a subscription is done with a message. On a reliable topic, the message was acknowledged or skipped. On a
+   * non-reliable topic, it was passed to a consumer.
+   */
+  onConsumed(topic: string, subscription: string, entry: LogEntry): void;
+}
+
 /** Messages that the brokers will not deliver to a subscription. */
 export interface MessageLoss {
   /** The bug, or `"deletion"` if a client deleted the subscription. */

@@ -18,6 +18,8 @@ export interface Server {
   /** Stops reading and writing. Connections stay open, and new ones are still accepted, as after SIGSTOP. */
   suspend(): void;
   resume(): void;
+  /** Runs `callback` now, or when the suspended server resumes. */
+  whenRunning(callback: () => void): void;
   /** Drops all connections and stops listening. */
   stop(): Promise<void>;
 }
@@ -42,6 +44,7 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
   let shouldListen = false;
   let isSuspended = false;
   const sockets = new Set<Socket>();
+  let onResume: (() => void)[] = [];
 
   function serve(socket: Socket): void {
     sockets.add(socket);
@@ -120,7 +123,11 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
       for (const socket of sockets) {
         socket.resume().uncork();
       }
+      for (const callback of onResume.splice(0)) {
+        callback();
+      }
     },
+    whenRunning: (callback) => (isSuspended ? void onResume.push(callback) : callback()),
     async start() {
       shouldListen = true;
       const netServer = await startListening();
@@ -139,6 +146,7 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
       server = undefined;
       shouldListen = false;
       isSuspended = false;
+      onResume = [];
       const closed = [...sockets].map((socket) => new Promise((resolve) => socket.once("close", resolve).destroy()));
       await Promise.all(closed);
     },

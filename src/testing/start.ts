@@ -11,7 +11,7 @@ import { createTopic } from "./create-topic.ts";
 import { createAuthenticator } from "./credentials.ts";
 import { createBrokerErrors } from "./errors.ts";
 import { createFastPathHandlers } from "./fast-path.ts";
-import type { BugStall, MessageLoss } from "./fault-effects.ts";
+import type { BugStall, ClusterObserver } from "./fault-effects.ts";
 import { createFaultInjector } from "./fault-injector.ts";
 import type { RequestHandler } from "./http2/exchange.ts";
 import { toSchemaState } from "./inline-schema.ts";
@@ -63,7 +63,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Suspenda
 /** Like {@link startBroker}, but also reports the losses and stalls that the emulated bugs cause. */
 export async function startObservedBroker(
   options: BrokerOptions,
-  onLoss?: (loss: MessageLoss) => void,
+  observer?: ClusterObserver,
 ): Promise<{ broker: SuspendableBroker; stalls(): BugStall[] }> {
   const cluster = resolveBrokerOptions(options);
   const { version, count, standalone, port, adminPort, host, urlHost, advertisedHost, connectUrl } = cluster;
@@ -88,14 +88,12 @@ export async function startObservedBroker(
     authenticator,
     dispatch,
     assignTopic: (record) => nodes.assignTopic(record),
-    onLoss,
+    observer,
     publish: (topic, payload, options) => publish(topic, payload, options),
   };
 
   const urlOf = (i: number) => `${scheme}://${advertisedHost}:${nodes.at(i).server.port()}`;
-  const proxy = options.proxy
-    ? createProxy({ host, tls: options.tls, route: (name) => routeTo(name)?.handler })
-    : undefined;
+  const proxy = options.proxy ? createProxy({ host, tls: options.tls, route: routeTo }) : undefined;
   const behindProxy = options.proxy === true || connectUrl !== undefined;
   const addressesOf = (i: number): AdvertisedAddresses => {
     const brokerUrl = proxy ? `http://broker-${i}.danube:6650` : urlOf(i);

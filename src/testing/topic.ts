@@ -57,7 +57,7 @@ export const maxAcceptedMessages = 100_000;
 const decoder = new TextDecoder();
 
 export function loadTopic(record: TopicRecord, clusterContext: ClusterContext): Topic {
-  const { metadata, dispatch } = clusterContext;
+  const { metadata, dispatch, observer } = clusterContext;
   // If two brokers load the same topic (see ClusterMetadata.findBroker), the second broker starts with an empty log.
   const log: TopicLog = record.log ?? { messages: [], cursors: new Map(), checkpoints: new Map() };
   record.log = undefined;
@@ -82,7 +82,7 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext): 
 
   function reportLoss(cause: MessageLoss["cause"], subscription: string, from: number, to: number): void {
     if (from < to) {
-      clusterContext.onLoss?.({
+      observer?.onLoss({
         cause,
         topic: record.name,
         subscription,
@@ -119,6 +119,7 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext): 
         record.policies.set(name, policy);
       }
       record.usedSubscriptions.add(name);
+      const onConsumed = (entry: LogEntry) => observer?.onConsumed(record.name, name, entry);
       const subscription = record.reliable
         ? createReliableSubscription({
             name,
@@ -132,15 +133,16 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext): 
             skipFilter,
             storeCursor: (cursor) => record.storedCursors.set(name, cursor),
             onLoss: (bug, from, to) => reportLoss(bug, name, from, to),
+            onConsumed,
           })
-        : createNonReliableSubscription(name, type, dispatch);
+        : createNonReliableSubscription(name, type, dispatch, onConsumed);
       subscriptions.set(name, subscription);
       return subscription;
     },
     unsubscribe(name) {
       const backlog = unackedMessages(name) ?? [];
       const stalledBy = subscriptions.get(name)?.stalledBy();
-      clusterContext.onLoss?.({
+      observer?.onLoss({
         cause: "deletion",
         stalledBy,
         topic: record.name,

@@ -473,7 +473,7 @@ export interface EmbeddedBroker {
 export interface SuspendableBroker extends EmbeddedBroker {
   /**
    * Makes the broker with index `i` hang, like SIGSTOP. Its connections stay open, but it does not respond. In a
-   * cluster, its topics are reassigned after `failoverMs`. The `proxy` and `web` endpoints are not affected.
+   * cluster, its topics are reassigned after `failoverMs`. The `web` endpoint is not affected.
    *
    * @throws `RangeError` if `i` is out of range.
    */

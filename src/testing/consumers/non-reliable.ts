@@ -2,6 +2,7 @@ import type { ConsumerRequest_SubscriptionType as SubscriptionType } from "../..
 import { createConsumerSelector } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";
 import { monitorReads } from "./read-monitor.ts";
+import type { LogEntry } from "./stored-message.ts";
 import type { DispatchSettings, Subscription } from "./subscription.ts";
 
 /**
@@ -11,6 +12,7 @@ export function createNonReliableSubscription(
   name: string,
   type: SubscriptionType,
   { redelivery, faults, timers }: DispatchSettings,
+  onConsumed: (entry: LogEntry) => void,
 ): Subscription {
   const consumers: Consumer[] = [];
   const selectConsumer = createConsumerSelector(type, redelivery.keyRetentionMs, faults);
@@ -25,7 +27,9 @@ export function createNonReliableSubscription(
       if (consumer !== undefined && consumer !== "unmatched") {
         const capacity = capacities.get(consumer) ?? monitorReads(consumer, timers);
         capacities.set(consumer, capacity);
-        consumer.offer(entry, capacity());
+        if (consumer.offer(entry, capacity())) {
+          onConsumed(entry);
+        }
       }
       return undefined;
     },

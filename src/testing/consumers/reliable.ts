@@ -45,12 +45,13 @@ export interface ReliableOptions extends DispatchSettings {
   storeCursor(cursor: bigint): void;
   /** Called with the range of offsets that a bug skips. */
   onLoss(bug: BrokerFault, from: number, to: number): void;
+  onConsumed(entry: LogEntry): void;
 }
 
 /** Creates a subscription that delivers each message of a reliable topic until it is acknowledged. */
 export function createReliableSubscription(options: ReliableOptions): Subscription {
   const { name, type, log, start, isResumed, maxUnacked, redelivery, faults } = options;
-  const { checkpoints, skipFilter, timers, storeCursor, onLoss } = options;
+  const { checkpoints, skipFilter, timers, storeCursor, onLoss, onConsumed } = options;
   const keyShared = type === SubscriptionType.KeyShared;
   // If several consumers can receive messages, only the messages of the consumer that connects or disconnects are
   // redelivered.
@@ -90,6 +91,7 @@ export function createReliableSubscription(options: ReliableOptions): Subscripti
   let stopTimer: (() => void) | undefined;
 
   function markAcknowledged(offset: bigint): void {
+    onConsumed(log[Number(offset)] as LogEntry);
     unacked.remove(offset);
     checkpoints.delete(offset);
     acknowledged.add(offset);
@@ -294,6 +296,9 @@ export function createReliableSubscription(options: ReliableOptions): Subscripti
     }
     if (unacked.hasDead() && !redelivery.applyPoisonPolicy) {
       return "sixth-delivery-stops-subscription";
+    }
+    if (keyShared && consumers.some((consumer) => consumer.isActive() && !consumer.isAttached())) {
+      return "subscribe-counts-as-connected";
     }
     return reader.hasStopped() ? "lag-stops-subscription" : blockedBy;
   }
