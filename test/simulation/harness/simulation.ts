@@ -18,10 +18,18 @@ export interface SimulationOptions {
   programs?: Programs;
 }
 
+interface ConsumedMessage {
+  readonly subscription: string;
+  readonly payload: Uint8Array;
+  readonly at: number;
+}
+
 /** Embedded brokers, and what their emulated bugs have done. */
 export interface SimulatedCluster extends SuspendableBroker {
   /** Each loss so far, and the virtual time at which it occurred. */
   readonly losses: readonly (MessageLoss & { readonly at: number })[];
+  /** Each time that a subscription was done with a message: see `ClusterObserver.onConsumed`. */
+  readonly consumed: readonly ConsumedMessage[];
   stalls(): BugStall[];
 }
 
@@ -61,9 +69,14 @@ export class Simulation {
   async startCluster(options: BrokerOptions = {}): Promise<SimulatedCluster> {
     const { startObservedBroker } = new Process(this.#programs.broker, this.#environment()).modules;
     const losses: (MessageLoss & { at: number })[] = [];
-    const { broker, stalls } = await startObservedBroker(options, (loss) => losses.push({ ...loss, at: this.now() }));
+    const consumed: ConsumedMessage[] = [];
+    const { broker, stalls } = await startObservedBroker(options, {
+      onLoss: (loss) => losses.push({ ...loss, at: this.now() }),
+      onConsumed: (_, subscription, { message: { payload } }) =>
+        consumed.push({ subscription, payload, at: this.now() }),
+    });
     this.#addresses = broker;
-    return { ...broker, losses, stalls };
+    return { ...broker, losses, consumed, stalls };
   }
 
   /** Starts an application process. */

@@ -1,47 +1,61 @@
 import type { Programs } from "../harness/programs.ts";
-import type { ExceptionName } from "./exceptions.ts";
-import { execute } from "./execute.ts";
+import { type Execution, execute } from "./execute.ts";
 import { expectedFailures } from "./expected-failures.ts";
-import type { History } from "./history.ts";
+import { type History, isAcknowledged } from "./history.ts";
 import type { Violation } from "./invariants/analysis.ts";
 import { checkInvariants } from "./invariants/index.ts";
 import type { Scenario } from "./scenario.ts";
 
-export interface Result {
+export interface Result extends Execution {
   /** The violations that neither an exception nor an expected failure explains. */
   readonly violations: readonly Violation[];
-  readonly exceptions: ReadonlySet<ExceptionName>;
-  readonly expectedFailures: ReadonlySet<string>;
-  /** Absent if the scenario did not run to its end. */
-  readonly history?: History;
-  readonly trace?: number;
+  /** The exceptions that were used, and the number of messages that each one excused. */
+  readonly exceptions: ReadonlyMap<string, number>;
+  /** Like `exceptions`, for the expected failures. */
+  readonly expectedFailures: ReadonlyMap<string, number>;
+  /** Number of acknowledged messages. A message counts once for each subscription that should receive it. */
+  readonly messages: number;
 }
 
 /** Runs a scenario and checks the invariants. */
 export async function check(scenario: Scenario, programs?: Programs): Promise<Result> {
+  const execution = await execute(scenario, programs);
+  const { history, error } = execution;
   const result = {
+    ...execution,
     violations: [] as Violation[],
-    exceptions: new Set<ExceptionName>(),
-    expectedFailures: new Set<string>(),
+    exceptions: new Map<string, number>(),
+    expectedFailures: new Map<string, number>(),
+    messages: error ? 0 : countMessages(history),
   };
-  const execution = await execute(scenario, programs).catch((error: Error) => {
+  if (error) {
     result.violations.push({ kind: `uncaught: ${error.message.slice(0, 40)}`, message: String(error.stack) });
-  });
-  if (!execution) {
     return result;
   }
-  const { analysis, violations } = checkInvariants(execution.history);
+  const { analysis, violations } = checkInvariants(history);
+  const excused = new Set<string>();
   for (const violation of violations) {
-    const expected = Object.entries(expectedFailures).find(([, matches]) => matches(violation, analysis))?.[0];
-    if (violation.exception) {
-      result.exceptions.add(violation.exception);
-    } else if (expected) {
-      result.expectedFailures.add(expected);
-    } else {
+    const { exception, subscription, send, id = send?.id } = violation;
+    const name = exception ?? Object.entries(expectedFailures).find(([, matches]) => matches(violation, analysis))?.[0];
+    if (name === undefined) {
       result.violations.push(violation);
+      continue;
     }
+    const tally = exception ? result.exceptions : result.expectedFailures;
+    const countBefore = excused.size;
+    if (subscription !== undefined && id !== undefined) {
+      excused.add(`${subscription} ${id}`);
+    }
+    tally.set(name, (tally.get(name) ?? 0) + excused.size - countBefore);
   }
-  return { ...result, ...execution };
+  return result;
+}
+
+function countMessages({ scenario, sends, scriptRuns }: History): number {
+  return (
+    sends.filter(isAcknowledged).length * scenario.services.length +
+    scriptRuns.flatMap((run) => run.sends).filter(isAcknowledged).length * (scenario.script?.subscriptions ?? 0)
+  );
 }
 
 /** Returns one line for each kind of violation. */

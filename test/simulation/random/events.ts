@@ -2,7 +2,7 @@ import { topic } from "./messages.ts";
 import { Publisher, plainPublisher } from "./publisher.ts";
 import type { ScenarioEvent } from "./scenario.ts";
 import type { Service } from "./service.ts";
-import type { Actor, Stage } from "./stage.ts";
+import type { Stage } from "./stage.ts";
 
 /** The pause between the repetitions of an event. */
 const repeatAfterMs = { deploy: 3_000, restart: 12_000, reset: 700 };
@@ -43,7 +43,7 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
     case "crash-replica":
       return pick(services, event.service).crash(forMs);
     case "pause-process":
-      return endAfterDelay(pause(stage, pick([...stage.actors], event.process), forMs));
+      return stage.pause(pick([...stage.actors], event.process), forMs);
     case "hang-link":
       return endAfterDelay(pick([...stage.actors], event.process).application.link.hang());
     case "reset-link": {
@@ -76,9 +76,9 @@ async function grow(stage: Stage): Promise<void> {
   await publisher.publishAll();
 }
 
-async function move({ cluster, unreachable }: Stage, partition: string): Promise<void> {
+async function move({ cluster, scenario, unreachable }: Stage, partition: string): Promise<void> {
   const owner = cluster.topics().find((state) => state.topic === partition)?.owner ?? 0;
-  const next = (owner + 1) % cluster.urls.length;
+  const next = (owner + 1) % scenario.cluster.brokers;
   // An administrator moves topics only in a healthy cluster.
   if (unreachable.size === 0 && next !== owner) {
     await cluster.moveTopic(partition, next);
@@ -94,22 +94,12 @@ async function failOwner(
   recover: (broker: number) => unknown,
 ): Promise<void> {
   const owner = pick(cluster.topics(), topicIndex).owner ?? 0;
-  const url = cluster.urls[owner] as string;
   // A real cluster needs a majority of its brokers.
   if (unreachable.size === 0) {
-    unreachable.add(url);
+    unreachable.add(owner);
     await fail(owner);
     await sim.sleep(forMs);
     await recover(owner);
-    unreachable.delete(url);
+    unreachable.delete(owner);
   }
-}
-
-function pause({ sim }: Stage, { application, record }: Actor, forMs: number): (() => void) | undefined {
-  if (application.state !== "running") {
-    return undefined;
-  }
-  record.pauses.push({ from: sim.now(), to: sim.now() + forMs });
-  application.pause();
-  return () => application.resume();
 }

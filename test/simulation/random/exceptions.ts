@@ -1,7 +1,7 @@
 /**
  * The cases in which an invariant does not hold, each with the place where the manual says so. An exception is either a
  * broker bug, which applies only if the embedded broker reports that the bug affected this very message or
- * subscription, or a documented limit. The report counts the exceptions that were used.
+ * subscription, or a documented limit. The report counts the scenarios and messages that each one excused.
  */
 export const exceptions = {
   "killed-broker-loses-log": "known-issues.md#message-loss",
@@ -10,6 +10,7 @@ export const exceptions = {
   "lag-stops-subscription": "known-issues.md#message-loss",
   "resumed-subscription-stops": "known-issues.md#message-loss",
   "key-shared-loses-messages": "known-issues.md#key-shared-subscriptions",
+  "subscribe-counts-as-connected": "known-issues.md#key-shared-subscriptions",
   "sixth-delivery-stops-subscription": "known-issues.md#stalled-subscriptions",
   "redelivery-waits-for-publish": "known-issues.md#stalled-subscriptions",
   "unread-stream-blocks-topic": "known-issues.md#stalled-subscriptions",
@@ -22,6 +23,8 @@ export const exceptions = {
   "a lag of about 256 messages looks like a loss, before 0.17": "errors.md#warnings",
   "deduplication state is not shared between processes": "consuming.md#duplicates-and-idempotency",
   "key-shared subscriptions warn of broker bugs": "known-issues.md#key-shared-subscriptions",
+  "expired messages are skipped": "tasks.md#time-to-live",
+  "the process died between the topic and its subscriptions": "publishing.md#publish-before-consumers-start",
   "expired messages are reported": "errors.md#warnings",
   "failed messages are reported": "errors.md#warnings",
   "slow work fills the window": "reliability.md#stall-detection",

@@ -1,12 +1,13 @@
 import type { Programs } from "../harness/programs.ts";
-import { type Simulation, simulate } from "../harness/simulation.ts";
+import { simulate } from "../harness/simulation.ts";
 import { applyEvent } from "./events.ts";
 import type { History } from "./history.ts";
-import { deadLetterTopic, idIn } from "./messages.ts";
+import { deadLetterTopic, idIn, scriptTopic } from "./messages.ts";
 import { monitor } from "./monitor.ts";
 import { Publisher, plainPublisher } from "./publisher.ts";
 import { RequestReply } from "./requests.ts";
 import { isExclusive, type Scenario } from "./scenario.ts";
+import { Script } from "./script.ts";
 import { Service } from "./service.ts";
 import { Stage } from "./stage.ts";
 
@@ -14,6 +15,8 @@ export interface Execution {
   readonly history: History;
   /** A checksum of all network traffic. */
   readonly trace: number;
+  /** What a process or the scenario has thrown. The history then ends there. */
+  readonly error?: Error;
 }
 
 /** How long the services must be idle to count as done. Covers a redelivery, and the discovery of a new partition. */
@@ -25,19 +28,26 @@ const resumeLimitMs = 90_000;
 /** How long the services may stay busy after the last fault and the last message. */
 const drainLimitMs = 3_600_000;
 
-export function execute(scenario: Scenario, programs?: Programs): Promise<Execution> {
+export async function execute(scenario: Scenario, programs?: Programs): Promise<Execution> {
   const options = { seed: scenario.seed, limitMs: 4 * drainLimitMs, ...(programs && { programs }) };
-  return simulate(async (sim) => ({ history: await runScenario(sim, scenario), trace: sim.trace() }), options);
+  let stage: Stage | undefined;
+  const error = await simulate(async (sim) => {
+    stage = await Stage.start(sim, scenario);
+    await runScenario(stage);
+  }, options).catch((error: Error) => (stage ? error : Promise.reject(error)));
+  const { history, sim } = stage as Stage;
+  recordBrokerState(stage as Stage);
+  return { history, trace: sim.trace(), ...(error && { error }) };
 }
 
-async function runScenario(sim: Simulation, scenario: Scenario): Promise<History> {
-  const stage = await Stage.start(sim, scenario);
-  const { history } = stage;
+async function runScenario(stage: Stage): Promise<void> {
+  const { sim, scenario, history } = stage;
   void monitor(stage);
 
   const services = scenario.services.map((_, index) => new Service(stage, index));
   const publishers = scenario.publishers.map((spec, index) => new Publisher(stage, `publisher-${index}`, spec));
   const requestReply = scenario.requester && new RequestReply(stage, scenario.requester);
+  const script = scenario.script && new Script(stage, scenario.script);
   for (const application of [...services, ...publishers, requestReply]) {
     await application?.start();
   }
@@ -46,6 +56,7 @@ async function runScenario(sim: Simulation, scenario: Scenario): Promise<History
   await Promise.all([
     ...publishers.map((publisher) => publisher.publishAll()),
     requestReply?.requestAll(),
+    script?.runAll(),
     ...scenario.events.map((event) => sim.sleep(1_000 * event.atS).then(() => applyEvent(stage, services, event))),
   ]);
   const quietMs = idleMs + redeliveryDelayMs(scenario);
@@ -56,14 +67,13 @@ async function runScenario(sim: Simulation, scenario: Scenario): Promise<History
     publishUntilReceived(stage),
     ...publishers.map((publisher, index) => publisher.publish(scenario.publishers[index]?.messages ?? 0)),
     requestReply?.request("final"),
+    script?.readAll(),
   ]);
   await untilIdle(stage, isEverythingHandled(stage) ? 2_000 : quietMs);
   history.endedAt = sim.now();
 
   await Promise.all(services.map((service) => service.stop()));
   await Promise.all([...stage.actors].map((actor) => stage.exit(actor)));
-  recordBrokerState(stage);
-  return history;
 }
 
 /**
@@ -90,7 +100,7 @@ async function untilIdle(stage: Stage, quietMs: number): Promise<void> {
       return;
     }
   }
-  throw new Error(`the services are still busy ${drainLimitMs} ms after the last message`);
+  history.isStillBusy = true;
 }
 
 function isEverythingHandled({ history: { sends, attempts }, scenario }: Stage): boolean {
@@ -125,8 +135,12 @@ async function publishUntilReceived(stage: Stage): Promise<void> {
 
 function recordBrokerState(stage: Stage): void {
   const { cluster, history } = stage;
-  for (const topic of stage.partitions()) {
-    history.stored.push(...cluster.messages(topic).map(({ payload }) => ({ id: idIn(payload), topic })));
+  const storedIn = (partitions: string[]) =>
+    partitions.flatMap((topic) => cluster.messages(topic).map(({ payload }) => ({ id: idIn(payload), topic })));
+  history.stored.push(...storedIn(stage.partitions()));
+  history.scriptStored.push(...storedIn(stage.partitions(scriptTopic)));
+  for (const { subscription, payload, at } of cluster.consumed.toReversed()) {
+    history.consumedAt.set(`${subscription} ${idIn(payload)}`, at);
   }
   for (const { payload, attributes } of cluster.messages(deadLetterTopic)) {
     history.deadLetters.push({ id: idIn(payload), subscription: attributes["x-original-subscription"] ?? "" });

@@ -1,9 +1,79 @@
 import type { Analysis, Violation } from "./invariants/analysis.ts";
+import { isExclusive } from "./scenario.ts";
 
 type Matcher = (violation: Violation, analysis: Analysis) => boolean;
 
 /**
- * Known bugs of the client, by name. Each predicate recognizes the violations that the bug causes, and
+ * Known bugs and limits of the client, by name. Each predicate recognizes the violations that one of them causes, and
  * `scenarios/NAME.json` reproduces it. Remove the entry when you fix the bug, and keep the scenario.
  */
-export const expectedFailures: Readonly<Record<string, Matcher>> = {};
+export const expectedFailures: Readonly<Record<string, Matcher>> = {
+  /**
+   * After a takeover, the broker gives the new replica a newer message before the unacknowledged ones. Resubscribing at
+   * the first message would restore the order, but loses messages on a real broker.
+   */
+  "takeover-starts-with-a-newer-message": ({ kind, subscription, send, overtaken }, { services }) => {
+    const service = services.find((entry) => entry.subscription === subscription);
+    if (kind !== "handling order" || !service || !isExclusive(service.spec) || service.processes.length < 2) {
+      return false;
+    }
+    const [from, to] = [overtaken?.startedAt ?? 0, service.attemptsById.get(send?.id ?? "")?.[0]?.startedAt ?? 0];
+    return service.processes.some(({ events }) =>
+      events.some(({ type, at }) => ["attached", "recovered", "connected"].includes(type) && from <= at && at <= to),
+    );
+  },
+
+  /**
+   * A shared replica vanishes behind a dropped connection. The broker keeps sending it messages, and each waits for the
+   * acknowledgement timeout of ten minutes that `admin` has set.
+   */
+  "vanished-replica-delays-its-messages": ({ kind, subscription }, { scenario, services, history }) =>
+    history.isStillBusy &&
+    ["services still busy", "message stalled", "message lost"].includes(kind) &&
+    scenario.cluster.generation === "0.15" &&
+    scenario.events.some((event) => event.kind === "drop-link") &&
+    services.some(
+      ({ spec, subscription: name }) => name === (subscription ?? name) && spec.admin && !isExclusive(spec),
+    ),
+
+  /**
+   * A replica that was replaced finishes a job after the broker has restarted with an empty log. Its acknowledgement
+   * applies to the new message with the same offset.
+   */
+  "late-acknowledgement-hits-new-log": ({ kind, subscription, send }, { services, history }) => {
+    const consumedAt = history.consumedAt.get(`${subscription} ${send?.id}`);
+    const attempts = services.find((service) => service.subscription === subscription)?.attempts ?? [];
+    const logLosses = history.losses.filter(({ cause }) => cause === "killed-broker-loses-log");
+    return (
+      kind === "message lost" &&
+      consumedAt !== undefined &&
+      attempts.some(
+        ({ startedAt, endedAt = 0 }) =>
+          Math.abs(consumedAt - endedAt) < 1_000 && logLosses.some(({ at }) => startedAt < at && at < endedAt),
+      )
+    );
+  },
+
+  "close-drops-first-messages-of-lazy-producer": ({ kind }, { scenario: { script } }) =>
+    kind === "script send failed with CLOSED" && Boolean(script?.isLazy && script.subscriptions > 0),
+
+  "frozen-creation-runs-out-of-time": ({ kind, message }, { scenario: { script } }) =>
+    kind === "script send failed with TIMEOUT" &&
+    script?.disruption?.kind === "freeze" &&
+    /createProducer/.test(message),
+
+  "retried-creation-skips-subscriptions": ({ kind }, { scenario: { script }, hasFaults }) =>
+    kind === "listed subscription missed a message" &&
+    (hasFaults || script?.createTimeoutMs !== null || script.sendTimeoutMs !== null || script.disruption !== null),
+
+  "short-sends-cancel-lazy-creation": ({ kind, message }, { scenario: { script } }) =>
+    kind === "script send failed with TIMEOUT" && script?.subscriptions === 0 && /not created yet/.test(message),
+
+  "closed-lazy-creation-keeps-a-timer": ({ kind, process }) =>
+    kind === "handle left open" && process?.name.startsWith("script-") === true,
+
+  "failover-behind-proxy-is-missed": ({ kind }, { scenario: { cluster, events } }) =>
+    (kind === "requests did not resume" || kind === "bug stall not reported") &&
+    cluster.proxy === true &&
+    events.some((event) => event.kind === "kill-broker" || event.kind === "suspend-broker"),
+};

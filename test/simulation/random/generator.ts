@@ -6,6 +6,8 @@ import type {
   RequesterSpec,
   Scenario,
   ScenarioEvent,
+  ScriptDisruption,
+  ScriptSpec,
   ServiceSpec,
   TopicSpec,
 } from "./scenario.ts";
@@ -23,6 +25,7 @@ const cluster: fc.Arbitrary<ClusterSpec> = fc.record({
   brokers: oneOf(1, 3, 3),
   bugs: often,
   tokenLifetimeS: oneOf(null, null, 10, 60),
+  proxy: oneOf(false, false, false, true, true),
 });
 
 const topic: fc.Arbitrary<TopicSpec> = fc.record({
@@ -33,8 +36,9 @@ const topic: fc.Arbitrary<TopicSpec> = fc.record({
 
 const publisher: fc.Arbitrary<PublisherSpec> = fc.record({
   link,
-  lifetime: oneOf("long", "long", "long", "per-message"),
+  lifetime: oneOf("long", "long", "lazy", "per-message"),
   order: oneOf("partition", "key", "none"),
+  maxInFlight: oneOf(256, 256, 4),
   resend: oneOf("always", "always", "always", "never"),
   deduplicate: often,
   listsSubscriptions: rarely,
@@ -52,7 +56,7 @@ const service: fc.Arbitrary<ServiceSpec> = fc.record({
   type: oneOf("shared", "shared", "shared", "exclusive", "exclusive", "failover", "key-shared"),
   replicas: oneOf(1, 1, 2, 3),
   admin: often,
-  deadLetter: often,
+  deadLetter: oneOf<ServiceSpec["deadLetter"]>(false, false, false, true, true, true, "failing", "failing"),
   reader: oneOf("run", "run", "run", "loop"),
   concurrency: oneOf(1, 4, 10),
   order: oneOf("key", "partition", "none"),
@@ -64,13 +68,41 @@ const service: fc.Arbitrary<ServiceSpec> = fc.record({
 
 const requester: fc.Arbitrary<RequesterSpec> = fc.record({
   link,
-  requests: oneOf(1, 10, 60),
+  requests: oneOf(1, 10, 60, 60),
   intervalMs: oneOf(0, 500, 2_000),
   timeoutS: oneOf(30, 10),
   replyMs: oneOf(0, 2_000),
 });
 
 const atS = fc.oneof(fc.nat(10), fc.nat(40), fc.nat(120));
+
+/** Most steps of a creation are among the first few callbacks. */
+const step = fc.oneof(fc.integer({ min: 1, max: 12 }), fc.integer({ min: 1, max: 60 }));
+const disruption: fc.Arbitrary<ScriptDisruption | null> = fc.oneof(
+  fc.constant(null),
+  fc.record({ step, kind: fc.constant("close"), timeoutMs: oneOf(null, 20_000, 0) }),
+  fc.record({ step, kind: fc.constant("abort") }),
+  fc.record({ step, kind: fc.constant("freeze"), forS: oneOf(2, 70, 70) }),
+  fc.record({ step, kind: fc.constant("kill") }),
+);
+
+const script: fc.Arbitrary<ScriptSpec> = fc.record({
+  disruption,
+  link: oneOf("lan", "wan", "wan", "mobile"),
+  atS,
+  runs: oneOf(1, 1, 2),
+  isLazy: oneOf(false, true, true),
+  warmsUp: often,
+  partitions: oneOf(0, 3),
+  subscriptions: oneOf(0, 1, 2),
+  admin: rarely,
+  style: oneOf("await", "await", "close", "flush", "stream"),
+  messages: oneOf(1, 3, 12, 12),
+  intervalMs: oneOf(0, 1_000, 1_000),
+  createTimeoutMs: oneOf(null, null, null, null, null, 500, 1_000, 2_000),
+  sendTimeoutMs: oneOf(null, null, 400, 800),
+});
+
 const eventOf = <const Kind, Fields>(kind: Kind, fields: { [Key in keyof Fields]: fc.Arbitrary<Fields[Key]> }) =>
   fc.tuple(atS, fc.record<Fields>(fields)).map(([atS, values]) => ({ atS, kind, ...values }));
 
@@ -109,7 +141,8 @@ export const scenarios: fc.Arbitrary<Scenario> = fc
     topic,
     publishers: fc.array(publisher, { minLength: 1, maxLength: 2 }),
     services: fc.array(service, { minLength: 1, maxLength: 2 }),
-    requester: fc.tuple(rarely, requester).map(([isPresent, spec]) => (isPresent ? spec : null)),
+    requester: fc.tuple(oneOf(false, false, true), requester).map(([isPresent, spec]) => (isPresent ? spec : null)),
+    script: fc.tuple(often, script).map(([isPresent, spec]) => (isPresent ? spec : null)),
   })
   .map(feasible);
 
@@ -122,12 +155,18 @@ function feasible(scenario: Scenario): Scenario {
   // On this link, a window of large messages would take longer than the broker's acknowledgement timeout.
   const hasSlowDownlink = scenario.services.some(({ link }) => link === "mobile");
   const publishers = scenario.publishers.map((spec) => {
-    // Without `ready()` or with a short timeout, only small messages are sure to get through in time.
-    const mayTimeOut = spec.lifetime === "per-message" || spec.timeoutS < 60;
-    const bytes = Math.min(spec.bytes, mayTimeOut ? 2_000 : hasSlowDownlink ? 8_192 : spec.bytes);
-    const intervalMs = Math.max(spec.intervalMs, !mayTimeOut ? 0 : spec.link === "lan" ? 20 : 1_000);
+    // With a short timeout, only small messages are sure to get through in time. Without `ready()`, only a few are.
+    const isPerMessage = spec.lifetime === "per-message";
+    const bytes = Math.min(
+      spec.bytes,
+      isPerMessage || spec.timeoutS < 60 ? 2_000 : hasSlowDownlink ? 8_192 : spec.bytes,
+    );
+    const intervalMs = Math.max(spec.intervalMs, !isPerMessage ? 0 : spec.link === "lan" ? 20 : 1_000);
+    // The invariants of a growth need the partition count of each producer, which a lazy one does not reveal.
+    const lifetime =
+      spec.lifetime === "lazy" && scenario.events.some(({ kind }) => kind === "grow") ? "long" : spec.lifetime;
     const limit = Math.min(maxBytesPerPublisher / bytes, maxPublishingMs / intervalMs);
-    return { ...spec, bytes, intervalMs, messages: Math.min(spec.messages, Math.floor(limit)) };
+    return { ...spec, lifetime, bytes, intervalMs, messages: Math.min(spec.messages, Math.floor(limit)) };
   });
   const services = scenario.services.map((spec) => ({
     ...spec,

@@ -15,6 +15,15 @@ export interface History {
   /** The messages that the brokers accepted, in order. A message that was stored twice appears twice. */
   readonly stored: StoredMessage[];
   readonly deadLetters: { id: string; subscription: string }[];
+  readonly scriptRuns: ScriptRun[];
+  readonly scriptStored: StoredMessage[];
+  /** `SUBSCRIPTION ID` for each message of the script that a listed subscription has received. */
+  readonly scriptReceipts: Set<string>;
+  /**
+   * By `SUBSCRIPTION ID`, when the broker first got an acknowledgement for a message or skipped it. On a non-reliable
+   * topic, when it passed the message to a consumer.
+   */
+  readonly consumedAt: Map<string, number>;
   readonly losses: LossRecord[];
   readonly bugStalls: StallRecord[];
   /** The periods during which a partition was being added. */
@@ -25,6 +34,8 @@ export interface History {
   quietAt: number;
   /** When the final messages had been given time to arrive. The processes shut down afterwards. */
   endedAt: number;
+  /** Whether the services were still handling messages an hour after the last one was sent. */
+  isStillBusy: boolean;
 }
 
 export interface ProcessRecord {
@@ -42,6 +53,8 @@ export interface ProcessRecord {
   readonly samples: Sample[];
   /** Number of timers and sockets that were still open after `close()`. */
   leakedHandles: number;
+  /** Whether the process gives itself a reason for warnings, for example with a timeout that is too short. */
+  mayWarn: boolean;
 }
 
 interface Sample extends Health {
@@ -69,6 +82,24 @@ export interface Send {
   expiresAt: number | undefined;
   settledAt: number | undefined;
   error: DanubeError | undefined;
+}
+
+/** One process of the script. */
+export interface ScriptRun {
+  readonly process: ProcessRecord;
+  readonly sends: ScriptSend[];
+  readonly flushes: { earlier: readonly ScriptSend[]; resolvedAt: number }[];
+  close?: { earlier: readonly ScriptSend[]; calledAt: number; timeoutMs: number | null; resolvedAt?: number };
+  wasKilled: boolean;
+}
+
+export interface ScriptSend {
+  readonly id: string;
+  readonly startedAt: number;
+  readonly timeoutMs: number;
+  abortedAt?: number;
+  settledAt?: number;
+  error?: DanubeError;
 }
 
 export interface StoredMessage {
@@ -109,6 +140,6 @@ export interface StallRecord extends BugStall {
   to: number;
 }
 
-export function isAcknowledged({ settledAt, error }: Send): boolean {
+export function isAcknowledged({ settledAt, error }: Send | ScriptSend): boolean {
   return settledAt !== undefined && error === undefined;
 }

@@ -1,34 +1,56 @@
-// Explores random scenarios. Each new kind of failure is shrunk and written to .test-results/.
-//
-//   npm run simulate -- --minutes 10              explore for ten CPU minutes, from a random scenario number
-//   npm run simulate -- --from 1 --count 100      run the scenarios numbered 1 to 100
-//   npm run simulate -- --replay FILE             print the timeline of a stored scenario
-//   npm run simulate -- --plant all --minutes 5   check that each planted bug is found within five CPU minutes
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import process from "node:process";
 import { parseArgs } from "node:util";
-import { checkInteger } from "../../../src/lib/check.ts";
+import { checkInteger, checkOneOf } from "../../../src/lib/check.ts";
 import { check, describe } from "./check.ts";
-import { exceptions } from "./exceptions.ts";
 import { cpuMs, generate, shrink } from "./explore.ts";
 import { plant, plantedBugs } from "./planted-bugs.ts";
+import { Report } from "./report.ts";
 import { timelineOf } from "./timeline.ts";
 
-const { values } = parseArgs({
-  options: {
-    minutes: { type: "string" },
-    count: { type: "string" },
-    from: { type: "string", default: String(Math.floor(Math.random() * 1e9)) },
-    replay: { type: "string" },
-    plant: { type: "string" },
-  },
-});
-const from = Number(values.from);
-const count = Number(values.count ?? 1e9);
-const minutes = Number(values.minutes ?? (values.count ? 1e6 : 1));
-checkInteger("--from", from, 0);
-checkInteger("--count", count, 1);
-checkInteger("--minutes", minutes, 1);
+const usage = `Explores random scenarios. Each new kind of failure is shrunk and written to .test-results/.
+
+usage: npm run simulate -- [OPTION]...
+
+  --minutes N    explore for N CPU minutes (default: 1, or no limit with --count)
+  --count N      stop after N scenarios
+  --from N       number of the first scenario (default: random)
+  --replay FILE  print the timeline of a stored scenario
+  --plant NAME   check that a planted bug is found within --minutes; "all" checks each of them
+  --help         print this help`;
+
+function parseOptions() {
+  try {
+    const text = { type: "string" } as const;
+    const { values } = parseArgs({
+      options: {
+        minutes: text,
+        count: text,
+        from: text,
+        replay: text,
+        plant: text,
+        help: { type: "boolean", short: "h" },
+      },
+    });
+    const from = Number(values.from ?? Math.floor(Math.random() * 1e9));
+    const count = Number(values.count ?? 1e9);
+    const minutes = Number(values.minutes ?? (values.count ? 1e6 : 1));
+    checkInteger("--from", from, 0);
+    checkInteger("--count", count, 1);
+    checkInteger("--minutes", minutes, 1);
+    checkOneOf("--plant", values.plant ?? "all", ["all", ...Object.keys(plantedBugs)]);
+    return { values, from, count, minutes };
+  } catch (error) {
+    console.error(`${(error as Error).message}\n\n${usage}`);
+    return process.exit(2);
+  }
+}
+
+const { values, from, count, minutes } = parseOptions();
+if (values.help) {
+  console.log(usage);
+  process.exit();
+}
 
 if (!values.replay) {
   // Stack traces take a tenth of the time. A replay shows them.
@@ -45,27 +67,19 @@ function* numbers(): Iterable<number> {
 
 async function replay(file: string): Promise<boolean> {
   const { history, trace, violations, expectedFailures } = await check(JSON.parse(readFileSync(file, "utf8")));
-  const expected = [...expectedFailures].map((name) => `expected failure: ${name}`);
-  console.log(
-    [...(history ? timelineOf(history) : []), `trace ${trace}`, ...expected, ...describe(violations)].join("\n"),
-  );
+  const expected = [...expectedFailures.keys()].map((name) => `expected failure: ${name}`);
+  console.log([...timelineOf(history), `trace ${trace}`, ...expected, ...describe(violations)].join("\n"));
   return violations.length === 0;
 }
 
 async function explore(): Promise<boolean> {
-  const tallies = { exception: new Map<string, number>(), "expected failure": new Map<string, number>() };
-  const add = (tally: Map<string, number>, name: string) => tally.set(name, (tally.get(name) ?? 0) + 1);
+  const report = new Report();
   const kinds = new Set<string>();
-  const totals = { passed: 0, failed: 0, simulatedMs: 0 };
   for (const number of numbers()) {
     const result = await check(await generate(number));
-    totals[result.violations.length === 0 ? "passed" : "failed"]++;
-    totals.simulatedMs += result.history?.endedAt ?? 0;
-    for (const name of result.exceptions) {
-      add(tallies.exception, `${name} (docs/${exceptions[name]})`);
-    }
-    for (const name of result.expectedFailures) {
-      add(tallies["expected failure"], name);
+    report.add(result);
+    if (result.error) {
+      console.log(timelineOf(result.history).join("\n"));
     }
     const kind = result.violations[0]?.kind;
     if (kind !== undefined) {
@@ -76,15 +90,8 @@ async function explore(): Promise<boolean> {
       await saveShrunk(number, kind);
     }
   }
-  for (const [title, tally] of Object.entries(tallies)) {
-    for (const [name, scenarios] of [...tally].sort(([, a], [, b]) => b - a)) {
-      console.log(`${String(scenarios).padStart(6)} with ${title}: ${name}`);
-    }
-  }
-  const hours = (totals.simulatedMs / 3_600_000).toFixed(1);
-  console.log(`simulated ${hours} hours in ${(cpuMs() / 60_000).toFixed(1)} CPU minutes, from scenario ${from}`);
-  console.log(`${totals.passed} passed, ${totals.failed} failed`);
-  return totals.failed === 0;
+  console.log(report.format(`in ${(cpuMs() / 60_000).toFixed(1)} CPU minutes, from scenario ${from}`));
+  return kinds.size === 0;
 }
 
 async function saveShrunk(number: number, kind: string): Promise<void> {

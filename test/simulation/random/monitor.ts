@@ -17,13 +17,19 @@ export async function monitor(stage: Stage): Promise<never> {
   }
 }
 
-function isCutOff({ unreachable }: Stage, { application, danube }: Actor): boolean {
+function isCutOff({ cluster, unreachable }: Stage, { application, danube }: Actor): boolean {
+  const isUnreachable = (topic: string, url = "") =>
+    cluster.urls.length > 1
+      ? unreachable.has(cluster.urls.indexOf(url))
+      : // One URL may be that of a proxy.
+        unreachable.has(cluster.topics().find((state) => state.topic === topic)?.owner ?? 0);
   return danube
     .status()
     .subscriptions.flatMap(({ partitions }) => partitions)
     .some(
-      ({ state, url = "" }) =>
-        state === "recovering" || (state === "attached" && (unreachable.has(url) || application.link.isHung())),
+      ({ state, topic, url }) =>
+        state === "recovering" ||
+        (state === "attached" && ((unreachable.size > 0 && isUnreachable(topic, url)) || application.link.isHung())),
     );
 }
 

@@ -25,6 +25,36 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     original: 'resend === "never" && (mayBeAccepted || entry.outcome === "unknown")',
     replacement: 'resend === "never" && mayBeAccepted',
   },
+  "ready-ignores-the-rate": {
+    file: "producer/pipeline/queue-limit.ts",
+    original: "!wouldBeLate(count, bytes + reservations * latestSize)",
+    replacement: "true",
+  },
+  "flush-waits-for-one-message": {
+    file: "producer/pipeline/send-queue.ts",
+    original: "remaining: outstanding.size(), resolve",
+    replacement: "remaining: 1, resolve",
+  },
+  "stream-closes-without-flush": {
+    file: "producer/writable.ts",
+    original: "await sink.flush();",
+    replacement: "",
+  },
+  "aborted-send-is-never-sent": {
+    file: "producer/pipeline/queue-entry.ts",
+    original: "sendAbortedError(signal, this.outcome)",
+    replacement: "sendAbortedError(signal)",
+  },
+  "close-skips-lazy-producers": {
+    file: "client/create-client.ts",
+    original: "scope.pending.size > 0",
+    replacement: "false",
+  },
+  "last-partition-lacks-subscriptions": {
+    file: "consumer/provisioning/subscription-setup.ts",
+    original: "partitions: missing }",
+    replacement: "partitions: missing.slice(0, Math.max(1, missing.length - 1)) }",
+  },
   "owner-is-never-forgotten": {
     file: "cluster/errors/recovery.ts",
     original: "invalidateRoute?.(error);",
@@ -49,6 +79,11 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     file: "consumer/dispatch/run.ts",
     original: "// The attempt was interrupted, so do not retry or dead-letter the message.",
     replacement: "delivery.source.handled(delivery);",
+  },
+  "last-nack-is-dropped": {
+    file: "consumer/dispatch/dispatcher.ts",
+    original: '(await this.abandon(attempt, new Error(reason))) === "settled"',
+    replacement: "(await this.abandon(attempt, new Error(reason)))",
   },
   "moved-stream-is-kept": {
     file: "consumer/partition/session.ts",

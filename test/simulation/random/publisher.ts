@@ -1,11 +1,12 @@
-import type { DanubeError, Producer, ProducerOptions, Schema } from "../../../src/entries/main.ts";
+import type { DanubeError, LazyProducer, Producer, ProducerOptions, Schema } from "../../../src/entries/main.ts";
 import type { Send } from "./history.ts";
 import { formatId, type OrderPayload, payloadOf, subscriptionName, topic } from "./messages.ts";
 import type { PublisherSpec } from "./scenario.ts";
 import type { Actor, Stage } from "./stage.ts";
 
 /** Without a schema, the producer sends strings. */
-type AnyProducer = Producer<OrderPayload | string>;
+type AnyProducer = LazyProducer<OrderPayload | string> & Partial<Pick<Producer, "partitions">>;
+type AnyOptions = ProducerOptions<OrderPayload> & { schema: Schema<OrderPayload> };
 type ExtraOptions = Pick<ProducerOptions, "route" | "partitions" | "grow">;
 
 /** An application that publishes to the topic. */
@@ -29,6 +30,9 @@ export class Publisher {
       this.#producer = await this.#stage.setUp(actor, "createProducer", () => this.#createProducer());
     } else {
       await this.#stage.setUp(actor, "ready", () => actor.danube.ready());
+    }
+    if (this.#spec.lifetime === "lazy") {
+      this.#producer = actor.application.modules.lazyProducer(actor.danube, this.#options()) as AnyProducer;
     }
     actor.record.runningAt = this.#stage.sim.now();
   }
@@ -100,20 +104,25 @@ export class Publisher {
   }
 
   #createProducer(): Promise<AnyProducer> {
-    const { order, resend, deduplicate, timeoutS, listsSubscriptions } = this.#spec;
+    return this.actor.danube.createProducer(this.#options()) as Promise<AnyProducer>;
+  }
+
+  #options(): AnyOptions {
+    const { order, maxInFlight, resend, deduplicate, timeoutS, listsSubscriptions } = this.#spec;
     const { services, topic: topicSpec } = this.#stage.scenario;
     const subscriptions = services.map(({ type }, index) => ({ name: subscriptionName(index), type }));
-    return this.actor.danube.createProducer({
+    return {
       topic,
       name: this.actor.record.name,
       order,
+      maxInFlight,
       resend,
       deduplicate,
       sendTimeoutMs: 1_000 * timeoutS,
       ...(this.actor.schema && { schema: this.actor.schema }),
       ...(listsSubscriptions && topicSpec.dispatch === "reliable" && { subscriptions }),
       ...this.#extraOptions,
-    } as ProducerOptions<OrderPayload> & { schema: Schema<OrderPayload> }) as Promise<AnyProducer>;
+    } as AnyOptions;
   }
 }
 

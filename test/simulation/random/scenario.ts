@@ -1,4 +1,5 @@
-// A random scenario is plain data, so that it can be shrunk, stored and replayed.
+// A random scenario is plain data, so that it can be shrunk, stored and replayed. Stored scenarios may omit the
+// optional fields.
 import type { LinkShape } from "../harness/link.ts";
 import type { OutageKind } from "../harness/token-service.ts";
 
@@ -11,6 +12,7 @@ export interface Scenario {
   /** Each service has its own subscription to the topic. */
   services: ServiceSpec[];
   requester: RequesterSpec | null;
+  script?: ScriptSpec | null;
   events: ScenarioEvent[];
 }
 
@@ -21,6 +23,8 @@ export interface ClusterSpec {
   bugs: boolean;
   /** `null` if the brokers require no token. */
   tokenLifetimeS: number | null;
+  /** Whether clients connect through a proxy that responds with UNAVAILABLE for a dead broker, as Envoy does. */
+  proxy?: boolean;
 }
 
 export interface TopicSpec {
@@ -33,8 +37,9 @@ export interface TopicSpec {
 export interface PublisherSpec {
   link: LinkName;
   /** A `"per-message"` publisher creates and closes a producer for each message, like a serverless function. */
-  lifetime: "long" | "per-message";
+  lifetime: "long" | "lazy" | "per-message";
   order: "partition" | "key" | "none";
+  maxInFlight?: number;
   resend: "always" | "never";
   deduplicate: boolean;
   /** Whether the producer lists the services in its `subscriptions` option. */
@@ -56,7 +61,8 @@ export interface ServiceSpec {
   type: "shared" | "exclusive" | "failover" | "key-shared";
   replicas: number;
   admin: boolean;
-  deadLetter: boolean;
+  /** With `"failing"`, every dead-letter publish is rejected. */
+  deadLetter: boolean | "failing";
   reader: "run" | "loop";
   concurrency: number;
   order: "key" | "partition" | "none";
@@ -77,6 +83,36 @@ export interface RequesterSpec {
   /** The time that the service needs to reply. */
   replyMs: number;
 }
+
+/** A function or script that creates its own topic, with listed subscriptions, and exits after a few messages. */
+export interface ScriptSpec {
+  link: LinkName;
+  atS: number;
+  /** How many processes run it, one after another. */
+  runs: number;
+  isLazy: boolean;
+  /** Whether it calls `ready()` a second before its first send. */
+  warmsUp: boolean;
+  partitions: number;
+  subscriptions: number;
+  admin: boolean;
+  /** It awaits each send, or starts all of them and then closes or flushes, or pipes them to `writable()`. */
+  style: "await" | "close" | "flush" | "stream";
+  messages: number;
+  /** The pause after each awaited send. */
+  intervalMs: number;
+  createTimeoutMs: number | null;
+  sendTimeoutMs: number | null;
+  disruption: ScriptDisruption | null;
+}
+
+/** Strikes after the process has run `step` timer and I/O callbacks. */
+export type ScriptDisruption = { step: number } & (
+  | { kind: "close"; timeoutMs: number | null }
+  | { kind: "abort" }
+  | { kind: "freeze"; forS: number }
+  | { kind: "kill" }
+);
 
 /** Indexes such as `service` wrap around, so that an event stays valid while its scenario shrinks. */
 export type ScenarioEvent = { atS: number } & (Operation | Fault);

@@ -1,6 +1,6 @@
 import type { DanubeError, Message, Subscription } from "../../../src/entries/main.ts";
 import type { Attempt } from "./history.ts";
-import { deadLetterTopic, type OrderPayload, parseId, subscriptionName, topic } from "./messages.ts";
+import { deadLetterTopic, type OrderPayload, parseId, subscriptionName, topic, unavailableTopic } from "./messages.ts";
 import { isFault, type ServiceSpec } from "./scenario.ts";
 import type { Actor, Stage } from "./stage.ts";
 
@@ -82,7 +82,7 @@ export class Service {
           type,
           admin: actor.admin,
           schema: actor.schema,
-          deadLetter: deadLetter ? deadLetterTopic : undefined,
+          deadLetter: deadLetter === "failing" ? unavailableTopic : deadLetter ? deadLetterTopic : undefined,
         }),
       );
       actor.record.runningAt = this.#stage.sim.now();
@@ -121,7 +121,7 @@ export class Service {
   async #run(actor: Actor, subscription: Subscription<unknown>): Promise<void> {
     const { concurrency, order, failures, deadLetter } = this.#spec;
     // A message is also parked if a fault prevents its dead-lettering.
-    const parks = failures === "persistent" && (!deadLetter || this.#stage.scenario.events.some(isFault));
+    const parks = failures === "persistent" && (deadLetter !== true || this.#stage.scenario.events.some(isFault));
     const options = { concurrency, order, forMs: parks ? runForMs : undefined };
     do {
       await subscription

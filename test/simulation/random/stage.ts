@@ -37,11 +37,11 @@ export class Stage {
   readonly history: History;
   /** The processes that are running or paused. */
   readonly actors: Set<Actor> = new Set();
-  /** The URLs of the brokers that are killed or suspended. */
-  readonly unreachable: Set<string> = new Set();
+  /** The indexes of the brokers that are killed or suspended. */
+  readonly unreachable: Set<number> = new Set();
 
   static async start(sim: Simulation, scenario: Scenario): Promise<Stage> {
-    const { generation, brokers, tokenLifetimeS } = scenario.cluster;
+    const { generation, brokers, tokenLifetimeS, proxy } = scenario.cluster;
     const cluster = await sim.startCluster({
       generation,
       brokers,
@@ -49,6 +49,7 @@ export class Stage {
       mode: brokers === 1 && generation === "0.19" ? "standalone" : "cluster",
       faults: bugsOf(scenario.cluster),
       failoverMs,
+      proxy,
       ...(tokenLifetimeS !== null && { tokens: [validToken] }),
     });
     const { dispatch, partitions } = scenario.topic;
@@ -74,12 +75,17 @@ export class Stage {
       errors: [],
       stored: [],
       deadLetters: [],
+      scriptRuns: [],
+      scriptStored: [],
+      scriptReceipts: new Set(),
+      consumedAt: new Map(),
       losses: [],
       bugStalls: [],
       growths: [],
       startedAt: 0,
       quietAt: 0,
       endedAt: 0,
+      isStillBusy: false,
     };
   }
 
@@ -96,6 +102,7 @@ export class Stage {
       pauses: [],
       samples: [],
       leakedHandles: 0,
+      mayWarn: false,
     };
     const actor: Actor = {
       application,
@@ -126,6 +133,19 @@ export class Stage {
     return undefined;
   }
 
+  /** Freezes a process, and resolves when it has resumed. */
+  async pause({ application, record }: Actor, forMs: number): Promise<void> {
+    const isRunning = application.state === "running";
+    if (isRunning) {
+      record.pauses.push({ from: this.sim.now(), to: this.sim.now() + forMs });
+      application.pause();
+    }
+    await this.sim.sleep(forMs);
+    if (isRunning) {
+      application.resume();
+    }
+  }
+
   kill(actor: Actor): void {
     actor.record.stoppedAt ??= this.sim.now();
     actor.application.kill();
@@ -144,9 +164,9 @@ export class Stage {
     this.kill(actor);
   }
 
-  /** The names of the topic's partitions, or the name of the topic if it has none. */
-  partitions(): string[] {
-    return this.cluster.topics().flatMap((state) => (state.topic.startsWith(topic) ? state.topic : []));
+  /** The names of a topic's partitions, or the name of the topic if it has none. */
+  partitions(name: string = topic): string[] {
+    return this.cluster.topics().flatMap((state) => (state.topic.startsWith(name) ? state.topic : []));
   }
 }
 

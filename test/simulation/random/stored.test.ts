@@ -17,6 +17,8 @@ for (const name of Object.keys(expectedFailures)) {
   test(`the expected failure ${name} still occurs`, async () => {
     const result = await check(load(name));
     expect(describe(result.violations)).toEqual([]);
-    expect([...result.expectedFailures], "if the bug is fixed, remove it from expected-failures.ts").toContain(name);
+    expect([...result.expectedFailures.keys()], "if the bug is fixed, remove it from expected-failures.ts").toContain(
+      name,
+    );
   });
 }

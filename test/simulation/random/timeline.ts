@@ -1,3 +1,4 @@
+import type { DanubeError } from "../../../src/entries/main.ts";
 import type { TimedEvent } from "../harness/process.ts";
 import type { History } from "./history.ts";
 
@@ -17,7 +18,15 @@ export function timelineOf(history: History): string[] {
     ]),
     ...history.sends.flatMap(({ id, key, process, startedAt, settledAt, error }): Line[] => [
       [startedAt, process.name, `sends ${id} ${key ?? ""}`],
-      [settledAt, process.name, error ? `${id} failed (${error.outcome}): ${error.message}` : `${id} acknowledged`],
+      [settledAt, process.name, describeResult(id, error)],
+    ]),
+    ...history.scriptRuns.flatMap(({ process: { name }, sends, close }): Line[] => [
+      ...sends.flatMap(({ id, startedAt, settledAt, error }): Line[] => [
+        [startedAt, name, `sends ${id}`],
+        [settledAt, name, describeResult(id, error)],
+      ]),
+      [close?.calledAt, name, `calls close() with a timeout of ${close?.timeoutMs}`],
+      [close?.resolvedAt, name, "is closed"],
     ]),
     ...history.attempts.flatMap(({ id, number, process, startedAt, endedAt, result }): Line[] => [
       [startedAt, process.name, `handles ${id}, attempt ${number}`],
@@ -35,12 +44,16 @@ export function timelineOf(history: History): string[] {
       [to, "brokers", `last sample in which ${bug} stalls ${subscription} on ${topic}`],
     ]),
     ...history.scenario.events.map((event): Line => [history.startedAt + 1_000 * event.atS, "", JSON.stringify(event)]),
-    [history.quietAt, "", "the final messages begin"],
+    [history.quietAt || undefined, "", "the final messages begin"],
   ];
   return lines
     .filter(([at]) => at !== undefined)
     .sort(([a = 0], [b = 0]) => a - b)
     .map(([at = 0, actor, description]) => `${(at / 1_000).toFixed(3).padStart(9)} ${actor.padEnd(12)} ${description}`);
+}
+
+function describeResult(id: string, error: DanubeError | undefined): string {
+  return error ? `${id} failed (${error.outcome}): ${error.message}` : `${id} acknowledged`;
 }
 
 function describeEvent({ at: _, type, ...fields }: TimedEvent): string {

@@ -15,6 +15,10 @@ export interface Violation {
   readonly subscription?: string | undefined;
   /** The message concerned, if any. */
   readonly send?: Send;
+  /** The message that `send` has overtaken, if any. */
+  readonly overtaken?: Send;
+  /** The ID of the message concerned, if it is one of the script. */
+  readonly id?: string;
 }
 
 export type Invariant = (analysis: Analysis) => Iterable<Violation>;
@@ -28,6 +32,9 @@ export interface ServiceHistory {
   readonly attemptsById: ReadonlyMap<string, readonly Attempt[]>;
   readonly deadLetterIds: ReadonlySet<string>;
 }
+
+/** Without a fault, the next publish or the consumer's stream ends these. */
+const harmlessStalls = ["new-subscription-waits-for-publish", "subscribe-counts-as-connected"];
 
 /** A history with the indexes that the invariants need. */
 export class Analysis {
@@ -65,7 +72,7 @@ export class Analysis {
     this.isHealthy =
       !this.hasFaults &&
       history.losses.every(({ cause }) => cause === "deletion") &&
-      history.bugStalls.every(({ bug }) => bug === "new-subscription-waits-for-publish");
+      history.bugStalls.every(({ bug }) => harmlessStalls.includes(bug));
   }
 
   /** The stalls from broker bugs that affected a subscription at `time`, including those of its whole topic. */
@@ -86,7 +93,7 @@ export class Analysis {
 
   /** Whether the broker can redeliver a slow or parked message that a consumer still holds. */
   lacksLeases({ spec }: ServiceHistory): boolean {
-    const holdsMessages = spec.slowJobs > 0 || (spec.failures === "persistent" && !spec.deadLetter);
+    const holdsMessages = spec.slowJobs > 0 || (spec.failures === "persistent" && spec.deadLetter !== true);
     return this.scenario.cluster.generation === "0.15" && !isExclusive(spec) && holdsMessages;
   }
 }
@@ -94,6 +101,12 @@ export class Analysis {
 /** How long the process was paused between two times. */
 export function pausedMs({ pauses }: ProcessRecord, from: number, to: number): number {
   return pauses.reduce((sum, pause) => sum + Math.max(0, Math.min(to, pause.to) - Math.max(from, pause.from)), 0);
+}
+
+/** How late a timeout may fire. After a pause, the client waits for up to 5 s for responses that may be unread. */
+export function slackMs(process: ProcessRecord, from: number, to: number): number {
+  const paused = pausedMs(process, from, to);
+  return 50 + (paused > 0 ? paused + 5_000 : 0);
 }
 
 export const seconds = (ms: number | undefined): string => `${((ms ?? Number.NaN) / 1_000).toFixed(1)} s`;

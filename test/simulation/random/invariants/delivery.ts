@@ -1,9 +1,11 @@
 import { type ExceptionName, isException } from "../exceptions.ts";
-import { isAcknowledged, type LossRecord, type Send, type StallRecord } from "../history.ts";
+import { isAcknowledged, type LossRecord, type ProcessRecord, type Send, type StallRecord } from "../history.ts";
 import { type Analysis, type ServiceHistory, seconds, type Violation } from "./analysis.ts";
 
 /** Consumers tolerate this much clock skew before they skip an expired message. */
 const skewMs = 2_000;
+/** The events of a consumer whose stream has ended. */
+const interruptions = ["disconnected", "owner-lost", "retrying", "attached", "standby"];
 
 /** Every acknowledged message reaches a successful handler or a dead letter, or expires. */
 export function* messagesAreDelivered(analysis: Analysis): Iterable<Violation> {
@@ -12,7 +14,7 @@ export function* messagesAreDelivered(analysis: Analysis): Iterable<Violation> {
     const { subscription } = service;
     for (const send of sends.filter(isAcknowledged)) {
       const at = completedAt(analysis, service, send);
-      if (at === undefined && !mayHaveExpired(analysis, service, send)) {
+      if (at === undefined) {
         const message = `${subscription} never handled ${send.id}, acknowledged at ${seconds(send.settledAt)}`;
         yield { kind: "message lost", subscription, send, message, exception: excuseLoss(analysis, service, send) };
       } else if (at !== undefined && at > quietAt && send.startedAt < quietAt) {
@@ -36,23 +38,45 @@ export function completedAt(analysis: Analysis, service: ServiceHistory, { id }:
   return times.length > 0 ? Math.min(...times) : undefined;
 }
 
-/** Without faults, a message has not expired if its consumer had nothing else to do while it was still valid. */
-function mayHaveExpired({ isHealthy, scenario }: Analysis, service: ServiceHistory, send: Send): boolean {
-  const { expiresAt, settledAt = 0 } = send;
-  if (expiresAt === undefined) {
-    return false;
-  }
+/**
+ * Whether the message was skipped or acknowledged after its deadline. Without faults, that counts only if its consumer
+ * may have had something else to do while the message was still valid.
+ */
+function hasExpired({ isHealthy, scenario, history }: Analysis, service: ServiceHistory, send: Send): boolean {
+  const { id, expiresAt = Number.POSITIVE_INFINITY, settledAt = 0 } = send;
   const { slowJobs, failures, link } = service.spec;
   const isPrompt = isHealthy && scenario.events.length === 0 && slowJobs === 0 && failures === "none" && link === "lan";
-  return !isPrompt || expiresAt - settledAt < 500;
+  const consumedAt = history.consumedAt.get(`${service.subscription} ${id}`) ?? Number.NEGATIVE_INFINITY;
+  // A non-reliable topic has no acknowledgements, and the message may expire in the consumer's buffer.
+  const isLate =
+    consumedAt >= expiresAt - 1 || (scenario.topic.dispatch === "non-reliable" && send.expiresAt !== undefined);
+  return isLate && (!isPrompt || expiresAt - settledAt < 500);
+}
+
+/**
+ * A non-reliable topic drops a message if no consumer is connected. One that the broker has passed on is lost only if a
+ * replica stops or loses its connection afterwards, or parks it.
+ */
+function mayBeDropped({ scenario, history }: Analysis, service: ServiceHistory, { id }: Send): boolean {
+  const passedAt = history.consumedAt.get(`${service.subscription} ${id}`);
+  if (passedAt === undefined) {
+    return scenario.events.length > 0 || service.spec.link !== "lan";
+  }
+  const isDisturbed = ({ startedAt, stoppedAt = 0, events }: ProcessRecord) =>
+    startedAt <= passedAt &&
+    (stoppedAt < history.quietAt || events.some(({ type, at }) => at >= passedAt && interruptions.includes(type)));
+  return service.attemptsById.has(id) || service.processes.some(isDisturbed);
 }
 
 function excuseLoss(analysis: Analysis, service: ServiceHistory, send: Send): ExceptionName | undefined {
-  const { scenario, history, storedById, hasFaults } = analysis;
+  const { scenario, history, storedById } = analysis;
+  if (hasExpired(analysis, service, send)) {
+    return "expired messages are skipped";
+  }
   if (scenario.topic.dispatch === "non-reliable") {
-    const isConnected = !hasFaults && scenario.events.length === 0 && service.spec.link === "lan";
-    const isParked = service.attemptsById.has(send.id);
-    return isConnected && !isParked ? undefined : "non-reliable topics deliver only to connected consumers";
+    return mayBeDropped(analysis, service, send)
+      ? "non-reliable topics deliver only to connected consumers"
+      : undefined;
   }
   const isEarly = history.growths.some(
     ({ partition, to }) => storedById.get(send.id)?.[0]?.topic === partition && send.startedAt < to,
@@ -106,10 +130,13 @@ function isUnavoidable(analysis: Analysis, service: ServiceHistory, { bug, subsc
       // A repair begins only when a new message shows that the subscription is stalled.
       return !repairs || to + 1_000 < history.endedAt;
     case "sixth-delivery-stops-subscription":
-      return !repairs && (hasFaults || analysis.lacksLeases(service));
+      // Each takeover counts as a delivery.
+      return !repairs && (hasFaults || analysis.lacksLeases(service) || service.processes.length > 1);
     case "redelivery-waits-for-publish":
       // A lone consumer avoids the bug by acknowledging the newest message last.
       return hasFaults || service.processes.length > 1;
+    case "subscribe-counts-as-connected":
+      return hasFaults;
     case "lag-stops-subscription":
       return true;
     default:
@@ -117,14 +144,24 @@ function isUnavoidable(analysis: Analysis, service: ServiceHistory, { bug, subsc
   }
 }
 
-/** The client deletes a service's subscription only if a broker bug has stalled it for good. */
-export function* onlyDeadSubscriptionsAreDeleted({ history, services }: Analysis): Iterable<Violation> {
-  for (const loss of history.losses) {
-    const { cause, subscription, topic, at, ids } = loss;
-    if (cause === "deletion" && !isDead(loss) && services.some((service) => service.subscription === subscription)) {
-      const message = `${subscription} on ${topic} was deleted at ${seconds(at)}, with a backlog of ${ids.size}`;
+/** Deleting a service's subscription loses no message, unless a broker bug has stalled it for good. */
+export function* deletionsLoseNothing(analysis: Analysis): Iterable<Violation> {
+  for (const loss of analysis.history.losses.filter((loss) => loss.cause === "deletion" && !isDead(loss))) {
+    const { subscription, topic, at, ids } = loss;
+    const service = analysis.services.find((entry) => entry.subscription === subscription);
+    const lost = [...ids].filter(
+      (id) => service && !completedAt(analysis, service, analysis.sendsById.get(id) as Send),
+    );
+    if (lost.length > 0) {
+      const message = `${subscription} on ${topic} was deleted at ${seconds(at)}, and lost ${lost.length} message(s)`;
       yield { kind: "working subscription deleted", subscription, message };
     }
+  }
+}
+
+export function* servicesFinish({ history }: Analysis): Iterable<Violation> {
+  if (history.isStillBusy) {
+    yield { kind: "services still busy", message: "handlers were still running an hour after the last message" };
   }
 }
 

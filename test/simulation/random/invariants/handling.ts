@@ -123,6 +123,7 @@ export function* handlingOrderHolds(analysis: Analysis): Iterable<Violation> {
           kind: "handling order",
           subscription,
           send,
+          overtaken: sendsById.get(previous.id) as Send,
           message,
           exception: exception ? "slow handlers need an exclusive subscription, before 0.17" : undefined,
         };

@@ -8,7 +8,7 @@ export function warningsOf({ events }: ProcessRecord): Warning[] {
 }
 
 export function* healthyApplicationsAreSilent(analysis: Analysis): Iterable<Violation> {
-  for (const process of analysis.isHealthy ? analysis.history.processes : []) {
+  for (const process of analysis.isHealthy ? analysis.history.processes.filter(({ mayWarn }) => !mayWarn) : []) {
     // growth.ts determines exactly when TOPIC_GROWN is required and when it is forbidden.
     for (const warning of warningsOf(process).filter(({ code }) => code !== "TOPIC_GROWN")) {
       yield {
@@ -42,6 +42,8 @@ function excuseWarning(analysis: Analysis, process: ProcessRecord, { code, at }:
       return service && scenario.cluster.generation === "0.15" && maxLagOf(analysis, service) >= 240
         ? "a lag of about 256 messages looks like a loss, before 0.17"
         : undefined;
+    case "DEAD_LETTER_FAILED":
+      return service?.spec.deadLetter === "failing" ? "failed messages are reported" : undefined;
     case "DEAD_LETTERED":
     case "MESSAGE_SET_ASIDE":
       return hasFailures ? "failed messages are reported" : undefined;

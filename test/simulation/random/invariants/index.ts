@@ -6,6 +6,7 @@ import * as handling from "./handling.ts";
 import * as health from "./health.ts";
 import * as reports from "./reports.ts";
 import * as requests from "./requests.ts";
+import * as scripts from "./scripts.ts";
 import * as sends from "./sends.ts";
 
 /** The guarantees of the manual. */
@@ -16,7 +17,11 @@ const invariants: readonly Invariant[] = [
   sends.sendsAreRetried,
   sends.publishOrderHolds,
   sends.keysKeepTheirPartition,
-  delivery.onlyDeadSubscriptionsAreDeleted,
+  scripts.listedSubscriptionsReceiveMessages,
+  scripts.scriptSendsSettle,
+  scripts.flushAndCloseWaitForSends,
+  delivery.deletionsLoseNothing,
+  delivery.servicesFinish,
   delivery.messagesAreDelivered,
   delivery.deliveriesAreValid,
   handling.messagesAreHandledOnce,

@@ -1,14 +1,13 @@
 import type { ExceptionName } from "../exceptions.ts";
 import { requestTopic } from "../messages.ts";
 import { replyTo } from "../requests.ts";
-import { type Analysis, pausedMs, seconds, type Violation } from "./analysis.ts";
+import { type Analysis, seconds, slackMs, type Violation } from "./analysis.ts";
 
 /** Requests settle in time with their own reply. They succeed without a fault, and again once the faults have ended. */
 export function* requestsGetReplies({ history, scenario, isHealthy }: Analysis): Iterable<Violation> {
   const timeoutMs = 1_000 * (scenario.requester?.timeoutS ?? 0);
   for (const { text, process, startedAt, settledAt = Number.POSITIVE_INFINITY, reply, error } of history.requests) {
-    const paused = pausedMs(process, startedAt, settledAt);
-    if (settledAt - startedAt > timeoutMs + 50 + (paused > 0 ? paused + 5_000 : 0)) {
+    if (settledAt - startedAt > timeoutMs + slackMs(process, startedAt, settledAt)) {
       yield { kind: "request settled late", message: `${text} settled after ${seconds(settledAt - startedAt)}` };
     }
     if (!error && reply !== replyTo(text)) {

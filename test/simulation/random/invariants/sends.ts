@@ -1,16 +1,13 @@
 import { isAcknowledged, type Send } from "../history.ts";
 import { parseId } from "../messages.ts";
-import { type Analysis, pausedMs, seconds, type Violation } from "./analysis.ts";
+import { type Analysis, seconds, slackMs, type Violation } from "./analysis.ts";
 
-/** After a pause, the client waits for up to 5 s for responses that may be unread. */
-const graceMs = 5_000;
 const toleranceMs = 50;
 
 export function* sendsSettleInTime({ history }: Analysis): Iterable<Violation> {
   for (const send of history.sends) {
     const { id, process, spec, sentAt, settledAt = Number.POSITIVE_INFINITY } = send;
-    const paused = pausedMs(process, sentAt ?? 0, settledAt);
-    const limitMs = 1_000 * spec.timeoutS + toleranceMs + (paused > 0 ? paused + graceMs : 0);
+    const limitMs = 1_000 * spec.timeoutS + slackMs(process, sentAt ?? 0, settledAt);
     if (sentAt !== undefined && settledAt - sentAt > limitMs) {
       yield { kind: "send settled late", send, message: `${id} settled after ${seconds(settledAt - sentAt)}` };
     }
@@ -57,7 +54,10 @@ export function* sendsAreRetried({ history }: Analysis): Iterable<Violation> {
   for (const send of history.sends) {
     const { id, error, spec, sentAt, settledAt = 0 } = send;
     const isAtMostOnce = spec.resend === "never" && error?.outcome === "unknown";
-    if (error && sentAt !== undefined && settledAt - sentAt < 1_000 * spec.timeoutS - toleranceMs && !isAtMostOnce) {
+    // A lazy producer's creation has its own timeout, and may have started before the send.
+    const isCreationTimeout = spec.lifetime === "lazy" && /^createProducer .* timed out/.test(error?.message ?? "");
+    const isEarly = sentAt !== undefined && settledAt - sentAt < 1_000 * spec.timeoutS - toleranceMs;
+    if (error && isEarly && !isAtMostOnce && !isCreationTimeout) {
       const message = `${id} failed after only ${seconds(settledAt - sentAt)}: ${error.message}`;
       yield { kind: `send gave up with ${error.code}`, send, message };
     }

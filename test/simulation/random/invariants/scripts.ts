@@ -1,0 +1,117 @@
+import { type ExceptionName, isException } from "../exceptions.ts";
+import { isAcknowledged, type ScriptRun, type ScriptSend } from "../history.ts";
+import { listedSubscriptions, scriptTopic } from "../messages.ts";
+import { links } from "../scenario.ts";
+import { type Analysis, pausedMs, seconds, slackMs, type Violation } from "./analysis.ts";
+import { warningsOf } from "./health.ts";
+
+/** Without a fault, a producer is ready this long after its first call, on any link. */
+const creationMs = 8_000;
+
+function* sendsOf({ history }: Analysis): Iterable<[ScriptRun, ScriptSend]> {
+  for (const run of history.scriptRuns) {
+    yield* run.sends.map((send): [ScriptRun, ScriptSend] => [run, send]);
+  }
+}
+
+/** An acknowledged message reaches each listed subscription, unless the process that created the topic died. */
+export function* listedSubscriptionsReceiveMessages(analysis: Analysis): Iterable<Violation> {
+  const { scenario, history } = analysis;
+  for (const { name: subscription } of scenario.script ? listedSubscriptions(scenario.script) : []) {
+    for (const [run, send] of sendsOf(analysis)) {
+      if (isAcknowledged(send) && !history.scriptReceipts.has(`${subscription} ${send.id}`)) {
+        const message = `${subscription} never received ${send.id}, acknowledged at ${seconds(send.settledAt)}`;
+        const exception = excuseLoss(analysis, run, send, subscription);
+        yield { kind: "listed subscription missed a message", subscription, id: send.id, message, exception };
+      }
+    }
+  }
+}
+
+function excuseLoss(
+  analysis: Analysis,
+  run: ScriptRun,
+  { id }: ScriptSend,
+  subscription: string,
+): ExceptionName | undefined {
+  const { history, hasFaults } = analysis;
+  const [partition = scriptTopic] = history.scriptStored.filter((stored) => stored.id === id).map(({ topic }) => topic);
+  const bug =
+    history.losses.find((loss) => loss.subscription === subscription && loss.ids.has(id))?.cause ??
+    analysis.stallsAt(history.endedAt, partition, subscription)[0]?.bug;
+  if (bug !== undefined && isException(bug)) {
+    return bug;
+  }
+  // A process that exits because it has run out of time is as good as dead.
+  const hasDied = ({ wasKilled, close }: ScriptRun) => wasKilled || close?.timeoutMs === 0 || hasFaults;
+  const isReported = warningsOf(run.process).some(({ code }) => code === "SUBSCRIPTION_MISSING");
+  return isReported && history.scriptRuns.slice(0, history.scriptRuns.indexOf(run)).some(hasDied)
+    ? "the process died between the topic and its subscriptions"
+    : undefined;
+}
+
+/** Each send settles in time, with a true outcome. It fails only for a reason that the script or a fault gave it. */
+export function* scriptSendsSettle(analysis: Analysis): Iterable<Violation> {
+  const stored = new Set(analysis.history.scriptStored.map(({ id }) => id));
+  for (const [run, send] of sendsOf(analysis)) {
+    const { id, startedAt, settledAt = Number.POSITIVE_INFINITY, abortedAt, timeoutMs, error } = send;
+    const { process, wasKilled } = run;
+    if (wasKilled && send.settledAt === undefined) {
+      continue;
+    }
+    const dueAt = Math.min(startedAt + timeoutMs, abortedAt ?? Number.POSITIVE_INFINITY);
+    if (settledAt > dueAt + slackMs(process, startedAt, settledAt)) {
+      yield { kind: "script send settled late", process, message: `${id} settled at ${seconds(settledAt)}` };
+    }
+    if (error ? error.outcome !== "unknown" && (!error.outcome || stored.has(id)) : !stored.has(id)) {
+      const message = `${id} has the outcome ${error ? error.outcome : "acknowledged"}, but stored is ${stored.has(id)}`;
+      yield { kind: "wrong outcome", process, message };
+    }
+    if (error && !hasReasonToFail(analysis, run, send)) {
+      const message = `${id} started at ${seconds(startedAt)} and failed at ${seconds(settledAt)}: ${error.message}`;
+      yield { kind: `script send failed with ${error.code}`, process, message };
+    }
+  }
+}
+
+function hasReasonToFail({ scenario, hasFaults }: Analysis, run: ScriptRun, send: ScriptSend): boolean {
+  const { process, close } = run;
+  const { startedAt, settledAt = 0, timeoutMs, error } = send;
+  const { link = "lan", createTimeoutMs, style, messages = 0 } = scenario.script ?? {};
+  switch (error?.code) {
+    case "CANCELED":
+      return send.abortedAt !== undefined;
+    case "CLOSED":
+      return (
+        close !== undefined &&
+        (!close.earlier.includes(send) || settledAt >= close.calledAt + (close.timeoutMs ?? Number.POSITIVE_INFINITY))
+      );
+    case "TIMEOUT": {
+      const isStarting = startedAt - process.startedAt - pausedMs(process, 0, startedAt) < creationMs;
+      const neededMs = (links[link].rttMs ?? 1) * (style === "await" ? 2.5 : messages + 2);
+      const isTooShort = isStarting || timeoutMs < neededMs || pausedMs(process, startedAt, settledAt) > 0;
+      return hasFaults || createTimeoutMs !== null || (settledAt - startedAt >= timeoutMs - 1 && isTooShort);
+    }
+    default:
+      return hasFaults && (error?.code === "UNAVAILABLE" || error?.code === "UNAUTHENTICATED");
+  }
+}
+
+/** `flush()` and `close()` resolve only after every earlier send has settled, and `close()` keeps its timeout. */
+export function* flushAndCloseWaitForSends({ history }: Analysis): Iterable<Violation> {
+  for (const { process, flushes, close } of history.scriptRuns) {
+    for (const [call, calls] of Object.entries({ flush: flushes, close: close ? [close] : [] })) {
+      for (const { earlier, resolvedAt = Number.POSITIVE_INFINITY } of calls) {
+        const pending = earlier.find(({ settledAt = Number.POSITIVE_INFINITY }) => settledAt > resolvedAt);
+        if (pending) {
+          const message = `${call}() resolved at ${seconds(resolvedAt)}, before ${pending.id} had settled`;
+          yield { kind: `${call} resolved early`, process, message };
+        }
+      }
+    }
+    const { calledAt = 0, resolvedAt = 0, timeoutMs = null } = close ?? {};
+    if (timeoutMs !== null && resolvedAt - calledAt > timeoutMs + slackMs(process, calledAt, resolvedAt)) {
+      yield { kind: "close resolved late", process, message: `close() took ${seconds(resolvedAt - calledAt)}` };
+    }
+  }
+}
