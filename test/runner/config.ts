@@ -21,7 +21,7 @@ export function configFor(runs: readonly SelectedRun[], coverage = false): ViteU
   };
 }
 
-function projectOf({ name, suite, run, include }: SelectedRun): TestProjectInlineConfiguration {
+function projectOf({ name, suite, run, include, exclude }: SelectedRun): TestProjectInlineConfiguration {
   const runtime = (suite.executesOnRuntime && run.runtime) || "node";
   return {
     // Node and Bun get the built package from npm. Deno gets the sources from JSR. Projects without Vite options of
@@ -41,6 +41,7 @@ function projectOf({ name, suite, run, include }: SelectedRun): TestProjectInlin
       expect: { poll: { timeout: 20_000 } },
       ...suite.test,
       ...(include && { include, exclude: [] }),
+      ...(exclude && { exclude: [...(suite.test.exclude ?? []), ...exclude] }),
       // A variable, so that child processes inherit it.
       env: { ...suite.test.env, ...(run.transport && { DANUBE_TEST_TRANSPORT: run.transport }) },
     },

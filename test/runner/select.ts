@@ -31,7 +31,7 @@ function matches({ run, onlyWith }: Run, selection: Selection): boolean {
   return selectors.every((name) => selection[name]?.includes(String(parameters[name])) ?? true);
 }
 
-function nameOf(suiteName: string, { run }: Run): string {
+function nameOf(suiteName: string, { run, label }: Run): string {
   const { runtime, host, entry, generation, brokers, transport, proxy } = run;
   const parts = [
     runtime ?? host,
@@ -40,6 +40,7 @@ function nameOf(suiteName: string, { run }: Run): string {
     brokers && (brokers === 1 ? "1 broker" : `${brokers} brokers`),
     transport && `${transport} transport`,
     proxy && `behind ${proxy}`,
+    label,
   ].filter(Boolean);
   return parts.length === 0 ? suiteName : `${suiteName}: ${parts.join(", ")}`;
 }

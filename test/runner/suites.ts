@@ -32,6 +32,10 @@ export interface Run extends ProvidedContext {
   onlyWith?: keyof Parameters;
   /** Overrides the suite's test files. */
   include?: string[];
+  /** Test files to leave to another run. */
+  exclude?: string[];
+  /** Distinguishes runs that have the same parameters. */
+  label?: string;
 }
 
 export interface Suite {
@@ -60,6 +64,12 @@ const onNodeByDefault = (run: Parameters = {}): Run[] =>
 
 const singleRun: Run[] = [{ run: {} }];
 
+/** Two runs of a suite, so that `npm test` omits the files that need the most CPU time. */
+const withSlowFiles = (slowFiles: string[]): Run[] => [
+  { run: {}, tier: "quick", exclude: slowFiles },
+  { run: {}, label: "slow", include: slowFiles },
+];
+
 /** On real brokers, `--generation` states which version they are. */
 function onRealBrokers(runs: Run[]): Run[] {
   return generations.flatMap((generation) =>
@@ -80,8 +90,8 @@ const tieredRuns = (run: Parameters, tiers: { [runtime in Runtime]?: Run["tier"]
 // The runtime affects the transport, not the protocol. The default runs therefore cover every pair of runtime,
 // transport and version (0.15 or 0.19), but not every triple. The other configurations run on Node.
 const contractRuns: Run[] = [
-  ...tieredRuns({ generation: "0.19", brokers: 3 }, { node: "quick", bun: "quick" }),
-  ...tieredRuns({ generation: "0.15", brokers: 3 }, { node: "extended", deno: "quick" }),
+  ...tieredRuns({ generation: "0.19", brokers: 3 }, { node: "quick", bun: "extended" }),
+  ...tieredRuns({ generation: "0.15", brokers: 3 }, { node: "extended", deno: "extended" }),
   ...tieredRuns({ generation: "0.19", brokers: 3, transport: "node" }, { deno: "extended" }),
   ...tieredRuns({ generation: "0.15", brokers: 3, transport: "node" }, { node: "extended", bun: "extended" }),
   ...(["0.17", "0.15"] as const).flatMap((generation) => tieredRuns({ generation, brokers: 1 }, { node: "extended" })),
@@ -121,7 +131,11 @@ export const suites: Readonly<Record<string, Suite>> = {
     stage: 0,
     buildsOnDemand: true,
     test: { include: ["test/unit/**/*.test.ts"], setupFiles: fakeTime },
-    runs: [{ run: {}, tier: "quick" }],
+    // These start processes, fuzz, or repeat their cases for each release.
+    runs: withSlowFiles([
+      "test/unit/{cli,released}/**/*.test.ts",
+      "test/unit/**/{fuzz,chunk-boundaries,limits,leaks,garbage-collection}.test.ts",
+    ]),
   },
   simulation: {
     stage: 0,
@@ -133,7 +147,13 @@ export const suites: Readonly<Record<string, Suite>> = {
       isolate: false,
       execArgv: largeYoungGeneration,
     },
-    runs: [{ run: {}, tier: "quick" }],
+    // These repeat their cases for many seeds, or simulate long runs.
+    runs: withSlowFiles([
+      "test/simulation/random/*.test.ts",
+      "test/simulation/client/{leak-warnings,stalls}.test.ts",
+      "test/simulation/consumer/{order-pipeline,repair-replicas}.test.ts",
+      "test/simulation/producer/{imports,property}.test.ts",
+    ]),
   },
   lifetime: {
     stage: 0,
