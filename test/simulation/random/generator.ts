@@ -132,18 +132,49 @@ const events = fc
   .tuple(fc.array(operation, { maxLength: 2 }), often, fc.array(fault, { minLength: 1, maxLength: 4 }))
   .map(([operations, hasFaults, faults]) => [...operations, ...(hasFaults ? faults : [])]);
 
+const seed = fc.noShrink(fc.nat(9_999));
+
+const application: fc.Arbitrary<Scenario> = fc.record({
+  seed,
+  // Fields shrink in this order, and fewer events make every later step faster.
+  events,
+  cluster,
+  topic,
+  publishers: fc.array(publisher, { minLength: 1, maxLength: 2 }),
+  services: fc.array(service, { minLength: 1, maxLength: 2 }),
+  requester: fc.tuple(oneOf(false, false, true), requester).map(([isPresent, spec]) => (isPresent ? spec : null)),
+  script: fc.tuple(often, script).map(([isPresent, spec]) => (isPresent ? spec : null)),
+});
+
+/** Publishes without a pause for a few seconds, on a link where a fault is likely to find a message in flight. */
+const busyPublisher: fc.Arbitrary<PublisherSpec> = fc
+  .tuple(publisher, oneOf("wan", "mobile"), oneOf(5, 5, 60))
+  .map(([spec, link, timeoutS]) => ({
+    ...spec,
+    link,
+    timeoutS,
+    lifetime: spec.lifetime === "lazy" ? "lazy" : "long",
+    messages: 40,
+    intervalMs: 100,
+    bytes: 0,
+  }));
+
+/** Without consumers, a scenario costs a fraction of the time, so the rare moments of publishing get more tries. */
+const publishersOnly: fc.Arbitrary<Scenario> = fc
+  .record({ seed, events, cluster, topic, publisher: busyPublisher, script })
+  .map(({ events, publisher, script, ...rest }) => ({
+    ...rest,
+    events: events
+      .filter(({ kind }) => !["deploy", "crash-replica", "grow"].includes(kind))
+      .map((event) => ({ ...event, atS: event.atS % 4, ...("process" in event && { process: event.process % 2 }) })),
+    publishers: [{ ...publisher, listsSubscriptions: false }],
+    services: [],
+    requester: null,
+    script: { ...script, atS: script.atS % 4 },
+  }));
+
 export const scenarios: fc.Arbitrary<Scenario> = fc
-  .record({
-    seed: fc.noShrink(fc.nat(9_999)),
-    // Fields shrink in this order, and fewer events make every later step faster.
-    events,
-    cluster,
-    topic,
-    publishers: fc.array(publisher, { minLength: 1, maxLength: 2 }),
-    services: fc.array(service, { minLength: 1, maxLength: 2 }),
-    requester: fc.tuple(oneOf(false, false, true), requester).map(([isPresent, spec]) => (isPresent ? spec : null)),
-    script: fc.tuple(often, script).map(([isPresent, spec]) => (isPresent ? spec : null)),
-  })
+  .oneof({ arbitrary: publishersOnly, weight: 2 }, application)
   .map(feasible);
 
 const maxBytesPerPublisher = 6_000_000;

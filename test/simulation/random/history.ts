@@ -90,6 +90,8 @@ export interface ScriptRun {
   readonly sends: ScriptSend[];
   readonly flushes: { earlier: readonly ScriptSend[]; resolvedAt: number }[];
   close?: { earlier: readonly ScriptSend[]; calledAt: number; timeoutMs: number | null; resolvedAt?: number };
+  /** The messages that were still queued when a stream had closed. */
+  queuedAfterStream?: number;
   wasKilled: boolean;
 }
 

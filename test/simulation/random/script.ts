@@ -203,6 +203,7 @@ class ScriptProcess {
       () => false,
     );
     if (isClosed) {
+      this.#record.queuedAfterStream = this.#actor.danube.status().producers[0]?.queuedMessages ?? 0;
       sends.push(...ids.map((id) => ({ id, startedAt, settledAt: sim.now(), timeoutMs: Number.POSITIVE_INFINITY })));
     }
   }

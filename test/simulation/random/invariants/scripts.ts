@@ -99,7 +99,10 @@ function hasReasonToFail({ scenario, hasFaults }: Analysis, run: ScriptRun, send
 
 /** `flush()` and `close()` resolve only after every earlier send has settled, and `close()` keeps its timeout. */
 export function* flushAndCloseWaitForSends({ history }: Analysis): Iterable<Violation> {
-  for (const { process, flushes, close } of history.scriptRuns) {
+  for (const { process, flushes, close, queuedAfterStream } of history.scriptRuns) {
+    if (queuedAfterStream) {
+      yield { kind: "stream closed early", process, message: `${queuedAfterStream} message(s) were still queued` };
+    }
     for (const [call, calls] of Object.entries({ flush: flushes, close: close ? [close] : [] })) {
       for (const { earlier, resolvedAt = Number.POSITIVE_INFINITY } of calls) {
         const pending = earlier.find(({ settledAt = Number.POSITIVE_INFINITY }) => settledAt > resolvedAt);
