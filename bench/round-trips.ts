@@ -9,6 +9,8 @@ export interface Scenario {
   options: Options;
   /** Additional options for the producer that creates the topic. */
   createdWith?: Options;
+  /** Leaves unacknowledged messages in the subscriptions, after their consumer has handled this many. */
+  backlogAfter?: number;
 }
 
 export const scenarios: Readonly<Record<string, Scenario>> = {
@@ -18,6 +20,13 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   "partitions: 12": { options: { partitions: 12 } },
   "three discovered partitions": { options: {}, createdWith: { partitions: 3 } },
   subscriptions: { options: { subscriptions: [{ name: "billing" }] } },
+  "subscriptions, partitions: 3": { options: { subscriptions: [{ name: "billing" }], partitions: 3 } },
+  "subscriptions with a backlog": { options: { subscriptions: [{ name: "billing" }] }, backlogAfter: 0 },
+  "subscriptions with a cursor and a backlog": { options: { subscriptions: [{ name: "billing" }] }, backlogAfter: 3 },
+  "subscriptions with a backlog, partitions: 3": {
+    options: { subscriptions: [{ name: "billing" }], partitions: 3 },
+    backlogAfter: 0,
+  },
 };
 
 /** Longer than a broker takes to respond, so that calls that can overlap do. */
@@ -25,10 +34,18 @@ const latencyMs = 250;
 const topic = "/default/views";
 
 /** Counts the sequential calls until a new client's first message to an existing topic is acknowledged. */
-export async function countRoundTrips({ options, createdWith }: Scenario, dispatch?: "reliable"): Promise<number> {
+export async function countRoundTrips(scenario: Scenario, dispatch?: "reliable"): Promise<number> {
+  const { options, createdWith, backlogAfter } = scenario;
   await using broker = await startBroker({ generation: "0.19" });
   await using creator = connect({ brokers: broker.urls, onEvent() {} });
-  await creator.createProducer({ topic, dispatch, ...options, ...createdWith });
+  const first = await creator.createProducer({ topic, dispatch, ...options, ...createdWith });
+  if (backlogAfter !== undefined) {
+    await Promise.all(Array.from({ length: 9 }, () => first.send("earlier click")));
+  }
+  if (backlogAfter) {
+    await using billing = await creator.subscribe({ topic, subscription: "billing" });
+    await billing.run(() => {}, { limit: backlogAfter });
+  }
 
   let completed = 0;
   const countingInterceptor: Interceptor = (next) => async (request) => {

@@ -72,6 +72,7 @@ export interface WarningEvent {
     | "SUBSCRIPTION_MISSING"
     | "SUBSCRIPTION_LEFT"
     | "KEY_SHARED_UNRELIABLE"
+    | "NOT_KEY_SHARED"
     | "CLOSE_WAITS"
     | "TOPIC_NOT_RELIABLE"
     | "CONCURRENCY_UNUSED"
@@ -291,6 +292,7 @@ const adviceCodes: ReadonlySet<WarningEvent["code"]> = new Set([
   "MESSAGES_EXPIRED",
   "MESSAGE_INVALID",
   "NOT_CLOSED",
+  "NOT_KEY_SHARED",
   "RETENTION_IGNORED",
   "SCHEMA_BREAKS",
   "SCHEMA_DIFFERS",

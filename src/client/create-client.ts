@@ -67,7 +67,7 @@ export function createClient(setup: ClientSetup): Client {
     watchGrowth,
     onSendAttempt: telemetry?.onSendAttempt,
   });
-  // The consumers that the client opens for itself: for replies, and to create dead-letter subscriptions.
+  // The consumers that the client opens for itself: for replies, and to create subscriptions.
   const internalConsumers = build.createConsumers(context, { producers, createTracedProducer, isInternal: true });
   const consumers = build.createConsumers(context, {
     producers,
@@ -95,7 +95,7 @@ export function createClient(setup: ClientSetup): Client {
     if (state === "open") {
       state = "closing";
     }
-    for (const component of [consumers, requesters, internalConsumers]) {
+    for (const component of [consumers, requesters]) {
       const pending = component.close({ timeoutMs: remainingMs() });
       // Avoid an unnecessary await, so that a client without subscriptions rejects `send` immediately after `close()`.
       if (pending) {
@@ -108,6 +108,8 @@ export function createClient(setup: ClientSetup): Client {
     }
     closing.abort();
     await producers.close({ timeoutMs: remainingMs() });
+    // Last, because producers use them to create their subscriptions.
+    await internalConsumers.close({ timeoutMs: remainingMs() });
     await brokers.finishCreations(remainingMs());
     cluster.close();
     state = "closed";

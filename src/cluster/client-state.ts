@@ -6,7 +6,7 @@ import type { ClusterOptions } from "./options.ts";
 import { type AddressResolver, createAddressResolver } from "./routing/address-resolver.ts";
 import type { FailoverRecords } from "./routing/failovers.ts";
 import { createSeeds, type Seeds } from "./routing/seed-selector.ts";
-import type { CreationState } from "./topics/topic-creations.ts";
+import { type CreationState, createCreationState } from "./topics/topic-creations.ts";
 
 /**
  * The cached state of a client, shared by the requests of a Cloudflare Worker. It must hold only plain data, because a
@@ -32,7 +32,7 @@ export function createClientState(options: ClusterOptions): ClientState {
     tokenState: { cached: undefined, recent: [] },
     // Brokers that issue tokens for API keys expect the token without the `Bearer` prefix.
     tokenFormat: createTokenFormat({ bare: apiKey !== undefined }),
-    creationState: new Map(),
+    creationState: createCreationState(),
     failovers: new Map(),
     protocolState: { generation: latestGeneration },
   };

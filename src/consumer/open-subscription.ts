@@ -23,7 +23,12 @@ import { explain } from "./diagnostics/explain.ts";
 import { collectFindings } from "./diagnostics/findings.ts";
 import { type Outages, ReceiveStallDetector } from "./diagnostics/receive-stall.ts";
 import { detectStalls, detectTokenStall } from "./diagnostics/stalls.ts";
-import { checkDispatch, createConcurrencyCheck, warnIfCloseTimedOut } from "./diagnostics/usage-warnings.ts";
+import {
+  checkDispatch,
+  createConcurrencyCheck,
+  createKeyCheck,
+  warnIfCloseTimedOut,
+} from "./diagnostics/usage-warnings.ts";
 import { getCallerMessages } from "./dispatch/caller-context.ts";
 import { Dispatcher } from "./dispatch/dispatcher.ts";
 import { isStopped } from "./dispatch/dispatcher-state.ts";
@@ -91,6 +96,7 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
   readonly #dispatcher: Dispatcher<T>;
   readonly #stallDetector = new ReceiveStallDetector(() => this.#unexplainedOutages());
   readonly #writerSchemas: WriterSchemas | undefined;
+  readonly #checkKey: ((delivery: Delivery) => void) | undefined;
   #cancellationPoller: CancellationPoller | undefined;
   #receivedCount = 0;
   #missedCount = 0;
@@ -110,6 +116,7 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
     });
     this.temporary = options.temporary ? new TemporarySubscription(context.cluster, options) : undefined;
     this.onAckConfirmed = context.requestDeduplication && ((delivery) => this.#dispatcher.onAckConfirmed(delivery));
+    this.#checkKey = options.keys && createKeyCheck(this.events, options);
     this.#writerSchemas = createWriterSchemas(context.cluster, options.schema, () => this.#closed !== undefined);
   }
 
@@ -214,6 +221,7 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
   onDelivery(delivery: Delivery): void {
     this.#receivedCount++;
     recordReceived(delivery.message.attributes);
+    this.#checkKey?.(delivery);
     this.#cancellationPoller ??= this.context.tasks.createCancellationPoller();
     this.#cancellationPoller.add(delivery);
     if (this.#writerSchemas) {

@@ -1,3 +1,4 @@
+import { isBrokerLost } from "../cluster/errors/disruption.ts";
 import {
   type Condition,
   type ConditionSource,
@@ -9,6 +10,7 @@ import { closedError } from "../errors.ts";
 import { createKeyedLock } from "../lib/keyed-lock.ts";
 import { countdown, waitFor } from "../lib/timeout.ts";
 import type { Producers } from "../producer/create-producer.ts";
+import { watchRetries } from "../producer/diagnostics/retry-watcher.ts";
 import type { SubscriptionHooks } from "../producer/hooks.ts";
 import type { CloseOptions } from "../producer/options.ts";
 import type { CreateProducer } from "../producer/types.ts";
@@ -18,7 +20,7 @@ import type { TaskServices } from "./jobs/services.ts";
 import { loadConsumer } from "./load-consumer.ts";
 import type { SubscriptionContext, TrackedSubscription } from "./open-subscription.ts";
 import { type ResolvedSubscribeOptions, resolveSubscribeOptions, type SubscribeOptions } from "./options.ts";
-import { findOnSeed } from "./provisioning/subscription-presence.ts";
+import { prefetchSubscriptions } from "./provisioning/subscription-presence.ts";
 import { checkSubscriptionSupport, createMissingSubscriptions } from "./provisioning/subscription-setup.ts";
 import { watchUnsubscribedTopics } from "./provisioning/unsubscribed-topics.ts";
 import type { Subscribe, Subscription } from "./subscription.ts";
@@ -73,7 +75,6 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
   const closing = new AbortController();
   let tasks: TaskServices | undefined;
   let requestDeduplication: RequestDeduplication | undefined;
-  const subscribe: Subscribe = (subscribeOptions) => subscribeAs(isInternal, subscribeOptions);
   const sharedContext = {
     cluster: client.cluster,
     clusterName: client.options.seeds.toSorted().join(),
@@ -90,13 +91,13 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     ? watchUnsubscribedTopics(client.cluster, hasConsumer)
     : undefined;
 
-  async function subscribeAs<T>(isInternal: boolean, subscribeOptions: SubscribeOptions<T>): Promise<Subscription<T>> {
+  async function subscribe<T>(subscribeOptions: SubscribeOptions<T>): Promise<Subscription<T>> {
     const resolved = resolveSubscribeOptions(subscribeOptions, client.options);
     if (closing.signal.aborted) {
       throw closedError("the client");
     }
-    const subscribing = openSubscription<T>(resolved, isInternal);
-    const pending = createPendingCondition(resolved, isInternal);
+    const subscribing = openSubscription<T>(resolved);
+    const pending = createPendingCondition(client.cluster, resolved, isInternal);
     client.cluster.stalls.watch(pending);
     keepOpenUntil(subscribing);
     opening.add(resolved);
@@ -110,10 +111,7 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     }
   }
 
-  async function openSubscription<T>(
-    resolved: ResolvedSubscribeOptions,
-    isInternal: boolean,
-  ): Promise<Subscription<T>> {
+  async function openSubscription<T>(resolved: ResolvedSubscribeOptions): Promise<Subscription<T>> {
     requestDeduplication ??= options.findDeduplication?.();
     const [{ OpenSubscription, createTaskServices }, repairs] = await Promise.all([
       loadConsumer(),
@@ -146,15 +144,19 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     await waitFor(drainBackgroundTasks(), Math.max(minCleanupMs, remainingMs() ?? defaultCleanupMs));
   }
 
-  const subscribeForProducer: Subscribe = (subscribeOptions) => subscribeAs(true, subscribeOptions);
-  const setup = { ...client, closing: closing.signal, subscribe: subscribeForProducer, creations: new Map() };
+  const subscribeForProducer: Subscribe = (subscribeOptions) => {
+    unsubscribed?.delete(subscribeOptions.topic);
+    return sharedContext.subscribe(subscribeOptions);
+  };
+  const setup = { ...client, subscribe: subscribeForProducer, creations: new Map() };
   return {
     subscribe,
     subscriptionHooks: {
       checkSupport: (producerOptions, signal) => checkSubscriptionSupport(setup, producerOptions, signal),
-      findOnSeed: (producerOptions, signal) => findOnSeed(client.cluster, producerOptions, signal),
-      createMissing: (producerOptions, topic, timeoutMs) =>
-        createMissingSubscriptions(setup, producerOptions, topic, timeoutMs),
+      prefetchSubscriptions: (producerOptions, signal) =>
+        prefetchSubscriptions(client.cluster, producerOptions, signal),
+      createMissing: (producerOptions, topic, signal) =>
+        createMissingSubscriptions(setup, producerOptions, topic, signal),
       onTopicCreated: (topic, partitions) => unsubscribed?.add(topic, partitions),
       onFirstSend: (topic) => unsubscribed?.onSend(topic),
     },
@@ -173,13 +175,16 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
  * long.
  */
 function createPendingCondition(
+  { brokers, events }: ClientContext["cluster"],
   { topic, subscription, temporary }: ResolvedSubscribeOptions,
   isInternal: boolean,
 ): ConditionSource {
+  const latestFailure = watchRetries(events, topic, undefined);
   let waitedMs = 0;
   return {
     sample() {
-      waitedMs += sampleIntervalMs;
+      // Each round trip may queue behind the client's messages on a slow link.
+      waitedMs += brokers.isTransferring() && !isBrokerLost(latestFailure()) ? 0 : sampleIntervalMs;
       return true;
     },
     conditions(): Condition[] {

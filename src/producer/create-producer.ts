@@ -17,9 +17,10 @@ import {
 import type { QueueEntry } from "./pipeline/queue-entry.ts";
 import type { RouteProvider } from "./routing.ts";
 import { createAccessControl } from "./setup/access.ts";
-import { createTopic, setUpProducer } from "./setup/initialize.ts";
+import { createTopic } from "./setup/initialize.ts";
 import { releaseTopicProducers, resumeTopicProducers, stateOf, type TopicProducers } from "./setup/partition-set.ts";
 import { purposeOf } from "./setup/purpose.ts";
+import { createTopicSetups } from "./setup/topic-setups.ts";
 import { createProducerTracker } from "./tracker.ts";
 import type { ProducerStatus } from "./types.ts";
 
@@ -53,6 +54,7 @@ export function createProducers(
   const deadlines = createDeadlines<QueueEntry>((entry) => entry.listener.expired(entry));
   const sendStalls = new SendStalls(client.cluster, outages);
   const context = { ...client, cache, deadlines, sendStalls, onSendAttempt };
+  const setups = createTopicSetups(context);
   const acquireAccess = createAccessControl();
   // Workers do not use weak references: finalizers run outside any request, and producers end with their request.
   const tracker = createProducerTracker(memoryCache === undefined);
@@ -97,7 +99,7 @@ export function createProducers(
     if (state) {
       return resumeTopicProducers(context, options, state);
     }
-    const topicProducers = await sendStalls.trackCreation(options, () => setUpProducer(context, options, hooks));
+    const topicProducers = await sendStalls.trackCreation(options, () => setups.run(options, hooks));
     memoryCache?.add(options, stateOf(topicProducers));
     return topicProducers;
   }
@@ -124,7 +126,7 @@ export function createProducers(
     createTopic: async (options) => createTopic(context, resolveProducerOptions(options, context.options)),
     status: () => tracker.all().map(({ status }) => status()),
     async close(options) {
-      await Promise.all(tracker.all().map(({ close }) => close(options)));
+      await Promise.all([...tracker.all().map(({ close }) => close(options)), setups.finish(options.timeoutMs)]);
       deadlines.close();
     },
   };

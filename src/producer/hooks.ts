@@ -25,9 +25,9 @@ export interface SubscriptionHooks {
   /** Rejects if the `subscriptions` option is not supported. Runs before the topic is created. */
   checkSupport(options: ResolvedProducerOptions, signal: AbortSignal): Promise<void>;
   /** Looks for the subscriptions while the producers are being created. Never rejects. */
-  findOnSeed(options: ResolvedProducerOptions, signal: AbortSignal): Promise<SeedSubscriptions>;
+  prefetchSubscriptions(options: ResolvedProducerOptions, signal: AbortSignal): Promise<PrefetchedSubscriptions>;
   /** Creates the missing subscriptions listed in the `subscriptions` option. */
-  createMissing(options: ResolvedProducerOptions, topic: ProducedTopic, timeoutMs: number): Promise<FirstSendChecks>;
+  createMissing(options: ResolvedProducerOptions, topic: ProducedTopic, signal: AbortSignal): Promise<FirstSendChecks>;
   /** Called when a producer without the `subscriptions` option has created a reliable topic. */
   onTopicCreated(topic: string, partitions: number): void;
   /** Called when a producer queues its first message. */
@@ -38,15 +38,15 @@ export interface SubscriptionHooks {
 export interface ProducedTopic {
   /** Number of partitions, or 0 if the topic is not partitioned. */
   readonly partitions: number;
-  /** Names of the topics and partitions that this client has just created. */
+  /** Names of the topics and partitions that this client has created, and that may lack subscriptions. */
   readonly created: ReadonlySet<string>;
-  readonly seed: SeedSubscriptions;
+  readonly prefetched: PrefetchedSubscriptions;
 }
 
-/** What a seed broker has reported about the subscriptions of a producer. */
-export interface SeedSubscriptions {
-  /** The subscriptions that exist. Applies only to a non-partitioned topic. */
-  readonly existing: ReadonlySet<string>;
+/** What brokers have reported about the subscriptions of a producer while it was being created. */
+export interface PrefetchedSubscriptions {
+  /** Whether a subscription was found in the topic or partition `name`. */
+  has(name: string, subscription: string): boolean;
   /** `false` if the broker does not serve the admin API on its client port (Danube 0.16 and earlier). */
   readonly hasAdminApi: boolean;
 }

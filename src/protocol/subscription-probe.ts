@@ -1,99 +1,174 @@
 import { nack, topicLookup } from "../../gen/danube/danube_api_wire.ts";
-import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
-import type { Target } from "../cluster/connections/connection-pool.ts";
+import {
+  explainConsumerStall,
+  getSubscriptionFailurePolicy,
+  getTopicTimeRange,
+} from "../../gen/danube_admin/danube_admin_wire.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 import { onAbort } from "../lib/abort.ts";
+import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
 import { isStatusFailure } from "../transport/call-failure.ts";
 import { isHttpFailure } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
+import type { RpcInvoker } from "../wire/rpc.ts";
+import { type DispatcherCall, isTimeout } from "./blocked-dispatcher.ts";
 
-// No call reports whether a subscription is loaded, so these functions nack a nonexistent message. The broker queues
-// such a Nack for the subscription. A subscription that is blocked until the next publish does not empty its queue, and
-// once 32 commands are queued, further Nacks and its consumers' Subscribe calls hang. Prefer admin queries.
-
-/** An offset that no message has. */
-const noOffset = 2n ** 64n - 1n;
-/** A name that no subscription has. */
-export const noSubscription = "danube-js: no subscription";
-/** How long a Nack may take before the broker's responsiveness is checked. */
-const nackWaitMs = 500;
+// No call reports whether a subscription is loaded, so the probe nacks a nonexistent message. The broker queues such a
+// Nack for the subscription. A subscription that is blocked until the next publish does not empty its queue, and once
+// 32 commands are queued, further Nacks and its consumers' Subscribe calls hang. Prefer the question "exists".
 
 /**
- * Whether the owner has loaded the subscription. A subscription stays loaded from its first consumer until the topic is
- * unloaded. Resolves with `undefined` if the broker does not support Nack (Danube 0.9 and earlier). Rejects with
- * `CallFailure` for other errors, and times out if the subscription's queue is full.
+ * - `"blocked"`: the subscription is loaded, and its command queue is full.
+ * - `"unknown"`: the Nack got no response, but another call or the network may have caused the delay.
+ * - `"unsupported"`: the broker does not support Nack.
  */
-export async function hasSubscription(
-  brokers: BrokerClient,
-  target: Target,
-  topicName: string,
+export type SubscriptionState = "present" | "absent" | "blocked" | "unknown" | "unsupported";
+
+/** A name that no subscription has. A Nack for it is never queued. */
+export const noSubscription = "danube-js: no subscription";
+/** An offset that no message has. */
+const noOffset = 2n ** 64n - 1n;
+/** The wait for the subscription, apart from the network. It is short, because a waiting Nack locks its topic. */
+const minWaitMs = 200;
+
+/** Whether the probe has proved that the subscription is there. */
+export function isLoaded(state: SubscriptionState): boolean {
+  return state === "present" || state === "blocked";
+}
+
+/** Whether the subscription's command queue may be full. */
+export function mayBeBlocked(state: SubscriptionState): boolean {
+  return state === "blocked" || state === "unknown";
+}
+
+type Brokers = Pick<Cluster, "brokers" | "attemptTimeoutMs">;
+
+/**
+ * Asks a topic's owner about a subscription. A subscription is loaded from its first consumer until the topic is
+ * unloaded, and it exists until it is deleted. Rejects with `CallFailure`.
+ *
+ * | Question   | Danube                        | Calls                                                           |
+ * | ---------- | ----------------------------- | --------------------------------------------------------------- |
+ * | `"exists"` | 0.17 or later, `ManageTopic`  | Admin queries. As `"loaded"` if they find no consumer or cursor |
+ * | `"exists"` | otherwise                     | An admin query, which fails                                     |
+ * | `"loaded"` | 0.10 or later                 | One Nack. If it waits, a lookup and three more                  |
+ * | `"loaded"` | 0.9 and earlier               | One Nack, with the result `"unsupported"`                       |
+ */
+export async function probeSubscription(
+  cluster: Brokers,
+  call: DispatcherCall,
+  subscription: string,
+  question: "exists" | "loaded",
+): Promise<SubscriptionState> {
+  const record = question === "exists" ? await findRecord(cluster, call, subscription) : undefined;
+  if (record === "in use") {
+    return "present";
+  }
+  const controller = new AbortController();
+  const stopListening = onAbort(call.signal, () => controller.abort());
+  const abortable = { ...call, signal: controller.signal };
+  const first = await Promise.race([
+    sendNack(cluster, abortable, subscription, cluster.attemptTimeoutMs),
+    overtake(cluster, abortable),
+  ]).finally(() => {
+    stopListening?.();
+    controller.abort();
+  });
+  const state = typeof first === "string" ? first : await checkQueue(cluster, call, subscription, first.roundTripMs);
+  return state === "unknown" && record === "none" ? "absent" : state;
+}
+
+/** `"listed"` may be a subscription that has acknowledged nothing, or only a failure policy, which retains nothing. */
+async function findRecord(
+  { brokers, attemptTimeoutMs: timeoutMs }: Brokers,
+  { target, topic, signal }: DispatcherCall,
+  subscription: string,
+): Promise<"in use" | "listed" | "none"> {
+  const query: RpcInvoker = (rpc, request) => brokers.unary(target, rpc, request, { timeoutMs, signal });
+  const explain = () => query(explainConsumerStall, { topic, subscription });
+  const [{ status, consumerCount, backlog }, { hasMessages, maxOffset }] = await Promise.all([
+    explain(),
+    query(getTopicTimeRange, { name: topic }),
+  ]);
+  if (subscription.includes("/")) {
+    // The broker cannot look up such a name.
+    return (await query(getSubscriptionFailurePolicy, { topic, subscription })).failurePolicy ? "in use" : "none";
+  }
+  if (status === "subscription_not_found") {
+    return "none";
+  }
+  // Without a stored cursor, the broker counts the whole log as backlog. Ask again, because a message that was
+  // published between the two calls would look acknowledged.
+  const end = hasMessages ? maxOffset + 1n : 0n;
+  return consumerCount > 0n || (backlog < end && (await explain()).backlog < end) ? "in use" : "listed";
+}
+
+async function sendNack(
+  { brokers }: Brokers,
+  { target, topic: topicName, signal }: DispatcherCall,
   subscriptionName: string,
-  options: CallOptions,
-): Promise<boolean | undefined> {
+  timeoutMs: number,
+): Promise<SubscriptionState> {
   const msgId = { producerId: 0n, topicName, brokerAddr: "", topicOffset: noOffset };
   try {
-    await brokers.unary(target, nack, { msgId, subscriptionName }, options);
-    return true;
+    await brokers.unary(target, nack, { msgId, subscriptionName }, { timeoutMs, signal });
+    return "present";
   } catch (reason) {
     if (isStatusFailure(reason) && !isHttpFailure(reason)) {
       if (reason.status === Code.Unimplemented) {
-        return undefined;
+        return "unsupported";
       }
       if (/(subscription|topic \S+) not found/i.test(reason.message)) {
-        return false;
+        return "absent";
       }
     }
     throw reason;
   }
 }
 
-/**
- * Like {@link hasSubscription}, but cancels the Nack and resolves with `"blocked"` if a lookup that is sent half a
- * second later overtakes it. Only a loaded subscription has a queue that can be full. On Danube 0.15 and earlier, that
- * can also be another subscription of the topic, for as long as a call is waiting for its queue.
- */
-export async function probeSubscription(
-  brokers: BrokerClient,
-  target: Target,
-  topic: string,
-  subscription: string,
-  { timeoutMs, signal }: CallOptions,
-): Promise<boolean | "blocked" | undefined> {
-  const controller = new AbortController();
-  const stopListening = onAbort(signal, () => controller.abort());
-  const options = { timeoutMs, signal: controller.signal };
-  const waitMs = Math.min(nackWaitMs, timeoutMs / 2);
-
-  async function detectBlocked(): Promise<"blocked"> {
-    await sleep(waitMs, controller.signal);
-    await brokers.unary(target, topicLookup, { topic }, options).catch((reason) => {
-      if (!isStatusFailure(reason) || reason.status !== Code.NotFound) {
-        throw reason;
-      }
-    });
-    // After a network delay, both responses arrive at about the same time, in either order.
-    await sleep(waitMs / 2, controller.signal);
-    controller.signal.throwIfAborted();
-    return "blocked";
-  }
-
-  try {
-    return await Promise.race([hasSubscription(brokers, target, topic, subscription, options), detectBlocked()]);
-  } finally {
-    stopListening?.();
-    controller.abort();
-  }
+/** Resolves once a later lookup has overtaken the Nack, which shows that the network is not the cause of its delay. */
+async function overtake(
+  { brokers, attemptTimeoutMs: timeoutMs }: Brokers,
+  { target, topic, signal }: DispatcherCall,
+): Promise<{ roundTripMs: number }> {
+  const waitMs = Math.min(minWaitMs, timeoutMs / 2);
+  await sleep(waitMs, signal);
+  const startedAt = now();
+  await brokers.unary(target, topicLookup, { topic }, { timeoutMs, signal }).catch((reason) => {
+    if (!isStatusFailure(reason) || reason.status !== Code.NotFound) {
+      throw reason;
+    }
+  });
+  const roundTripMs = now() - startedAt;
+  // After a network delay, both responses arrive at about the same time, in either order.
+  await sleep(waitMs / 2, signal);
+  signal.throwIfAborted();
+  return { roundTripMs };
 }
 
 /**
- * Whether the broker supports Nack (Danube 0.10 or later). Names no real subscription, so nothing is queued. Rejects
- * with `CallFailure`, for example if the client lacks the permission to consume.
+ * Repeats a Nack that had to wait. On Danube 0.15 and earlier, a waiting call of another subscription delays it too.
+ * Nacks for a name that does not exist, just before and after, take the same lock but no queue.
  */
-export async function supportsNack(
-  brokers: BrokerClient,
-  target: Target,
-  topic: string,
-  options: CallOptions,
-): Promise<boolean> {
-  return (await probeSubscription(brokers, target, topic, noSubscription, options)) !== undefined;
+async function checkQueue(
+  cluster: Brokers,
+  call: DispatcherCall,
+  subscription: string,
+  roundTripMs: number,
+): Promise<SubscriptionState> {
+  const timeoutMs = Math.ceil(minWaitMs + 4 * roundTripMs);
+  const tryNack = (name: string) =>
+    sendNack(cluster, call, name, timeoutMs).catch((reason) =>
+      isTimeout(reason) && !call.signal.aborted ? undefined : Promise.reject(reason),
+    );
+
+  async function isLockFree(): Promise<boolean> {
+    const startedAt = now();
+    await tryNack(noSubscription);
+    return now() - startedAt < timeoutMs / 3;
+  }
+
+  const wasLockFree = await isLockFree();
+  return (await tryNack(subscription)) ?? (wasLockFree && (await isLockFree()) ? "blocked" : "unknown");
 }

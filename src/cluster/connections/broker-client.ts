@@ -21,6 +21,8 @@ export interface CallOptions {
   withoutToken?: boolean | undefined;
   /** Whether the call may create a topic. Such a call is not canceled; see {@link UninterruptedCalls.run}. */
   mayCreateTopic?: boolean | undefined;
+  /** Called when a request that may create a topic is about to be sent. */
+  onCreating?: (() => void) | undefined;
 }
 
 /**
@@ -84,10 +86,17 @@ export function createBrokerClient({ credentials, ...options }: BrokerClientOpti
 
   return {
     call: (request) => new BrokerCall(context, request),
-    unary: (target, rpc, request, options) =>
-      options.mayCreateTopic
-        ? creations.run(target.url, options, (limits, onSending) => unary(target, rpc, request, limits, onSending))
-        : unary(target, rpc, request, options),
+    unary(target, rpc, request, options) {
+      if (!options.mayCreateTopic) {
+        return unary(target, rpc, request, options);
+      }
+      return creations.run(target.url, options, (limits, onSending) =>
+        unary(target, rpc, request, limits, () => {
+          onSending();
+          options.onCreating?.();
+        }),
+      );
+    },
     finishCreations: creations.finish,
     isTransferring: pool.isTransferring,
     status: pool.status,

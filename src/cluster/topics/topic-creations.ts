@@ -1,4 +1,5 @@
 import { unlessAborted } from "../../lib/abort.ts";
+import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
@@ -21,19 +22,35 @@ export interface TopicCreations {
   isRecent(topic: string): boolean;
   /** Releases the creation lock of a topic. Called once a broker serves the topic. */
   markServed(topic: string): void;
+  /** Records that a request to create a topic or partition is being sent. Its response may never arrive. */
+  markRequested(name: string): void;
   /**
-   * Runs `operation` with a live set of the topics and partitions that this client creates while `operation` is
-   * running.
+   * Runs the setup of a topic, with a live set of the partitions that this client has created for it. If the setup
+   * fails, later setups get the same set, until each of `subscriptions` has been part of a successful one.
    */
-  track<T>(operation: (created: ReadonlySet<string>) => Promise<T>): Promise<T>;
+  track<T>(
+    topic: string,
+    subscriptions: readonly string[],
+    setUp: (created: ReadonlySet<string>) => Promise<T>,
+  ): Promise<T>;
+  /** Whether this client has created the topic, or one of its partitions, and has not finished its setup. */
+  isUnfinished(topic: string): boolean;
 }
 
-/**
- * Maps each topic to the expiry time of its creation lock, on the monotonic clock. It holds only plain data, so that
- * the requests of a Cloudflare Worker can share it.
- */
-export type CreationState = Map<string, number>;
+/** Holds only plain data, so that the requests of a Cloudflare Worker can share it. */
+export interface CreationState {
+  /** Maps each topic to the expiry time of its creation lock, on the monotonic clock. */
+  readonly locks: Map<string, number>;
+  /** The setups that have started and not succeeded, by topic. */
+  readonly setups: Map<string, { readonly created: Set<string>; readonly subscriptions: Set<string> }>;
+}
 
+export function createCreationState(): CreationState {
+  return { locks: new Map(), setups: new Map() };
+}
+
+/** Bounds memory if the setups of ever new topics fail. */
+const maxSetups = 10_000;
 /** Maximum duration of a creation lock, because a Cloudflare Worker request may end without releasing its lock. */
 const maxLockMs = 10_000;
 const pollMs = 50;
@@ -41,9 +58,8 @@ const pollMs = 50;
 const settleMs = 1_000;
 const minSweepSize = 16;
 
-export function createTopicCreations(creationState: CreationState = new Map()): TopicCreations {
+export function createTopicCreations({ locks, setups }: CreationState = createCreationState()): TopicCreations {
   const inFlight = new Map<string, Promise<unknown>>();
-  const trackers = new Set<Set<string>>();
 
   // The map size at which expired entries are removed. Removing them on every call would be slow when many topics are
   // created concurrently.
@@ -51,25 +67,19 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
 
   function reserve(topic: string, ms: number): void {
     const time = now();
-    if (creationState.size >= sweepThreshold) {
-      for (const [name, expiresAt] of creationState) {
+    if (locks.size >= sweepThreshold) {
+      for (const [name, expiresAt] of locks) {
         if (expiresAt <= time) {
-          creationState.delete(name);
+          locks.delete(name);
         }
       }
-      sweepThreshold = Math.max(minSweepSize, 2 * creationState.size);
+      sweepThreshold = Math.max(minSweepSize, 2 * locks.size);
     }
-    creationState.set(topic, time + ms);
+    locks.set(topic, time + ms);
   }
 
   function isRecent(topic: string): boolean {
-    return now() < (creationState.get(topic) ?? 0);
-  }
-
-  function onCreated(topic: string): void {
-    for (const created of trackers) {
-      created.add(topic);
-    }
+    return now() < (locks.get(topic) ?? 0);
   }
 
   return {
@@ -90,15 +100,13 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
         reserve(topic, maxLockMs);
         try {
           const created = await creation;
-          creationState.delete(topic);
-          onCreated(topic);
+          locks.delete(topic);
           return created;
         } catch (reason) {
           if (reason instanceof CallFailure && metadataCreatedPattern.test(reason.message)) {
             reserve(topic, settleMs);
-            onCreated(topic);
           } else {
-            creationState.delete(topic);
+            locks.delete(topic);
           }
           throw reason;
         } finally {
@@ -108,11 +116,27 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
       throw new CallFailure("refused", `${topic} is being created`);
     },
     isRecent,
-    markServed: (topic) => void creationState.delete(topic),
-    track(operation) {
-      const created = new Set<string>();
-      trackers.add(created);
-      return operation(created).finally(() => trackers.delete(created));
+    markServed: (topic) => void locks.delete(topic),
+    markRequested(name) {
+      for (const topic of [name, name.replace(/-part-\d+$/, "")]) {
+        setups.get(topic)?.created.add(name);
+      }
     },
+    async track(topic, subscriptions, setUp) {
+      const setup = setups.get(topic) ?? { created: new Set<string>(), subscriptions: new Set<string>() };
+      setBounded(setups, topic, setup, maxSetups);
+      for (const name of subscriptions) {
+        setup.subscriptions.add(name);
+      }
+      const result = await setUp(setup.created);
+      for (const name of subscriptions) {
+        setup.subscriptions.delete(name);
+      }
+      if (setup.subscriptions.size === 0) {
+        setups.delete(topic);
+      }
+      return result;
+    },
+    isUnfinished: (topic) => Boolean(setups.get(topic)?.created.size),
   };
 }

@@ -3,8 +3,11 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { EventLog } from "../../events.ts";
 import { isNonReliable } from "../../protocol/dispatch-probe.ts";
+import { createKeyMatcher } from "../../protocol/key-filters.ts";
+import type { Delivery } from "../delivery.ts";
 import type { InFlightMessage } from "../dispatch/in-flight-message.ts";
 import type { DequeueListener } from "../dispatch/run.ts";
+import type { ResolvedSubscribeOptions } from "../options.ts";
 import type { RunOptions } from "../subscription.ts";
 
 /** Number of keyless messages that must be queued, while a handler slot is idle, to trigger the warning. */
@@ -19,6 +22,26 @@ export async function checkDispatch(cluster: Cluster, topic: string, topicName: 
     const fix = `delete the topic (danube topics delete ${topic}) and set dispatch: "reliable" on its producers`;
     cluster.events.warn("TOPIC_NOT_RELIABLE", `${problem}; ${fix}`, { options: ["create"] });
   }
+}
+
+/**
+ * Returns a callback that warns of a message outside `keys`. The first consumer determines a subscription's type, and
+ * brokers neither reject a consumer of another type nor report the type.
+ */
+export function createKeyCheck(
+  events: EventLog,
+  { topic, subscription, keys = [] }: ResolvedSubscribeOptions,
+): (delivery: Delivery) => void {
+  const matches = createKeyMatcher(keys);
+  let hasWarned = false;
+  return ({ message: { routingKey, producerName } }) => {
+    if (!hasWarned && !matches(routingKey ?? producerName)) {
+      hasWarned = true;
+      const problem = `subscription ${subscription} on ${topic} delivered a message outside "keys", so it was created with a type other than key-shared`;
+      const fix = `set type: "key-shared" wherever it is created, including the "subscriptions" of producers, then stop its consumers and run \`danube subscriptions unsubscribe ${topic} ${subscription}\`, which deletes its backlog`;
+      events.warn("NOT_KEY_SHARED", `${problem}; ${fix}`);
+    }
+  };
 }
 
 /**

@@ -6,8 +6,8 @@ import type { DanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
 import type { LazyAbortController } from "../../lib/abort.ts";
 import type { KeyedLock } from "../../lib/keyed-lock.ts";
-import type { CommandQueueState } from "../../protocol/command-queue-probe.ts";
 import type { LeaseResult } from "../../protocol/extend-visibility.ts";
+import type { SubscriptionState } from "../../protocol/subscription-probe.ts";
 import type { SubscriptionType } from "../../protocol/subscription-type.ts";
 import type { CallFailure } from "../../transport/call-failure.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
@@ -145,13 +145,8 @@ export interface Driver extends AttachCalls {
    * the broker for that information.
    */
   isConnected(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
-  /**
-   * Whether the subscription has had a consumer since the owner loaded the topic. Resolves with `undefined` on Danube
-   * versions before 0.10.
-   */
-  isLoaded(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
-  /** Checks whether the subscription accepts commands. */
-  checkCommandQueue(owner: Owner, signal: AbortSignal): Promise<CommandQueueState>;
+  /** Whether the subscription has had a consumer since the owner loaded the topic, and whether it accepts commands. */
+  probe(owner: Owner, signal: AbortSignal): Promise<SubscriptionState>;
   isReliable(owner: Owner, signal: AbortSignal): Promise<boolean>;
   /**
    * Fetches the topic's next offset and the subscription's backlog. Resolves with `undefined` if this client cannot

@@ -12,11 +12,10 @@ import { retryOnOwner } from "../../cluster/routing/owner-retry.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
-import { checkCommandQueue } from "../../protocol/command-queue-probe.ts";
 import { isNonReliable } from "../../protocol/dispatch-probe.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
 import { supportsExtendVisibility, supportsKeyShared } from "../../protocol/feature-probes.ts";
-import { hasSubscription } from "../../protocol/subscription-probe.ts";
+import { probeSubscription } from "../../protocol/subscription-probe.ts";
 import { fetchPosition, hasConnectedConsumer } from "../../protocol/subscription-queries.ts";
 import { wireTypes } from "../../protocol/subscription-type.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
@@ -135,14 +134,9 @@ class BrokerDriver implements Driver {
     );
   }
 
-  isLoaded({ target }: Owner, signal: AbortSignal) {
-    const { topicName, subscription } = this.session.options;
-    return hasSubscription(this.#cluster.brokers, target, topicName, subscription, this.#limits(signal));
-  }
-
-  checkCommandQueue({ target }: Owner, signal: AbortSignal) {
+  probe({ target }: Owner, signal: AbortSignal) {
     const { topicName: topic, subscription } = this.session.options;
-    return checkCommandQueue(this.#cluster, { target, topic, signal }, subscription);
+    return probeSubscription(this.#cluster, { target, topic, signal }, subscription, "loaded");
   }
 
   async isReliable({ target }: Owner, signal: AbortSignal) {
@@ -156,7 +150,7 @@ class BrokerDriver implements Driver {
 
   async supports(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal) {
     return call === "Nack"
-      ? (await this.isLoaded(owner, signal)) !== undefined
+      ? (await this.probe(owner, signal)) !== "unsupported"
       : this.#trackCall(owner, signal, (signal) =>
           supportsExtendVisibility(this.#cluster.brokers, owner.target, this.#limits(signal)),
         );

@@ -1,16 +1,16 @@
 import { directTarget } from "../../cluster/connections/connection-pool.ts";
-import { runWithTimeout } from "../../cluster/errors/operation-timeout.ts";
 import { recover } from "../../cluster/errors/recovery.ts";
 import { brokerTopicNames, partitionName } from "../../cluster/topics/partition-layout.ts";
 import type { ClientContext } from "../../context.ts";
-import { closedError, DanubeError, isDanubeError } from "../../errors.ts";
+import { DanubeError, isDanubeError } from "../../errors.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
+import { watchRetries } from "../../producer/diagnostics/retry-watcher.ts";
 import type { FirstSendChecks, ProducedTopic } from "../../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
-import { supportsNack } from "../../protocol/subscription-probe.ts";
+import { isLoaded, noSubscription, probeSubscription } from "../../protocol/subscription-probe.ts";
 import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { classifyConsumerError } from "../errors.ts";
 import type { Subscribe } from "../subscription.ts";
@@ -40,20 +40,22 @@ const pollMs = 100;
 
 /** Rejects if the client lacks permission to consume, or if the brokers would retain no messages. */
 export async function checkSubscriptionSupport(
-  { cluster, closing }: SubscriptionSetupContext,
+  { cluster }: SubscriptionSetupContext,
   { topic, subscriptions = [] }: ResolvedProducerOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  if (closing.aborted) {
-    throw closedError("the client");
-  }
-  const { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
-  const hasNack = await recover(
-    () => seeds.query((url) => supportsNack(brokers, directTarget(url), topic, { timeoutMs, signal })),
-    { backoff, events, topic, signal, classify: (reason) => classifyConsumerError("Subscribe", reason, topic) },
-  );
+  const { seeds, backoff, events } = cluster;
+  const probe = (url: string) =>
+    probeSubscription(cluster, { target: directTarget(url), topic, signal }, noSubscription, "loaded");
+  const state = await recover(() => seeds.query(probe), {
+    backoff,
+    events,
+    topic,
+    signal,
+    classify: (reason) => classifyConsumerError("Subscribe", reason, topic),
+  });
   const shared = subscriptions.find(({ type = "shared" }) => !isSingleConsumer(type));
-  if (shared && !hasNack) {
+  if (shared && state === "unsupported") {
     throw noRetentionError(shared.name);
   }
 }
@@ -64,32 +66,32 @@ export async function checkSubscriptionSupport(
  * confirms that the subscription does not exist, or an interrupted `grow` may have left it out.
  */
 export async function createMissingSubscriptions(
-  { cluster, protocol, closing, subscribe, creations }: SubscriptionSetupContext,
+  { cluster, protocol, subscribe, creations }: SubscriptionSetupContext,
   options: ResolvedProducerOptions,
-  { partitions, created, seed }: ProducedTopic,
-  timeoutMs: number,
+  { partitions, created, prefetched }: ProducedTopic,
+  signal: AbortSignal,
 ): Promise<FirstSendChecks> {
-  const { topic, subscriptions = [], grow, signal: userSignal } = options;
+  const { topic, subscriptions = [], grow, admin, createTimeoutMs } = options;
   const startedAt = now();
   if (protocol.generation() === "0.4") {
     const message = "Danube versions before 0.5 do not retain messages for a subscription without a consumer";
     throw new DanubeError("UNSUPPORTED", message);
   }
-  const { lookUp, isLoaded, isNewlyLoaded } = createPresenceQueries(cluster, options, seed);
-  const limits = { name: `createProducer for ${topic}`, timeoutMs, closing, signal: userSignal };
-  const remainingMs = () => Math.max(1, Math.ceil(startedAt + timeoutMs - now()));
+  const { exists, loadState } = createPresenceQueries(cluster, options, prefetched);
+  const latestFailure = watchRetries(cluster.events, topic, undefined);
   const warn = (spec: ProducerSubscription) =>
     cluster.events.warn("SUBSCRIPTION_MISSING", formatMissingWarning(options, spec));
   /** The subscriptions to verify before the first message, by partition name. */
   const deferred = new Map<string, ProducerSubscription[]>();
 
   /** Whether the subscription must be created in a topic or partition. */
-  async function isMissing(name: string, spec: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
-    const presence = created.has(name) ? "missing" : await lookUp(name, spec.name, signal);
-    if (presence) {
-      return (
-        presence !== "exists" && !(await (presence === "missing" ? isNewlyLoaded : isLoaded)(name, spec.name, signal))
-      );
+  async function isMissing(name: string, spec: ProducerSubscription): Promise<boolean> {
+    if (created.has(name)) {
+      return !isLoaded(await loadState(name, spec.name, signal));
+    }
+    const isFound = prefetched.has(name, spec.name) || (await exists(name, spec.name, signal));
+    if (isFound !== undefined) {
+      return !isFound;
     }
     if (partitions > 0 && !grow) {
       // A partition can stay idle through any number of starts. A Nack that precedes a publish never stays queued.
@@ -99,7 +101,7 @@ export async function createMissingSubscriptions(
     if (await waitUntilLoaded(name, spec, signal)) {
       return false;
     }
-    if (await isMissingAfterGrow(name, spec, signal)) {
+    if (await isMissingAfterGrow(name, spec)) {
       return true;
     }
     warn(spec);
@@ -107,28 +109,27 @@ export async function createMissingSubscriptions(
   }
 
   async function waitUntilLoaded(name: string, spec: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
-    let loaded = await isLoaded(name, spec.name, signal);
-    while (loaded === false && now() < startedAt + otherProducerWaitMs) {
+    let state = await loadState(name, spec.name, signal);
+    while (state === "absent" && now() < startedAt + otherProducerWaitMs) {
       await sleep(pollMs, signal);
-      loaded = await isLoaded(name, spec.name, signal);
+      state = await loadState(name, spec.name, signal);
     }
-    return loaded === true;
+    // A topic's lock is only held for long by a call that waits for a loaded subscription.
+    return isLoaded(state) || state === "unknown";
   }
 
   /**
    * Whether the first partition has a subscription that `name` has not loaded. `name` may instead have moved, with a
    * backlog. Connecting a consumer is then harmless, except that a key-shared consumer loses what it receives.
    */
-  async function isMissingAfterGrow(name: string, spec: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
+  async function isMissingAfterGrow(name: string, spec: ProducerSubscription): Promise<boolean> {
     const first = partitionName(topic, 0);
     const applies = partitions > 0 && name !== first && spec.type !== "key-shared";
-    return applies && (await isLoaded(first, spec.name, signal)) === true;
+    return applies && isLoaded(await loadState(first, spec.name, signal));
   }
 
   async function prepare(spec: ProducerSubscription): Promise<void> {
-    const results = await runWithTimeout(cluster, limits, (signal) =>
-      Promise.all(brokerTopicNames(topic, partitions).map((name) => isMissing(name, spec, signal))),
-    );
+    const results = await Promise.all(brokerTopicNames(topic, partitions).map((name) => isMissing(name, spec)));
     const missing = results.flatMap((isAbsent, i) => (isAbsent ? [i] : []));
     if (missing.length > 0) {
       await createOnce(spec, missing);
@@ -142,10 +143,7 @@ export async function createMissingSubscriptions(
     const key = `${topic} ${spec.name} ${missing}`;
     const pending = creations.get(key);
     if (pending) {
-      const isCreated = await runWithTimeout(cluster, { ...limits, timeoutMs: remainingMs() }, (signal) =>
-        unlessAborted(pending, signal),
-      );
-      return isCreated ? undefined : createOnce(spec, missing);
+      return (await unlessAborted(pending, signal)) ? undefined : createOnce(spec, missing);
     }
     const creation = create(spec, missing).finally(() => creations.delete(key));
     creations.set(
@@ -155,11 +153,13 @@ export async function createMissingSubscriptions(
     await creation;
   }
 
-  function create({ name: subscription, type = "shared" }: ProducerSubscription, missing: number[]): Promise<void> {
-    const consumer = { topic, subscription, type, createTimeoutMs: remainingMs(), signal: userSignal };
-    return createSubscription({ subscribe }, partitions > 0 ? { ...consumer, partitions: missing } : consumer).catch(
-      ignoreExclusiveConflict,
+  async function create({ name: subscription, type = "shared" }: ProducerSubscription, missing: number[]) {
+    // With `admin`, the subscription gets the failure policy that its consumers would have given it.
+    const consumer = { topic, subscription, type, admin, createTimeoutMs, signal };
+    await createSubscription({ subscribe }, partitions > 0 ? { ...consumer, partitions: missing } : consumer).catch(
+      (error) => ignoreExclusiveConflict(signal.aborted ? (latestFailure() ?? signal.reason) : error),
     );
+    signal.throwIfAborted();
   }
 
   async function verify(name: string, specs: readonly ProducerSubscription[]): Promise<void> {
@@ -171,8 +171,7 @@ export async function createMissingSubscriptions(
     limit.end();
   }
 
-  const isConfirmed = (name: string) => partitions === 0 && !created.has(topic) && seed.existing.has(name);
-  await Promise.all(subscriptions.filter(({ name }) => !isConfirmed(name)).map(prepare));
+  await Promise.all(subscriptions.map(prepare));
   return new Map([...deferred].map(([name, specs]) => [name, () => verify(name, specs)]));
 }
 

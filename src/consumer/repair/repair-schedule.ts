@@ -1,7 +1,6 @@
 import { unlessAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
-import type { CommandQueueState } from "../../protocol/command-queue-probe.ts";
 import type { StallEvidence } from "./stall-evidence.ts";
 
 /** The actions on a subscription that may have stalled. */
@@ -13,7 +12,7 @@ export interface Repairable {
   /** Reads what `recreate` must restore. Rejects if the admin API is unavailable. */
   prepare(): Promise<unknown>;
   /** Never rejects. */
-  checkCommandQueue(): Promise<CommandQueueState>;
+  isResponsive(): Promise<boolean>;
   /** Makes a round trip to the broker, after the consumer's pending calls. */
   ping(signal: AbortSignal): Promise<unknown>;
 }
@@ -76,7 +75,7 @@ export class RepairSchedule {
     }
     await unlessAborted(this.#subscription.prepare(), signal);
     // Since the consumer's last check, another replica may have recreated the subscription and exited.
-    if ((await this.#subscription.checkCommandQueue()) === "responsive") {
+    if (await this.#subscription.isResponsive()) {
       this.#blockedChecks = 0;
     } else if (!signal.aborted) {
       await this.#attempt(0, signal);
@@ -101,7 +100,7 @@ export class RepairSchedule {
     } else if (this.#evidence.hasMissedMessage(this.#checkedAt)) {
       // A blocked subscription soon blocks its topic, so the other evidence may never be complete.
       this.#checkedAt = now();
-      if ((await this.#subscription.checkCommandQueue()) !== "responsive") {
+      if (!(await this.#subscription.isResponsive())) {
         await this.#disconnect(0, signal);
       }
     }

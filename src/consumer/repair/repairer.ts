@@ -2,7 +2,7 @@ import { type DanubeError, isDanubeError } from "../../errors.ts";
 import { untilAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
-import { type CommandQueueState, checkCommandQueue } from "../../protocol/command-queue-probe.ts";
+import { mayBeBlocked, probeSubscription } from "../../protocol/subscription-probe.ts";
 import { streamEndDelayMs } from "../partition/consumer-stream.ts";
 import type { PartitionConsumer } from "../partition/interfaces.ts";
 import { republishAdvice } from "../partition/loss-reports.ts";
@@ -66,13 +66,16 @@ export class Repairer implements WatchedSubscription {
     return this.#policy.refresh();
   }
 
-  checkCommandQueue(): Promise<CommandQueueState> {
+  isResponsive(): Promise<boolean> {
     const { cluster, options, closing: signal } = this.#context;
     const topic = options.topicName;
     return cluster.ownership
       .owner(topic, signal)
-      .then(({ target }) => checkCommandQueue(cluster, { target, topic, signal }, options.subscription))
-      .catch(() => "unknown");
+      .then(({ target }) => probeSubscription(cluster, { target, topic, signal }, options.subscription, "loaded"))
+      .then(
+        (state) => !mayBeBlocked(state),
+        () => false,
+      );
   }
 
   async ping(signal: AbortSignal): Promise<void> {
@@ -89,7 +92,7 @@ export class Repairer implements WatchedSubscription {
     const isDeleted = deleted?.aborted === true;
     // A broker never notices that a consumer leaves a blocked subscription for the second time, and then refuses to
     // delete it. A new session waits instead of reconnecting.
-    const mayResume = !isDeleted && (await this.checkCommandQueue()) === "responsive";
+    const mayResume = !isDeleted && (await this.isResponsive());
     if (!mayResume) {
       await this.consumer.close();
     }

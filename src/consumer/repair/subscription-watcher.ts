@@ -2,7 +2,7 @@ import type { Owner } from "../../cluster/routing/ownership.ts";
 import { unlessAborted, untilAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
-import { probeSubscription } from "../../protocol/subscription-probe.ts";
+import { mayBeBlocked, probeSubscription } from "../../protocol/subscription-probe.ts";
 import type { Delivery } from "../delivery.ts";
 import { isBlocked, type PartitionConsumer, type Suspicion } from "../partition/interfaces.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
@@ -86,15 +86,15 @@ export class SubscriptionWatcher {
       await Promise.race([Promise.allSettled(steps), untilAborted(limit.signal)]);
       limit.end();
     }
-    const limits = { timeoutMs: cluster.attemptTimeoutMs, signal };
-    const isLoaded = await probeSubscription(cluster.brokers, target, options.topicName, options.subscription, limits)
+    const call = { target, topic: options.topicName, signal };
+    const state = await probeSubscription(cluster, call, options.subscription, "loaded")
       // Subscribe reports the cause.
       .catch(() => signal.throwIfAborted());
-    if (isLoaded === false) {
+    if (state === "absent") {
       this.#evidence.onFirstConsumer();
       await sleep(this.#watched.isRepairing() ? cursorDeletionMs : 0, signal);
     }
-    return isLoaded === "blocked" ? "no-response" : undefined;
+    return state && mayBeBlocked(state) ? "no-response" : undefined;
   }
 
   /** Starts or restarts watching. `isNewConsumer` is set if the broker had forgotten the previous consumer. */

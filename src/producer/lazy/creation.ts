@@ -3,13 +3,14 @@ import { DanubeError, isDanubeError, withOutcome } from "../../errors.ts";
 import { onAbort } from "../../lib/abort.ts";
 import { watchRetries } from "../diagnostics/retry-watcher.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
+import { cancelWithoutBroker } from "../setup/unattended-setup.ts";
 import type { Producer, ProducerStatus } from "../types.ts";
 import type { ClientScope } from "./client-scope.ts";
 import { createWaitingCalls, type WaitLimits } from "./waiting-calls.ts";
 
 /**
- * One attempt to create a producer, shared by the calls that need it. The attempt is normally canceled when no call is
- * waiting for it, so that it does not keep the process alive.
+ * One attempt to create a producer, shared by the calls that need it. It continues when they stop waiting, for as long
+ * as its brokers respond.
  */
 export interface CreationAttempt<T> {
   /** Resolves with the producer. Rejects with the error for a message that was not sent. */
@@ -30,18 +31,20 @@ export interface CreationOptions<T> {
 }
 
 export function startCreation<T>({ options, cluster, create, onEnd }: CreationOptions<T>): CreationAttempt<T> {
-  const { topic, schema, subscriptions, signal } = options;
+  const { topic, schema, signal } = options;
   const startedAt = Date.now();
   const latestFailure = watchRetries(cluster.events, topic, schema.subject);
   const controller = new AbortController();
   const stopListening = onAbort(signal, () => controller.abort(signal?.reason));
   const calls = createWaitingCalls<Producer<T>>({ timeoutError, onEmpty: onAbandoned });
   let hasEnded = false;
+  let stopChecking: (() => void) | undefined;
 
   function end(producer?: Producer<T>): void {
     if (!hasEnded) {
       hasEnded = true;
       stopListening?.();
+      stopChecking?.();
       onEnd(producer);
     }
   }
@@ -53,11 +56,11 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
   }
 
   function onAbandoned(): void {
-    // Only the attempt that creates a topic knows that its subscriptions are missing, so that attempt must finish.
-    const mustFinish = subscriptions?.length && cluster.brokers.status().some(({ answered }) => answered);
-    if (!hasEnded && !mustFinish) {
-      end();
-      controller.abort();
+    if (!hasEnded) {
+      stopChecking = cancelWithoutBroker(cluster.brokers, latestFailure, () => {
+        end();
+        controller.abort();
+      });
     }
   }
 
@@ -87,7 +90,10 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
 
   return {
     settled,
-    wait: calls.wait,
+    wait(limits) {
+      stopChecking?.();
+      return calls.wait(limits);
+    },
     abort,
     recovering() {
       const error = latestFailure();

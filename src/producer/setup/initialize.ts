@@ -4,7 +4,6 @@ import { brokerTopicNames, partitionCount } from "../../cluster/topics/partition
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, fullEntryRequiredError, isDanubeError } from "../../errors.ts";
 import { unlessAborted } from "../../lib/abort.ts";
-import { now } from "../../lib/time.ts";
 import { prepare } from "../../schema/encode.ts";
 import { latestGeneration } from "../../wire/generation.ts";
 import type { ProducerStateStore } from "../cache/snapshot.ts";
@@ -27,50 +26,64 @@ export interface SetupContext extends ClientContext {
   readonly cache: ProducerStateStore | undefined;
 }
 
-/** Performs the broker calls for `createProducer`, which create the topic, its producers and any subscriptions. */
+/** What earlier setups of the topic have left behind. */
+export interface SetupHistory {
+  /** A live set of the topic's partitions that this client has created. */
+  readonly created: ReadonlySet<string>;
+  /** A setup that is finishing in the background. Its consumer must disconnect before a message is sent. */
+  readonly previous: Promise<void> | undefined;
+}
+
+/**
+ * Performs the broker calls for `createProducer`, which create the topic, its producers and any subscriptions. They
+ * share one timeout, so that its grace period after a pause covers all of them.
+ */
 export function setUpProducer(
   context: SetupContext,
   options: ResolvedProducerOptions,
   hooks: SubscriptionHooks | undefined,
+  { created, previous }: SetupHistory,
 ): Promise<TopicProducers> {
   const { cluster, protocol, registry } = context;
-  const { topic, schema, subscriptions, createTimeoutMs } = options;
-  const subscriber = subscriptions?.length ? requireConsumers(hooks) : undefined;
-  const deadline = now() + createTimeoutMs;
+  const { topic, schema, subscriptions } = options;
 
-  return cluster.creations.track(async (created) => {
-    const { topicProducers, seed } = await runWithTimeout(cluster, limitsOf(context, options), async (signal) => {
-      await unlessAborted(prepare(schema), signal);
-      if (schema.subject !== undefined && protocol.generation() === latestGeneration) {
-        registry.resolver.prefetch(schema.subject, signal);
-      }
-      const seedLookup = subscriber?.findOnSeed(options, signal);
-      if (subscriber) {
-        void prefetchOwners(cluster, brokerTopicNames(topic, options.partitions), signal);
-        await subscriber.checkSupport(options, signal);
-      }
-      const topicProducers = await setUpTopic(context, options, created, signal).catch((error) => {
-        throw subscriber ? explainMismatch(error, topic) : error;
-      });
-      return { topicProducers, seed: await seedLookup };
-    });
-
-    const { partitions, all } = topicProducers;
-    if (subscriber && seed) {
-      const remainingMs = Math.max(1, Math.ceil(deadline - now()));
-      const checks = await subscriber
-        .createMissing(options, { partitions, created, seed }, remainingMs)
-        .catch(releaseAndRethrow(topicProducers));
-      return {
-        ...topicProducers,
-        all: all.map((producer) => withFirstSendCheck(producer, checks.get(producer.topic))),
-      };
+  return runWithTimeout(cluster, limitsOf(context, options), async (signal) => {
+    const subscriber = subscriptions?.length ? requireConsumers(hooks) : undefined;
+    await unlessAborted(Promise.all([prepare(schema), previous]), signal);
+    if (schema.subject !== undefined && protocol.generation() === latestGeneration) {
+      registry.resolver.prefetch(schema.subject, signal);
     }
+    if (subscriber) {
+      return setUpWithSubscriptions(context, options, subscriber, created, signal);
+    }
+    const topicProducers = await setUpTopic(context, options, created, signal);
+    const { partitions, all } = topicProducers;
     if (!subscriptions && all[0]?.dispatch() === "reliable" && created.has(all[0].topic)) {
       hooks?.onTopicCreated(topic, partitions);
     }
     return topicProducers;
   });
+}
+
+async function setUpWithSubscriptions(
+  context: SetupContext,
+  options: ResolvedProducerOptions,
+  subscriber: SubscriptionHooks,
+  created: ReadonlySet<string>,
+  signal: AbortSignal,
+): Promise<TopicProducers> {
+  const { topic } = options;
+  const prefetching = subscriber.prefetchSubscriptions(options, signal);
+  void prefetchOwners(context.cluster, brokerTopicNames(topic, options.partitions), signal);
+  await subscriber.checkSupport(options, signal);
+  const topicProducers = await setUpTopic(context, options, created, signal).catch((error) => {
+    throw explainMismatch(error, topic);
+  });
+  const { partitions, all } = topicProducers;
+  const checks = await subscriber
+    .createMissing(options, { partitions, created, prefetched: await prefetching }, signal)
+    .catch(releaseAndRethrow(topicProducers));
+  return { ...topicProducers, all: all.map((producer) => withFirstSendCheck(producer, checks.get(producer.topic))) };
 }
 
 /** Creates the producers, and the topic or partitions that are missing. */

@@ -258,7 +258,8 @@ class OwnerProducer implements TopicProducer {
       isDispatchKnown: state.last?.isDispatchConfirmed ?? options.defaultDispatch !== undefined,
       isNew: !owner.assigned,
     };
-    const limits = { timeoutMs: attemptTimeoutMs, signal, mayCreateTopic: settings.isNew };
+    const onCreating = () => creations.markRequested(topic);
+    const limits = { timeoutMs: attemptTimeoutMs, signal, mayCreateTopic: settings.isNew, onCreating };
     const startedAt = now();
     const { producerId, schemaTag, codec, dispatch } = await this.#createOnBroker(owner.target, settings, limits);
     if (dispatch && dispatch !== state.dispatch) {

@@ -1,6 +1,6 @@
 import { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
-import { utf8 } from "../../lib/bytes.ts";
 import { hashModulo } from "../../producer/routing.ts";
+import { createKeyMatcher } from "../../protocol/key-filters.ts";
 import type { BrokerFault } from "../types.ts";
 import type { Consumer } from "./consumer.ts";
 
@@ -58,9 +58,7 @@ function createKeySharedSelector(keyRetentionMs: number, namesExpire: boolean): 
     const members = consumers.filter(
       (consumer) => (namesExpire ? consumer.maxDisconnectedMs() : consumer.disconnectedMs()) < keyRetentionMs,
     );
-    const candidates = members.filter(
-      ({ keyFilters }) => keyFilters.length === 0 || keyFilters.some(createKeyMatcher(key)),
-    );
+    const candidates = members.filter(({ keyFilters }) => createKeyMatcher(keyFilters)(key));
     if (candidates.length === 0) {
       return members.length > 0 ? "unmatched" : undefined;
     }
@@ -68,14 +66,5 @@ function createKeySharedSelector(keyRetentionMs: number, namesExpire: boolean): 
     const weight = ({ id }: Consumer) => hashModulo(`${key} ${id}`, 2 ** 32);
     const owner = candidates.reduce((best, consumer) => (weight(consumer) > weight(best) ? consumer : best));
     return owner.isActive() ? owner : undefined;
-  };
-}
-
-/** Returns a predicate that tests a pattern against `key`. `*` matches any string, and `?` matches one byte. */
-function createKeyMatcher(key: string): (pattern: string) => boolean {
-  const toByteString = (text: string) => String.fromCharCode(...utf8.encode(text));
-  return (pattern) => {
-    const literal = toByteString(pattern).replace(/[\\^$.|+()[\]{}]/g, "\\$&");
-    return new RegExp(`^${literal.replaceAll("*", ".*").replaceAll("?", ".")}$`, "s").test(toByteString(key));
   };
 }

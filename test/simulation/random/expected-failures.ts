@@ -54,24 +54,6 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
     );
   },
 
-  "close-drops-first-messages-of-lazy-producer": ({ kind }, { scenario: { script } }) =>
-    kind === "script send failed with CLOSED" && Boolean(script?.isLazy && script.subscriptions > 0),
-
-  "frozen-creation-runs-out-of-time": ({ kind, message }, { scenario: { script } }) =>
-    kind === "script send failed with TIMEOUT" &&
-    script?.disruption?.kind === "freeze" &&
-    /createProducer/.test(message),
-
-  "retried-creation-skips-subscriptions": ({ kind }, { scenario: { script }, hasFaults }) =>
-    kind === "listed subscription missed a message" &&
-    (hasFaults || script?.createTimeoutMs !== null || script.sendTimeoutMs !== null || script.disruption !== null),
-
-  "short-sends-cancel-lazy-creation": ({ kind, message }, { scenario: { script } }) =>
-    kind === "script send failed with TIMEOUT" && script?.subscriptions === 0 && /not created yet/.test(message),
-
-  "closed-lazy-creation-keeps-a-timer": ({ kind, process }) =>
-    kind === "handle left open" && process?.name.startsWith("script-") === true,
-
   "failover-behind-proxy-is-missed": ({ kind }, { scenario: { cluster, events } }) =>
     (kind === "requests did not resume" || kind === "bug stall not reported") &&
     cluster.proxy === true &&

@@ -1,6 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { describe, expect, test, vi } from "vitest";
-import { createTopicCreations } from "../../../src/cluster/topics/topic-creations.ts";
+import { createCreationState, createTopicCreations } from "../../../src/cluster/topics/topic-creations.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { rejection, settled, trackPromise } from "../support/outcomes.ts";
 
@@ -76,7 +76,7 @@ describe("topic creation", () => {
   test("prevents concurrent creation of a topic across Worker requests", async () => {
     vi.useFakeTimers();
     try {
-      const started = new Map<string, number>();
+      const started = createCreationState();
       const [item, other] = [createTopicCreations(started), createTopicCreations(started)];
       const neverAborted = new AbortController().signal;
       const first = Promise.withResolvers<string>();

@@ -117,13 +117,13 @@ describe("an existing topic with one of two subscriptions missing", () => {
   });
 
   test.each(["0.15", "0.19"] as const)(
-    "warns on Danube %s if permission to list subscriptions is denied",
+    "warns on Danube %s if permission to query subscriptions is denied",
     async (generation) => {
       const broker = await start({ generation });
       await running(broker);
       const heal = broker.fault({
-        rpc: "ListSubscriptions",
-        times: 2,
+        rpc: "ExplainConsumerStall",
+        times: 4,
         code: 7,
         message: "no binding grants ManageTopic",
       });

@@ -2,6 +2,7 @@ import type { Owner } from "../../../cluster/routing/ownership.ts";
 import { DanubeError } from "../../../errors.ts";
 import { withDetails } from "../../../lib/error-details.ts";
 import { now } from "../../../lib/time.ts";
+import { isLoaded } from "../../../protocol/subscription-probe.ts";
 import type { CallFailure } from "../../../transport/call-failure.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { offsetOf } from "../../delivery.ts";
@@ -61,7 +62,7 @@ export class CursorIsStoredLate implements Workaround {
     // Danube 0.17 also advances the cursor over expired messages, which it does not deliver.
     this.#mayHaveCursor ||= isAtRisk && (await driver.supports(owner, "ExtendVisibility", signal));
     // If the owner still has the subscription, the broker was only unreachable and no failover occurred.
-    if (!isAtRisk || !this.#mayHaveCursor || (await driver.isLoaded(owner, signal))) {
+    if (!isAtRisk || !this.#mayHaveCursor || isLoaded(await driver.probe(owner, signal))) {
       return;
     }
     // An owner that has not loaded the topic reports an empty log. Subscribing loads the topic, and cannot block it on

@@ -4,6 +4,7 @@ import { DanubeError } from "../../../errors.ts";
 import { withDetails } from "../../../lib/error-details.ts";
 import { sleep } from "../../../lib/timers.ts";
 import { isTimeout } from "../../../protocol/blocked-dispatcher.ts";
+import { mayBeBlocked } from "../../../protocol/subscription-probe.ts";
 import type { SessionView, Suspicion } from "../interfaces.ts";
 import type { Workaround } from "./workaround.ts";
 
@@ -52,7 +53,7 @@ export class NewSubscriptionWaitsForPublish implements Workaround {
   }
 
   async #isResponsive(session: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
-    const state = await session.driver.checkCommandQueue(owner, signal);
+    const state = await session.driver.probe(owner, signal);
     if (state === "blocked") {
       this.suspicion = blockedSuspicion(session.options);
       session.options.listener.onEvent?.({ type: "blocked" });
@@ -61,7 +62,7 @@ export class NewSubscriptionWaitsForPublish implements Workaround {
         throw withDetails(error, { isBlocked: true });
       }
     }
-    return state === "responsive";
+    return !mayBeBlocked(state);
   }
 }
 

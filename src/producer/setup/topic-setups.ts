@@ -1,0 +1,74 @@
+import { isDanubeError } from "../../errors.ts";
+import { waitFor } from "../../lib/timeout.ts";
+import { watchRetries } from "../diagnostics/retry-watcher.ts";
+import type { SubscriptionHooks } from "../hooks.ts";
+import type { ResolvedProducerOptions } from "../options.ts";
+import { type SetupContext, setUpProducer } from "./initialize.ts";
+import { releaseTopicProducers, type TopicProducers } from "./partition-set.ts";
+import { cancelWithoutBroker } from "./unattended-setup.ts";
+
+/**
+ * Ensures that a topic that the client has created gets its `subscriptions`, even if the caller stops waiting. No other
+ * client could create them safely without the admin API, and the topic would acknowledge messages that nobody receives.
+ */
+export interface TopicSetups {
+  /** Sets up a producer. If that is interrupted after it has created the topic, finishes the topic in the background. */
+  run(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined): Promise<TopicProducers>;
+  /** Waits for the topics that are being finished, for a few seconds at most. */
+  finish(timeoutMs?: number): Promise<void>;
+}
+
+/** The codes of a setup that has ended because of its caller, rather than because of the broker's response. */
+const interruptions: readonly string[] = ["CANCELED", "CLOSED", "TIMEOUT"];
+const closeTimeoutMs = 5_000;
+
+export function createTopicSetups(context: SetupContext): TopicSetups {
+  const { creations, brokers, events, closed } = context.cluster;
+  /** The setups with `subscriptions`, including their background work. */
+  const active = new Set<Promise<unknown>>();
+  const backgroundByTopic = new Map<string, Promise<void>>();
+
+  function attempt(scope: SetupContext, options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined) {
+    const { topic, subscriptions = [] } = options;
+    const previous = backgroundByTopic.get(topic);
+    const names = subscriptions.map(({ name }) => name);
+    return creations.track(topic, names, (created) => setUpProducer(scope, options, hooks, { created, previous }));
+  }
+
+  async function finishInBackground(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined) {
+    const controller = new AbortController();
+    const latestFailure = watchRetries(events, options.topic, options.schema.subject);
+    const stopChecking = cancelWithoutBroker(brokers, latestFailure, () => controller.abort());
+    // If this fails too, the next attempt of this client creates the subscriptions.
+    const finished = attempt({ ...context, closing: closed }, { ...options, signal: controller.signal }, hooks).then(
+      releaseTopicProducers,
+      () => {},
+    );
+    backgroundByTopic.set(options.topic, finished);
+    await finished;
+    stopChecking();
+    if (backgroundByTopic.get(options.topic) === finished) {
+      backgroundByTopic.delete(options.topic);
+    }
+  }
+
+  return {
+    run(options, hooks) {
+      const result = attempt(context, options, hooks);
+      if (options.subscriptions?.length) {
+        const isUnfinished = (error: unknown) =>
+          isDanubeError(error) && interruptions.includes(error.code) && creations.isUnfinished(options.topic);
+        const settled: Promise<unknown> = result
+          .catch((error) => (isUnfinished(error) ? finishInBackground(options, hooks) : undefined))
+          .then(() => active.delete(settled));
+        active.add(settled);
+      }
+      return result;
+    },
+    async finish(timeoutMs = closeTimeoutMs) {
+      if (active.size > 0) {
+        await waitFor(Promise.all(active), Math.min(timeoutMs, closeTimeoutMs));
+      }
+    },
+  };
+}
