@@ -41,7 +41,18 @@ const layerOrder = [
   "errors.ts",
   "events.ts",
   "schema",
-  "cluster",
+  "cluster/names",
+  "cluster/auth",
+  "cluster/errors",
+  "cluster/connections",
+  "cluster/routing",
+  "cluster/topics",
+  "cluster/health",
+  "cluster/api-key.ts",
+  "cluster/options.ts",
+  "cluster/client-state.ts",
+  "cluster/cluster.ts",
+  "cluster/operations",
   "protocol",
   "registry",
   "context.ts",
@@ -56,7 +67,7 @@ const layerOrder = [
   "cli",
 ];
 
-const layerOf = (file: string) => layerOrder.indexOf(file.split("/")[1] ?? "");
+const layerOf = (file: string) => layerOrder.findIndex((layer) => `${file}/`.startsWith(`src/${layer}/`));
 
 const forbidden: [from: RegExp, to: RegExp, why: string][] = [
   [

@@ -1,5 +1,5 @@
 import { type Classifier, createClassifier, type ErrorRule } from "../cluster/errors/error-table.ts";
-import { nameHint } from "../cluster/topics/topic-name.ts";
+import { nameHint } from "../cluster/names/topic-name.ts";
 import { type DanubeError, type DanubeErrorCode, isDanubeError } from "../errors.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { FailedPrecondition, Internal, InvalidArgument, NotFound, Unimplemented } from "../wire/code.ts";

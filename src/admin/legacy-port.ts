@@ -1,5 +1,5 @@
 import type { BrokerInfo } from "../../gen/danube_admin/danube_admin_pb.ts";
-import { normalizeUrl, normalizeUserUrl } from "../cluster/routing/broker-url.ts";
+import { normalizeUrl, normalizeUserUrl } from "../cluster/names/broker-url.ts";
 import { DanubeError } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { syncResult } from "../lib/user-callbacks.ts";

@@ -1,5 +1,5 @@
 import { isToken, type TokenSource, tokenRequirements } from "../cluster/auth/credentials.ts";
-import { isLoopback, normalizeUserUrl } from "../cluster/routing/broker-url.ts";
+import { isLoopback, normalizeUserUrl } from "../cluster/names/broker-url.ts";
 import { splitAddresses } from "../cluster/routing/brokers-option.ts";
 import { checkBoolean, checkFunction, checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";

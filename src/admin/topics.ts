@@ -1,6 +1,6 @@
 import { DispatchStrategy, TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
+import { checkTopic } from "../cluster/names/topic-name.ts";
 import { brokerTopicNames, maxPartitions } from "../cluster/topics/partition-layout.ts";
-import { checkTopic } from "../cluster/topics/topic-name.ts";
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";

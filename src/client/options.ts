@@ -1,7 +1,7 @@
 import type { Interceptor } from "@connectrpc/connect";
 import { isToken, type TokenSource, tokenRequirements } from "../cluster/auth/credentials.ts";
+import { isLoopback } from "../cluster/names/broker-url.ts";
 import type { ClusterOptions } from "../cluster/options.ts";
-import { isLoopback } from "../cluster/routing/broker-url.ts";
 import { resolveSeeds } from "../cluster/routing/brokers-option.ts";
 import type { DanubeEvent } from "../events.ts";
 import { type Backoff, type BackoffOptions, exponentialBackoff } from "../lib/backoff.ts";

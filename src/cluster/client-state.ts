@@ -2,6 +2,7 @@ import { createEventLog, type EventLog } from "../events.ts";
 import { latestGeneration, type ProtocolState } from "../wire/generation.ts";
 import type { TokenState } from "./auth/credentials.ts";
 import { createTokenFormat, type TokenFormat } from "./auth/token-format.ts";
+import type { LastResponses } from "./connections/last-response.ts";
 import type { ClusterOptions } from "./options.ts";
 import { type AddressResolver, createAddressResolver } from "./routing/address-resolver.ts";
 import type { FailoverRecords } from "./routing/failovers.ts";
@@ -14,6 +15,7 @@ import { type CreationState, createCreationState } from "./topics/topic-creation
  */
 export interface ClientState {
   readonly events: EventLog;
+  readonly lastResponses: LastResponses;
   readonly seeds: Seeds;
   readonly addressing: AddressResolver;
   readonly tokenState: TokenState;
@@ -25,9 +27,11 @@ export interface ClientState {
 
 export function createClientState(options: ClusterOptions): ClientState {
   const { onEvent, seeds, apiKey } = options;
+  const lastResponses: LastResponses = new Map();
   return {
     events: createEventLog(onEvent),
-    seeds: createSeeds(seeds),
+    lastResponses,
+    seeds: createSeeds(seeds, lastResponses),
     addressing: createAddressResolver(options),
     tokenState: { cached: undefined, recent: [] },
     // Brokers that issue tokens for API keys expect the token without the `Bearer` prefix.

@@ -2,7 +2,7 @@ import type { EventLog } from "../events.ts";
 import type { Backoff } from "../lib/backoff.ts";
 import { createSweeper, type Sweeper } from "../lib/timers.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
-import { createApiKeyTokenProvider } from "./auth/api-key.ts";
+import { createApiKeyTokenProvider } from "./api-key.ts";
 import { type Credentials, createCredentials, type TokenProvider, toTokenProvider } from "./auth/credentials.ts";
 import { type ClientState, createClientState } from "./client-state.ts";
 import { type BrokerClient, createBrokerClient } from "./connections/broker-client.ts";
@@ -55,7 +55,7 @@ export function createCluster(
   onConnect?: () => void,
 ): Cluster {
   const { tls, proxy, interceptors, backoff, attemptTimeoutMs, createTimeoutMs, sendTimeoutMs } = options;
-  const { seeds, events, tokenState, addressing, tokenFormat: format, creationState } = clientState;
+  const { seeds, events, lastResponses, tokenState, addressing, tokenFormat: format, creationState } = clientState;
   const sweeper = createSweeper(sweepIntervalMs);
   const closed = new AbortController();
   const credentials = createCredentials(createTokenProvider(), {
@@ -80,6 +80,7 @@ export function createCluster(
     },
     credentials,
     events,
+    lastResponses,
     sweeper,
     // A call that is canceled before the attempt timeout never reaches the deadline that reveals a dead connection, so
     // connections also track the total time without a response.

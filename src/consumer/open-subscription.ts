@@ -1,7 +1,7 @@
 import type { Cluster } from "../cluster/cluster.ts";
-import { type CallLimits, runWithTimeout } from "../cluster/errors/operation-timeout.ts";
 import type { Condition, ConditionSource } from "../cluster/health/stall-monitor.ts";
-import { findLayout } from "../cluster/topics/find-layout.ts";
+import { findLayout } from "../cluster/operations/find-layout.ts";
+import { type CallLimits, runWithTimeout } from "../cluster/operations/operation-timeout.ts";
 import { brokerTopicName } from "../cluster/topics/partition-layout.ts";
 import { closedError, type DanubeError, isDanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";

@@ -1,8 +1,8 @@
 import type { Admin } from "../admin/admin.ts";
 import { checkAdmin } from "../admin/check-admin.ts";
 import { checkPosition, type Position } from "../admin/seek.ts";
+import { checkTopic } from "../cluster/names/topic-name.ts";
 import { maxPartitions } from "../cluster/topics/partition-layout.ts";
-import { checkTopic } from "../cluster/topics/topic-name.ts";
 import {
   checkBoolean,
   checkIfDefined,

@@ -1,5 +1,6 @@
 import type { Cluster } from "../cluster/cluster.ts";
-import { findLayout } from "../cluster/topics/find-layout.ts";
+import { isBrokerLost } from "../cluster/errors/disruption.ts";
+import { findLayout } from "../cluster/operations/find-layout.ts";
 import type { TopicLayout } from "../cluster/topics/partition-layout.ts";
 import { DanubeError } from "../errors.ts";
 import { LazyAbortController } from "../lib/abort.ts";
@@ -9,7 +10,6 @@ import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
 import type { Producers } from "../producer/create-producer.ts";
 import { createWithIntent } from "../producer/setup/intents.ts";
-import type { CallFailure } from "../transport/call-failure.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 import { isBlocked, type Outage, type PartitionConsumer } from "./partition/interfaces.ts";
 import { setStartPosition, startAtBeginning } from "./provisioning/start-position.ts";
@@ -73,9 +73,8 @@ export class PartitionSet {
    * Called when a consumer cannot reconnect. Recreates the topic if it was lost in a broker failure, or waits for it to
    * reappear if it was deleted.
    */
-  async restore({ cause }: DanubeError): Promise<void> {
-    const { kind } = (cause ?? {}) as Partial<CallFailure>;
-    if (kind === "unreachable" || kind === "lost") {
+  async restore(error: DanubeError): Promise<void> {
+    if (isBrokerLost(error)) {
       this.#isBrokerLost = true;
     } else if (this.#state === "open" && !this.polling.isEnded) {
       this.#state = "restoring";

@@ -1,7 +1,7 @@
 import type { Admin } from "../admin/admin.ts";
 import { checkAdmin } from "../admin/check-admin.ts";
+import { checkTopic } from "../cluster/names/topic-name.ts";
 import { maxPartitions } from "../cluster/topics/partition-layout.ts";
-import { checkTopic } from "../cluster/topics/topic-name.ts";
 import {
   checkBoolean,
   checkFunction,

@@ -4,7 +4,7 @@ import type { Target } from "../cluster/connections/connection-pool.ts";
 import { isStatusFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { RpcInvoker } from "../wire/rpc.ts";
-import { fetchStoredRange } from "./stored-log.ts";
+import { fetchStoredRange, type StoredRange } from "./stored-log.ts";
 import { hasConsumers, toDiagnosis } from "./topic-admin.ts";
 
 /** Statuses that mean the broker does not implement a query, or the client lacks the ManageTopic permission. */
@@ -32,8 +32,12 @@ export async function hasConnectedConsumer(
   return response && hasConsumers(toDiagnosis(response, subscription));
 }
 
+export interface SubscriptionPosition extends Pick<StoredRange, "end" | "firstAt"> {
+  backlog: number | undefined;
+}
+
 /**
- * Fetches the topic's next offset and the subscription's backlog from the topic's owner. Resolves with `undefined` if
+ * Fetches the topic's stored range and the subscription's backlog from the topic's owner. Resolves with `undefined` if
  * the broker does not report them. Rejects with `CallFailure` if no broker responds.
  */
 export async function fetchPosition(
@@ -42,7 +46,7 @@ export async function fetchPosition(
   topic: string,
   subscription: string,
   options: CallOptions,
-): Promise<{ end: number; backlog: number | undefined } | undefined> {
+): Promise<SubscriptionPosition | undefined> {
   const query: RpcInvoker = (rpc, request) => brokers.unary(target, rpc, request, options);
   const responses = await ignoreUnsupported(
     Promise.all([fetchStoredRange(query, topic), query(explainConsumerStall, { topic, subscription })]),
@@ -50,9 +54,9 @@ export async function fetchPosition(
   if (!responses) {
     return undefined;
   }
-  const [{ end }, response] = responses;
+  const [{ end, firstAt }, response] = responses;
   const { status, backlog } = toDiagnosis(response, subscription);
-  return { end, backlog: status === "unknown" ? undefined : backlog };
+  return { end, firstAt, backlog: status === "unknown" ? undefined : backlog };
 }
 
 /**

@@ -1,7 +1,7 @@
 import * as rpc from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { runWithTimeout } from "../cluster/errors/operation-timeout.ts";
-import { checkTopic } from "../cluster/topics/topic-name.ts";
+import { checkTopic } from "../cluster/names/topic-name.ts";
+import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
 import { closedError } from "../errors.ts";
 import { makeSerializable } from "../lib/bigint-json.ts";
 import { checkInteger } from "../lib/check.ts";

@@ -5,8 +5,8 @@ import {
 } from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
-import { retryOnOwner } from "../cluster/routing/owner-retry.ts";
-import { findLayout } from "../cluster/topics/find-layout.ts";
+import { findLayout } from "../cluster/operations/find-layout.ts";
+import { retryOnOwner } from "../cluster/operations/owner-retry.ts";
 import { partitionName } from "../cluster/topics/partition-layout.ts";
 import { topicNotFound } from "../errors.ts";
 import { makeSerializable } from "../lib/bigint-json.ts";

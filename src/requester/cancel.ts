@@ -1,10 +1,10 @@
 import { cancelTaskTree } from "../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { runWithTimeout } from "../cluster/errors/operation-timeout.ts";
-import { type FeatureRequirement, queryOwner } from "../cluster/routing/admin-query.ts";
-import { findLayout } from "../cluster/topics/find-layout.ts";
+import { checkTopic } from "../cluster/names/topic-name.ts";
+import { type FeatureRequirement, queryOwner } from "../cluster/operations/admin-query.ts";
+import { findLayout } from "../cluster/operations/find-layout.ts";
+import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
 import { brokerTopicNames } from "../cluster/topics/partition-layout.ts";
-import { checkTopic } from "../cluster/topics/topic-name.ts";
 import type { ClientContext } from "../context.ts";
 import { DanubeError } from "../errors.ts";
 import { checkOptions } from "../lib/check.ts";

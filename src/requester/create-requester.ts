@@ -1,6 +1,6 @@
-import { runWithTimeout } from "../cluster/errors/operation-timeout.ts";
-import { findLayout } from "../cluster/topics/find-layout.ts";
-import { checkTopic } from "../cluster/topics/topic-name.ts";
+import { checkTopic } from "../cluster/names/topic-name.ts";
+import { findLayout } from "../cluster/operations/find-layout.ts";
+import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
 import { checkDecoder } from "../consumer/decoding/payload-decoder.ts";
 import { encodeContents } from "../consumer/jobs/payload.ts";
 import type { Subscribe } from "../consumer/subscription.ts";

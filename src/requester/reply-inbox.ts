@@ -18,6 +18,8 @@ interface PendingRequest {
   readonly tasks: readonly string[];
   resolve(reply: Message): void;
   reject(error: unknown): void;
+  /** Set while the request waits for a subscription to open. */
+  onOpened?(): void;
 }
 
 interface InboxOptions {
@@ -107,6 +109,7 @@ export class ReplyInbox {
     opened
       .then((subscription) => {
         reader.subscription = subscription;
+        this.#releaseWaiting();
         return subscription.run(handleReply);
       })
       .catch((error) => this.#onFailure(reader, error));
@@ -153,8 +156,20 @@ export class ReplyInbox {
     this.#pending.set(id, request);
     const slotReady = this.#slots.acquire(request.topic, id);
     // A new subscription would skip an earlier reply. If it fails to open, `#onFailure` rejects the request.
-    const opening = this.#current.subscription ? this.#skipping : this.#current.opened;
-    return opening ? Promise.all([slotReady, opening]) : slotReady;
+    // The request holds its own callback, so that nothing retains it if it ends during a long outage.
+    return this.#isOpening()
+      ? Promise.all([slotReady, new Promise<void>((resolve) => (request.onOpened = resolve))])
+      : slotReady;
+  }
+
+  #isOpening(): boolean {
+    return !this.#current.subscription || this.#skipping !== undefined;
+  }
+
+  #releaseWaiting(): void {
+    for (const request of this.#isOpening() ? [] : this.#pending.values()) {
+      request.onOpened?.();
+    }
   }
 
   delete(id: string): void {
@@ -211,7 +226,10 @@ export class ReplyInbox {
     const problem = `this client is lagging on reply topic ${this.#options.topic} because it also receives replies for other clients`;
     this.#cluster.events.warn("REPLIES_BEHIND", `${problem}; ${this.congestionAdvice()}`);
     if (this.#maySkip && !this.#previous && !this.#skipping) {
-      this.#skipping = this.#skipBacklog().finally(() => (this.#skipping = undefined));
+      this.#skipping = this.#skipBacklog().finally(() => {
+        this.#skipping = undefined;
+        this.#releaseWaiting();
+      });
     }
   }
 

@@ -49,7 +49,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
   const consumers = new Map<bigint, Topic>();
 
   function load(record: TopicRecord): Topic {
-    const topic = loadedTopics.get(record.name) ?? loadTopic(record, clusterContext);
+    const topic = loadedTopics.get(record.name) ?? loadTopic(record, clusterContext, index);
     loadedTopics.set(record.name, topic);
     return topic;
   }

@@ -25,6 +25,8 @@ export interface TopicRecord {
   owner: number | undefined;
   /** The topic's log. Set only while no broker has the topic loaded. */
   log: TopicLog | undefined;
+  /** The log that a killed broker still has on its disk. Set only with the bug `restart-redelivers-old-log`. */
+  oldLog?: { readonly broker: number; readonly messages: TopicLog["messages"] } | undefined;
   readonly acceptedMessages: AcceptedMessage[];
   /**
    * Failure policies by subscription name. Includes explicit policies, and the default policy of each other

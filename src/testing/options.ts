@@ -1,4 +1,4 @@
-import { isUnspecified, normalizeUserUrl } from "../cluster/routing/broker-url.ts";
+import { isUnspecified, normalizeUserUrl } from "../cluster/names/broker-url.ts";
 import { checkInteger, checkNonEmptyString, checkOneOf, checkOptions, describe } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import { isRuntimeBefore, runtimeVersion } from "../lib/runtime-version.ts";

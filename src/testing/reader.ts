@@ -1,7 +1,7 @@
 import { type ConnectOptions, resolveOptions } from "../client/options.ts";
 import { createCluster } from "../cluster/cluster.ts";
-import { runWithTimeout } from "../cluster/errors/operation-timeout.ts";
-import { findLayout } from "../cluster/topics/find-layout.ts";
+import { findLayout } from "../cluster/operations/find-layout.ts";
+import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
 import { createPartitionConsumer } from "../consumer/partition/partition-consumer.ts";
 import { DanubeError, isDanubeError, topicNotFound } from "../errors.ts";
 import { checkOptions } from "../lib/check.ts";

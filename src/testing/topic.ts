@@ -56,11 +56,13 @@ export interface Topic {
 export const maxAcceptedMessages = 100_000;
 const decoder = new TextDecoder();
 
-export function loadTopic(record: TopicRecord, clusterContext: ClusterContext): Topic {
+export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, brokerIndex: number): Topic {
   const { metadata, dispatch, observer } = clusterContext;
   // If two brokers load the same topic (see ClusterMetadata.findBroker), the second broker starts with an empty log.
   const log: TopicLog = record.log ?? { messages: [], cursors: new Map(), checkpoints: new Map() };
   record.log = undefined;
+  const oldLog = record.oldLog?.broker === brokerIndex ? record.oldLog.messages : [];
+  record.oldLog = undefined;
   const getCursors = () => (dispatch.faults.has("cursor-is-stored-late") ? record.storedCursors : log.cursors);
   const subscriptions = new Map<string, Subscription>();
   const lock = new SubscriptionsLock();
@@ -111,8 +113,10 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext): 
       const storedCursor = getCursors().get(name);
       // A new subscription starts at the next message. An existing one resumes at its cursor.
       const start = storedCursor ?? BigInt(log.messages.length);
+      const replayed = storedCursor === undefined ? [] : oldLog;
       if (record.usedSubscriptions.has(name)) {
-        reportLoss("cursor-is-stored-late", name, Number(log.cursors.get(name) ?? 0), Number(start));
+        const end = Math.max(Number(start), replayed.length);
+        reportLoss("cursor-is-stored-late", name, Number(log.cursors.get(name) ?? 0), end);
       }
       const policy = record.policies.get(name) ?? defaultPolicyForTopic(clusterContext, record, name);
       if (record.reliable) {
@@ -125,6 +129,7 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext): 
             name,
             type,
             log: log.messages,
+            oldLog: replayed,
             start,
             isResumed: storedCursor !== undefined,
             ...dispatch,
@@ -217,6 +222,9 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext): 
       if (cause === "killed" && dispatch.faults.has("killed-broker-loses-log")) {
         for (const name of record.usedSubscriptions) {
           reportLoss("killed-broker-loses-log", name, Number(log.cursors.get(name) ?? 0), log.messages.length);
+        }
+        if (dispatch.faults.has("restart-redelivers-old-log")) {
+          record.oldLog = { broker: brokerIndex, messages: log.messages };
         }
       } else {
         record.log ??= log;

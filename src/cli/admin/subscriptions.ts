@@ -1,6 +1,6 @@
 import process from "node:process";
 import type { Admin, FailurePolicy } from "../../admin/admin.ts";
-import { isUnavailableFeature } from "../../cluster/routing/admin-query.ts";
+import { isUnavailableFeature } from "../../cluster/operations/admin-query.ts";
 import { formatAdvice } from "../../consumer/diagnostics/explain.ts";
 import { createSubscription } from "../../consumer/provisioning/create-subscription.ts";
 import { ignoreExclusiveConflict, noRetentionError } from "../../consumer/provisioning/subscription-setup.ts";

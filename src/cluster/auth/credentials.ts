@@ -1,6 +1,6 @@
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
-import { isLoopback } from "../routing/broker-url.ts";
+import { isLoopback } from "../names/broker-url.ts";
 import { createTokenFormat, type TokenFormat } from "./token-format.ts";
 import { createTokenRenewal, type TokenOutage, type TokenRenewalOptions } from "./token-renewal.ts";
 

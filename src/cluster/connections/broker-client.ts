@@ -11,6 +11,7 @@ import {
   createConnectionPool,
   type Target,
 } from "./connection-pool.ts";
+import { type LastResponse, type LastResponses, lastResponseOf } from "./last-response.ts";
 import { createUninterruptedCalls, type UninterruptedCalls } from "./uninterrupted-calls.ts";
 
 export interface CallOptions {
@@ -36,17 +37,23 @@ export interface BrokerClient {
   /** Whether any connection is making progress with a backlog. */
   isTransferring(): boolean;
   status(): ConnectionStatus[];
+  lastResponse(target: Target): LastResponse;
   /** Waits for the calls that may be creating a topic. Call this before `close`, which resets them. */
   finishCreations: UninterruptedCalls["finish"];
   close(): void;
 }
 
-export interface BrokerClientOptions extends ConnectionPoolOptions {
+export interface BrokerClientOptions extends Omit<ConnectionPoolOptions, "lastResponses"> {
   credentials: Credentials;
+  lastResponses?: LastResponses;
 }
 
-export function createBrokerClient({ credentials, ...options }: BrokerClientOptions): BrokerClient {
-  const pool = createConnectionPool(options);
+export function createBrokerClient({
+  credentials,
+  lastResponses = new Map(),
+  ...options
+}: BrokerClientOptions): BrokerClient {
+  const pool = createConnectionPool({ ...options, lastResponses });
   let closed = false;
   const context: CallContext = { pool, credentials, headers: createHeaders(), isClosed: () => closed };
   const creations = createUninterruptedCalls();
@@ -100,6 +107,7 @@ export function createBrokerClient({ credentials, ...options }: BrokerClientOpti
     finishCreations: creations.finish,
     isTransferring: pool.isTransferring,
     status: pool.status,
+    lastResponse: (target) => lastResponseOf(lastResponses, target),
     close() {
       closed = true;
       creations.close();

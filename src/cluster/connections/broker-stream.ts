@@ -229,6 +229,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
       );
       return;
     }
+    this.#connection?.recordResponse();
     // A listener of the "connected" event may have canceled the stream.
     if (!this.#isEnded) {
       this.#listener.onMessage(message, bytes.length);

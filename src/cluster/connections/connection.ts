@@ -6,6 +6,8 @@ import type { BrokerTransport, CreateTransport } from "../../transport/broker-tr
 import { CallFailure } from "../../transport/call-failure.ts";
 import { withResponsePacing } from "../../transport/response-pacing.ts";
 import type { BrokerTransportOptions } from "../../transport/transport-options.ts";
+import { isBrokerLost } from "../errors/disruption.ts";
+import { type LastResponses, lastResponseOf } from "./last-response.ts";
 
 /** A call's handle to a pooled connection. */
 export interface Lease {
@@ -14,7 +16,7 @@ export interface Lease {
   readonly responseCount: number;
   /** Whether new calls use this connection. */
   readonly current: boolean;
-  /** Records that the broker responded. Error responses count too. */
+  /** Records that the broker has responded, or has sent a message on a stream. */
   recordResponse(): void;
   /**
    * Treats a certificate failure as transient if this URL has worked before, because the certificate is probably being
@@ -60,6 +62,7 @@ export interface ConnectionOptions {
   createTransport: CreateTransport;
   transportOptions: BrokerTransportOptions;
   events: EventLog;
+  lastResponses: LastResponses;
   /**
    * A connection is discarded once its canceled calls have waited this many milliseconds in total without any
    * response.
@@ -89,10 +92,11 @@ const timerToleranceMs = 500;
 
 export function openConnection<T extends { url: string }>(
   target: T,
-  { createTransport, transportOptions, events, maxUnresponsiveMs }: ConnectionOptions,
+  { createTransport, transportOptions, events, lastResponses, maxUnresponsiveMs }: ConnectionOptions,
   { verifiedUrls, replace, end, isTransferring }: PoolContext<T>,
 ): Connection<T> {
   const { url } = target;
+  const lastResponse = lastResponseOf(lastResponses, target);
   const baseTransport = createTransport(url, {
     ...transportOptions,
     onMaxStreams(count) {
@@ -173,6 +177,14 @@ export function openConnection<T extends { url: string }>(
     }
   }
 
+  /** A proxy's error shows that the connection works, but says nothing good about the broker. */
+  function countResponse(): void {
+    if (connection.responseCount++ === 0) {
+      verifiedUrls.add(url);
+      events.emit({ type: "connected", url });
+    }
+  }
+
   const connection: Connection<T> = {
     target,
     transport,
@@ -181,10 +193,8 @@ export function openConnection<T extends { url: string }>(
     responseCount: 0,
     streams: new Set(),
     recordResponse() {
-      if (connection.responseCount++ === 0) {
-        verifiedUrls.add(url);
-        events.emit({ type: "connected", url });
-      }
+      lastResponse.at = now();
+      countResponse();
     },
     reclassifyFailure(failure) {
       const { kind, message, cause } = failure;
@@ -196,10 +206,12 @@ export function openConnection<T extends { url: string }>(
     },
     release(reason, call) {
       if (reason instanceof CallFailure) {
-        if (reason.kind === "status") {
-          connection.recordResponse();
-        } else {
+        if (reason.kind !== "status") {
           handleFailure(reason, call);
+        } else if (isBrokerLost(reason)) {
+          countResponse();
+        } else {
+          connection.recordResponse();
         }
       }
       if (--connection.callsInFlight === 0 && !connection.current) {

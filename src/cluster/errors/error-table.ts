@@ -20,7 +20,7 @@ import {
   Unimplemented,
 } from "../../wire/code.ts";
 import { isTokenFailure } from "../auth/token-failure.ts";
-import { nameHint } from "../topics/topic-name.ts";
+import { nameHint } from "../names/topic-name.ts";
 
 /** Matches the error messages that a broker's Protobuf decoder returns for a malformed request. */
 export const decodeErrorPattern: RegExp =

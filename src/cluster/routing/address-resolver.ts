@@ -5,7 +5,7 @@ import { toPrintable } from "../../lib/safe-text.ts";
 import { errorText, syncResult } from "../../lib/user-callbacks.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { directTarget, type Target, targetKey } from "../connections/connection-pool.ts";
-import { isSameHost, normalizeUrl, normalizeUserUrl } from "./broker-url.ts";
+import { isSameHost, normalizeUrl, normalizeUserUrl } from "../names/broker-url.ts";
 
 export interface AddressResolverOptions {
   /** The configured broker URLs. */

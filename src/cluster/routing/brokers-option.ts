@@ -1,6 +1,6 @@
 import { checkNonEmptyString, checkString } from "../../lib/check.ts";
 import { optionError } from "../../lib/error-details.ts";
-import { normalizeUrl, normalizeUserUrl } from "./broker-url.ts";
+import { normalizeUrl, normalizeUserUrl } from "../names/broker-url.ts";
 
 /** Splits a list of addresses at commas and newlines, and ignores empty entries. */
 export function splitAddresses(text: string): string[] {

@@ -1,7 +1,7 @@
 import type { DanubeError } from "../../errors.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
-import { CallFailure, type FailureKind } from "../../transport/call-failure.ts";
+import { classifyDisruption } from "../errors/disruption.ts";
 
 /** An outage after which the broker no longer knew a producer, and therefore none of the topic's consumers either. */
 export interface Failover {
@@ -19,7 +19,7 @@ export interface Failover {
 export interface FailoverRecord {
   producerId: bigint | undefined;
   /** The failures since the producer was last created. */
-  failures: { readonly since: number; latestAt: number; isBrokerDown: boolean } | undefined;
+  failures: { readonly since: number; latestAt: number; isBrokerLost: boolean } | undefined;
   latest: Failover | undefined;
 }
 
@@ -42,11 +42,15 @@ export function failoverRecordOf(records: FailoverRecords, topic: string, produc
 
 /** Records a failure to reach the producer or to create it. */
 export function recordFailure(record: FailoverRecord, error: DanubeError, attemptTimeoutMs: number): void {
+  const disruption = classifyDisruption(error);
+  if (!disruption) {
+    return;
+  }
   // An unresponsive broker was already down while the call waited for it.
   const since = now() - (error.code === "TIMEOUT" ? attemptTimeoutMs : 0);
-  const failures = recentFailures(record) ?? { since, latestAt: 0, isBrokerDown: false };
+  const failures = recentFailures(record) ?? { since, latestAt: 0, isBrokerLost: false };
   failures.latestAt = now();
-  failures.isBrokerDown ||= isBrokerDown(error);
+  failures.isBrokerLost ||= disruption === "lost-broker";
   record.failures = failures;
 }
 
@@ -54,7 +58,7 @@ export function recordFailure(record: FailoverRecord, error: DanubeError, attemp
 export function recordCreation(record: FailoverRecord, producerId: bigint, roundTripMs: number): void {
   const failures = recentFailures(record);
   const hasNewId = record.producerId !== undefined && record.producerId !== producerId;
-  if (hasNewId && failures && (failures.isBrokerDown || failures.latestAt - failures.since > maxMoveMs)) {
+  if (hasNewId && failures && (failures.isBrokerLost || failures.latestAt - failures.since > maxMoveMs)) {
     record.latest = { recoveredAt: now(), outageMs: now() - failures.since, roundTripMs };
   }
   record.producerId = producerId;
@@ -63,14 +67,4 @@ export function recordCreation(record: FailoverRecord, producerId: bigint, round
 
 function recentFailures({ failures }: FailoverRecord): FailoverRecord["failures"] {
   return failures && now() - failures.latestAt < failureTtlMs ? failures : undefined;
-}
-
-const connectionFailures: readonly FailureKind[] = ["unreachable", "silent", "lost", "deadline"];
-
-/**
- * Distinguishes an outage from a planned move, during which brokers respond with a definite rejection. A proxy reports
- * a dead broker with a status that leaves the outcome unknown.
- */
-export function isBrokerDown({ cause, outcome }: DanubeError): boolean {
-  return outcome === "unknown" || (cause instanceof CallFailure && connectionFailures.includes(cause.kind));
 }

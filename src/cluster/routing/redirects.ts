@@ -6,7 +6,7 @@ import { delay, sleep } from "../../lib/timers.ts";
 import { CallFailure, copyWithMessage } from "../../transport/call-failure.ts";
 import * as Code from "../../wire/code.ts";
 import { directTarget, type Target, targetKey } from "../connections/connection-pool.ts";
-import { isUnspecified } from "./broker-url.ts";
+import { isUnspecified } from "../names/broker-url.ts";
 import type { LookupContext, LookupResponse } from "./lookup-context.ts";
 import { ownerPollDelayMs, waitForNewOwner } from "./owner-poll.ts";
 

@@ -3,6 +3,8 @@ import { now } from "../../lib/time.ts";
 import { CallFailure, copyWithMessage, type FailureKind } from "../../transport/call-failure.ts";
 import { isHttpFailure } from "../../transport/grpc/status.ts";
 import * as Code from "../../wire/code.ts";
+import { type LastResponses, lastResponseOf } from "../connections/last-response.ts";
+import { isBrokerLost } from "../errors/disruption.ts";
 
 /** The configured seed brokers. They receive all queries that do not require a specific broker. */
 export interface Seeds {
@@ -27,15 +29,14 @@ interface SeedOutage {
   hasWarned: boolean;
 }
 
-export function createSeeds(urls: readonly string[]): Seeds {
+export function createSeeds(urls: readonly string[], lastResponses: LastResponses = new Map()): Seeds {
   let preferredIndex = 0;
-  // The time of each seed's last response. A seed that still responds to other calls is only busy, so a parallel query
-  // to the next seed would not help.
-  const respondedAt = new Map<string, number>();
-  const isBusy = (url: string) => now() - (respondedAt.get(url) ?? Number.NEGATIVE_INFINITY) < hedgeDelayMs;
+  const respondedAt = (url: string) => lastResponseOf(lastResponses, { url }).at;
+  // A seed that still responds to other calls is only busy, so a parallel query to the next seed would not help.
+  const isBusy = (url: string) => now() - respondedAt(url) < hedgeDelayMs;
   /** Rotates the seeds after a canceled query, so that a caller with a short timeout can reach the next seed. */
   const rotateSeeds = (url: string, queriedAt: number) => {
-    if (urls[preferredIndex] === url && (respondedAt.get(url) ?? 0) < queriedAt) {
+    if (urls[preferredIndex] === url && respondedAt(url) < queriedAt) {
       preferredIndex = (preferredIndex + 1) % urls.length;
     }
   };
@@ -55,10 +56,10 @@ export function createSeeds(urls: readonly string[]): Seeds {
         queries.latestAt = queriedAt;
         outage.pendingQueries.set(url, queries);
         const response = await query(url).catch((reason) => {
-          const { kind, status, message } = reason as Partial<CallFailure>;
+          const { kind, message } = reason as Partial<CallFailure>;
           if (kind === "aborted") {
             rotateSeeds(url, queriedAt);
-          } else if (kind === "status" && status !== Code.Unavailable && !isHttpFailure(reason)) {
+          } else if (kind === "status" && !isBrokerLost(reason) && !isHttpFailure(reason)) {
             resetOutage();
           } else if (kind) {
             // This does not count as a response, because a proxy with no broker behind it also returns UNAVAILABLE or
@@ -69,7 +70,6 @@ export function createSeeds(urls: readonly string[]): Seeds {
         });
         resetOutage();
         preferredIndex = urls.indexOf(url);
-        respondedAt.set(url, now());
         return response;
       };
       try {

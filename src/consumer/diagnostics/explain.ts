@@ -1,7 +1,7 @@
 import { explainConsumerStall } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Condition } from "../../cluster/health/stall-monitor.ts";
-import { type FeatureRequirement, queryOwner } from "../../cluster/routing/admin-query.ts";
+import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import { type BrokerDiagnosis, toDiagnosis } from "../../protocol/topic-admin.ts";

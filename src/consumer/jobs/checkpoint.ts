@@ -1,8 +1,8 @@
 import { reportProgress } from "../../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Target } from "../../cluster/connections/connection-pool.ts";
-import { runWithTimeout } from "../../cluster/errors/operation-timeout.ts";
-import { type FeatureRequirement, queryOwner, type TimedQuery } from "../../cluster/routing/admin-query.ts";
+import { type FeatureRequirement, queryOwner, type TimedQuery } from "../../cluster/operations/admin-query.ts";
+import { runWithTimeout } from "../../cluster/operations/operation-timeout.ts";
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";

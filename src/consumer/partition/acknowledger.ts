@@ -4,6 +4,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import type { BrokerCall, BrokerCallRequest } from "../../cluster/connections/broker-call.ts";
 import type { Lease } from "../../cluster/connections/connection.ts";
 import { type Target, targetKey } from "../../cluster/connections/connection-pool.ts";
+import { isBrokerLost } from "../../cluster/errors/disruption.ts";
 import { endOfTurn } from "../../lib/event-loop.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
@@ -14,7 +15,6 @@ import {
   maxTimeoutMs,
 } from "../../transport/broker-transport.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
-import { Unavailable } from "../../wire/code.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { OnEnd } from "../hooks.ts";
 import { createAckEncoder } from "./ack-encoder.ts";
@@ -33,6 +33,8 @@ export class Acknowledger {
   readonly #unsent: AckCall[] = [];
   #inFlightCount = 0;
   #lastSequence = 0;
+  /** Whether an Ack was given up since the last one that got a response. */
+  #hasWarned = false;
   #flushes: { readonly lastSequence: number; remaining: number; resolve(): void }[] = [];
 
   constructor(cluster: Cluster, session: Session) {
@@ -75,11 +77,13 @@ export class Acknowledger {
       call.startedAt = now();
     }
     if (failure && !closing.isEnded && this.#isRetryable(call, failure.reason)) {
-      const waitMs = Math.min(maxRetryMs, initialRetryMs * 2 ** call.retries++);
-      const retry = () =>
-        closing.isEnded ? this.#onComplete(call, failure) : this.#cluster.brokers.call(call).begin();
-      void closing.withSignal((signal) => sleep(waitMs, signal)).then(retry);
-      return;
+      if (now() - call.startedAt < retryTimeoutMs) {
+        this.#retry(call, failure);
+        return;
+      }
+      this.#warnOfUnconfirmedAck();
+    } else if (!failure) {
+      this.#hasWarned = false;
     }
     this.#inFlightCount--;
     call.onEnd?.(failure);
@@ -91,6 +95,24 @@ export class Acknowledger {
     }
   };
 
+  #retry(call: AckCall, failure: { reason: unknown }): void {
+    const { closing } = this.#session;
+    const waitMs = Math.min(maxRetryMs, initialRetryMs * 2 ** call.retries++);
+    const retry = () => (closing.isEnded ? this.#onComplete(call, failure) : this.#cluster.brokers.call(call).begin());
+    void closing.withSignal((signal) => sleep(waitMs, signal)).then(retry);
+  }
+
+  #warnOfUnconfirmedAck(): void {
+    // RECEIVE_STALLED has already reported a broker that does not respond at all.
+    if (!this.#hasWarned && !this.#session.outage()?.error) {
+      this.#hasWarned = true;
+      const { subscription, topicName } = this.#session.options;
+      const problem = `subscription ${subscription} on ${topicName} has not confirmed an acknowledgement for ${retryTimeoutMs / 1_000} s, so the message may be delivered again`;
+      const hint = "on an idle topic, a subscription can block until the next publish";
+      this.#cluster.events.warn("SUBSCRIPTION_SUSPECT", `${problem}; ${hint}`);
+    }
+  }
+
   /** Whether the token request failed or timed out. */
   #lacksToken(reason: unknown): boolean {
     return isTokenFailure(reason) || this.#cluster.tokenOutage() !== undefined;
@@ -100,13 +122,11 @@ export class Acknowledger {
    * Whether retrying the Ack may succeed. Most error responses mean that the broker is not waiting for the Ack. No
    * retry is needed in that case or after a topic move, because the message is redelivered.
    */
-  #isRetryable({ target, startedAt }: AckCall, reason: unknown): boolean {
+  #isRetryable({ target }: AckCall, reason: unknown): boolean {
     const isTransient =
-      reason instanceof CallFailure
-        ? reason.kind !== "status" || reason.status === Unavailable
-        : isTokenFailure(reason);
+      isTokenFailure(reason) || isBrokerLost(reason) || (reason instanceof CallFailure && reason.kind !== "status");
     const isOwner = targetKey(this.#session.stream?.owner.target ?? target) === targetKey(target);
-    return isTransient && isOwner && now() - startedAt < retryTimeoutMs;
+    return isTransient && isOwner;
   }
 }
 

@@ -1,71 +1,55 @@
-import type { Target } from "../../cluster/connections/connection-pool.ts";
+import type { LastResponse } from "../../cluster/connections/last-response.ts";
+import { isBrokerLost } from "../../cluster/errors/disruption.ts";
 import { now } from "../../lib/time.ts";
-import { CallFailure } from "../../transport/call-failure.ts";
-import { Canceled, DeadlineExceeded, Unavailable } from "../../wire/code.ts";
+import type { CallFailure } from "../../transport/call-failure.ts";
 
 /** A shorter wait for a response is ordinary latency. */
 const slowResponseMs = 1_000;
-/** The statuses with which a proxy or a server's timeout ends a call that the broker has not handled. */
-const noResponseStatuses: readonly (number | undefined)[] = [Canceled, DeadlineExceeded, Unavailable];
-
-/** Whether a call failed because the broker did not respond. */
-export function isNoResponseFailure(reason: unknown): reason is CallFailure {
-  return (
-    reason instanceof CallFailure &&
-    (reason.kind === "status" ? noResponseStatuses.includes(reason.status) : reason.kind !== "aborted")
-  );
-}
 
 /**
- * Tracks how long a client's consumers have waited for a broker. They share the record, because health checks are
- * rate-limited, and because one consumer's response may be queued behind the messages of another.
+ * Tracks the calls for which a client's consumers are waiting. They share it, because health checks are rate-limited.
+ * Any response ends a silence, because one consumer's response may be queued behind the messages of another.
  */
 export class BrokerLiveness {
+  readonly #lastResponse: LastResponse;
   #pending = 0;
-  #since = 0;
-  #failure: CallFailure | undefined;
+  #waitingSince = 0;
+  #failure: { reason: CallFailure; at: number } | undefined;
+
+  constructor(lastResponse: LastResponse) {
+    this.#lastResponse = lastResponse;
+  }
 
   /** Returns the current silence. It has no `failure` while the response may merely be slow. */
   current(): { since: number; failure: CallFailure | undefined } | undefined {
-    const isUnresponsive = this.#failure !== undefined || (this.#pending > 0 && now() - this.#since >= slowResponseMs);
-    return isUnresponsive ? { since: this.#since, failure: this.#failure } : undefined;
+    const since = Math.max(this.#waitingSince, this.#lastResponse.at);
+    const failure = this.#failure && this.#failure.at >= since ? this.#failure.reason : undefined;
+    return failure || (this.#pending > 0 && now() - since >= slowResponseMs) ? { since, failure } : undefined;
   }
 
-  /** Records the result of a call to the broker. */
   async track<T>(call: Promise<T>): Promise<T> {
-    if (this.#pending++ === 0 && !this.#failure) {
-      this.#since = now();
+    if (this.#pending === 0 && !this.current()) {
+      this.#waitingSince = now();
     }
+    this.#pending++;
     try {
-      const response = await call;
-      this.onResponse();
-      return response;
+      return await call;
     } catch (reason) {
-      if (isNoResponseFailure(reason)) {
-        this.#failure = reason;
-      } else if (reason instanceof CallFailure && reason.kind === "status") {
-        this.onResponse();
+      if (isBrokerLost(reason)) {
+        this.#failure = { reason: reason as CallFailure, at: now() };
       }
       throw reason;
     } finally {
       this.#pending--;
     }
   }
-
-  /** Called for every response and every message. */
-  onResponse(): void {
-    this.#failure = undefined;
-    if (this.#pending > 0) {
-      this.#since = now();
-    }
-  }
 }
 
-const livenessByClient = new WeakMap<object, WeakMap<Target, BrokerLiveness>>();
+const livenessByClient = new WeakMap<object, WeakMap<LastResponse, BrokerLiveness>>();
 
-export function livenessOf(client: object, target: Target): BrokerLiveness {
-  const byTarget = livenessByClient.get(client) ?? new WeakMap();
-  const liveness = byTarget.get(target) ?? new BrokerLiveness();
-  livenessByClient.set(client, byTarget.set(target, liveness));
+export function livenessOf(client: object, lastResponse: LastResponse): BrokerLiveness {
+  const byBroker = livenessByClient.get(client) ?? new WeakMap();
+  const liveness = byBroker.get(lastResponse) ?? new BrokerLiveness(lastResponse);
+  livenessByClient.set(client, byBroker.set(lastResponse, liveness));
   return liveness;
 }

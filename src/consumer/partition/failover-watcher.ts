@@ -1,12 +1,12 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import { brokerUrlOf } from "../../cluster/connections/connection-pool.ts";
+import { isBrokerLost } from "../../cluster/errors/disruption.ts";
 import { ownerPollDelayMs } from "../../cluster/routing/owner-poll.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { onAbort } from "../../lib/abort.ts";
 import { delay } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { classifyConsumerError } from "../errors.ts";
-import { isNoResponseFailure } from "./broker-liveness.ts";
 import type { SessionView } from "./interfaces.ts";
 
 /**
@@ -43,7 +43,7 @@ export class FailoverWatcher {
     try {
       return await call(controller.signal);
     } catch (reason) {
-      isUnresponsive = isNoResponseFailure(reason);
+      isUnresponsive = isBrokerLost(reason);
       throw this.failureOf(owner) ?? reason;
     } finally {
       stopListening?.();

@@ -8,6 +8,7 @@ import type { LazyAbortController } from "../../lib/abort.ts";
 import type { KeyedLock } from "../../lib/keyed-lock.ts";
 import type { LeaseResult } from "../../protocol/extend-visibility.ts";
 import type { SubscriptionState } from "../../protocol/subscription-probe.ts";
+import type { SubscriptionPosition } from "../../protocol/subscription-queries.ts";
 import type { SubscriptionType } from "../../protocol/subscription-type.ts";
 import type { CallFailure } from "../../transport/call-failure.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
@@ -135,7 +136,7 @@ export interface Driver extends AttachCalls {
   isOwner(owner: Owner, signal: AbortSignal): Promise<boolean>;
   forgetOwner(owner: Owner, error: DanubeError): void;
   /** Returns the record of how long the owner has not responded. */
-  livenessOf(owner: Owner): Pick<BrokerLiveness, "current" | "onResponse">;
+  livenessOf(owner: Owner): Pick<BrokerLiveness, "current">;
   /** Returns a failure if another broker has taken over while `owner` was not responding. */
   failoverOf(owner: Owner): CallFailure | undefined;
   /** Whether HealthCheck reports OK for the consumer. */
@@ -152,7 +153,7 @@ export interface Driver extends AttachCalls {
    * Fetches the topic's next offset and the subscription's backlog. Resolves with `undefined` if this client cannot
    * query them.
    */
-  fetchPosition(owner: Owner, signal: AbortSignal): Promise<{ end: number; backlog: number | undefined } | undefined>;
+  fetchPosition(owner: Owner, signal: AbortSignal): Promise<SubscriptionPosition | undefined>;
   /**
    * Whether the broker supports the call. Nack requires Danube 0.10 or later, and ExtendVisibility requires 0.17 or
    * later.

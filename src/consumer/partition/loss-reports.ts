@@ -1,7 +1,7 @@
 import { delay } from "../../lib/timers.ts";
 import type { Delivery } from "../delivery.ts";
 
-/** A range of publish times, in milliseconds since the epoch. `from` is `-Infinity` if the start is unknown. */
+/** A range of publish times, in milliseconds since the epoch. An end is infinite if it is not known. */
 export interface PublishTimeRange {
   readonly from: number;
   readonly to: number;
@@ -39,6 +39,9 @@ export function unhandledLoss(deliveries: Iterable<Delivery>): Loss | undefined 
 export function republishAdvice({ from, to }: PublishTimeRange): string {
   // Publish times come from other clients, and need not be valid dates.
   const [start, end] = [from, to].map((time): string | null => new Date(time).toJSON());
+  if (to === Number.POSITIVE_INFINITY) {
+    return `republish the unhandled messages sent ${start ? `from ${start} ` : ""}until delivery resumes`;
+  }
   return `republish the unhandled messages sent ${start ? `from ${start} to` : "up to"} ${end ?? new Date().toJSON()}`;
 }
 

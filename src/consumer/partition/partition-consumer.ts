@@ -8,7 +8,7 @@ import {
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { CallOptions } from "../../cluster/connections/broker-client.ts";
 import { brokerUrlOf, targetKey } from "../../cluster/connections/connection-pool.ts";
-import { retryOnOwner } from "../../cluster/routing/owner-retry.ts";
+import { retryOnOwner } from "../../cluster/operations/owner-retry.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
@@ -24,6 +24,7 @@ import { type ConsumerCall, classifyConsumerError } from "../errors.ts";
 import { Acknowledger } from "./acknowledger.ts";
 import { livenessOf } from "./broker-liveness.ts";
 import { type ConsumerRef, type ConsumerStreamListener, openConsumerStream } from "./consumer-stream.ts";
+import { FailoverReporter } from "./failover-reporter.ts";
 import { FailoverWatcher } from "./failover-watcher.ts";
 import type { Driver, PartitionConsumer, PartitionOptions } from "./interfaces.ts";
 import { ReplicaCheck } from "./replica-check.ts";
@@ -32,8 +33,13 @@ import { monitorOf } from "./stream-monitor.ts";
 import { TokenOutageGuard } from "./token-outage-guard.ts";
 import { createWorkarounds } from "./workarounds/index.ts";
 
-export function createPartitionConsumer(cluster: Cluster, options: PartitionOptions): PartitionConsumer {
-  return new BrokerDriver(cluster, options).session;
+/** @param failovers Pass the same object to a consumer that replaces another one. */
+export function createPartitionConsumer(
+  cluster: Cluster,
+  options: PartitionOptions,
+  failovers: FailoverReporter = new FailoverReporter(),
+): PartitionConsumer {
+  return new BrokerDriver(cluster, options, failovers).session;
 }
 
 /** Performs the broker calls for a session. All decisions are made by the session. */
@@ -48,15 +54,18 @@ class BrokerDriver implements Driver {
   /** The name of the call in flight, which is needed to classify a failure. */
   #currentCall: ConsumerCall = "Subscribe";
 
-  constructor(cluster: Cluster, options: PartitionOptions) {
+  constructor(cluster: Cluster, options: PartitionOptions, failovers: FailoverReporter) {
     this.events = cluster.events;
     this.disconnected = cluster.closed;
     this.#cluster = cluster;
     this.#releaseTopic = cluster.ownership.retain(options.topicName);
-    const workarounds = createWorkarounds(options.type, options.isDisposable).concat(
+    const workarounds = [
+      // First, because the others read what it has concluded.
+      failovers,
+      ...createWorkarounds(options.type, failovers, options.isDisposable),
       new TokenOutageGuard(cluster.tokenOutage),
       new ReplicaCheck(),
-    );
+    ];
     this.session = new Session(options, this, workarounds);
     this.#failoverWatcher = new FailoverWatcher(cluster, this.session);
   }
@@ -111,7 +120,7 @@ class BrokerDriver implements Driver {
   }
 
   livenessOf({ target }: Owner) {
-    return livenessOf(this.#cluster.brokers, target);
+    return livenessOf(this.#cluster.brokers, this.#cluster.brokers.lastResponse(target));
   }
 
   failoverOf(owner: Owner) {

@@ -214,7 +214,6 @@ export class Session implements PartitionConsumer, SessionView {
   }
 
   onMessage(message: DeliveredMessage, bytes: number): void {
-    this.#liveness?.onResponse();
     this.messages ??= createMessageState(this, this.#workarounds);
     if (this.#workarounds.every((workaround) => workaround.onMessage?.(this, message) !== "skip")) {
       this.messages.ledger.receive(message, bytes);
@@ -318,8 +317,9 @@ export class Session implements PartitionConsumer, SessionView {
   #attach(signal: AbortSignal): Promise<ConsumerStream> {
     const attach = (calls: AttachCalls, signal: AbortSignal) => {
       const join = async (owner: Owner) => {
+        const isUnresponsive = (await this.options.beforeSubscribe?.(owner, signal)) === "no-response";
         for (const workaround of this.#workarounds.filter((workaround) => workaround.beforeSubscribe)) {
-          await workaround.beforeSubscribe?.(this, owner, signal);
+          await workaround.beforeSubscribe?.(this, owner, signal, isUnresponsive);
         }
         return this.#withNameLock(signal, async (name) =>
           calls.receive(await calls.subscribe(owner, name, signal), this, signal),
@@ -337,7 +337,7 @@ export class Session implements PartitionConsumer, SessionView {
   #withNameLock<T>(signal: AbortSignal, operation: (name: string) => Promise<T>): Promise<T> {
     const { topicName, subscription, lock } = this.options;
     const name = this.#workarounds.reduce(
-      (baseName, workaround) => workaround.name?.(baseName) ?? baseName,
+      (baseName, workaround) => workaround.name?.(this, baseName) ?? baseName,
       this.options.name,
     );
     return lock(`${topicName} ${subscription} ${name}`, signal, () => operation(name));

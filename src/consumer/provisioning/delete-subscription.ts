@@ -1,7 +1,7 @@
 import { unsubscribe } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { type FeatureRequirement, queryOwner } from "../../cluster/routing/admin-query.ts";
+import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";

@@ -1,7 +1,7 @@
 import { type Position, partitionedOffsetError, seek } from "../../admin/seek.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Target } from "../../cluster/connections/connection-pool.ts";
-import { type FeatureRequirement, isUnavailableFeature, queryOwner } from "../../cluster/routing/admin-query.ts";
+import { type FeatureRequirement, isUnavailableFeature, queryOwner } from "../../cluster/operations/admin-query.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { isNonReliable } from "../../protocol/dispatch-probe.ts";

@@ -1,8 +1,8 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { directTarget, type Target } from "../../cluster/connections/connection-pool.ts";
-import { type FeatureRequirement, queryOwner } from "../../cluster/routing/admin-query.ts";
-import { retryOnOwner } from "../../cluster/routing/owner-retry.ts";
+import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
+import { retryOnOwner } from "../../cluster/operations/owner-retry.ts";
 import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { createKeyedLock } from "../../lib/keyed-lock.ts";

@@ -1,5 +1,5 @@
 import type { Cluster } from "../../cluster/cluster.ts";
-import { queryOwner } from "../../cluster/routing/admin-query.ts";
+import { queryOwner } from "../../cluster/operations/admin-query.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { fetchSubscriptionRecord } from "../../protocol/topic-admin.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";

@@ -4,6 +4,7 @@ import { untilAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import type { Delivery } from "../delivery.ts";
+import { FailoverReporter } from "../partition/failover-reporter.ts";
 import type { PartitionConsumer, PartitionEvent, PartitionOptions } from "../partition/interfaces.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
@@ -37,7 +38,8 @@ export function createRepairedConsumer(
     beforeSubscribe: async (owner, signal) => (isWatched() ? watcher.beforeSubscribe(owner, signal) : undefined),
     listener: { onDelivery, onSettled: (delivery) => backfill.onSettled(delivery), onEvent },
   };
-  const repairer = new Repairer(context, policy, () => createPartitionConsumer(cluster, consumerOptions));
+  const failovers = new FailoverReporter();
+  const repairer = new Repairer(context, policy, () => createPartitionConsumer(cluster, consumerOptions, failovers));
   const { watcher, backfill } = repairer;
   let closed: Promise<void> | undefined;
 

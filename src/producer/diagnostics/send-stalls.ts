@@ -1,11 +1,11 @@
 import type { Cluster } from "../../cluster/cluster.ts";
+import { isBrokerLost } from "../../cluster/errors/disruption.ts";
 import {
   type ConditionSource,
   type StallReport,
   sampleIntervalMs,
   stalledAfterMs,
 } from "../../cluster/health/stall-monitor.ts";
-import { isBrokerDown } from "../../cluster/routing/failovers.ts";
 import { type DanubeError, isDanubeError } from "../../errors.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
@@ -105,7 +105,7 @@ export class SendStalls implements ConditionSource {
         waitedMs += sampleIntervalMs;
         const cause = latestFailure();
         // A creation takes several round trips, and each may queue behind the client's messages on a slow link.
-        if (!brokers.isTransferring() || (cause && isBrokerDown(cause))) {
+        if (!brokers.isTransferring() || isBrokerLost(cause)) {
           this.onWaiting(destination, waitedMs, cause);
         }
         return true;
@@ -149,7 +149,7 @@ export class SendStalls implements ConditionSource {
 
   /** A send that follows a creation has already waited for as long as the creation lacked a broker. */
   #onCreated({ name, topic }: Destination, startedAt: number, cause: DanubeError | undefined): void {
-    const since = this.#outages.get(name)?.since ?? (cause && isBrokerDown(cause) ? startedAt : undefined);
+    const since = this.#outages.get(name)?.since ?? (isBrokerLost(cause) ? startedAt : undefined);
     this.#outages.delete(name);
     const current = this.#activeOutage(topic);
     if (since !== undefined && (!current || since < current.since)) {

@@ -6,7 +6,7 @@ import {
 } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { type FeatureRequirement, queryOwner } from "../../cluster/routing/admin-query.ts";
+import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
 import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { fetchStoredRange } from "../../protocol/stored-log.ts";

@@ -1,5 +1,5 @@
-import { type CallLimits, runWithTimeout } from "../../cluster/errors/operation-timeout.ts";
-import { findLayout } from "../../cluster/topics/find-layout.ts";
+import { findLayout } from "../../cluster/operations/find-layout.ts";
+import { type CallLimits, runWithTimeout } from "../../cluster/operations/operation-timeout.ts";
 import { brokerTopicNames, partitionCount } from "../../cluster/topics/partition-layout.ts";
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, fullEntryRequiredError, isDanubeError } from "../../errors.ts";

@@ -1,5 +1,5 @@
+import { findLayout } from "../../cluster/operations/find-layout.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
-import { findLayout } from "../../cluster/topics/find-layout.ts";
 import {
   brokerTopicNames,
   partitionCount,

@@ -1,6 +1,6 @@
 import type { Cluster } from "../../cluster/cluster.ts";
+import { findLayout } from "../../cluster/operations/find-layout.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
-import { findLayout } from "../../cluster/topics/find-layout.ts";
 import type { TopicLayout } from "../../cluster/topics/partition-layout.ts";
 
 // Read-only lookups that are started early, so that a later step does not have to wait for a round trip. These lookups

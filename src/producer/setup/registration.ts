@@ -5,6 +5,7 @@ import {
 } from "../../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { type Classification, classify } from "../../cluster/errors/error-table.ts";
+import { retryOnOwner } from "../../cluster/operations/owner-retry.ts";
 import {
   type Failover,
   type FailoverRecord,
@@ -12,7 +13,6 @@ import {
   recordCreation,
   recordFailure,
 } from "../../cluster/routing/failovers.ts";
-import { retryOnOwner } from "../../cluster/routing/owner-retry.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { DanubeError, topicNotFound } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";

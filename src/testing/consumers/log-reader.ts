@@ -17,6 +17,8 @@ export interface LogReaderOptions {
   lag: "kept" | "lost" | "stops";
   /** Whether the topic was moved, so that its earlier messages are read from shared storage. */
   isResumed: boolean;
+  /** The log from before a restart, which takes the place of the same offsets of the new log. */
+  oldLog: readonly LogEntry[];
   /** Called with the range of offsets that a lagging reader skips. */
   onSkip(from: number, to: number): void;
 }
@@ -24,13 +26,16 @@ export interface LogReaderOptions {
 export function createLogReader(
   log: readonly LogEntry[],
   start: bigint,
-  { lag, isResumed, onSkip }: LogReaderOptions,
+  { lag, isResumed, oldLog, onSkip }: LogReaderOptions,
 ): LogReader {
   let position = Number(start);
   let end = Number.POSITIVE_INFINITY;
   const persistedEnd = isResumed ? log.length : position;
   return {
     next() {
+      if (position < oldLog.length) {
+        return oldLog[position++];
+      }
       if (position >= persistedEnd && log.length - position > maxLag) {
         if (lag === "lost") {
           onSkip(position, log.length - maxLag);
@@ -45,7 +50,7 @@ export function createLogReader(
       }
       return message;
     },
-    isAtEnd: () => position >= log.length,
+    isAtEnd: () => position >= Math.max(log.length, oldLog.length),
     hasStopped: () => position >= end,
   };
 }

@@ -34,6 +34,7 @@ export interface ReliableOptions extends DispatchSettings {
   readonly type: SubscriptionType;
   /** The topic's messages, by offset. */
   readonly log: readonly LogEntry[];
+  readonly oldLog: readonly LogEntry[];
   /** Offset of the first message to deliver. */
   readonly start: bigint;
   /** Whether the subscription existed before the topic was loaded. */
@@ -50,7 +51,7 @@ export interface ReliableOptions extends DispatchSettings {
 
 /** Creates a subscription that delivers each message of a reliable topic until it is acknowledged. */
 export function createReliableSubscription(options: ReliableOptions): Subscription {
-  const { name, type, log, start, isResumed, maxUnacked, redelivery, faults } = options;
+  const { name, type, log, oldLog, start, isResumed, maxUnacked, redelivery, faults } = options;
   const { checkpoints, skipFilter, timers, storeCursor, onLoss, onConsumed } = options;
   const keyShared = type === SubscriptionType.KeyShared;
   // If several consumers can receive messages, only the messages of the consumer that connects or disconnects are
@@ -77,7 +78,12 @@ export function createReliableSubscription(options: ReliableOptions): Subscripti
     unreadBlocks || mayWait ? (keyShared ? maxQueuedKeyShared : maxQueued) : Number.POSITIVE_INFINITY,
   );
   const lag = faults.has("lag-stops-subscription") ? "stops" : faults.has("lag-is-lost") ? "lost" : "kept";
-  const reader = createLogReader(log, start, { lag, isResumed, onSkip: (from, to) => onLoss("lag-is-lost", from, to) });
+  const reader = createLogReader(log, start, {
+    lag,
+    isResumed,
+    oldLog,
+    onSkip: (from, to) => onLoss("lag-is-lost", from, to),
+  });
   const mayStop = isResumed && faults.has("resumed-subscription-stops");
   let pendingPublishes = 0;
   let isDispatchScheduled = false;
@@ -91,7 +97,7 @@ export function createReliableSubscription(options: ReliableOptions): Subscripti
   let stopTimer: (() => void) | undefined;
 
   function markAcknowledged(offset: bigint): void {
-    onConsumed(log[Number(offset)] as LogEntry);
+    onConsumed((oldLog[Number(offset)] ?? log[Number(offset)]) as LogEntry);
     unacked.remove(offset);
     checkpoints.delete(offset);
     acknowledged.add(offset);

@@ -177,11 +177,17 @@ describe("stalls", () => {
       ["0.15", "0.15.1"],
       ["0.17", "0.17"],
     ])("reports a possibly stalled subscription on Danube %s", async (sim, generation, faults) => {
-      const { cluster, danube, publish, expectStall } = await start(sim, { generation, faults, brokers: 3 });
+      const { cluster, danube, publish } = await start(sim, { generation, faults, brokers: 3 });
       const orders = await danube.subscribe(billing);
       void orders.run(() => {});
       await failOver(sim, cluster, topic, () => publish(1));
-      await expectStall("SUBSCRIPTION_SUSPECT", /may be stalled.*failover.*"admin"/, orders);
+      await sim.until(() => warningsOf(danube).includes("SUBSCRIPTION_SUSPECT"), reportMs);
+      const message = expect.stringMatching(/may be stalled.*failover.*"admin"/);
+      expect(danube.status().stalls).toMatchObject([
+        { code: "BACKLOG_SUSPECT", topic },
+        { code: "SUBSCRIPTION_SUSPECT", topic, message },
+      ]);
+      expect((await orders.explain()).reasons).toContainEqual(message);
       expect(danube.health()).toMatchObject(ready);
     });
 
@@ -197,7 +203,11 @@ describe("stalls", () => {
       const before = cluster.messages(topic).length;
       await sim.eventually(() => expect(orders.status().ready).toBe(true));
       await publish(before + 1);
-      await expectStall("BACKLOG_SUSPECT", /lost.*log restarted.*republish .* sent from 20.*Z to 20.*Z/, orders);
+      await expectStall(
+        "BACKLOG_SUSPECT",
+        /lost.*log may have restarted.*republish .* sent from 20.*Z to 20.*Z/,
+        orders,
+      );
       expect(danube.health()).toMatchObject(ready);
     });
 

@@ -53,9 +53,4 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
       )
     );
   },
-
-  "failover-behind-proxy-is-missed": ({ kind }, { scenario: { cluster, events } }) =>
-    (kind === "requests did not resume" || kind === "bug stall not reported") &&
-    cluster.proxy === true &&
-    events.some((event) => event.kind === "kill-broker" || event.kind === "suspend-broker"),
 };

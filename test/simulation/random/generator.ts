@@ -81,7 +81,7 @@ const step = fc.oneof(fc.integer({ min: 1, max: 12 }), fc.integer({ min: 1, max:
 const disruption: fc.Arbitrary<ScriptDisruption | null> = fc.oneof(
   fc.constant(null),
   fc.record({ step, kind: fc.constant("close"), timeoutMs: oneOf(null, 20_000, 0) }),
-  fc.record({ step, kind: fc.constant("abort") }),
+  fc.record({ step, kind: fc.constant("abort"), afterMs: oneOf(0, 10, 500) }),
   fc.record({ step, kind: fc.constant("freeze"), forS: oneOf(2, 70, 70) }),
   fc.record({ step, kind: fc.constant("kill") }),
 );

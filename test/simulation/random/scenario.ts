@@ -109,7 +109,7 @@ export interface ScriptSpec {
 /** Strikes after the process has run `step` timer and I/O callbacks. */
 export type ScriptDisruption = { step: number } & (
   | { kind: "close"; timeoutMs: number | null }
-  | { kind: "abort" }
+  | { kind: "abort"; afterMs?: number }
   | { kind: "freeze"; forS: number }
   | { kind: "kill" }
 );

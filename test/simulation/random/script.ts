@@ -95,8 +95,11 @@ class ScriptProcess {
         void this.#close(disruption.timeoutMs);
         break;
       case "abort":
-        this.#controller.abort();
-        this.#controller = new AbortController();
+        // No callback of the process runs while its request is on the way to the broker.
+        void this.#stage.sim.sleep(disruption.afterMs ?? 0).then(() => {
+          this.#controller.abort();
+          this.#controller = new AbortController();
+        });
         break;
       case "freeze":
         void this.#stage.pause(this.#actor, 1_000 * disruption.forS);

@@ -7,7 +7,7 @@ import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 import { type TokenService, validToken } from "../harness/token-service.ts";
 import type { History, ProcessRecord } from "./history.ts";
 import { type OrderPayload, requestTopic, topic } from "./messages.ts";
-import { type ClusterSpec, type LinkName, links, type Scenario } from "./scenario.ts";
+import { type LinkName, links, type Scenario } from "./scenario.ts";
 
 /** A process of the scenario, with its client. */
 export interface Actor {
@@ -47,7 +47,7 @@ export class Stage {
       brokers,
       // Before 0.18, a standalone broker serves none of its topics after a restart.
       mode: brokers === 1 && generation === "0.19" ? "standalone" : "cluster",
-      faults: bugsOf(scenario.cluster),
+      faults: bugsOf(scenario),
       failoverMs,
       proxy,
       ...(tokenLifetimeS !== null && { tokens: [validToken] }),
@@ -170,6 +170,8 @@ export class Stage {
   }
 }
 
-function bugsOf({ generation, bugs }: ClusterSpec): BrokerFault[] {
-  return bugs ? allBugsOf(generation) : [];
+function bugsOf({ cluster: { generation, bugs }, seed }: Scenario): BrokerFault[] {
+  // A restarted broker does not always find its old log.
+  const isLogGone = seed % 2 === 0;
+  return bugs ? allBugsOf(generation).filter((bug) => !(isLogGone && bug === "restart-redelivers-old-log")) : [];
 }

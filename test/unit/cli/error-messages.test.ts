@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { toCliMessage } from "../../../src/cli/error-messages.ts";
-import { checkTopic } from "../../../src/cluster/topics/topic-name.ts";
+import { checkTopic } from "../../../src/cluster/names/topic-name.ts";
 import { type ConnectOptions, connect, DanubeError, type WarningEvent } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 import { optionError, withDetails } from "../../../src/lib/error-details.ts";

@@ -5,7 +5,7 @@ import {
   isUnspecified,
   normalizeUrl,
   normalizeUserUrl,
-} from "../../../src/cluster/routing/broker-url.ts";
+} from "../../../src/cluster/names/broker-url.ts";
 
 describe("normaliseUrl", () => {
   test.each([

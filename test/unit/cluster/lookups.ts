@@ -1,4 +1,5 @@
 import { expect, vi } from "vitest";
+import { directTarget } from "../../../src/cluster/connections/connection-pool.ts";
 import { createLookups, type LookupOptions } from "../../../src/cluster/routing/lookup.ts";
 import type { Owner } from "../../../src/cluster/routing/ownership.ts";
 import { createSeeds } from "../../../src/cluster/routing/seed-selector.ts";
@@ -56,7 +57,10 @@ export function lookupAmong(
   const fake = fakeBrokers(brokers);
   const events: DanubeEvent[] = [];
   const { lookup } = createLookups({
-    seeds: createSeeds(seeds),
+    seeds: createSeeds(
+      seeds,
+      new Map(seeds.map((url) => [`${url} undefined`, fake.client.lastResponse(directTarget(url))])),
+    ),
     brokers: fake.client,
     events: createEventLog((event) => events.push(event)),
     attemptTimeoutMs: 5_000,

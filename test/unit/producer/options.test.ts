@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { checkTopic } from "../../../src/cluster/topics/topic-name.ts";
+import { checkTopic } from "../../../src/cluster/names/topic-name.ts";
 import {
   checkSendOptions,
   type ProducerOptions,

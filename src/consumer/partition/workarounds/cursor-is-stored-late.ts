@@ -3,13 +3,9 @@ import { DanubeError } from "../../../errors.ts";
 import { withDetails } from "../../../lib/error-details.ts";
 import { now } from "../../../lib/time.ts";
 import { isLoaded } from "../../../protocol/subscription-probe.ts";
-import type { CallFailure } from "../../../transport/call-failure.ts";
-import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
-import { offsetOf } from "../../delivery.ts";
+import type { FailoverReporter } from "../failover-reporter.ts";
 import type { SessionView, Suspicion } from "../interfaces.ts";
-import { LogPosition } from "../log-position.ts";
-import { rangeBetween, republishAdvice } from "../loss-reports.ts";
-import { lossReportTtlMs, type Workaround } from "./workaround.ts";
+import type { Workaround } from "./workaround.ts";
 
 /** Idle time after a failover before the subscription is reported as possibly stalled. */
 const idleThresholdMs = 15_000;
@@ -18,12 +14,6 @@ const idleThresholdMs = 15_000;
  * the topic.
  */
 const cursorStoredAfterMs = 8_000;
-/**
- * The lowest starting offset in a new log that indicates skipped messages, if other consumers may have received the
- * first few messages.
- */
-const minSkipped = 10;
-const ownerLostKinds: readonly string[] = ["unreachable", "lost", "silent", "deadline"];
 
 /**
  * Danube 0.17 and earlier start a new log after a failover but keep the stored cursor. The subscription receives
@@ -33,31 +23,24 @@ const ownerLostKinds: readonly string[] = ["unreachable", "lost", "silent", "dea
  */
 export class CursorIsStoredLate implements Workaround {
   suspicion: Suspicion | undefined;
+  readonly #failovers: FailoverReporter;
   readonly #isDisposable: boolean;
   readonly #createdAt = now();
   #consumerId: bigint | undefined;
-  readonly #position = new LogPosition();
   #mayHaveCursor = false;
-  #isOwnerLost = false;
   /** Whether the check in `beforeSubscribe` has to wait until the stream is open. */
   #isCheckDeferred = false;
   /** The latest failover. Set from the first stream on the new owner until the first message arrives. */
   #failover: { checkAt: number } | undefined;
-  #suspicionExpiresAt = Number.POSITIVE_INFINITY;
 
-  constructor(isDisposable: boolean) {
+  constructor(failovers: FailoverReporter, isDisposable: boolean) {
+    this.#failovers = failovers;
     this.#isDisposable = isDisposable;
-  }
-
-  onRetry(_: SessionView, { cause }: DanubeError): void {
-    if (this.#consumerId !== undefined && ownerLostKinds.includes((cause as CallFailure | undefined)?.kind ?? "")) {
-      this.#isOwnerLost = true;
-    }
   }
 
   async beforeSubscribe(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
     const { driver } = session;
-    const isAtRisk = this.#isDisposable && this.#isOwnerLost;
+    const isAtRisk = this.#isDisposable && this.#failovers.isBrokerLost;
     this.#isCheckDeferred = false;
     // Danube 0.17 also advances the cursor over expired messages, which it does not deliver.
     this.#mayHaveCursor ||= isAtRisk && (await driver.supports(owner, "ExtendVisibility", signal));
@@ -77,23 +60,16 @@ export class CursorIsStoredLate implements Workaround {
     // A consumer keeps its ID for as long as its topic stays loaded.
     if (this.#consumerId !== undefined && this.#consumerId !== stream?.consumerId) {
       this.#mayHaveCursor = true;
-      if (this.#isOwnerLost) {
+      if (this.#failovers.hasFailedOver) {
         this.#failover = { checkAt: now() + (this.#isCheckDeferred ? 0 : idleThresholdMs) };
       }
     }
     this.#consumerId = stream?.consumerId;
-    this.#isOwnerLost = false;
   }
 
-  onMessage(session: SessionView, message: DeliveredMessage): undefined {
-    if (this.#failover) {
-      this.#failover = undefined;
-      this.suspicion = undefined;
-      if (this.#position.isInNewLog(message)) {
-        this.#reportSkipped(session, offsetOf(message));
-      }
-    }
-    this.#position.advance(message);
+  onMessage(): undefined {
+    this.#failover = undefined;
+    this.suspicion = undefined;
     if (this.#isDisposable && !this.#mayHaveCursor) {
       this.#mayHaveCursor = now() - this.#createdAt >= cursorStoredAfterMs;
     }
@@ -102,11 +78,7 @@ export class CursorIsStoredLate implements Workaround {
   onTick(session: SessionView): void {
     const failover = this.#failover;
     const owner = session.stream?.owner;
-    if (!failover) {
-      if (this.suspicion && now() >= this.#suspicionExpiresAt) {
-        this.suspicion = undefined;
-      }
-    } else if (owner && now() >= failover.checkAt) {
+    if (failover && owner && now() >= failover.checkAt) {
       failover.checkAt = Number.POSITIVE_INFINITY;
       void session.closing
         .withSignal((signal) => this.#mayBeStranded(session, owner, signal))
@@ -124,26 +96,6 @@ export class CursorIsStoredLate implements Workaround {
     }
   }
 
-  /** Reports the messages of a new log that precede `offset`, and the unknown remainder of the old log. */
-  #reportSkipped({ options, driver, messages }: SessionView, offset: number): void {
-    const isOnlyConsumer = messages?.gaps?.next !== undefined;
-    if (offset < (isOnlyConsumer ? 1 : minSkipped)) {
-      return;
-    }
-    const range = rangeBetween(this.#position.publishTime);
-    if (isOnlyConsumer) {
-      messages?.gaps?.recordSkippedStart(offset, range);
-      options.listener.onEvent?.({ type: "missed", count: offset });
-    }
-    const effect = isOnlyConsumer ? `lost at least ${offset} message(s)` : "may have lost messages";
-    const problem = `subscription ${options.subscription} on ${options.topicName} ${effect}`;
-    const cause = `the log restarted after a broker failover, and delivery resumed at offset ${offset}`;
-    const fix = `${republishAdvice(range)}, and upgrade to Danube 0.18 or later`;
-    this.suspicion = { code: "BACKLOG_SUSPECT", message: `${problem}: ${cause}; ${fix}` };
-    this.#suspicionExpiresAt = now() + lossReportTtlMs;
-    driver.events.warn("BACKLOG_SUSPECT", this.suspicion.message);
-  }
-
   /**
    * Checks whether the cursor may be past the end of the log. Danube 0.17 is indistinguishable from later versions, so
    * on 0.17 or later this method uses the end offset to determine whether the log survived the failover.
@@ -157,7 +109,7 @@ export class CursorIsStoredLate implements Workaround {
     }
     const end = (await driver.fetchPosition(owner, signal))?.end;
     // An empty log may have replaced one with expired messages, and a new subscription skips nothing in it.
-    return this.#position.offset >= (end ?? 0) || (this.#isDisposable && end === 0);
+    return this.#failovers.position.offset >= (end ?? 0) || (this.#isDisposable && end === 0);
   }
 }
 

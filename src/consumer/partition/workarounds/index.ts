@@ -1,4 +1,5 @@
 import { isSingleConsumer, type SubscriptionType } from "../../../protocol/subscription-type.ts";
+import type { FailoverReporter } from "../failover-reporter.ts";
 import { ackTimeoutIsFixed } from "./ack-timeout-is-fixed.ts";
 import { CursorIsStoredLate } from "./cursor-is-stored-late.ts";
 import { KeySharedLosesMessages } from "./key-shared-loses-messages.ts";
@@ -13,11 +14,15 @@ import { UnreadStreamBlocksTopic } from "./unread-stream-blocks-topic.ts";
 import type { Workaround } from "./workaround.ts";
 
 /** Returns the workarounds for a subscription type. To remove one, delete its file and its entry here. */
-export function createWorkarounds(type: SubscriptionType, isDisposable = false): Workaround[] {
+export function createWorkarounds(
+  type: SubscriptionType,
+  failovers: FailoverReporter,
+  isDisposable = false,
+): Workaround[] {
   const common: Workaround[] = [
     new UnreadStreamBlocksTopic(),
     new SubscribeCountsAsConnected(),
-    new CursorIsStoredLate(isDisposable),
+    new CursorIsStoredLate(failovers, isDisposable),
   ];
   return type === "key-shared"
     ? common.concat(new KeySharedNameExpires(), new KeySharedLosesMessages(), new LagStopsSubscription())

@@ -15,7 +15,11 @@ export class KeySharedNameExpires implements Workaround {
   #consumer: ConsumerRef | undefined;
   #expiresAt = Number.NEGATIVE_INFINITY;
 
-  name(baseName: string): string {
+  name({ stream }: SessionView, baseName: string): string {
+    // However slow its responses are, the broker has not disconnected a consumer whose stream is open.
+    if (stream && !stream.result && !stream.call?.isConnectionReplaced()) {
+      this.onAlive(now());
+    }
     if (now() > this.#expiresAt) {
       this.#suffix = crypto.randomUUID().slice(0, 8);
       // Keep the name until a stream has opened with it.

@@ -36,18 +36,22 @@ export class NewSubscriptionWaitsForPublish implements Workaround {
     this.#hasTimedOut = false;
   }
 
-  async beforeSubscribe(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
-    const prepare = async () => session.options.beforeSubscribe?.(owner, signal);
-    const mayBeBlocked = this.suspicion !== undefined || (await prepare()) === "no-response" || this.#hasTimedOut;
+  async beforeSubscribe(
+    session: SessionView,
+    owner: Owner,
+    signal: AbortSignal,
+    isUnresponsive: boolean,
+  ): Promise<void> {
+    const isSuspect = this.suspicion !== undefined || isUnresponsive || this.#hasTimedOut;
     // This session's own Subscribe may have caused the block, which only its next stream ends.
     const mayUnblock = session.stream !== undefined && this.#subscribedTo === targetKey(owner.target);
-    while (mayBeBlocked && !mayUnblock && !(await this.#isResponsive(session, owner, signal))) {
+    while (isSuspect && !mayUnblock && !(await this.#isResponsive(session, owner, signal))) {
       await sleep(pollMs * (1 + Math.random()), signal);
     }
     if (this.suspicion) {
       this.suspicion = undefined;
       // The subscription may have been deleted in the meantime.
-      await prepare();
+      await session.options.beforeSubscribe?.(owner, signal);
     }
     this.#subscribedTo = targetKey(owner.target);
   }

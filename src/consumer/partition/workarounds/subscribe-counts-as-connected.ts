@@ -60,6 +60,7 @@ export class SubscribeCountsAsConnected implements Workaround {
   }
 
   onRetry(session: SessionView, { cause }: DanubeError): void {
+    // Only a request that was sent, and got no response, can still arrive.
     if (session.options.isNameUnique && cause instanceof CallFailure && ["deadline", "lost"].includes(cause.kind)) {
       if (!this.#lateSubscribes) {
         void this.#endLateConsumers(session);

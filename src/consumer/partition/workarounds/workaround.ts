@@ -22,11 +22,14 @@ export interface Workaround {
   /** Whether `suspicion` explains why the session has no stream. Other suspicions apply only while it has one. */
   readonly isBlocking?: boolean;
   /** Returns the consumer name to subscribe with. */
-  name?(baseName: string): string;
+  name?(session: SessionView, baseName: string): string;
   /** Wraps the function that opens the session's stream. At most one workaround may define this hook. */
   attach?(session: SessionView, attach: Attach, signal: AbortSignal): Promise<ConsumerStream>;
-  /** Called before each Subscribe. A rejection prevents the Subscribe. */
-  beforeSubscribe?(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void>;
+  /**
+   * Called before each Subscribe. A rejection prevents the Subscribe. `isUnresponsive` is set if the `beforeSubscribe`
+   * option got no response from the subscription.
+   */
+  beforeSubscribe?(session: SessionView, owner: Owner, signal: AbortSignal, isUnresponsive: boolean): Promise<void>;
   /**
    * Overrides the standby logic. Resolves with `false` to use the default logic instead. At most one workaround may
    * define this hook.

@@ -84,8 +84,9 @@ export function* bugStallsAreReported(analysis: Analysis): Iterable<Violation> {
 }
 
 /**
- * Exclusive and failover consumers report gaps in the offsets, and every repair reports a lost backlog. The time ranges
- * in the reports cover every lost message. A repair reports within 30 s, and a gap shows when the consumer reaches it.
+ * Exclusive and failover consumers report gaps in the offsets, every repair reports a lost backlog, and a consumer that
+ * runs throughout a failover reports it. The time ranges in the reports cover every lost message. A repair reports
+ * within 30 s, a gap shows when the consumer reaches it, and a failover when it has reconnected.
  */
 export function* lossesAreReported(analysis: Analysis): Iterable<Violation> {
   const { history, services, sendsById } = analysis;
@@ -103,12 +104,18 @@ export function* lossesAreReported(analysis: Analysis): Iterable<Violation> {
       isExclusive(service.spec) &&
       service.processes.length === 1 &&
       hasHandledBefore(analysis, service, service.processes[0] as ProcessRecord, topic, at, 11);
-    if (lost.length === 0 || !(isGap || cause === "deletion")) {
+    const isFailover =
+      (cause === "killed-broker-loses-log" || cause === "cursor-is-stored-late") &&
+      service.processes.some(
+        ({ startedAt, stoppedAt = 0 }) => startedAt < history.startedAt && stoppedAt >= history.endedAt,
+      );
+    if (lost.length === 0 || !(isGap || isFailover || cause === "deletion")) {
       continue;
     }
     const reports = service.processes.flatMap((process) => lossReportsOf(process, topic));
     const isOnTime = ({ process, at: reportedAt }: LossReport) =>
-      reportedAt >= at && (isGap || reportedAt - at - pausedMs(process, at, reportedAt) <= reportWithinMs);
+      isFailover ||
+      (reportedAt >= at && (isGap || reportedAt - at - pausedMs(process, at, reportedAt) <= reportWithinMs));
     const uncovered = lost.find(({ sentAt = 0 }) => !reports.some(({ from, to }) => from <= sentAt && sentAt < to + 1));
     const message = `${subscription} lost ${lost.length} message(s) of ${topic} to ${cause} at ${seconds(at)}`;
     if (!reports.some(isOnTime)) {
@@ -156,11 +163,14 @@ function lossReportsOf(process: ProcessRecord, topic = ""): LossReport[] {
   return warningsOf(process)
     .filter(({ code }) => code === "MESSAGES_MISSED" || code === "BACKLOG_SUSPECT")
     .filter(({ message }) => message.includes(topic))
-    .map(({ at, message }) => {
+    .map(({ at, message }, index, warnings) => {
       const [, count = 0] = /(?:^the broker skipped|lost at least|and lost) (\d+) /.exec(message) ?? [];
-      const [, from, to = ""] = /sent (?:from (\S+Z) to|up to) (\S+Z)/.exec(message) ?? [];
+      const [, from, to] = /sent (?:from (\S+Z) )?(?:(?:up )?to (\S+Z)|until delivery resumes)/.exec(message) ?? [];
       const start = from === undefined ? Number.NEGATIVE_INFINITY : Date.parse(from) - epochMs;
-      return { process, at, count: Number(count), from: start, to: Date.parse(to) - epochMs };
+      // An open range counts only until the report that closes it.
+      const isClosed = warnings.slice(index + 1).some((later) => later.message.includes("its broker failed"));
+      const openEnd = isClosed ? at : Number.POSITIVE_INFINITY;
+      return { process, at, count: Number(count), from: start, to: to ? Date.parse(to) - epochMs : openEnd };
     });
 }
 

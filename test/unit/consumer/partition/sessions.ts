@@ -7,6 +7,7 @@ import type {
   ConsumerStreamListener,
   StreamEnd,
 } from "../../../../src/consumer/partition/consumer-stream.ts";
+import { FailoverReporter } from "../../../../src/consumer/partition/failover-reporter.ts";
 import type { Driver, PartitionEvent } from "../../../../src/consumer/partition/interfaces.ts";
 import { Session } from "../../../../src/consumer/partition/session.ts";
 import { createWorkarounds } from "../../../../src/consumer/partition/workarounds/index.ts";
@@ -55,11 +56,16 @@ export function streamOf(consumer: ConsumerRef, listener: ConsumerStreamListener
   return stream;
 }
 
+function defaultWorkarounds(type: SubscriptionType): Workaround[] {
+  const failovers = new FailoverReporter();
+  return [failovers, ...createWorkarounds(type, failovers)];
+}
+
 /** Creates a session with a fake current broker that responds immediately. `overrides` overrides its responses. */
 export function newSession(
   type: SubscriptionType,
   overrides: Partial<Driver> = {},
-  workarounds: Workaround[] = createWorkarounds(type),
+  workarounds: Workaround[] = defaultWorkarounds(type),
 ): SessionFixture {
   const out: Pick<SessionFixture, "calls" | "acknowledged" | "warnings" | "events"> = {
     calls: [],
@@ -84,7 +90,7 @@ export function newSession(
     },
     isOwner: async () => true,
     forgetOwner: () => out.calls.push("forget"),
-    livenessOf: () => new BrokerLiveness(),
+    livenessOf: () => new BrokerLiveness({ at: 0 }),
     failoverOf: () => undefined,
     isAlive: async () => true,
     isConnected: async () => false,

@@ -1,10 +1,10 @@
-import { authenticate } from "../../../gen/danube_0_4/danube_api_wire.ts";
-import { CallFailure, isStatusFailure } from "../../transport/call-failure.ts";
-import type { BrokerClient } from "../connections/broker-client.ts";
-import { directTarget } from "../connections/connection-pool.ts";
-import { classify } from "../errors/error-table.ts";
-import type { Seeds } from "../routing/seed-selector.ts";
-import type { ExpiringToken } from "./credentials.ts";
+import { authenticate } from "../../gen/danube_0_4/danube_api_wire.ts";
+import { CallFailure, isStatusFailure } from "../transport/call-failure.ts";
+import type { ExpiringToken } from "./auth/credentials.ts";
+import type { BrokerClient } from "./connections/broker-client.ts";
+import { directTarget } from "./connections/connection-pool.ts";
+import { classify } from "./errors/error-table.ts";
+import type { Seeds } from "./routing/seed-selector.ts";
 
 export interface ApiKeyOptions {
   seeds: Seeds;

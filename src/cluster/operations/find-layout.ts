@@ -1,7 +1,7 @@
 import type { Cluster } from "../cluster.ts";
 import { classify } from "../errors/error-table.ts";
 import { recover } from "../errors/recovery.ts";
-import type { TopicLayout } from "./partition-layout.ts";
+import type { TopicLayout } from "../topics/partition-layout.ts";
 
 /** Looks up a topic's partition layout, retrying while brokers are unavailable. Rejects with `DanubeError`. */
 export function findLayout(

@@ -2,7 +2,7 @@ import type { DanubeError } from "../../errors.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Classification } from "../errors/error-table.ts";
 import { recover } from "../errors/recovery.ts";
-import type { Owner } from "./ownership.ts";
+import type { Owner } from "../routing/ownership.ts";
 
 /** A call that only a topic's owner can handle. */
 export interface OwnerCall<T> {

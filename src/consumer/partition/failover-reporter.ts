@@ -1,0 +1,171 @@
+import { brokerUrlOf } from "../../cluster/connections/connection-pool.ts";
+import { isBrokerLost } from "../../cluster/errors/disruption.ts";
+import type { Owner } from "../../cluster/routing/ownership.ts";
+import type { DanubeError } from "../../errors.ts";
+import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
+import { offsetOf } from "../delivery.ts";
+import type { ConsumerRef, ConsumerStream } from "./consumer-stream.ts";
+import type { SessionView, Suspicion } from "./interfaces.ts";
+import { LogPosition } from "./log-position.ts";
+import { rangeBetween, republishAdvice } from "./loss-reports.ts";
+import { lossReportTtlMs, type Workaround } from "./workarounds/workaround.ts";
+
+const emptyLogPollMs = 5_000;
+
+/** A failover after which delivery has not resumed in the new log. */
+interface Incident {
+  /** The start of the range to republish. */
+  readonly from: number;
+  /** A message that was published after this time cannot be in the old log. */
+  readonly reloadedAt: number;
+  /** Never rejects. */
+  readonly mayHaveLost: Promise<boolean>;
+}
+
+/**
+ * Reports every failover of a reliable topic: its broker was lost, and the topic was then loaded again. Only proof that
+ * the log has survived prevents the report. Offsets are no proof, because a restarted broker can redeliver the end of
+ * its old log, and then skip its new log up to the same offset.
+ *
+ * The range to republish stays open until delivery resumes in the new log. A second report then closes it.
+ */
+export class FailoverReporter implements Workaround {
+  readonly position: LogPosition = new LogPosition();
+  /** Whether a call has lost its broker since the last stream opened. */
+  isBrokerLost = false;
+  /** Whether the current stream is the first one after a failover. */
+  hasFailedOver = false;
+  #consumer: ConsumerRef | undefined;
+  /** Whether the owner lacked the subscription before the latest Subscribe. Set only for a key-shared consumer. */
+  #wasUnloaded = false;
+  /** The publish time of the first message, or the time of the first stream until there is a message. */
+  #firstPublishTime = 0;
+  #firstOffset: number | undefined;
+  #incident: Incident | undefined;
+  #report: { suspicion: Suspicion; expiresAt: number } | undefined;
+
+  get suspicion(): Suspicion | undefined {
+    return this.#report && now() < this.#report.expiresAt ? this.#report.suspicion : undefined;
+  }
+
+  onRetry(_: SessionView, error: DanubeError): void {
+    this.isBrokerLost ||= this.#consumer !== undefined && isBrokerLost(error);
+  }
+
+  async beforeSubscribe({ options, driver }: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
+    if (this.isBrokerLost && options.type === "key-shared") {
+      this.#wasUnloaded ||= (await driver.probe(owner, signal)) === "absent";
+    }
+  }
+
+  onOpen(session: SessionView): void {
+    const stream = session.stream as ConsumerStream;
+    this.hasFailedOver = this.isBrokerLost && this.#isReloaded(session, stream);
+    this.#firstPublishTime ||= Date.now();
+    this.#consumer = { owner: stream.owner, consumerId: stream.consumerId };
+    this.isBrokerLost = false;
+    this.#wasUnloaded = false;
+    // A request reports its own lost reply.
+    if (this.hasFailedOver && !session.options.isDisposable) {
+      this.#onFailover(session, stream.owner);
+    }
+  }
+
+  onMessage(session: SessionView, message: DeliveredMessage): undefined {
+    const incident = this.#incident;
+    if (incident && this.#isInNewLog(incident, message)) {
+      this.#incident = undefined;
+      this.#onResumed(session, incident, message);
+    }
+    if (this.#firstOffset === undefined) {
+      this.#firstOffset = offsetOf(message);
+      this.#firstPublishTime = message.publishTime;
+    }
+    this.position.advance(message);
+  }
+
+  /** A consumer keeps its ID for as long as its topic stays loaded, but a key-shared one also changes its name. */
+  #isReloaded({ options }: SessionView, { owner, consumerId }: ConsumerStream): boolean {
+    const previous = this.#consumer as ConsumerRef;
+    const hasNewOwner = brokerUrlOf(owner.target) !== brokerUrlOf(previous.owner.target);
+    return consumerId !== previous.consumerId && (options.type !== "key-shared" || hasNewOwner || this.#wasUnloaded);
+  }
+
+  #isInNewLog({ reloadedAt }: Incident, message: DeliveredMessage): boolean {
+    const isRedelivery = offsetOf(message) <= this.position.offset && !this.position.isInNewLog(message);
+    return !isRedelivery && (message.publishTime > reloadedAt || this.position.isInNewLog(message));
+  }
+
+  #onFailover(session: SessionView, owner: Owner): void {
+    const earlier = this.#incident;
+    const from = earlier?.from ?? rangeBetween(this.position.publishTime).from;
+    const isAtRisk = session.closing.withSignal((signal) => this.#isAtRisk(session, owner, signal)).catch(() => true);
+    const mayHaveLost = Promise.all([isAtRisk, earlier?.mayHaveLost]).then((results) => results.includes(true));
+    const incident = { from, reloadedAt: Date.now(), mayHaveLost };
+    this.#incident = incident;
+    void mayHaveLost.then((isSuspect) => {
+      if (isSuspect && this.#incident === incident) {
+        const advice = republishAdvice({ from, to: Number.POSITIVE_INFINITY });
+        this.#warn(session, "BACKLOG_SUSPECT", "may be losing messages", advice);
+      }
+    });
+  }
+
+  /** Whether the topic is reliable, and its owner cannot prove that it still has the old log. */
+  async #isAtRisk(session: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
+    const { driver, messages } = session;
+    const { offset, publishTime } = this.position;
+    // A later message may have been in flight during the failure, and been sent to the new log again.
+    const oldLogTime = Math.max(this.#firstPublishTime, rangeBetween(publishTime).from);
+    if (!messages?.ledger.hasOffsets() && !(await driver.isReliable(owner, signal))) {
+      return false;
+    }
+    const log = await driver.fetchPosition(owner, signal);
+    if (log?.end === 0 && offset < 0) {
+      return this.#missesStartOfLog(session, signal);
+    }
+    return !(log?.firstAt !== undefined && log.firstAt <= oldLogTime && log.end > offset);
+  }
+
+  /** An empty log may never have had a message, or may have replaced an old one. Its first message shows which. */
+  async #missesStartOfLog(session: SessionView, signal: AbortSignal): Promise<boolean> {
+    let isEmpty = true;
+    while (isEmpty && this.#firstOffset === undefined && !signal.aborted) {
+      const { owner } = session.stream as ConsumerStream;
+      isEmpty = !(await session.driver.fetchPosition(owner, signal).catch(() => undefined))?.end;
+      await sleep(emptyLogPollMs, signal);
+    }
+    return this.#firstOffset === undefined ? !isEmpty : this.#firstOffset > 0;
+  }
+
+  #onResumed(session: SessionView, { from, mayHaveLost }: Incident, message: DeliveredMessage): void {
+    const range = { from, to: Date.now() };
+    const gaps = session.messages?.gaps;
+    // Only a consumer that receives all messages knows that nobody has received the start of the new log.
+    const count = gaps?.next !== undefined && this.position.isInNewLog(message) ? offsetOf(message) : 0;
+    if (count > 0) {
+      gaps?.recordSkippedStart(count, range);
+      session.options.listener.onEvent?.({ type: "missed", count });
+      this.#warn(session, "MESSAGES_MISSED", `lost at least ${count} message(s)`, republishAdvice(range));
+    } else {
+      void mayHaveLost.then(
+        (isSuspect) =>
+          isSuspect && this.#warn(session, "BACKLOG_SUSPECT", "may have lost messages", republishAdvice(range)),
+      );
+    }
+  }
+
+  #warn(
+    { options, driver }: SessionView,
+    code: "BACKLOG_SUSPECT" | "MESSAGES_MISSED",
+    effect: string,
+    advice: string,
+  ): void {
+    const cause = "its broker failed or restarted, and the log may have restarted too";
+    const message = `subscription ${options.subscription} on ${options.topicName} ${effect}: ${cause}; ${advice}`;
+    this.#report = { suspicion: { code: "BACKLOG_SUSPECT", message }, expiresAt: now() + lossReportTtlMs };
+    driver.events.warn(code, message);
+  }
+}
