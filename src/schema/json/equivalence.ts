@@ -56,8 +56,8 @@ function normalize(schema: unknown): unknown {
       keywords[name] = subschemaKeywords.test(name) ? normalize(value) : value;
     }
   }
-  if (keywords["format"] === "email") {
-    // Zod changes its email pattern between releases.
+  if (/^(email|ipv6|cidrv6)$/.test(String(keywords["format"]))) {
+    // Zod changes its email pattern between releases, and earlier releases of this client registered the others.
     delete keywords["pattern"];
   }
   const branches = keywords["anyOf"] as Keywords[] | undefined;

@@ -26,6 +26,7 @@ import { isPreserved, toSimpleJsonForm } from "./standard/json-form.ts";
 import { describeAlteration } from "./standard/round-trip.ts";
 import { type Check, createStandardCheck, isStandardSchema, type StandardSchema } from "./standard/standard-schema.ts";
 import { createJsonSchemaValidator, loadJsonSchemaLibrary } from "./validator.ts";
+import { maxExplainedSize } from "./violations.ts";
 
 /** Options for {@link json}. */
 export interface JsonOptions extends SchemaOptions {
@@ -133,13 +134,13 @@ export function json(
   let check = standard && createStandardCheck(standard, (uncorrected ?? definition)?.includes('"$ref"') ?? true);
   const mayBeAmbiguous = declared === undefined || hasAmbiguousUnion([declared, source]);
   const hasDefaults = standard !== undefined && (declared === undefined || mayHaveDefaults(declared));
-  const runCheck: Check = (value, budget) => {
+  const runCheck: Check = (value, size, budget) => {
     if (!check) {
       throw new TypeError(
         "the json() schema is not prepared; await its prepare() first (createProducer and subscribe do this automatically)",
       );
     }
-    return check(value, budget);
+    return check(value, size, budget);
   };
   const parse = (data: Uint8Array): unknown => parseJson(decoder.decode(data));
 
@@ -158,12 +159,12 @@ export function json(
   function validateAndSerialize(sent: unknown): string {
     const form = standard && toSimpleJsonForm(sent);
     const text = form ? JSON.stringify(form.value) : serialize(sent);
-    const checkInput = (input: unknown) => runCheck(input, createValidationBudget(text.length));
+    const checkInput = (input: unknown) => runCheck(input, text.length, createValidationBudget(text.length));
     const input = form ? form.value : JSON.parse(text);
     const received = checkInput(input);
     let problem = received.violation;
     const isIntact = form && (mayBeAmbiguous ? form.conversions.length === 0 : isPreserved(form, received.value));
-    if (standard && (!isIntact || problem !== undefined)) {
+    if (standard && (problem === undefined ? !isIntact : text.length <= maxExplainedSize)) {
       const revalidate = () => checkInput(JSON.parse(text));
       problem = describeAlteration({ schema: standard, sent, received, revalidate, check: checkInput }) ?? problem;
     }
@@ -193,7 +194,7 @@ export function json(
       if (!validate) {
         return received;
       }
-      const { value, violation, cause } = runCheck(received, createValidationBudget(data.length));
+      const { value, violation, cause } = runCheck(received, data.length, createValidationBudget(data.length));
       if (violation !== undefined) {
         throw new Error(violation, cause === undefined ? undefined : { cause });
       }
@@ -213,7 +214,7 @@ export function json(
               // A Standard Schema's check may change its input.
               const violation = hasWarned
                 ? undefined
-                : findViolationForWarning(runCheck, standard ? parse(data) : value);
+                : findViolationForWarning(runCheck, standard ? parse(data) : value, data.length);
               if (violation !== undefined) {
                 hasWarned = true;
                 onWarning(
@@ -254,9 +255,9 @@ function createEquivalenceCheck(
 /**
  * Validates a value in order to emit a warning. Uses a small budget, and returns `undefined` if a limit is exceeded.
  */
-function findViolationForWarning(check: Check, value: unknown): string | undefined {
+function findViolationForWarning(check: Check, value: unknown, size: number): string | undefined {
   try {
-    return check(value, createWarningBudget()).violation;
+    return check(value, size, createWarningBudget()).violation;
   } catch (error) {
     if (error instanceof LimitError || isStackOverflow(error)) {
       return undefined;
@@ -323,7 +324,7 @@ async function loadCheck(definition: string): Promise<Check> {
   const library = await loadJsonSchemaLibrary();
   try {
     const validate = createJsonSchemaValidator(library, definition);
-    return (value, budget) => ({ value, violation: validate(value, budget) });
+    return (value, size, budget) => ({ value, violation: validate(value, size, budget) });
   } catch (cause) {
     throw withDetails(new TypeError(`"schema" is not a valid JSON Schema: ${(cause as Error).message}`, { cause }), {
       options: ["schema"],

@@ -2,7 +2,9 @@ import type { Schema as Definition, OutputUnit } from "@cfworker/json-schema";
 import { DanubeError } from "../../errors.ts";
 import { type Budget, createValidationBudget, createWarningBudget } from "../limits.ts";
 import { toValidatorInput } from "./definition.ts";
+import { findErrorsBySampling, type LocatedError, type Sample } from "./sample.ts";
 import { findDuplicates, isDuplicateError } from "./unique-items.ts";
+import { describeViolations, maxExplainedSize } from "./violations.ts";
 
 /** The exports of `@cfworker/json-schema`. */
 export type JsonSchemaLibrary = typeof import("@cfworker/json-schema");
@@ -11,10 +13,10 @@ export type JsonSchemaLibrary = typeof import("@cfworker/json-schema");
  * Returns a description of why a value is invalid, or `undefined` if the value is valid. Throws a `LimitError` if
  * `budget` is exhausted.
  */
-export type JsonSchemaValidator = (value: unknown, budget: Budget) => string | undefined;
+export type JsonSchemaValidator = (value: unknown, size: number, budget: Budget) => string | undefined;
 
-/** Maximum number of reported errors. One invalid property can cause dozens. */
-const maxViolations = 3;
+/** The keywords under which an error does not make the value invalid, or depends on other members. */
+const conditionalPattern = /\/(anyOf|oneOf|not|if|then|else|contains|dependentSchemas|dependencies)\//;
 
 // biome-ignore format: a list of words
 const containerKeywords: ReadonlySet<string> = new Set([
@@ -64,17 +66,43 @@ export function createJsonSchemaValidator(library: JsonSchemaLibrary, definition
     }
   }
 
-  return (value, budget) => {
+  function findFirstErrors(value: unknown): OutputUnit[] {
+    return library.validate(value, schema, draft, subschemas, true).errors;
+  }
+
+  return (value, size, budget) => {
     currentBudget = budget;
+    // The library stops at the first invalid item of an array, but not at the first invalid property of a map.
+    const sampleErrors = findErrorsBySampling(value, size, (sample) =>
+      locateErrors(findFirstErrors(sample.value), sample),
+    );
+    if (sampleErrors.length > 0) {
+      return describeErrors(sampleErrors);
+    }
     arraysWithDuplicates?.push(...findDuplicates(value, budget));
     try {
-      const { valid, errors } = library.validate(value, schema, draft, subschemas, true);
+      const errors = findFirstErrors(value);
+      if (errors.length === 0) {
+        return undefined;
+      }
       currentBudget = createWarningBudget();
-      return valid ? undefined : describeErrors(collectErrors(value) ?? errors);
+      return describeErrors((size <= maxExplainedSize && collectErrors(value)) || errors);
     } finally {
       arraysWithDuplicates?.splice(0);
     }
   };
+}
+
+/** Returns the errors of a sample that the whole value has too. */
+function locateErrors(errors: readonly OutputUnit[], sample: Sample): (OutputUnit & LocatedError)[] {
+  return errors.flatMap((error) => {
+    const [, ...pointer] = error.instanceLocation.split("/");
+    const keys = pointer.map((key) => decodeURI(key).replaceAll("~1", "/").replaceAll("~0", "~"));
+    const path = !conditionalPattern.test(error.keywordLocation) && sample.locate(keys);
+    // Only indexes differ, which need no escaping.
+    const location = path && ["#", ...path.map((key, i) => (key === keys[i] ? pointer[i] : key))].join("/");
+    return path && location ? { ...error, path, instanceLocation: location } : [];
+  });
 }
 
 /** Whether the schema is recursive, that is, whether any subschema directly or indirectly references itself. */
@@ -114,11 +142,13 @@ function onEachUse(subschemas: readonly (Definition | boolean)[], listener: () =
 function describeErrors(errors: readonly OutputUnit[]): string {
   // Every enclosing keyword also reports a nested failure. Prefer the innermost errors, which are more informative.
   const leafErrors = errors.filter(({ keyword }) => !containerKeywords.has(keyword));
-  const reportedErrors = (leafErrors.length > 0 ? leafErrors : errors).slice(0, maxViolations);
-  const violations = reportedErrors.map(({ instanceLocation, keywordLocation, error }) => {
-    return `${instanceLocation}: ${isDuplicateError(keywordLocation) ? "Duplicate items." : withoutValue(error)}`;
-  });
-  return violations.join("; ");
+  return describeViolations(
+    leafErrors.length > 0 ? leafErrors : errors,
+    ({ instanceLocation, keywordLocation, error }) => [
+      instanceLocation,
+      isDuplicateError(keywordLocation) ? "Duplicate items." : withoutValue(error),
+    ],
+  );
 }
 
 /** Removes the payload value from the start of an error message about a number. */

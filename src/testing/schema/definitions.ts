@@ -129,7 +129,8 @@ function compileJsonSchema(library: JsonSchemaLibrary, schema: Json): (value: Js
   }
   const validate = createJsonSchemaValidator(library, JSON.stringify(schema));
   return (value) => {
-    const violation = validate(value, createValidationBudget(JSON.stringify(value).length));
+    const size = JSON.stringify(value).length;
+    const violation = validate(value, size, createValidationBudget(size));
     if (violation !== undefined) {
       throw new Error(violation);
     }

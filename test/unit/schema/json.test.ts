@@ -14,7 +14,7 @@ const order = {
 };
 function validatorOf(definition: string): (value: unknown) => string | undefined {
   const validate = createJsonSchemaValidator(library, definition);
-  return (value) => validate(value, createValidationBudget(0));
+  return (value) => validate(value, 0, createValidationBudget(0));
 }
 const textOf = (data: Uint8Array) => new TextDecoder().decode(data);
 

@@ -58,7 +58,7 @@ test.each(Object.entries(grammars))(
             continue;
           }
           expect(
-            enforce(JSON.parse(new TextDecoder().decode(bytes)), createValidationBudget(bytes.length)),
+            enforce(JSON.parse(new TextDecoder().decode(bytes)), bytes.length, createValidationBudget(bytes.length)),
           ).toBeUndefined();
           const received = schema.decode?.(bytes);
           if (!expected.issues) {

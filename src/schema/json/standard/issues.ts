@@ -1,5 +1,7 @@
 // The issues that Standard Schema libraries report.
 
+import type { LocatedError, Sample } from "../sample.ts";
+import { describeViolations } from "../violations.ts";
 import { type Container, copyContainers } from "./values.ts";
 
 export interface Issue {
@@ -11,15 +13,32 @@ export interface Issue {
   readonly errors?: unknown;
   /** The same for Valibot, as one list. */
   readonly issues?: unknown;
+  /** The kind of issue, for Zod and ArkType. */
+  readonly code?: unknown;
+  /** The same for Valibot. */
+  readonly type?: unknown;
 }
 
-const maxViolations = 3;
+/** Fewer issues in a sample suggest so few in the whole value that it can be validated itself. */
+const minSampleIssues = 20;
+/** The application's own checks, which may compare a member with others that a sample has omitted. */
+const customCheckPattern = /custom|check|predicate|transform/;
 
 export function describeIssues(issues: readonly Issue[]): string {
-  const violations = issues.slice(0, maxViolations).map((issue) => {
-    return `${["#", ...pathOf(issue)].join("/")}: ${withoutValue(issue.message)}`;
-  });
-  return violations.join("; ");
+  return describeViolations(issues, (issue) => [["#", ...pathOf(issue)].join("/"), withoutValue(issue.message)]);
+}
+
+/** Returns the first issues of a sample, if they show that the whole value has a great many. */
+export function locateIssues(issues: readonly Issue[], sample: Sample): (Issue & LocatedError)[] {
+  const located: (Issue & LocatedError)[] = [];
+  for (const issue of issues) {
+    const kind = issue.code ?? issue.type;
+    const path = typeof kind === "string" && !customCheckPattern.test(kind) && sample.locate(pathOf(issue));
+    if (path && located.push({ message: issue.message, path }) === minSampleIssues) {
+      return located;
+    }
+  }
+  return [];
 }
 
 /**
@@ -34,13 +53,24 @@ function pathOf({ path = [] }: Issue): string[] {
   return Array.from(path, (part) => String(typeof part === "object" && part ? (part as { key: unknown }).key : part));
 }
 
-/** Returns the paths of the issues, including those within the branches of unions. */
-export function issuePaths(issues: readonly Issue[], base: readonly string[] = []): string[][] {
+/**
+ * Returns the paths of the issues, including those within the branches of unions. Zod shares the issues of a member
+ * between the branches that contain it, so `seen` keeps the walk from taking exponential time.
+ */
+export function issuePaths(
+  issues: readonly Issue[],
+  base: readonly string[] = [],
+  seen: Set<unknown> = new Set(),
+): string[][] {
   return Array.from(issues).flatMap((issue) => {
     const path = [...base, ...pathOf(issue)];
     const branches = issue.errors ?? issue.issues;
-    return [path, ...(Array.isArray(branches) ? issuePaths(branches.flat(), path) : [])];
+    return [path, ...(isUnseen(branches, seen) ? issuePaths(branches.flat(), path, seen) : [])];
   });
+}
+
+function isUnseen(branches: unknown, seen: Set<unknown>): branches is Issue[][] {
+  return Array.isArray(branches) && !seen.has(branches) && Boolean(seen.add(branches));
 }
 
 /**
@@ -52,13 +82,14 @@ export function reviveExpected(
   root: { value: unknown },
   issues: readonly Issue[],
   base: string[] = ["value"],
+  seen: Set<unknown> = new Set(),
 ): boolean {
   let hasRevived = false;
   for (const issue of issues) {
     const path = [...base, ...pathOf(issue)];
-    if (Array.isArray(issue.errors)) {
+    if (isUnseen(issue.errors, seen)) {
       hasRevived =
-        issue.errors.some((branch) => Array.isArray(branch) && reviveExpected(root, branch, path)) || hasRevived;
+        issue.errors.some((branch) => Array.isArray(branch) && reviveExpected(root, branch, path, seen)) || hasRevived;
     }
     const key = path.pop() as string;
     const parent = path.reduce(getOwnProperty, root);

@@ -1,7 +1,8 @@
 import { classOf, isError, isPlainObject } from "../../../lib/cross-realm.ts";
 import { syncResult } from "../../../lib/user-callbacks.ts";
 import { type Budget, isStackOverflow } from "../../limits.ts";
-import { describeIssues, type Issue, reviveExpected } from "./issues.ts";
+import { findErrorsBySampling } from "../sample.ts";
+import { describeIssues, type Issue, locateIssues, reviveExpected } from "./issues.ts";
 import { isContainer, mapMembers } from "./values.ts";
 
 /** The result of validating parsed JSON: the value that consumers receive, or a description of the problem. */
@@ -14,8 +15,8 @@ export interface ValidationResult {
   readonly cause?: unknown;
 }
 
-/** Validates parsed JSON. Throws a `LimitError` if `budget` is exhausted. */
-export type Check = (value: unknown, budget: Budget) => ValidationResult;
+/** Validates parsed JSON, whose text has the length `size`. Throws a `LimitError` if `budget` is exhausted. */
+export type Check = (value: unknown, size: number, budget: Budget) => ValidationResult;
 
 /**
  * A schema that implements the [Standard Schema](https://standardschema.dev) interface, such as a Zod, Valibot or
@@ -98,18 +99,31 @@ export function createStandardCheck(schema: StandardSchema, mayBeRecursive: bool
   if (isAsync(schema)) {
     throw new TypeError(asyncSchemaMessage);
   }
-  return (value, budget) => {
+
+  /** Validates `root.value`, and restores its dates and bigints. */
+  function validateRoot(root: { value: unknown }, budget: Budget): Result {
+    const { value } = root;
     if (mayBeRecursive && isDeeperThan(value, maxUnmeteredDepth)) {
       validate(schema, withMetering(value, budget));
       // Throw if the budget is exhausted, since the library may have caught the `LimitError`.
       budget.spend(0);
     }
-    const root = { value };
     let result = validate(schema, value);
     while (result.issues && reviveExpected(root, result.issues)) {
       result = validate(schema, root.value);
     }
-    const output = toOutput(result);
+    return result;
+  }
+
+  return (value, size, budget) => {
+    const issues = findErrorsBySampling(value, size, (sample) =>
+      locateIssues(validateRoot({ value: sample.value }, budget).issues ?? [], sample),
+    );
+    if (issues.length > 0) {
+      return { input: value, violation: describeIssues(issues) };
+    }
+    const root = { value };
+    const output = toOutput(validateRoot(root, budget));
     output.input = root.value;
     return output;
   };

@@ -44,6 +44,9 @@ interface Definition extends CheckDefinition {
   readonly values?: readonly unknown[];
 }
 
+/** The formats that Zod checks with a parser, which accepts more than the pattern that it declares. */
+const parsedFormats: readonly string[] = ["ipv6", "cidrv6"];
+
 export const zodCorrections: object = {
   override: ({ zodSchema, jsonSchema }: { zodSchema: ZodSchema; jsonSchema: SchemaNode }) =>
     correctNode(zodSchema, jsonSchema),
@@ -117,9 +120,12 @@ function normalizationOf({ check, format, tx }: CheckDefinition): Normalization 
 }
 
 function correctPatterns({ _zod: { def } }: ZodSchema, node: SchemaNode): void {
-  const expressions = [def.pattern, ...(def.checks ?? []).map((check) => check._zod.def.pattern)];
-  const toPortable = (source: string) =>
-    toPortablePattern(expressions.find((expression) => expression?.source === source) ?? { source, flags: "" });
+  const checks: CheckDefinition[] = [def, ...(def.checks ?? []).map((check) => check._zod.def)];
+  const toPortable = (source: string) => {
+    const { format = "", pattern = { source, flags: "" } } =
+      checks.find((check) => check.pattern?.source === source) ?? {};
+    return parsedFormats.includes(format) ? undefined : toPortablePattern(pattern);
+  };
   if (typeof node["pattern"] === "string") {
     node["pattern"] = toPortable(node["pattern"]);
   }
