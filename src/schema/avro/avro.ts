@@ -8,7 +8,7 @@ import { checkSchemaArguments, type Schema, type SchemaOptions, type WarningList
 import { Buffer } from "./buffer.ts";
 import { createAvroContainers } from "./container.ts";
 import { withDecimalStrings } from "./decimal-strings.ts";
-import { createResolvingDecoder as decoderOfWritten } from "./decoder.ts";
+import { type Decoder, createResolvingDecoder as decoderOfWritten } from "./decoder.ts";
 import { findAvroIncompatibilities } from "./evolution.ts";
 import { parseAvroJson, stringifyAvroJson } from "./json.ts";
 import { bundleAvro } from "./references.ts";
@@ -218,7 +218,7 @@ const encodings: Record<AvroEncoding, Encoding> = {
 };
 
 function createDatumDecoder(reader: AvroType, definition: string): (data: Uint8Array) => unknown {
-  let read: ((data: Buffer) => unknown) | undefined;
+  let read: Decoder | undefined;
   return (data) => {
     read ??= decoderOfWritten(reader, definition);
     return read(asBuffer(data));
@@ -245,9 +245,9 @@ function createContainerDecoder(reader: AvroType, readerDefinition: string): (da
   // Every new schema has to be compiled, so its size is limited. Versions of the reader's own schema must still fit.
   const maxSchemaLength = Math.max(2 ** 20, 2 * readerDefinition.length);
   // Not a Map: comparing a few long strings is faster than hashing one.
-  const cache: { definition: string; read: (data: Buffer) => unknown }[] = [];
+  const cache: { definition: string; read: Decoder }[] = [];
   return (file) => {
-    const { definition, data } = readRecord(file);
+    const { definition, data, size } = readRecord(file);
     let writer = cache.find((entry) => entry.definition === definition);
     if (!writer) {
       if (definition.length > maxSchemaLength) {
@@ -257,11 +257,11 @@ function createContainerDecoder(reader: AvroType, readerDefinition: string): (da
       cache.unshift(writer);
       cache.splice(maxWriterSchemas);
     }
-    return writer.read(asBuffer(data));
+    return writer.read(asBuffer(data), size);
   };
 }
 
-function compileEmbedded(reader: AvroType, definition: string): (data: Buffer) => unknown {
+function compileEmbedded(reader: AvroType, definition: string): Decoder {
   try {
     return decoderOfWritten(reader, definition);
   } catch (error) {

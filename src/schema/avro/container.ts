@@ -20,7 +20,14 @@ export interface AvroContainers {
    * Reads the record and its schema definition. Throws a `TypeError` if the file does not have exactly one record or
    * uses an unsupported codec.
    */
-  readRecord(file: Uint8Array): { definition: string; data: Uint8Array };
+  readRecord(file: Uint8Array): ContainerRecord;
+}
+
+interface ContainerRecord {
+  definition: string;
+  data: Uint8Array;
+  /** The number of bytes that the budget of decoded values is based on. */
+  size: number;
 }
 
 interface Header {
@@ -46,6 +53,12 @@ const syncBytes = 16;
 const mebibyte = 1024 * 1024;
 /** Maximum decompressed size of a block. A small block could otherwise inflate to gigabytes. */
 const maxInflatedBytes = 64 * mebibyte;
+
+/**
+ * The budget of a compressed block is based on the bytes that arrived, but on at least this many. Repetitive data, such
+ * as a few million zeros, compresses to almost nothing, and this budget still fits in a heap of 128 MB.
+ */
+const minCompressedSize = 24 * 1024;
 
 /** Whether the bytes begin like an object container file. */
 export function isContainer(file: Uint8Array): boolean {
@@ -129,7 +142,7 @@ export function createAvroContainers(avsc: AvroLibrary): AvroContainers {
     return { definition, codec, count, data, isLast: cursor.position === file.length };
   }
 
-  function readRecord(file: Uint8Array): { definition: string; data: Uint8Array } {
+  function readRecord(file: Uint8Array): ContainerRecord {
     const { definition, codec, count, data, isLast } = readBlock(file);
     if (count !== 1) {
       throw new TypeError(`expected 1 record in the container's first block, received ${count}`);
@@ -137,7 +150,8 @@ export function createAvroContainers(avsc: AvroLibrary): AvroContainers {
     if (!isLast) {
       throw new TypeError("the container has more than one block; only single-record containers are supported");
     }
-    return { definition, data: codec === "null" ? data : inflate(codec, data) };
+    const datum = codec === "null" ? data : inflate(codec, data);
+    return { definition, data: datum, size: Math.min(datum.length, Math.max(data.length, minCompressedSize)) };
   }
 
   return { writeContainer, readBlock, readRecord };

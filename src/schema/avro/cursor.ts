@@ -15,9 +15,10 @@ export class AvroCursor {
   /** A view for reading floats, which is several times faster than using Buffer. */
   #view: DataView | undefined;
 
-  constructor(data: Buffer) {
+  /** `size` is the number of bytes that the budget of decoded values is based on. */
+  constructor(data: Buffer, size: number = data.length) {
     this.#data = data;
-    this.budget = createValueBudget(data.length);
+    this.budget = createValueBudget(size);
   }
 
   byte(): number {

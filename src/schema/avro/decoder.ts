@@ -5,8 +5,17 @@ import { Buffer } from "./buffer.ts";
 import { AvroCursor } from "./cursor.ts";
 import { ScaledDecimal } from "./decimal-strings.ts";
 import type { DecimalScales } from "./definition.ts";
-import { type AvroType, compileWithoutDefaults, defaultOf, MismatchError, prependPath } from "./types.ts";
-import { allocationCost, costOfDefault, costOfType } from "./value-cost.ts";
+import {
+  type AvroType,
+  compileWithoutDefaults,
+  defaultOf,
+  Mismatch,
+  maxNameLength,
+  prependPath,
+  setEntry,
+  toError,
+} from "./types.ts";
+import { allocationCost, bufferCost, costOfDefault, costOfType, storageCost } from "./value-cost.ts";
 
 // Decodes Avro's binary encoding with schema resolution (specification 1.12). avsc also implements schema resolution,
 // but checks compatibility once per schema instead of per message. It therefore rejects messages because of differing
@@ -18,20 +27,27 @@ const { ArrayType, EnumType, FixedType, MapType, RecordType, UnwrappedUnionType,
 /** Reads a value and advances the cursor. */
 type ReadFn = (cursor: AvroCursor) => unknown;
 
+/** Decodes a message. `size` is the number of bytes that the budget is based on. Default: the length of `data`. */
+export type Decoder = (data: Buffer, size?: number) => unknown;
+
 /**
  * Creates a decoder that reads data written with the definition `writerDefinition` and resolves it to the reader's
  * schema.
  */
-export function createResolvingDecoder(reader: AvroType, writerDefinition: string): (data: Buffer) => unknown {
+export function createResolvingDecoder(reader: AvroType, writerDefinition: string): Decoder {
   const writer = compileWithoutDefaults(parseExact(writerDefinition));
   const read = createCompiler(reader, writer.scales)(reader.type, writer.type);
-  return (data) => {
-    const cursor = new AvroCursor(data);
-    const value = read(cursor);
-    if (cursor.position !== data.length) {
-      throw new TypeError("unexpected trailing bytes after the value");
+  return (data, size) => {
+    const cursor = new AvroCursor(data, size);
+    try {
+      const value = read(cursor);
+      if (cursor.position !== data.length) {
+        throw new TypeError("unexpected trailing bytes after the value");
+      }
+      return value;
+    } catch (error) {
+      throw toError(error);
     }
-    return value;
   };
 }
 
@@ -65,7 +81,7 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
     }
     if (!canResolve(type, writer)) {
       return () => {
-        throw new MismatchError([], `must be ${type.toString()}, but was written as ${writer.name ?? writer.typeName}`);
+        throw new Mismatch(`must be ${type.toString()}, but was written as ${nameOf(writer)}`);
       };
     }
     if (type instanceof ArrayType && writer instanceof ArrayType) {
@@ -86,7 +102,7 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
   function compileDecimal(type: avsc.Type, writer: avsc.Type): ReadFn {
     if (writer.typeName === "string") {
       return () => {
-        throw new MismatchError([], "must be a decimal, but was written as string");
+        throw new Mismatch("must be a decimal, but was written as string");
       };
     }
     const read = compileScalar(type, writer);
@@ -113,10 +129,7 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
       });
     if (readFns.length === 0) {
       return () => {
-        throw new MismatchError(
-          [],
-          `must be ${union.toString()}, but was written as ${writer.name ?? writer.typeName}`,
-        );
+        throw new Mismatch(`must be ${union.toString()}, but was written as ${nameOf(writer)}`);
       };
     }
     const [first] = readFns;
@@ -178,6 +191,10 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
   return compile;
 }
 
+function nameOf({ name, typeName }: avsc.Type): string {
+  return (name ?? typeName).slice(0, maxNameLength);
+}
+
 type Union = avsc.types.UnwrappedUnionType | avsc.types.WrappedUnionType;
 
 function isUnion(type: avsc.Type): type is Union {
@@ -212,20 +229,21 @@ const retryCost = 100 * allocationCost;
 /** Tries each read function from the same position, and returns the first result that matches the data. */
 function readFirstMatch(readFns: readonly ReadFn[], cursor: AvroCursor): unknown {
   const { position: start, depth } = cursor;
-  let deepest: MismatchError | undefined;
+  let deepest: Mismatch | undefined;
   for (const read of readFns) {
     try {
       return read(cursor);
     } catch (error) {
-      if (!(error instanceof MismatchError)) {
+      if (!(error instanceof Mismatch)) {
         throw error;
       }
-      if (!deepest || error.path.length > deepest.path.length) {
+      if (!deepest || error.depth > deepest.depth) {
         deepest = error;
       }
+      // Strings and bytes cost the same regardless of their length, but the next branch reads them again.
+      cursor.budget.spend(retryCost + (cursor.position - start) / 8);
       cursor.position = start;
       cursor.depth = depth;
-      cursor.budget.spend(retryCost);
     }
   }
   throw deepest;
@@ -243,6 +261,7 @@ function compileArray(readItem: ReadFn, itemCost: number): ReadFn {
     } catch (error) {
       throw prependPath(error, items.length);
     }
+    cursor.budget.spend(items.length > 0 ? storageCost : 0);
     return items;
   };
 }
@@ -251,20 +270,18 @@ function compileMap(readValue: ReadFn): ReadFn {
   return (cursor) => {
     const map: Record<string, unknown> = {};
     let name = "";
+    let size = 0;
     try {
       for (let remaining = cursor.blockCount(); remaining > 0; remaining = cursor.blockCount()) {
         for (; remaining > 0; remaining--) {
           name = cursor.string();
-          if (name === "__proto__") {
-            // A plain assignment would set the prototype.
-            Object.defineProperty(map, name, { configurable: true, enumerable: true, writable: true });
-          }
-          map[name] = readValue(cursor);
+          setEntry(map, size++, name, readValue(cursor));
         }
       }
     } catch (error) {
       throw prependPath(error, name);
     }
+    cursor.budget.spend(size > 0 ? storageCost : 0);
     return map;
   };
 }
@@ -303,7 +320,7 @@ function compileScalar(type: avsc.Type, writer: avsc.Type): ReadFn {
   }
   if (writer instanceof FixedType) {
     const { size } = writer;
-    return (cursor) => copyBytes(cursor.bytes(size));
+    return (cursor) => readBytes(cursor, size);
   }
   const { typeName } = type;
   switch (writer.typeName as string) {
@@ -320,13 +337,17 @@ function compileScalar(type: avsc.Type, writer: avsc.Type): ReadFn {
     case "double":
       return (cursor) => cursor.double();
     default:
-      return typeName === "bytes" ? (cursor) => copyBytes(cursor.bytes(cursor.int())) : (cursor) => cursor.string();
+      return typeName === "bytes" ? (cursor) => readBytes(cursor, cursor.int()) : (cursor) => cursor.string();
   }
 }
 
+const noBytes = Buffer.alloc(0);
+
 /** Copies the bytes, because a view would keep the whole message in memory. */
-function copyBytes(bytes: Buffer): Buffer {
-  return Buffer.from(bytes);
+function readBytes(cursor: AvroCursor, length: number): Buffer {
+  cursor.budget.spend(bufferCost);
+  // A copy of nothing would get an ArrayBuffer of its own, which doubles its size.
+  return length === 0 ? noBytes.subarray() : Buffer.from(cursor.bytes(length));
 }
 
 function compileEnum(type: avsc.types.EnumType, writer: avsc.types.EnumType): ReadFn {
@@ -337,8 +358,8 @@ function compileEnum(type: avsc.types.EnumType, writer: avsc.types.EnumType): Re
     const i = cursor.int();
     const symbol = symbols[i];
     if (symbol === undefined) {
-      const writerSymbol = JSON.stringify(itemAt(writer.symbols, i, "symbol"));
-      throw new MismatchError([], `must be ${type.toString()}, but was written as ${writerSymbol}`);
+      const writerSymbol = JSON.stringify(itemAt(writer.symbols, i, "symbol").slice(0, maxNameLength));
+      throw new Mismatch(`must be ${type.toString()}, but was written as ${writerSymbol}`);
     }
     return symbol;
   };

@@ -4,7 +4,7 @@ import { type Budget, createValueBudget, depthLimitError, maxDepth } from "../li
 import { parseExact } from "../long-numbers.ts";
 import { Buffer } from "./buffer.ts";
 import { formatDecimal } from "./logical.ts";
-import { type AvroType, defaultOf, MismatchError, NamedLogicalType, prependPath } from "./types.ts";
+import { type AvroType, defaultOf, Mismatch, NamedLogicalType, prependPath, toError } from "./types.ts";
 import { costOfDefault } from "./value-cost.ts";
 
 // Implements Avro's JSON encoding. avsc uses JSON.stringify and JSON.parse, which round large longs and turn -0 into 0.
@@ -17,23 +17,27 @@ type JsonStyle = "avro" | "plain";
 
 /** Serializes a value returned by `writable`. Throws a `TypeError` for NaN and infinities. */
 export function stringifyAvroJson(type: avsc.Type, value: unknown, style: JsonStyle): string {
+  try {
+    return stringify(type, value, style);
+  } catch (error) {
+    throw toError(error);
+  }
+}
+
+function stringify(type: avsc.Type, value: unknown, style: JsonStyle): string {
   if (type instanceof WrappedUnionType) {
     if (value === null) {
       return "null";
     }
     const [[name, member] = [""]] = Object.entries(value as object);
-    const text = stringifyAvroJson(
-      type.types.find(({ branchName }) => branchName === name) as avsc.Type,
-      member,
-      style,
-    );
+    const text = stringify(type.types.find(({ branchName }) => branchName === name) as avsc.Type, member, style);
     return style === "plain" ? text : `{${JSON.stringify(name)}:${text}}`;
   }
   if (type instanceof NamedLogicalType) {
     const { logicalType, scale } = type.attributes;
     return style === "plain" && logicalType === "decimal"
       ? `"${formatDecimal(value as Uint8Array, scale)}"`
-      : stringifyAvroJson(type.underlyingType, value, style);
+      : stringify(type.underlyingType, value, style);
   }
   if (type instanceof RecordType) {
     const record = value as Record<string, unknown>;
@@ -54,7 +58,7 @@ export function stringifyAvroJson(type: avsc.Type, value: unknown, style: JsonSt
   }
   if (typeof value === "number") {
     if (!Number.isFinite(value)) {
-      throw new MismatchError([], `is ${value}, which Avro's JSON encoding cannot represent`);
+      throw new Mismatch(`is ${value}, which Avro's JSON encoding cannot represent`);
     }
     return Object.is(value, -0) && isFloating(type) ? "-0" : String(value);
   }
@@ -65,7 +69,7 @@ export function stringifyAvroJson(type: avsc.Type, value: unknown, style: JsonSt
 
 function stringifyMember(type: avsc.Type, value: unknown, key: string | number, style: JsonStyle): string {
   try {
-    return stringifyAvroJson(type, value, style);
+    return stringify(type, value, style);
   } catch (error) {
     throw prependPath(error, key);
   }
@@ -80,7 +84,11 @@ function isFloating(type: avsc.Type): boolean {
  * value.
  */
 export function parseAvroJson(reader: AvroType, text: string): unknown {
-  return read(reader.type, parseExact(text), { reader, depth: 0, budget: createValueBudget(text.length) });
+  try {
+    return read(reader.type, parseExact(text), { reader, depth: 0, budget: createValueBudget(text.length) });
+  } catch (error) {
+    throw toError(error);
+  }
 }
 
 interface ReadContext {
@@ -90,6 +98,7 @@ interface ReadContext {
   readonly budget: Budget;
 }
 
+/** Converts arrays and maps in place, so that a message is not held in memory twice. */
 function read(type: avsc.Type, json: unknown, context: ReadContext): unknown {
   if (type instanceof UnwrappedUnionType || type instanceof WrappedUnionType) {
     const isWrapper = json === null || (isObject(json) && Object.keys(json).length === 1);
@@ -106,12 +115,16 @@ function read(type: avsc.Type, json: unknown, context: ReadContext): unknown {
     return type instanceof WrappedUnionType ? branch.wrap(value) : value;
   }
   if (type instanceof ArrayType && Array.isArray(json)) {
-    return json.map((item, i) => readMember(type.itemsType, item, i, context));
+    for (let i = 0; i < json.length; i++) {
+      json[i] = readMember(type.itemsType, json[i], i, context);
+    }
+    return json;
   }
   if (type instanceof MapType && isObject(json)) {
-    return Object.fromEntries(
-      Object.entries(json).map(([name, member]) => [name, readMember(type.valuesType, member, name, context)]),
-    );
+    for (const name of Object.keys(json)) {
+      json[name] = readMember(type.valuesType, json[name], name, context);
+    }
+    return json;
   }
   if (type instanceof RecordType && isObject(json)) {
     return readRecord(type, json, context);
@@ -151,8 +164,8 @@ function isObject(json: unknown): json is Record<string, unknown> {
   return typeof json === "object" && json !== null && !Array.isArray(json);
 }
 
-function mismatchError(type: avsc.Type, json: unknown, hint: string): MismatchError {
-  return new MismatchError([], `must be ${type.toString()}, received ${kindOf(json)}${hint}`);
+function mismatchError(type: avsc.Type, json: unknown, hint: string): Mismatch {
+  return new Mismatch(`must be ${type.toString()}, received ${kindOf(json)}${hint}`);
 }
 
 function readScalar(type: avsc.Type, json: unknown): unknown {

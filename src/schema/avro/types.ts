@@ -40,24 +40,57 @@ const long = avsc.types.LongType.__with({
   compare: (a: number | bigint, b: number | bigint) => (a < b ? -1 : a > b ? 1 : 0),
 });
 
-/** The path from the root value to a nested one. */
-type Path = readonly (string | number)[];
+/** Maximum length of a name from a message in an error message. */
+export const maxNameLength = 100;
 
-/** A mismatch between a value and its schema. The message consists of `path` followed by `problem`. */
-export class MismatchError extends TypeError {
-  readonly path: Path;
+/**
+ * A mismatch between a value and its schema. It is thrown for every union branch that does not match, and again at each
+ * nesting level, so it is not an `Error`: stack traces and messages would cost far more than the conversion.
+ */
+export class Mismatch {
   readonly problem: string;
+  /** The key of the member that contains the mismatch, and the mismatch relative to that member. */
+  readonly member: { readonly key: string | number; readonly mismatch: Mismatch } | undefined;
+  /** Length of the path. */
+  readonly depth: number;
 
-  constructor(path: Path, problem: string) {
-    super(`${path.join(".") || "the value"} ${problem}`);
-    this.path = path;
+  constructor(problem: string, member?: Mismatch["member"]) {
     this.problem = problem;
+    this.member = member;
+    this.depth = member ? member.mismatch.depth + 1 : 0;
   }
 }
 
-/** Prepends `key` to the path of a {@link MismatchError} error. Returns other errors unchanged. */
+/** Prepends `key` to the path of a {@link Mismatch}. Returns other errors unchanged. */
 export function prependPath(error: unknown, key: string | number): unknown {
-  return error instanceof MismatchError ? new MismatchError([key, ...error.path], error.problem) : error;
+  return error instanceof Mismatch ? new Mismatch(error.problem, { key, mismatch: error }) : error;
+}
+
+/** Converts a {@link Mismatch} to a `TypeError` that starts with its path. Returns other errors unchanged. */
+export function toError(error: unknown): unknown {
+  if (!(error instanceof Mismatch)) {
+    return error;
+  }
+  const path: string[] = [];
+  for (let member = error.member; member; member = member.mismatch.member) {
+    path.push(String(member.key).slice(0, maxNameLength));
+  }
+  return new TypeError(`${path.join(".") || "the value"} ${error.problem}`);
+}
+
+const maxArrayIndex = 2 ** 32 - 2;
+
+/** Adds an entry to a map that has `size` entries. */
+export function setEntry(map: Record<string, unknown>, size: number, key: string, value: unknown): void {
+  if (key === "__proto__") {
+    // A plain assignment would set the prototype.
+    Object.defineProperty(map, key, { configurable: true, enumerable: true, writable: true });
+  } else if (key.length <= 4 && key.charCodeAt(0) <= 0x39 && Number(key) > 2 * size && !(maxArrayIndex in map)) {
+    // For a key such as "1000", V8 would allocate an array of 12 KB. A very large index makes it use a hash table.
+    map[maxArrayIndex] = undefined;
+    delete map[maxArrayIndex];
+  }
+  map[key] = value;
 }
 
 /** A logical type that stores its attributes but does not convert values from or to the underlying type. */
@@ -136,7 +169,7 @@ function withoutDefaults(schema: unknown): unknown {
 export function defaultOf({ defaults }: AvroType, field: avsc.types.Field): unknown {
   const value = defaults.has(field) ? defaults.get(field)?.() : field.defaultValue();
   if (value === undefined) {
-    throw new MismatchError([field.name], "is missing and has no default");
+    throw prependPath(new Mismatch("is missing and has no default"), field.name);
   }
   return value;
 }

@@ -6,6 +6,12 @@ import type avsc from "avsc";
 /** The cost of a value that is allocated, such as a string or a record, relative to the cost of a number. */
 export const allocationCost = 6;
 
+/** The additional cost of bytes. A `Buffer` needs several times as much memory as a small record, even if it is empty. */
+export const bufferCost = 13;
+
+/** The additional cost of an array or a map that is not empty. Its first item reserves room for about 16 more. */
+export const storageCost = 12;
+
 const unallocatedTypes: readonly string[] = ["null", "boolean", "int", "abstract:long", "float", "double", "enum"];
 
 /** The cost of decoding one value of a type, excluding the values that it contains. */

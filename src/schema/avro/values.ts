@@ -1,6 +1,6 @@
 import avsc from "avsc";
 import { kindOf } from "../../lib/check.ts";
-import { asBytes, classOf } from "../../lib/cross-realm.ts";
+import { asBytes, classOf, isPlainObject } from "../../lib/cross-realm.ts";
 import { type Budget, createValueBudget, depthLimitError, maxDepth } from "../limits.ts";
 import { LongNumber, parseExact } from "../long-numbers.ts";
 import { Buffer } from "./buffer.ts";
@@ -14,7 +14,7 @@ import {
   mayBeDecimalBytes,
   toUnderlyingValue,
 } from "./logical.ts";
-import { MismatchError, type NamedLogicalType, prependPath, type Writer } from "./types.ts";
+import { Mismatch, type NamedLogicalType, prependPath, setEntry, toError, type Writer } from "./types.ts";
 import { allocationCost, costOfDefault } from "./value-cost.ts";
 
 const { ArrayType, BytesType, DoubleType, EnumType, FixedType, FloatType, LogicalType, MapType } = avsc.types;
@@ -34,6 +34,8 @@ export interface Ambiguity {
   readonly field: string;
 }
 
+type AttemptCache = Map<avsc.Type, Map<unknown, ConversionAttempt>>;
+
 /** The state of one conversion. Unknown fields are collected in `unknownFields`, or rejected if `strict` is set. */
 interface ConversionContext {
   readonly defaults: Defaults;
@@ -43,10 +45,10 @@ interface ConversionContext {
   /** Current nesting depth, in records. */
   depth: number;
   /**
-   * Caches conversion attempts by object and union branch. Without the cache, a recursive union would repeat the
-   * attempts at every nesting level.
+   * Caches conversion attempts by union branch and object, while a union tries several branches for one object. Without
+   * the cache, a recursive union would repeat the attempts at every nesting level.
    */
-  attempts: Map<unknown, Map<avsc.Type, ConversionAttempt>> | undefined;
+  readonly attempts: AttemptCache | undefined;
   readonly unknownFields: UnknownField[];
   readonly ambiguities: Ambiguity[];
   /** The names of the innermost record and field that are being converted. */
@@ -104,11 +106,15 @@ export function toAvroValue(
     field: undefined,
     isInexact: false,
   };
-  return {
-    value: convertValue(type, isJson ? value.parsed : value, context),
-    unknownFields: context.unknownFields,
-    ambiguities: context.ambiguities,
-  };
+  try {
+    return {
+      value: convertValue(type, isJson ? value.parsed : value, context),
+      unknownFields: context.unknownFields,
+      ambiguities: context.ambiguities,
+    };
+  } catch (error) {
+    throw toError(error);
+  }
 }
 
 function convertValue(type: avsc.Type, input: unknown, context: ConversionContext): unknown {
@@ -119,23 +125,30 @@ function convertValue(type: avsc.Type, input: unknown, context: ConversionContex
     return convertLogical(type as NamedLogicalType, input, context);
   }
   if (type instanceof ArrayType && Array.isArray(input)) {
-    return input.map((item, i) => convertMember(type.itemsType, item, i, context));
+    const items: unknown[] = new Array(input.length);
+    for (let i = 0; i < input.length; i++) {
+      items[i] = convertMember(type.itemsType, input[i], i, context);
+    }
+    return items;
   }
-  const entries = entriesOf(input);
-  if (type instanceof MapType && entries) {
-    return Object.fromEntries(
-      entries.map(([name, member]) => [name, convertMember(type.valuesType, member, String(name), context)]),
-    );
+  if (type instanceof MapType && hasMembers(input)) {
+    const members = membersOf(input);
+    const map: Record<string, unknown> = {};
+    let size = 0;
+    for (const name of Object.keys(members)) {
+      setEntry(map, size++, name, convertMember(type.valuesType, members[name], name, context));
+    }
+    return map;
   }
-  if (type instanceof RecordType && entries) {
-    return convertRecord(type, input, entries, context);
+  if (type instanceof RecordType && hasMembers(input)) {
+    return convertRecord(type, membersOf(input), context);
   }
   const value = convertScalar(type, input, context);
   // avsc's built-in types throw when they inspect a bigint.
   const isWrongKind =
     type instanceof MapType || type instanceof RecordType || (typeof value === "bigint" && !isLong(type));
   if (isWrongKind || !type.isValid(value) || failsRoundTrip(type, value, context)) {
-    throw new MismatchError([], `must be ${type.toString()}, received ${describeReceived(input, type)}`);
+    throw new Mismatch(`must be ${type.toString()}, received ${describeReceived(input, type)}`);
   }
   return value;
 }
@@ -161,9 +174,8 @@ function convertLogical(type: NamedLogicalType, input: unknown, context: Convers
     return convertValue(type.underlyingType, value, context);
   } catch (error) {
     const hint = describeAccepted(type);
-    throw error instanceof MismatchError && hint !== undefined
-      ? new MismatchError(
-          [],
+    throw error instanceof Mismatch && hint !== undefined
+      ? new Mismatch(
           `must be ${hint} (Avro type ${type.underlyingType.toString()}), received ${describeRejected(type, input)}`,
         )
       : error;
@@ -176,12 +188,24 @@ function checkDecimalBytes(type: NamedLogicalType, text: string, context: Conver
   if (origin === "any" && mayBeDecimalBytes(type, text)) {
     addAmbiguity("decimal-bytes", context);
   } else if (origin !== "dump" || isNumericString(text)) {
-    throw new MismatchError([], "is not a decimal");
+    throw new Mismatch("is not a decimal");
   }
 }
 
 function addAmbiguity(kind: Ambiguity["kind"], { ambiguities, record = "the record", field }: ConversionContext): void {
-  ambiguities.push({ kind, field: field === undefined ? "the value" : `field "${field}" of ${record}` });
+  addWarning(ambiguities, { kind, field: field === undefined ? "the value" : `field "${field}" of ${record}` });
+}
+
+/** Maximum number of unknown fields, and of ambiguities, that are reported for one value. */
+const maxWarnings = 100;
+
+/** Adds a warning unless it is a duplicate. The list must stay short, because every enclosing union copies it. */
+function addWarning<T extends Partial<UnknownField & Ambiguity>>(warnings: T[], warning: T): void {
+  const isSame = ({ field, record, kind }: T): boolean =>
+    field === warning.field && record === warning.record && kind === warning.kind;
+  if (warnings.length < maxWarnings && !warnings.some(isSame)) {
+    warnings.push(warning);
+  }
 }
 
 function convertScalar(type: avsc.Type, input: unknown, context: ConversionContext): unknown {
@@ -217,35 +241,34 @@ function isLong({ typeName }: avsc.Type): boolean {
   return typeName === "abstract:long";
 }
 
-/** Returns the entries of an object or a Map, or `undefined` for any other value. */
-function entriesOf(input: unknown): [unknown, unknown][] | undefined {
+/** Whether a value is an object or a Map. */
+function hasMembers(input: unknown): input is object {
   const kind = typeof input === "object" ? classOf(input) : "";
-  return kind === "Map"
-    ? [...(input as Map<unknown, unknown>)]
-    : kind === "Object"
-      ? Object.entries(input as object)
-      : undefined;
+  return kind === "Object" || kind === "Map";
+}
+
+function membersOf(input: object): Record<string, unknown> {
+  return classOf(input) === "Map"
+    ? Object.fromEntries(input as Map<string, unknown>)
+    : (input as Record<string, unknown>);
 }
 
 function convertRecord(
   type: avsc.types.RecordType,
-  input: unknown,
-  entries: [unknown, unknown][],
+  members: Record<string, unknown>,
   context: ConversionContext,
 ): unknown {
   const { defaults, strict, unknownFields, record: outerRecord, field: outerField } = context;
   if (++context.depth > maxDepth) {
     throw depthLimitError();
   }
-  // Read from the object itself, because its entries do not include class getters.
-  const members = classOf(input) === "Map" ? Object.fromEntries(entries) : (input as Record<string, unknown>);
-  for (const [field, value] of entries) {
+  for (const field of Object.keys(members)) {
     // For a name such as `constructor`, avsc returns the member of `Object.prototype`.
-    if (value !== undefined && type.field(String(field))?.type === undefined) {
+    if (type.field(field)?.type === undefined && members[field] !== undefined) {
       if (strict) {
-        throw new MismatchError([String(field)], `is not a field of ${type.name ?? "the record"}`);
+        throw prependPath(new Mismatch(`is not a field of ${type.name ?? "the record"}`), field);
       }
-      unknownFields.push({ record: type.name ?? "the record", field: String(field) });
+      addWarning(unknownFields, { record: type.name ?? "the record", field });
     }
   }
   const record: Record<string, unknown> = {};
@@ -276,67 +299,115 @@ function convertRecord(
  */
 function convertUnion(union: avsc.types.WrappedUnionType, input: unknown, context: ConversionContext): unknown {
   const explicit = typeof input === "object" ? findExplicitBranch(union, input) : undefined;
-  const hasAlternatives = explicit !== undefined || union.types.length > (union.types.some(isNull) ? 2 : 1);
-  if (hasAlternatives && typeof input === "object") {
-    context.attempts ??= new Map();
-  }
-  const explicitAttempt = explicit && tryBranchCached(explicit.branch, explicit.value, context);
+  // A missing value becomes null if the union allows it.
+  const value = input === undefined && union.types.some(isNull) ? null : input;
+  // Skip branches that cannot match, because failed attempts are expensive.
+  const branches = union.types.filter((branch) => mayMatch(branch, value));
+  const hasAlternatives = typeof input === "object" && branches.length + (explicit ? 1 : 0) > 1;
+  const cache: AttemptCache | undefined = context.attempts ?? (hasAlternatives ? new Map() : undefined);
+  const explicitAttempt = explicit && tryBranchCached(explicit.branch, explicit.value, context, cache);
   const prefersExplicit = () => (context.json ? context.json.origin !== "plain" : isAmbiguous(union));
   if (explicitAttempt?.value !== undefined && explicit?.isFullName && prefersExplicit()) {
     return commitAttempt(explicitAttempt, context);
   }
-  // A missing value becomes null if the union allows it.
-  const value = input === undefined && union.types.some(isNull) ? null : input;
-  // Skip branches that cannot match: failed attempts are expensive, and most unions consist of null and one other type.
-  const branches = union.types.filter((branch) => isNull(branch) === (value === null));
-  const attempts = branches.map((branch) => tryBranchCached(branch, value, context));
+  const attempts: ConversionAttempt[] = [];
+  for (const branch of branches) {
+    const attempt = tryBranchCached(branch, value, context, cache);
+    if (attempt.value !== undefined && attempt.unknownFields.length === 0 && !attempt.isInexact) {
+      return commitAttempt(attempt, context);
+    }
+    attempts.push(attempt);
+  }
   const matches = attempts.filter((attempt) => attempt.value !== undefined);
-  const exact = matches.find(({ unknownFields, isInexact }) => unknownFields.length === 0 && !isInexact);
   // If the value specifies a branch, ignore other branches that would match only by omitting fields.
   const inexact =
     matches.find(({ unknownFields }) => unknownFields.length === 0) ?? (explicitAttempt ? undefined : matches[0]);
-  const best = exact ?? (explicitAttempt?.value !== undefined ? explicitAttempt : inexact);
+  const best = explicitAttempt?.value !== undefined ? explicitAttempt : inexact;
   if (best) {
     return commitAttempt(best, context);
   }
   // Report the branch that matched deepest, which is probably the intended one.
   const mismatches = [explicitAttempt, ...attempts].flatMap((attempt) => attempt?.mismatch ?? []);
-  const deepest = mismatches.sort((a, b) => b.path.length - a.path.length)[0];
+  const deepest = mismatches.sort((a, b) => b.depth - a.depth)[0];
   // The error of a logical type explains more than the list of branches does.
-  const isLogical = branches.length === 1 && branches[0] instanceof LogicalType;
-  throw deepest && (deepest.path.length > 0 || explicitAttempt?.mismatch || isLogical)
+  const isLogical = branches[0] instanceof LogicalType && union.types.filter((type) => !isNull(type)).length === 1;
+  throw deepest && (deepest.depth > 0 || explicitAttempt?.mismatch || isLogical)
     ? deepest
-    : new MismatchError([], `must be ${union.toString()}, received ${kindOf(input)}`);
+    : new Mismatch(`must be ${union.toString()}, received ${kindOf(input)}`);
 }
 
 function isNull({ typeName }: avsc.Type): boolean {
   return typeName === "null";
 }
 
+/** Whether a value has a JavaScript type that the branch can accept. */
+function mayMatch(branch: avsc.Type, value: unknown): boolean {
+  if (value === null || isNull(branch)) {
+    return value === null && isNull(branch);
+  }
+  switch (jsKinds[branch.typeName] ?? branch.typeName) {
+    case "number":
+      return typeof value === "number" || typeof value === "bigint" || value instanceof LongNumber;
+    case "string":
+      return typeof value === "string";
+    case "boolean":
+      return typeof value === "boolean";
+    case "array":
+      return Array.isArray(value);
+    case "object":
+      return hasMembers(value);
+    case "bytes":
+      return typeof value === "string" || typeof value === "object";
+    default:
+      return true;
+  }
+}
+
 interface ConversionAttempt {
   /** The converted value; `undefined` on a mismatch. */
   readonly value: unknown;
-  readonly mismatch: MismatchError | undefined;
+  readonly mismatch: Mismatch | undefined;
   /** The fields that the conversion omits. */
   readonly unknownFields: readonly UnknownField[];
   readonly ambiguities: readonly Ambiguity[];
   readonly isInexact: boolean;
 }
 
-function tryBranchCached(branch: avsc.Type, input: unknown, context: ConversionContext): ConversionAttempt {
-  const { attempts } = context;
-  if (!attempts || typeof input !== "object") {
-    return tryBranch(branch, input, context);
+function tryBranchCached(
+  branch: avsc.Type,
+  input: unknown,
+  context: ConversionContext,
+  cache: AttemptCache | undefined,
+): ConversionAttempt {
+  // An object is only worth a cache entry if it contains other objects.
+  if (!cache || typeof input !== "object" || input === null || isFlat(input)) {
+    return tryBranch(branch, input, context, cache);
   }
-  const byBranch = attempts.get(input) ?? new Map<avsc.Type, ConversionAttempt>();
-  attempts.set(input, byBranch);
-  const result = byBranch.get(branch) ?? tryBranch(branch, input, context);
-  byBranch.set(branch, result);
+  const byInput = cache.get(branch) ?? new Map<unknown, ConversionAttempt>();
+  cache.set(branch, byInput);
+  const result = byInput.get(input) ?? tryBranch(branch, input, context, cache);
+  byInput.set(input, result);
   return result;
 }
 
-function tryBranch(branch: avsc.Type, input: unknown, context: ConversionContext): ConversionAttempt {
-  const branchContext: ConversionContext = { ...context, unknownFields: [], ambiguities: [], isInexact: false };
+/** Whether a value is a plain object that contains only primitives. */
+function isFlat(input: object): boolean {
+  return isPlainObject(input) && Object.values(input).every((member) => typeof member !== "object" || member === null);
+}
+
+function tryBranch(
+  branch: avsc.Type,
+  input: unknown,
+  context: ConversionContext,
+  attempts: AttemptCache | undefined,
+): ConversionAttempt {
+  const branchContext: ConversionContext = {
+    ...context,
+    attempts,
+    unknownFields: [],
+    ambiguities: [],
+    isInexact: false,
+  };
   try {
     const converted = convertValue(branch, input, branchContext);
     const value = converted === null ? null : { [branch.branchName as string]: converted };
@@ -348,7 +419,7 @@ function tryBranch(branch: avsc.Type, input: unknown, context: ConversionContext
       isInexact: branchContext.isInexact,
     };
   } catch (error) {
-    if (!(error instanceof MismatchError)) {
+    if (!(error instanceof Mismatch)) {
       throw error;
     }
     return { value: undefined, mismatch: error, unknownFields: [], ambiguities: [], isInexact: false };
@@ -361,10 +432,10 @@ function commitAttempt(
   context: ConversionContext,
 ): unknown {
   for (const field of unknownFields) {
-    context.unknownFields.push(field);
+    addWarning(context.unknownFields, field);
   }
   for (const ambiguity of ambiguities) {
-    context.ambiguities.push(ambiguity);
+    addWarning(context.ambiguities, ambiguity);
   }
   context.isInexact ||= isInexact;
   return value;
@@ -378,10 +449,13 @@ function findExplicitBranch(
   union: avsc.types.WrappedUnionType,
   input: unknown,
 ): { branch: avsc.Type; value: unknown; isFullName: boolean } | undefined {
-  const [[name, value] = [], ...rest] = entriesOf(input) ?? [];
-  if (typeof name !== "string" || rest.length > 0) {
+  const members = hasMembers(input) ? membersOf(input) : {};
+  const names = Object.keys(members);
+  const [name] = names;
+  if (name === undefined || names.length > 1) {
     return undefined;
   }
+  const value = members[name];
   const exactMatch = union.types.find(({ branchName }) => branchName === name);
   const branch = exactMatch ?? union.types.find(({ branchName }) => branchName?.endsWith(`.${name}`));
   return branch && { branch, value, isFullName: branch === exactMatch };

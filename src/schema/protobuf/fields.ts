@@ -1,139 +1,285 @@
-import { type DescField, type DescMessage, type DescOneof, isMessage, ScalarType } from "@bufbuild/protobuf";
+import {
+  create,
+  type DescField,
+  type DescMessage,
+  type DescOneof,
+  isMessage,
+  type Message,
+  ScalarType,
+} from "@bufbuild/protobuf";
 import { isWrapperDesc, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { kindOf } from "../../lib/check.ts";
-import { asBytes, classOf, isPlainObject } from "../../lib/cross-realm.ts";
+import { classOf, isPlainObject } from "../../lib/cross-realm.ts";
+import {
+  type Converter,
+  checkString,
+  closedEnumConverter,
+  InvalidValue,
+  isValidKey,
+  reject,
+  scalarConverter,
+} from "./scalars.ts";
 
-// protobuf-es silently skips unknown properties. This module validates each value, and reports the path of a mismatch.
+// protobuf-es silently skips unknown properties and coerces values. This module validates each value, and reports the
+// path of a mismatch.
 
-type Fields = Readonly<Record<string, unknown>>;
+type Fields = Record<string, unknown>;
+
+/** Maximum length of a key in an error message. */
+const maxKeyLength = 100;
 
 /**
- * Converts a message's fields to the form that protobuf-es accepts, returning the same object if nothing changes.
- * Oneof members can be set directly by name, a Timestamp field accepts a `Date`, and a map field accepts a `Map`.
- * Throws a `TypeError` that includes the path of the invalid value.
+ * Creates a function that converts a message or an object with its fields to a message that protobuf-es encodes
+ * unchanged. Oneof members can be set directly by name, a Timestamp field accepts a `Date`, and a map field accepts a
+ * `Map`. The function throws a `TypeError` that includes the path of the first invalid value.
  */
-export function convertFields(descriptor: DescMessage, input: Fields, path: string): Fields {
-  let fields = input;
-  for (const name of Object.keys(input)) {
-    const value = input[name];
-    if (value === undefined || value === null || name === "$typeName" || name === "$unknown") {
-      continue;
-    }
-    const field = Object.hasOwn(descriptor.field, name) ? descriptor.field[name] : undefined;
-    const oneof = field ? field.oneof : descriptor.oneofs.find(({ localName }) => localName === name);
-    if (!field && !oneof) {
-      throw new TypeError(`"${path}" has unknown field ${JSON.stringify(name)} for ${descriptor.typeName}`);
-    }
-    if (field && oneof) {
-      const { case: existingCase } = Object(fields[oneof.localName]) as { case?: string };
-      if (existingCase !== undefined) {
-        throw new TypeError(`"${path}" must not set both ${existingCase} and ${name}, which belong to the same oneof`);
+export function createPayloadConverter(descriptor: DescMessage): (payload: Fields) => Message {
+  const layout = layoutOf(descriptor);
+  return (payload) => {
+    try {
+      return convertFields(layout, payload) as Message;
+    } catch (error) {
+      if (!(error instanceof InvalidValue)) {
+        throw error;
       }
-      fields = { ...fields, [oneof.localName]: { case: name, value: convertField(field, value, path, name) } };
+      const path = error.keys.reverse().map((key) => `.${String(key).slice(0, maxKeyLength)}`);
+      throw new TypeError(`"payload${path.join("")}" ${error.problem}`);
+    }
+  };
+}
+
+/** The properties that a message type accepts. */
+interface Layout {
+  readonly descriptor: DescMessage;
+  readonly properties: Map<string, Property>;
+  /** Number of properties that every message has, even if they are unset. */
+  readonly presetCount: number;
+}
+
+interface Property {
+  readonly convert: Converter;
+  readonly isPreset: boolean;
+  /** For a oneof member, the name of its oneof. */
+  readonly oneof: string | undefined;
+}
+
+const layouts = new WeakMap<DescMessage, Layout>();
+
+function layoutOf(descriptor: DescMessage): Layout {
+  let layout = layouts.get(descriptor);
+  if (!layout) {
+    const presets = Object.keys(create(descriptor));
+    layout = { descriptor, properties: new Map(), presetCount: presets.filter((name) => name !== "$typeName").length };
+    // Cached before it is complete, because types may be recursive.
+    layouts.set(descriptor, layout);
+    for (const member of [...descriptor.oneofs, ...descriptor.fields]) {
+      layout.properties.set(member.localName, {
+        convert: member.kind === "oneof" ? oneofConverter(member) : fieldConverter(member),
+        isPreset: presets.includes(member.localName),
+        oneof: member.kind === "oneof" ? undefined : member.oneof?.localName,
+      });
+    }
+  }
+  return layout;
+}
+
+/** Returns `input` itself if it is a message that needs no conversion. */
+function convertFields({ descriptor, properties, presetCount }: Layout, input: Fields): Fields {
+  const isInstance = input.$typeName === descriptor.typeName;
+  let output: Fields | undefined = isInstance ? undefined : create(descriptor);
+  let presets = 0;
+  const isLiteral = isInstance || Object.getPrototypeOf(input) === Object.prototype;
+  const fields = isLiteral ? input : withGetters(input, properties.keys());
+  // Reading properties is several times faster with for...in than with Object.keys.
+  for (const name in fields) {
+    // biome-ignore lint/suspicious/noPrototypeBuiltins: unlike Object.hasOwn, V8 optimizes this call away in for...in
+    if (!Object.prototype.hasOwnProperty.call(fields, name) || name === "$typeName" || name === "$unknown") {
       continue;
     }
-    const converted = field
-      ? convertField(field, value, path, name)
-      : convertOneof(oneof as DescOneof, value, `${path}.${name}`);
-    if (converted !== value) {
-      fields = { ...fields, [name]: converted };
+    const value = fields[name];
+    if (value === undefined || value === null) {
+      if (value === null) {
+        output ??= copySetFields(descriptor, input);
+      }
+      continue;
+    }
+    const property = properties.get(name);
+    if (!property) {
+      throw new InvalidValue(
+        `has unknown field ${JSON.stringify(name.slice(0, maxKeyLength))} for ${descriptor.typeName}`,
+      );
+    }
+    const converted = convertMember(property.convert, value, name);
+    presets += property.isPreset ? 1 : 0;
+    if (property.oneof !== undefined) {
+      output ??= copySetFields(descriptor, input);
+      const existingCase = caseOf(input[property.oneof]) ?? caseOf(output[property.oneof]);
+      if (existingCase !== undefined) {
+        throw new InvalidValue(`must not set both ${existingCase} and ${name}, which belong to the same oneof`);
+      }
+      output[property.oneof] = { case: name, value: converted };
+    } else if (converted !== undefined && (!isInstance || converted !== value)) {
+      output ??= copySetFields(descriptor, input);
+      output[name] = converted;
     }
   }
-  return fields;
+  return output ?? (presets === presetCount ? input : copySetFields(descriptor, input));
 }
 
-/** Validates and converts a oneof in protobuf-es form, such as `{ case: "email", value: "…" }`. */
-function convertOneof(oneof: DescOneof, input: unknown, path: string): unknown {
-  const { case: name, value } = Object(input) as { case?: unknown; value?: unknown };
-  if (
-    name === undefined &&
-    Object.values(Object(input)).every((member) => member === undefined) &&
-    typeof input === "object"
-  ) {
-    return input;
-  }
-  const field = oneof.fields.find(({ localName }) => localName === name);
-  if (!field) {
-    const names = oneof.fields.map(({ localName }) => localName);
-    throw new TypeError(`"${path}" must be { case, value }, where case is one of ${names.join(", ")}`);
-  }
-  if (value === undefined && field.message) {
-    // A missing value stands for an empty message.
-    return input;
-  }
-  if (value === undefined || value === null) {
-    throw new TypeError(`"${path}" is missing a value for case ${field.localName}`);
-  }
-  const converted = convertField(field, value, path, "value");
-  return converted === value ? input : { case: name, value: converted };
+/** Copies an object's own properties, and reads the fields that its class may define as getters. */
+function withGetters(input: Fields, names: Iterable<string>): Fields {
+  return Object.fromEntries([...Object.keys(input), ...names].map((name) => [name, input[name]]));
 }
 
-/** Validates and converts a field's value. For performance, `path` and `name` are only concatenated when needed. */
-function convertField(field: DescField, input: unknown, path: string, name: string): unknown {
-  if (field.fieldKind === "list") {
-    // Typed arrays such as Int32Array are accepted too.
-    if (!Array.isArray(input) && !ArrayBuffer.isView(input)) {
-      throw new TypeError(`"${path}.${name}" must be an array, not ${kindOf(input)}`);
-    }
-    const fieldPath = `${path}.${name}`;
-    return field.message || field.scalar === ScalarType.BYTES
-      ? (input as unknown[]).map((item, i) => convertSingular(field, item, fieldPath, String(i)))
-      : checkScalars(field, input, fieldPath);
-  }
-  if (field.fieldKind === "map") {
-    const isMap = !isFields(input) && classOf(input) === "Map";
-    const fields = isMap ? Object.fromEntries(input as Map<string, unknown>) : input;
-    if (!isFields(fields)) {
-      throw new TypeError(`"${path}.${name}" must be an object or a Map, not ${kindOf(input)}`);
-    }
-    const fieldPath = `${path}.${name}`;
-    return field.message || field.scalar === ScalarType.BYTES
-      ? Object.fromEntries(
-          Object.entries(fields).map(([key, value]) => [key, convertSingular(field, value, fieldPath, key)]),
-        )
-      : checkScalars(field, fields, fieldPath);
-  }
-  return convertSingular(field, input, path, name);
+/** Copies a message and resets its null and missing fields, which protobuf-es would encode as text or numbers. */
+function copySetFields(descriptor: DescMessage, message: Fields): Fields {
+  const entries = Object.entries(message).filter(([, value]) => value !== undefined && value !== null);
+  return Object.assign(create(descriptor), Object.fromEntries(entries));
 }
 
-function checkScalars(field: DescField, input: object, path: string): object {
-  if (!ArrayBuffer.isView(input)) {
-    for (const [name, value] of Object.entries(input)) {
-      convertSingular(field, value, path, name);
+function caseOf(oneof: unknown): unknown {
+  return (oneof as Fields | null | undefined)?.case;
+}
+
+/** Converts a field, an element or a map value, and adds `key` to the path if it is invalid. */
+function convertMember(convert: Converter, input: unknown, key: string | number): unknown {
+  try {
+    return convert(input);
+  } catch (error) {
+    if (error instanceof InvalidValue) {
+      error.keys.push(key);
+    }
+    throw error;
+  }
+}
+
+/** Converts a oneof in protobuf-es form, such as `{ case: "email", value: "…" }`. Returns `undefined` if it is unset. */
+function oneofConverter({ fields }: DescOneof): Converter {
+  const cases = new Map(fields.map((field) => [field.localName, { field, convert: fieldConverter(field) }]));
+  return (input) => {
+    const { case: name, value } = input as Fields;
+    if (name === undefined && isFields(input) && Object.values(input).every((member) => member === undefined)) {
+      return undefined;
+    }
+    const selected = cases.get(name as string);
+    if (!selected) {
+      throw new InvalidValue(`must be { case, value }, where case is one of ${[...cases.keys()].join(", ")}`);
+    }
+    if (value === undefined && selected.field.message) {
+      // A missing value stands for an empty message.
+      return input;
+    }
+    if (value === undefined || value === null) {
+      throw new InvalidValue(`is missing a value for case ${name}`);
+    }
+    const converted = convertMember(selected.convert, value, "value");
+    return converted === value ? input : { case: name, value: converted };
+  };
+}
+
+function fieldConverter(field: DescField): Converter {
+  const convert = singularConverter(field);
+  switch (field.fieldKind) {
+    case "list":
+      return (input) => convertList(convert, input);
+    case "map":
+      return (input) => convertMap(field.mapKey, convert, input);
+    default:
+      return convert;
+  }
+}
+
+function convertList(convert: Converter, input: unknown): unknown {
+  // Typed arrays such as Int32Array are accepted too.
+  if (!Array.isArray(input) && !(ArrayBuffer.isView(input) && "length" in input)) {
+    throw new InvalidValue(`must be an array, not ${kindOf(input)}`);
+  }
+  const items = input as readonly unknown[];
+  let copy: unknown[] | undefined;
+  for (let i = 0; i < items.length; i++) {
+    const item = items[i];
+    const converted = convertMember(convert, item, i);
+    if (converted !== item && !Number.isNaN(item)) {
+      copy ??= items.slice();
+      copy[i] = converted;
     }
   }
-  return input;
+  return copy ?? items;
+}
+
+function convertMap(keyType: ScalarType, convert: Converter, input: unknown): unknown {
+  const map = isFields(input) ? input : mapToObject(keyType, input);
+  let copy: Fields | undefined;
+  for (const key of Object.keys(map)) {
+    if (!isValidKey(keyType, key)) {
+      throw invalidKey(keyType, key);
+    }
+    const value = map[key];
+    const converted = convertMember(convert, value, key);
+    if (converted !== value && !Number.isNaN(value)) {
+      copy ??= { ...map };
+      copy[key] = converted;
+    }
+  }
+  return copy ?? map;
+}
+
+function mapToObject(keyType: ScalarType, input: unknown): Fields {
+  if (classOf(input) !== "Map") {
+    throw new InvalidValue(`must be an object or a Map, not ${kindOf(input)}`);
+  }
+  const object: Fields = Object.create(null);
+  for (const [key, value] of input as Map<unknown, unknown>) {
+    if (keyType === ScalarType.STRING ? typeof key !== "string" : Array.isArray(key) || isPlainObject(key)) {
+      throw invalidKey(keyType, key);
+    }
+    const name = String(key);
+    if (name in object) {
+      throw new InvalidValue(`has duplicate key ${JSON.stringify(name.slice(0, maxKeyLength))}`);
+    }
+    object[name] = value;
+  }
+  return object;
+}
+
+function invalidKey(type: ScalarType, key: unknown): InvalidValue {
+  const received = typeof key === "string" ? JSON.stringify(key.slice(0, maxKeyLength)) : kindOf(key);
+  return new InvalidValue(`must have valid ${ScalarType[type].toLowerCase()} keys, received ${received}`);
 }
 
 /** Converts a singular value, or one element of a list or map. */
-function convertSingular(field: DescField, input: unknown, path: string, name: string): unknown {
+function singularConverter(field: DescField): Converter {
   const { message } = field;
   if (!message) {
-    return field.scalar === undefined ? input : convertScalar(field.scalar, input, path, name);
+    return field.fieldKind === "enum" && !field.enum.open
+      ? closedEnumConverter(field.enum)
+      : scalarConverter(field.scalar ?? ScalarType.INT32);
   }
   if (field.fieldKind === "message" && !field.oneof && isWrapperDesc(message)) {
-    return convertScalar(message.fields[0]?.scalar as ScalarType, input, path, name);
+    return scalarConverter(message.fields[0]?.scalar as ScalarType);
   }
-  const fieldPath = `${path}.${name}`;
   if (message.typeName === "google.protobuf.Struct" && field.parent.typeName !== "google.protobuf.Value") {
-    checkJson(input, fieldPath);
-    return input;
+    return (input) => (isFields(input) ? checkJson(input) : reject("a JSON object", input));
   }
-  if (isMessage(input, message)) {
-    return input;
-  }
-  const isTimestamp = message.typeName === "google.protobuf.Timestamp";
-  if (isTimestamp && classOf(input) === "Date") {
+  return messageConverter(message);
+}
+
+function messageConverter(descriptor: DescMessage): Converter {
+  const layout = layoutOf(descriptor);
+  const { typeName } = descriptor;
+  const isTimestamp = typeName === "google.protobuf.Timestamp";
+  return (input) => {
+    if ((input as Fields | null | undefined)?.$typeName === typeName || (isFields(input) && !isMessage(input))) {
+      return convertFields(layout, input as Fields);
+    }
+    if (!isTimestamp || classOf(input) !== "Date") {
+      throw new InvalidValue(`must be ${isTimestamp ? "a Date, " : ""}a ${typeName}, or an object with its fields`);
+    }
     if (Number.isNaN((input as Date).getTime())) {
-      throw new TypeError(`"${fieldPath}" is an invalid Date`);
+      throw new InvalidValue("is an invalid Date");
     }
     return timestampFromDate(input as Date);
-  }
-  if (!isFields(input) || isMessage(input)) {
-    const dateHint = isTimestamp ? "a Date, " : "";
-    throw new TypeError(`"${fieldPath}" must be ${dateHint}a ${message.typeName}, or an object with its fields`);
-  }
-  return convertFields(message, input, fieldPath);
+  };
 }
 
 /** Whether a value is a plain object or a class instance. */
@@ -145,39 +291,21 @@ function isFields(input: unknown): input is Fields {
   );
 }
 
-/** Rejects scalar values that protobuf-es would silently coerce. Other invalid values are rejected by protobuf-es. */
-function convertScalar(type: ScalarType, input: unknown, path: string, name: string): unknown {
-  const bytes = type === ScalarType.BYTES ? asBytes(input) : undefined;
-  if (bytes) {
-    return bytes;
+/** Checks that a Struct holds only JSON values. protobuf-es would turn a Date into `{}`, and `undefined` into null. */
+function checkJson(input: unknown): unknown {
+  if (input === null || typeof input === "number" || typeof input === "boolean") {
+    return input;
   }
-  const isInvalid =
-    type === ScalarType.BOOL
-      ? typeof input === "string" || typeof input === "object"
-      : type === ScalarType.STRING
-        ? typeof input === "object" || (typeof input === "string" && !input.isWellFormed())
-        : type === ScalarType.BYTES
-          ? !(Array.isArray(input) && input.every((byte) => (byte & 0xff) === byte))
-          : type === ScalarType.DOUBLE && typeof input !== "number" && Number.isNaN(Number(input));
-  if (isInvalid) {
-    const kind = typeof input === "string" && type === ScalarType.STRING ? "well-formed Unicode" : ScalarType[type];
-    throw new TypeError(`"${path}.${name}" must be ${kind.toLowerCase()}, received ${kindOf(input)}`);
+  if (typeof input === "string") {
+    return checkString(input);
   }
-  return input;
-}
-
-/** Checks that a Struct holds only JSON values. protobuf-es would turn a Date into `{}`, and a bigint into null. */
-function checkJson(input: unknown, path: string): void {
-  if (["bigint", "function", "symbol"].includes(typeof input)) {
-    throw new TypeError(`"${path}" must be a JSON value, received ${typeof input}`);
+  if (Array.isArray(input)) {
+    return convertList(checkJson, input);
   }
-  if (typeof input !== "object" || input === null) {
-    return;
+  if (!isPlainObject(input)) {
+    throw new InvalidValue(
+      `must be a JSON value, received ${typeof input === "object" ? classOf(input) : typeof input}`,
+    );
   }
-  if (!Array.isArray(input) && !isPlainObject(input)) {
-    throw new TypeError(`"${path}" must be a JSON value, received ${classOf(input)}`);
-  }
-  for (const [name, value] of Object.entries(input)) {
-    checkJson(value, `${path}.${name}`);
-  }
+  return convertMap(ScalarType.STRING, checkJson, input);
 }

@@ -15,7 +15,8 @@ import { isPlainObject } from "../../lib/cross-realm.ts";
 import { schemaRejectedError } from "../encode.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions } from "../schema.ts";
 import { findProtobufIncompatibilities, isDescriptorSet, parseDescriptorSet } from "./evolution.ts";
-import { convertFields } from "./fields.ts";
+import { createPayloadConverter } from "./fields.ts";
+import { createValueLimit } from "./value-limit.ts";
 
 /** Options for {@link protobuf}. */
 export interface ProtobufOptions extends SchemaOptions {
@@ -54,6 +55,8 @@ export function protobuf<D extends DescMessage>(
   if (source !== undefined) {
     checkNonEmptyString("source", source);
   }
+  const toMessage = createPayloadConverter(descriptor);
+  const checkValueLimit = createValueLimit(descriptor);
   return {
     subject,
     type: "protobuf",
@@ -64,31 +67,28 @@ export function protobuf<D extends DescMessage>(
         : undefined,
     ...options,
     encode(value) {
-      const fields = toMessageInit(descriptor, value);
+      checkPayload(descriptor, value);
+      const message = toMessage(value) as MessageShape<D>;
       try {
-        return toBinary(descriptor, create(descriptor, fields));
+        return toBinary(descriptor, message);
       } catch (cause) {
         // The original error quotes the field's value, so it is used neither as message nor as cause.
         const [, field] = /^cannot \w+ field (\S+)/.exec((cause as Error).message) ?? [];
         throw schemaRejectedError(subject, `${field ?? "a field"} has a value that cannot be encoded`);
       }
     },
-    decode: (data) => fromBinary(descriptor, data),
+    decode(data) {
+      checkValueLimit(data);
+      return fromBinary(descriptor, data);
+    },
   };
 }
 
-/**
- * Validates and converts a payload. Without this check, a value with the wrong type or with unknown fields would
- * silently be encoded as an empty message.
- */
-function toMessageInit<D extends DescMessage>(descriptor: D, value: MessageInitShape<D>): MessageInitShape<D> {
-  if (isMessage(value, descriptor)) {
-    return value;
-  }
-  if (!isPlainObject(value) || isMessage(value)) {
+/** Without this check, a value of the wrong type would silently be encoded as an empty message. */
+function checkPayload(descriptor: DescMessage, value: unknown): asserts value is Record<string, unknown> {
+  if (!isMessage(value, descriptor) && (!isPlainObject(value) || isMessage(value))) {
     throw new TypeError(`"payload" must be a ${descriptor.typeName}, or an object with its fields`);
   }
-  return convertFields(descriptor, value, "payload") as MessageInitShape<D>;
 }
 
 /** Builds a base64 FileDescriptorSet that lists each file after its imports, as protoc does. */

@@ -1,0 +1,196 @@
+import { create, createFileRegistry, type DescMessage, fromJson } from "@bufbuild/protobuf";
+import {
+  FieldDescriptorProtoSchema,
+  FileDescriptorProtoSchema,
+  file_google_protobuf_struct,
+  file_google_protobuf_wrappers,
+  ListValueSchema,
+} from "@bufbuild/protobuf/wkt";
+import { describe, expect, test } from "vitest";
+import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
+import { binaryInputs } from "../../fuzz/costly/binary.ts";
+
+const imports = {
+  "google/protobuf/wrappers.proto": file_google_protobuf_wrappers,
+  "google/protobuf/struct.proto": file_google_protobuf_struct,
+};
+
+const repeated = { label: "LABEL_REPEATED" };
+const field = (name: string, type: string, overrides = {}) => ({ name, type: `TYPE_${type}`, ...overrides });
+const message = (name: string, typeName: string, overrides = {}) => field(name, "MESSAGE", { typeName, ...overrides });
+const numbered = (...fields: object[]) => fields.map((item, i) => ({ number: i + 1, ...item }));
+const maps = { labels: ["STRING", "STRING"], counts: ["INT32", "INT64"], flags: ["BOOL", "DOUBLE"] } as const;
+
+const file = fromJson(FileDescriptorProtoSchema, {
+  name: "event.proto",
+  syntax: "proto3",
+  dependency: Object.keys(imports),
+  enumType: [{ name: "Level", value: [{ name: "LOW", number: 0 }] }],
+  messageType: [
+    { name: "Point", field: numbered(field("x", "INT32"), field("y", "DOUBLE")) },
+    {
+      name: "Event",
+      oneofDecl: [{ name: "key" }],
+      nestedType: Object.entries(maps).map(([name, [key, value]]) => ({
+        name: `${name}Entry`,
+        options: { mapEntry: true },
+        field: numbered(field("key", key), field("value", value)),
+      })),
+      field: numbered(
+        field("id", "UINT64", { oneofIndex: 0 }),
+        field("name", "STRING"),
+        field("active", "BOOL"),
+        field("count", "INT32"),
+        field("total", "INT64"),
+        field("score", "DOUBLE"),
+        field("data", "BYTES"),
+        field("level", "ENUM", { typeName: ".Level" }),
+        field("tags", "STRING", repeated),
+        field("scores", "DOUBLE", repeated),
+        message("points", ".Point", repeated),
+        message("parent", ".Event"),
+        message("age", ".google.protobuf.Int32Value"),
+        message("more", ".google.protobuf.Struct"),
+        ...Object.keys(maps).map((name) => message(name, `.Event.${name}Entry`, repeated)),
+      ),
+    },
+  ],
+});
+const Event = createFileRegistry(file, (name) => imports[name as keyof typeof imports]).getMessage(
+  "Event",
+) as DescMessage;
+
+function roundTrip(value: object, descriptor: DescMessage = Event): Record<string, unknown> {
+  const { encode, decode } = protobuf("s", descriptor);
+  return decode?.(encode(value as never)) as Record<string, unknown>;
+}
+
+class Long {
+  toString(): string {
+    return "9007199254740993";
+  }
+}
+
+class Parent {
+  get count(): string {
+    return "";
+  }
+}
+
+describe.each<[what: string, wrap: (fields: object) => object]>([
+  ["a plain object", (fields) => fields],
+  ["a message instance", (fields) => Object.assign(create(Event), fields)],
+])("%s", (_, wrap) => {
+  test.each<[sent: object, path: string]>([
+    [{ tags: ["a", undefined] }, "tags.1"],
+    [{ tags: Array(1) }, "tags.0"],
+    [{ tags: Int32Array.of(1) }, "tags.0"],
+    [{ scores: [1, null] }, "scores.1"],
+    [{ scores: new DataView(new ArrayBuffer(8)) }, "scores"],
+    [{ name: 5 }, "name"],
+    [{ active: 2 }, "active"],
+    [{ count: "" }, "count"],
+    [{ count: false }, "count"],
+    [{ total: " " }, "total"],
+    [{ total: true }, "total"],
+    [{ total: [] }, "total"],
+    [{ score: new Date() }, "score"],
+    [{ score: "1e999" }, "score"],
+    [{ data: Array(1) }, "data"],
+    [{ level: "" }, "level"],
+    [{ age: "" }, "age"],
+    [{ id: "" }, "id"],
+    [{ key: { case: "id", value: "" } }, "key.value"],
+    [{ parent: { points: [{ y: "" }] } }, "parent.points.0.y"],
+    [{ parent: new Parent() }, "parent.count"],
+    [{ labels: { a: undefined } }, "labels.a"],
+    [{ labels: { "\ud800": "a" } }, "labels"],
+    [{ labels: new Map([[undefined, "a"]]) }, "labels"],
+    [{ counts: { "1.5": 1 } }, "counts"],
+    [{ counts: new Map<unknown, number>().set(1, 1).set("1", 2) }, "counts"],
+    [{ flags: { no: 1 } }, "flags"],
+    [{ flags: { true: null } }, "flags.true"],
+    [{ more: "text" }, "more"],
+    [{ more: [1] }, "more"],
+    [{ more: { a: undefined } }, "more.a"],
+    [{ more: { a: ["\ud800"] } }, "more.a.0"],
+  ])("rejects %o with its path", (sent, path) => {
+    expect(() => roundTrip(wrap(sent))).toThrow(TypeError);
+    expect(() => roundTrip(wrap(sent))).toThrow(`"payload.${path}" `);
+  });
+
+  test.each<[sent: object, arrives: object]>([
+    [
+      { count: "5", total: 5, score: "0.5", level: 7 },
+      { count: 5, total: 5n, score: 0.5, level: 7 },
+    ],
+    [
+      { total: new Long(), id: "5" },
+      { total: 9007199254740993n, key: { case: "id", value: 5n } },
+    ],
+    [{ scores: Float64Array.of(Number.NaN, -0) }, { scores: [Number.NaN, -0] }],
+    [
+      { counts: new Map([[-1, 2n]]), flags: new Map([[false, 1]]) },
+      { counts: { "-1": 2n }, flags: { false: 1 } },
+    ],
+    [{ points: [{ x: 1 }] }, { points: [{ x: 1, y: 0 }] }],
+  ])("round-trips %o", (sent, arrives) => {
+    expect(roundTrip(wrap(sent))).toMatchObject(arrives);
+  });
+
+  test.each([null, undefined])("treats %s fields as unset", (value) => {
+    for (const { localName } of Event.members) {
+      expect(roundTrip(wrap({ [localName]: value }))).toEqual(create(Event));
+    }
+  });
+});
+
+test("rejects a number that a closed enum does not declare", () => {
+  expect(() => roundTrip({ label: 9 }, FieldDescriptorProtoSchema)).toThrow('"payload.label" must be a value of enum');
+});
+
+test("keeps the unknown fields of a decoded message", () => {
+  const $unknown = [{ no: 99, wireType: 0, data: Uint8Array.of(1) }];
+  expect(roundTrip({ ...create(Event), name: null, $unknown })).toMatchObject({ $unknown });
+});
+
+describe("limits", { timeout: 60_000 }, () => {
+  test.each([
+    "Protobuf, two million empty submessages",
+    "Protobuf, two million empty submessages with the wrong wire type",
+    "Protobuf, two million nested empty submessages",
+    "Protobuf, two million empty byte strings",
+    "Protobuf, two million unknown fields",
+  ])("rejects a costly input: %s", (name) => {
+    expect(binaryInputs[name]?.()).toThrow(/limit of \d+ decoded values/);
+  });
+
+  test("shortens a long field name in an error message", () => {
+    expect(binaryInputs["Protobuf, encoding an unknown field with a long name"]?.()).toThrow(/"k{100}" for Tree$/);
+  });
+
+  test.each<[what: string, name: string, length: number, item: unknown]>([
+    ["a full message of small submessages", "points", 1e6, { x: 1 }],
+    ["a full message of numbers", "scores", 5e5, 0],
+    ["a full message of strings", "tags", 1e6, "ab"],
+    ["100,000 empty submessages", "points", 1e5, {}],
+  ])("decodes %s", (_, name, length, item) => {
+    const others = { labels: { a: "b" }, counts: { 1: -1n }, more: { a: [null] }, data: [1], parent: { count: -1 } };
+    expect((roundTrip({ ...others, [name]: Array(length).fill(item) })[name] as unknown[]).length).toBe(length);
+  });
+
+  test("decodes a long list of JSON values", () => {
+    const values = Array(3e5).fill({ kind: { case: "boolValue", value: true } });
+    expect((roundTrip({ values }, ListValueSchema).values as unknown[]).length).toBe(3e5);
+  });
+});
+
+test("counts the values in groups", { timeout: 60_000 }, () => {
+  const items = field("item", "GROUP", { typeName: ".Batch.Item", ...repeated });
+  const nestedType = [{ name: "Item", field: numbered(field("id", "FIXED32")) }];
+  const messageType = [{ name: "Batch", nestedType, field: numbered(items) }];
+  const proto = fromJson(FileDescriptorProtoSchema, { name: "batch.proto", messageType });
+  const Batch = createFileRegistry(proto, () => undefined).getMessage("Batch") as DescMessage;
+  expect((roundTrip({ item: Array(2e5).fill({ id: 1 }) }, Batch).item as unknown[]).length).toBe(2e5);
+  expect(() => protobuf("s", Batch).decode?.(Buffer.alloc(4e6, Buffer.of(0x0b, 0x0c)))).toThrow("decoded values");
+});
