@@ -17,6 +17,7 @@ import { copyVersion } from "./produce/copied-schemas.ts";
 import { withLookahead } from "./produce/csv-sample.ts";
 import { matchColumns } from "./produce/header-columns.ts";
 import { inputOptions, resolveInputFormat } from "./produce/input-options.ts";
+import { describeUnmatchedHeader } from "./produce/json-schema-columns.ts";
 import { createKeyExtractor, keyOptions } from "./produce/keys.ts";
 import { createLineSchema, schemaOptions } from "./produce/line-schema.ts";
 import { publish } from "./produce/publish.ts";
@@ -151,7 +152,7 @@ async function run(rawValues: Values<typeof options>, [topic = "", ...files]: st
     for (const [i, { table, keyOf: extractKey, open }] of inputs.entries()) {
       const source = (i === 0 && firstSource) || (await open());
       const groups = types ? withLookahead(source.groups, table, types) : source.groups;
-      const payloadOf = types && createRecordEncoder(source.name, table, types, values.objects);
+      const payloadOf = types && createRecordEncoder(source.name, table, schema, types, values.objects);
       const keyOf = payloadOf ? (line: Uint8Array) => ({ ...extractKey(line), data: payloadOf(line) }) : extractKey;
       exitCode = Math.max(
         exitCode,
@@ -172,14 +173,24 @@ async function run(rawValues: Values<typeof options>, [topic = "", ...files]: st
 function createRecordEncoder(
   name: string,
   table: Table,
+  { type, definition }: Schema<Uint8Array>,
   types: ColumnTypes,
   wantsObjects: boolean | undefined,
 ): (record: Uint8Array) => Uint8Array {
-  const toObject = createRecordConverter(table, types, (text) => log(`${name}: ${text}`));
-  let hasFields = wantsObjects;
+  const warn = (text: string): void => log(`${name}: ${text}`);
+  const toObject = createRecordConverter(table, types, warn);
+  let hasFields: boolean | undefined;
   return (record) => {
-    const { names = [] } = table;
-    hasFields ??= names.length > 1 || matchColumns(names, types).some((column) => column.types.length > 0);
+    if (hasFields === undefined) {
+      const { names = [] } = table;
+      hasFields =
+        wantsObjects || names.length > 1 || matchColumns(names, types).some((column) => column.types.length > 0);
+      // Avro and Protobuf report unknown fields when they encode a record, but a JSON Schema allows them by default.
+      const warning = hasFields && type === "json_schema" && definition && describeUnmatchedHeader(definition, names);
+      if (warning) {
+        warn(warning);
+      }
+    }
     if (hasFields) {
       return toObject(record);
     }

@@ -31,7 +31,7 @@ describe("consume", () => {
 describe("produce on SIGINT", () => {
   test("sends buffered lines before exiting with code 130", async () => {
     const topic = await newTopic();
-    // When the signal arrives, the first message is in flight and the others are queued.
+    // When the signal arrives, the first message is in flight and the others are queued or waiting for capacity.
     const end = broker.fault({ rpc: "SendMessage", delayMs: 300 });
     const before = broker.calls("SendMessage");
     const { child, ended } = start(["produce", topic], environment());
@@ -44,6 +44,24 @@ describe("produce on SIGINT", () => {
     expect(texts(topic)).toEqual(["one", "two", "three"]);
     expect(stderr).toContain("3 messages");
     expect(stderr).toContain("interrupted after 3 lines");
+  });
+
+  test.each([
+    [100, 100],
+    [2_000, 502],
+  ])("after reading %i lines from a pipe, sends %i despite backpressure", async (count, sent) => {
+    const topic = await newTopic();
+    // Until the first acknowledgement, the producer accepts only two messages.
+    const end = broker.fault({ rpc: "SendMessage", delayMs: 2_000 });
+    const before = broker.calls("SendMessage");
+    const { child, ended } = start(["produce", topic], environment());
+    child.stdin.write("x\n".repeat(count));
+    await expect.poll(() => broker.calls("SendMessage"), { timeout: 20_000, interval: 5 }).toBe(before + 1);
+    child.kill("SIGINT");
+    const { code, stderr } = await ended;
+    end();
+    expect([code, texts(topic).length]).toEqual([130, sent]);
+    expect(stderr).toContain(`--from-line ${sent + 1}`);
   });
 
   test("exits immediately on a second signal", async () => {

@@ -75,7 +75,10 @@ export function readCell(text: string, column: number, dialect: Dialect): Cell {
   }
 }
 
-/** Reads all cells of a record. */
+/** Far more than spreadsheets and databases allow. Without a limit, a line of separators would exhaust the heap. */
+const maxColumns = 100_000;
+
+/** Reads all cells of a record. Throws if there are too many. */
 export function readCells(text: string, dialect: Dialect): string[] {
   const values: string[] = [];
   for (let from = 0; ; ) {
@@ -83,6 +86,11 @@ export function readCells(text: string, dialect: Dialect): string[] {
     values.push(value);
     if (to === text.length) {
       return values;
+    }
+    if (values.length === maxColumns) {
+      fail(
+        `too many columns: the limit is ${maxColumns.toLocaleString("en")}; check the separator and the line endings`,
+      );
     }
     from = to + dialect.separator.length;
   }
@@ -92,6 +100,14 @@ export function readCells(text: string, dialect: Dialect): string[] {
 export function findColumn(names: readonly string[], name: string): number {
   const normalize = (text: string) => text.trim().toLowerCase();
   return names.indexOf(name) + 1 || names.map(normalize).indexOf(normalize(name)) + 1;
+}
+
+const maxListedNames = 30;
+
+/** Lists column or field names in a message. The list is abbreviated, because a malformed header can be huge. */
+export function formatNames(names: readonly string[]): string {
+  const list = names.slice(0, maxListedNames).map((name) => JSON.stringify(name.slice(0, 50)));
+  return `${list.join(", ")}${names.length > list.length ? ` and ${names.length - list.length} more` : ""}`;
 }
 
 function cellAt(text: string, from: number, { separator, hasEscapes }: Dialect, n: number): Cell {
@@ -111,16 +127,14 @@ function cellAt(text: string, from: number, { separator, hasEscapes }: Dialect, 
   );
 }
 
+export type Quoting = "complete" | "open" | "malformed";
+
 /**
  * Classifies the quoting of a line: `"open"` if it ends inside a quoted cell, `"malformed"` if text follows a closing
  * quote, which is invalid CSV, and `"complete"` otherwise. `startsInQuotes` indicates whether the line starts inside a
  * quoted cell.
  */
-export function classifyQuoting(
-  line: string,
-  { separator, hasEscapes }: Dialect,
-  startsInQuotes: boolean,
-): "complete" | "open" | "malformed" {
+export function classifyQuoting(line: string, { separator, hasEscapes }: Dialect, startsInQuotes: boolean): Quoting {
   const mayBeLiteral = allowsLiteralQuotes(separator);
   let isBroken = false;
   for (let from = 0, isOpen = startsInQuotes; from <= line.length; isOpen = false) {
@@ -165,7 +179,8 @@ function findOpeningQuote(text: string, from: number): number | undefined {
   return text[index] === '"' ? index : undefined;
 }
 
-function findCellEnd(text: string, from: number, separator: string): number {
+/** The index at which an unquoted cell ends. */
+export function findCellEnd(text: string, from: number, separator: string): number {
   const end = text.indexOf(separator, from);
   return end < 0 ? text.length : end;
 }
@@ -206,7 +221,13 @@ function findQuotedCellEnd(text: string, close: number, separator: string): numb
 /** The number of columns in a line, or 0 if its quoting is malformed. */
 export function countColumns(text: string, dialect: Dialect): number {
   try {
-    return readCells(text, dialect).length;
+    for (let n = 1, from = 0; ; n++) {
+      const { to } = cellAt(text, from, dialect, n);
+      if (to === text.length) {
+        return n;
+      }
+      from = to + dialect.separator.length;
+    }
   } catch {
     return 0;
   }

@@ -1,11 +1,25 @@
 import { Buffer } from "node:buffer";
-import { concat } from "../../lib/bytes.ts";
-import { allowsLiteralQuotes, classifyQuoting, countColumns, type Dialect, type Table } from "./columns.ts";
+import {
+  allowsLiteralQuotes,
+  classifyQuoting,
+  countColumns,
+  type Dialect,
+  findClosingQuote,
+  type Quoting,
+  type Table,
+} from "./columns.ts";
 import { detectSeparator } from "./csv-separator.ts";
-import { decodeLatin1, type Line } from "./lines.ts";
+import { createByteQueue, decodeLatin1, type Line, splitLines } from "./lines.ts";
 
 /** Matches Excel's optional `sep=` line, which declares the separator. */
 const separatorDirective = /^"?sep=(.)"?$/i;
+/** Number of bytes whose lines may be in memory together. A `Line` is many times larger than a short line's text. */
+const groupBytes = 65_536;
+const newlines: Readonly<Record<string, Uint8Array>> = {
+  "\n": Buffer.from("\n"),
+  "\r": Buffer.from("\r"),
+  "\r\n": Buffer.from("\r\n"),
+};
 
 export interface CsvOptions {
   name: string;
@@ -22,70 +36,87 @@ export async function* readCsvRecords(
   groups: AsyncIterable<Line[]>,
   { name, table, maxBytes, log }: CsvOptions,
 ): AsyncGenerator<Line[]> {
-  // The lines of an incomplete record. They are copied because the buffer behind each group is reused.
-  let pendingLines: Line[] = [];
-  let size = 0;
+  // The text of an incomplete record. It is kept as bytes, because an unclosed quote can span millions of lines.
+  const pending = createByteQueue();
+  let pendingSize = 0;
+  // The line numbers of the incomplete record's start, and of its open quote.
+  let firstLine = 0;
+  let quoteLine = 0;
   let hasStarted = false;
   let dialect: Dialect = { separator: "," };
   let columns = 0;
 
-  const invalidRecord = (reason: string): Line => {
-    const problem = new Error(`${reason}; use --format lines to send each line without parsing it`);
-    return { ...(pendingLines[0] as Line), data: new Uint8Array(), problem };
+  const takePending = (): Uint8Array => {
+    const data = new Uint8Array(pending.bytes());
+    pending.drop(pendingSize);
+    pendingSize = 0;
+    return data;
   };
-  const unterminatedRecord = () => invalidRecord("unterminated quoted field");
+  const rejectPending = (reason: string): Line => {
+    takePending();
+    const problem = new Error(`${reason}; use --format lines to send each line without parsing it`);
+    return { data: new Uint8Array(), number: firstLine, end: "", problem };
+  };
+  const rejectUnterminated = (): Line =>
+    rejectPending(`unterminated quoted field${quoteLine === firstLine ? "" : ` on line ${quoteLine}`}`);
 
-  /** Processes one line and appends any completed records to `records`. */
-  const read = (line: Line, records: Line[]): void => {
-    if (pendingLines.length === 0 && !line.data.includes(0x22)) {
+  /** Adds a line to the incomplete record, and moves that record to `records` if it is complete or invalid. */
+  const append = (line: Line, quoting: Quoting, records: Line[]): void => {
+    pending.add(line.data);
+    pending.add(newlines[line.end] ?? new Uint8Array());
+    pendingSize += line.data.length + line.end.length;
+    if (pendingSize > maxBytes || line.problem) {
+      records.push(rejectUnterminated());
+    } else if (quoting === "malformed") {
+      records.push(rejectPending(`unexpected text after the closing quote on line ${line.number}`));
+    } else if (quoting === "complete") {
+      const data = takePending();
+      records.push({ data: data.subarray(0, data.length - line.end.length), number: firstLine, end: line.end });
+    }
+  };
+
+  /**
+   * Processes one line and appends any completed record to `records`. Returns `false`, without consuming the line, if
+   * the line shows that the open quote is literal text.
+   */
+  const read = (line: Line, records: Line[]): boolean => {
+    const isContinued = pendingSize > 0;
+    const hasQuote = line.data.includes(0x22);
+    if (!isContinued && !hasQuote) {
       records.push(line);
-      return;
+      return true;
+    }
+    if (!hasQuote && !(allowsLiteralQuotes(dialect.separator) && line.data.includes(dialect.separator.charCodeAt(0)))) {
+      append(line, "open", records);
+      return true;
     }
     const text = decodeLatin1(line.data);
-    if (
-      pendingLines.length === 0 &&
-      !dialect.hasEscapes &&
-      text.includes('\\"') &&
-      usesBackslashEscapes(text, dialect, columns)
-    ) {
+    if (!isContinued && !dialect.hasEscapes && text.includes('\\"') && usesBackslashEscapes(text, dialect, columns)) {
       table.hasEscapes = true;
       dialect = { ...dialect, hasEscapes: true };
       log(
         `line ${line.number} of ${name} escapes a quote as \\" (Spark and MySQL style); reading backslash escapes from this line onward`,
       );
     }
-    const quoting = classifyQuoting(text, dialect, pendingLines.length > 0);
-    if (pendingLines.length === 0 && quoting !== "open") {
+    const quoting = classifyQuoting(text, dialect, isContinued);
+    if (!isContinued && quoting !== "open") {
       records.push(line);
-      return;
+      return true;
     }
-    if (pendingLines.length > 0 && quoting === "malformed" && allowsLiteralQuotes(dialect.separator)) {
-      for (const pendingLine of pendingLines) {
-        records.push(pendingLine);
-      }
-      pendingLines = [];
-      size = 0;
-      read(line, records);
-      return;
+    if (quoting === "malformed" && allowsLiteralQuotes(dialect.separator)) {
+      return false;
     }
-    pendingLines.push({ ...line, data: new Uint8Array(line.data) });
-    size += line.data.length + line.end.length;
-    if (quoting === "open" && size <= maxBytes && !line.problem) {
-      return;
+    if (!isContinued) {
+      firstLine = line.number;
     }
-    if (size > maxBytes || line.problem) {
-      records.push(unterminatedRecord());
-    } else if (quoting === "malformed") {
-      records.push(invalidRecord(`unexpected text after the closing quote on line ${line.number}`));
-    } else {
-      const pieces = pendingLines.flatMap(({ data, end }) => [data, Buffer.from(end, "latin1")]);
-      records.push({ ...(pendingLines[0] as Line), data: concat(pieces.slice(0, -1)), end: line.end });
+    if (!isContinued || (quoting === "open" && findClosingQuote(text, 0, dialect.hasEscapes) !== undefined)) {
+      quoteLine = line.number;
     }
-    pendingLines = [];
-    size = 0;
+    append(line, quoting, records);
+    return true;
   };
 
-  for await (const group of groups) {
+  for await (const group of withWholeFirstRecord(groups)) {
     let rest = group;
     if (!hasStarted && group.length > 0) {
       hasStarted = true;
@@ -95,14 +126,53 @@ export async function* readCsvRecords(
       dialect = { separator: decodeLatin1(Buffer.from(table.separator)) };
       columns = countColumns(decodeLatin1(rest[0]?.data ?? new Uint8Array()), dialect);
     }
-    const records: Line[] = [];
+    let records: Line[] = [];
     for (const line of rest) {
-      read(line, records);
+      if (!read(line, records)) {
+        yield records;
+        yield* splitAgain(takePending(), firstLine);
+        records = [];
+        read(line, records);
+      }
     }
     yield records;
   }
-  if (pendingLines.length > 0) {
-    yield allowsLiteralQuotes(dialect.separator) ? pendingLines : [unterminatedRecord()];
+  if (pendingSize > 0) {
+    yield* allowsLiteralQuotes(dialect.separator) ? splitAgain(takePending(), firstLine) : [[rejectUnterminated()]];
+  }
+}
+
+/** Delays the first lines while they are all inside quotes, because they do not show the separator yet. */
+async function* withWholeFirstRecord(groups: AsyncIterable<Line[]>): AsyncGenerator<Line[]> {
+  let delayed: Line[] | undefined = [];
+  let size = 0;
+  let quotes = 0;
+  const endsInQuotes = ({ data, end }: Line): boolean => {
+    size += data.length + end.length;
+    quotes += data.reduce((count, byte) => (byte === 0x22 ? count + 1 : count), 0);
+    return quotes % 2 === 1 && size <= groupBytes;
+  };
+  for await (const group of groups) {
+    if (delayed && group.every(endsInQuotes)) {
+      for (const line of group) {
+        // Copy the line, because the next read reuses its buffer.
+        delayed.push({ ...line, data: new Uint8Array(line.data) });
+      }
+    } else {
+      yield delayed ? delayed.concat(group) : group;
+      delayed = undefined;
+    }
+  }
+  yield delayed ?? [];
+}
+
+/** Restores the lines that were joined because a literal quote was read as the start of a quoted cell. */
+async function* splitAgain(text: Uint8Array, firstLine: number): AsyncGenerator<Line[]> {
+  const chunks = Array.from({ length: Math.ceil(text.length / groupBytes) }, (_, i) =>
+    text.subarray(i * groupBytes, (i + 1) * groupBytes),
+  );
+  for await (const group of splitLines(chunks, { mixedEndings: true })) {
+    yield group.map(({ data, number, end }) => ({ data, number: firstLine + number - 1, end }));
   }
 }
 

@@ -6,8 +6,8 @@ import { decodeLatin1, type Line } from "./lines.ts";
 const separators = [",", ";", "\t", "|"];
 /** Number of records from which the column separator and the decimal separator are detected. */
 export const sampleRecords = 20;
-/** An upper bound on the number of quoted cells in the sampled records. */
-const maxQuotedCells = 20_000;
+/** An upper bound on the number of cells that are inspected in the sampled records. */
+const maxSampledCells = 20_000;
 
 interface DetectionOptions {
   name: string;
@@ -66,7 +66,7 @@ function hasColumn([header]: readonly Line[], separator: string, name: string): 
 }
 
 function hasDecimals(text: string, separator: string): boolean {
-  return text.split(separator).some((cell) => /^[-+]?\d[\d.]*,\d+$/.test(cell.trim()));
+  return text.split(separator, maxSampledCells).some((cell) => /^[-+]?\d[\d.]*,\d+$/.test(cell.trim()));
 }
 
 /** Removes the contents of quoted cells, so that they do not affect separator detection. */
@@ -74,7 +74,7 @@ function withoutQuotedText(text: string): string {
   const opening = /(?:^|[\n,;\t|]) *"/g;
   let result = "";
   let copied = 0;
-  for (let count = 0; count < maxQuotedCells && opening.test(text); count++) {
+  for (let count = 0; count < maxSampledCells && opening.test(text); count++) {
     const from = opening.lastIndex;
     const closeIndexes = [false, true].map((hasEscapes) => findClosingQuote(text, from, hasEscapes));
     const close = closeIndexes.find((index) => index !== undefined && endsCell(text, index + 1));

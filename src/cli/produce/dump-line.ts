@@ -25,6 +25,10 @@ export function parseDumpLine(line: Line): Line {
     if (key !== undefined && typeof key !== "string") {
       throw new Error("the key must be a string");
     }
+    // Enumerating a string or an array would create one attribute per character or element.
+    if (typeof attributes !== "object" || (Array.isArray(attributes) && attributes.length > 0)) {
+      throw new Error("the attributes must be an object");
+    }
     if (!Object.values(Object(attributes)).every((value) => typeof value === "string")) {
       throw new Error("all attribute values must be strings");
     }

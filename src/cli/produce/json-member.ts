@@ -9,44 +9,51 @@ interface Member {
   readonly to: number;
 }
 
-/** Finds the member at `path` and its siblings. The text must be valid JSON and contain that member. */
-function locate(text: string, path: readonly string[]): { members: Member[]; index: number } {
-  let offset = 0;
-  let members: Member[] = [];
-  let index = -1;
+/** A member and its neighbors. The other siblings are not kept, because an array can have millions of elements. */
+interface Location {
+  readonly member: Member;
+  readonly previous: Member | undefined;
+  next?: Member;
+}
+
+/** Finds the member at `path`. The text must be valid JSON and contain that member. */
+function locate(text: string, path: readonly string[]): Location {
+  let found: Location | undefined;
   for (const segment of path) {
-    members = membersAt(text, offset);
-    // If a name occurs more than once, use the last occurrence, as JSON.parse does.
-    index = members.findLastIndex(({ name }) => name === segment);
-    offset = (members[index] as Member).valueStart;
+    let previous: Member | undefined;
+    for (const member of membersAt(text, found?.member.valueStart ?? 0)) {
+      // If a name occurs more than once, use the last occurrence, as JSON.parse does.
+      if (member.name === segment) {
+        found = { member, previous };
+      } else if (found && found.member === previous) {
+        found.next = member;
+      }
+      previous = member;
+    }
   }
-  return { members, index };
+  return found as Location;
 }
 
 /** Removes the member at `path` from JSON text, leaving the rest unchanged. */
 export function withoutMember(text: string, path: readonly string[]): string {
-  const { members, index } = locate(text, path);
-  const { from, to } = members[index] as Member;
-  const previous = members[index - 1];
-  const next = members[index + 1];
+  const { member, previous, next } = locate(text, path);
+  const { from, to } = member;
   return next ? text.slice(0, from) + text.slice(next.from) : text.slice(0, previous?.to ?? from) + text.slice(to);
 }
 
 /** The source text of the value at `path`. */
 export function memberText(text: string, path: readonly string[]): string {
-  const { members, index } = locate(text, path);
-  const { valueStart, to } = members[index] as Member;
+  const { valueStart, to } = locate(text, path).member;
   return text.slice(valueStart, to);
 }
 
-function membersAt(text: string, start: number): Member[] {
-  const members: Member[] = [];
+function* membersAt(text: string, start: number): Generator<Member> {
   const tokens = new JsonTokens(text, start);
   const isObject = tokens.next() === "{";
   tokens.next();
-  while (tokens.depth > 0) {
+  for (let index = 0; tokens.depth > 0; index++) {
     const { from } = tokens;
-    const name = isObject ? (JSON.parse(tokens.text) as string) : String(members.length);
+    const name = isObject ? (JSON.parse(tokens.text) as string) : String(index);
     if (isObject) {
       // Skip the name and the colon.
       tokens.next();
@@ -56,10 +63,9 @@ function membersAt(text: string, start: number): Member[] {
     while (tokens.depth > 1) {
       tokens.next();
     }
-    members.push({ name, from, valueStart, to: tokens.to });
+    yield { name, from, valueStart, to: tokens.to };
     if (tokens.next() === ",") {
       tokens.next();
     }
   }
-  return members;
 }

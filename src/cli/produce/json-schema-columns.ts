@@ -7,29 +7,64 @@ import {
 } from "../../schema/json/evolution-schema.ts";
 import { allowsType, enumValuesOf, typeOf, typesOf } from "../../schema/json/evolution-values.ts";
 import { unenforcedKeyword } from "../../schema/json/standard/constraints.ts";
+import { formatNames } from "./columns.ts";
+import { matchColumns } from "./header-columns.ts";
 
 /** Holds a copy of `format`, which `parseDefinition` drops for the drafts that do not validate formats. */
 const timeFormat = "x-time-format";
 /** The validated formats for which `""` is valid. */
 const emptyFormats: readonly unknown[] = ["json-pointer", "regex", "uri-reference", "uri-template"];
 
-/** Derives column types, as described in `ColumnTypes`, from the properties of a JSON Schema. */
-export function jsonSchemaColumnTypes(definition: string): (name: string) => string[] {
+/** Expands a JSON Schema into the alternatives for a record. */
+function parseForms(definition: string): Alternative[] {
   const annotated: unknown = JSON.parse(definition, (_, node) => {
     if (node?.[unenforcedKeyword]) {
       return { ...node, ...node[unenforcedKeyword] };
     }
     return node?.format === "date" || node?.format === "date-time" ? { ...node, [timeFormat]: node.format } : node;
   });
-  const forms = expandAlternatives(parseDefinition(JSON.stringify(annotated)));
-  return (name) =>
+  return expandAlternatives(parseDefinition(JSON.stringify(annotated)));
+}
+
+/** Returns a warning if a JSON Schema has properties, but describes no column of the header. */
+export function describeUnmatchedHeader(definition: string, header: readonly string[]): string | undefined {
+  const schemas = parseForms(definition).flat();
+  const conditional = schemas.flatMap((schema) =>
+    [schema["then"], schema["else"]].flatMap((branch) => expandAlternatives(branch).flat()),
+  );
+  const all = [...schemas, ...conditional];
+  const properties = propertiesOf(all);
+  const patterns = all.flatMap((schema) => Object.keys(schema["patternProperties"] ?? {}));
+  // A property may have no type, so the types alone do not show whether the schema describes a column.
+  const isDescribed = matchColumns(header, jsonSchemaColumnTypes(definition)).some(
+    ({ name, types }) => types.length > 0 || properties.has(name) || patterns.some((pattern) => matches(pattern, name)),
+  );
+  return properties.size === 0 || isDescribed
+    ? undefined
+    : `no column of the header matches a property of the schema: columns are ${formatNames(header)}, properties are ${formatNames([...properties])}; rename the columns, or consumers will not find the values`;
+}
+
+/** Derives column types, as described in `ColumnTypes`, from the properties of a JSON Schema. */
+export function jsonSchemaColumnTypes(definition: string): (name: string) => string[] {
+  const forms = parseForms(definition);
+  const typesOfColumn = (name: string | undefined): string[] =>
     forms
       .flatMap((form) =>
         expandAlternatives({
-          allOf: form.map((schema) => schema.properties?.[name] ?? schema["additionalProperties"]),
+          allOf: form.map(
+            (schema) => (name === undefined ? undefined : schema.properties?.[name]) ?? schema["additionalProperties"],
+          ),
         }),
       )
       .flatMap(typesOfForm);
+  // All other names have the same types, which are derived once, because a malformed header can have very many names.
+  const properties = propertiesOf(forms.flat());
+  const additionalTypes = typesOfColumn(undefined);
+  return (name) => (properties.has(name) ? typesOfColumn(name) : additionalTypes);
+}
+
+function propertiesOf(schemas: Alternative): Set<string> {
+  return new Set(schemas.flatMap((schema) => Object.keys(schema.properties ?? {})));
 }
 
 function typesOfForm(form: Alternative): string[] {

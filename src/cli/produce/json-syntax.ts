@@ -1,13 +1,31 @@
+import { brokerMessageLimit } from "../../client/options.ts";
 import { JsonTokens } from "../../lib/json-tokens.ts";
 
 // Diagnoses text that is not one JSON value. The errors of `JSON.parse` quote the input and often lack a position.
 
 /** Calls `parse`, and replaces its `SyntaxError` with an error that states the cause without quoting the text. */
 export function parseOrExplain(text: string, parse: (text: string) => unknown = JSON.parse): unknown {
+  checkDepth(text);
   try {
     return parse(text);
   } catch (error) {
     throw error instanceof SyntaxError ? new Error(`invalid JSON: ${describeSyntaxError(text)}`) : error;
+  }
+}
+
+/** The deepest nesting that fits in a message. */
+const maxDepth = brokerMessageLimit / 2;
+
+/** Rejects endless opening brackets before they are parsed, because the parser allocates memory for each one. */
+export function checkDepth(text: string): void {
+  if (text.length <= brokerMessageLimit) {
+    return;
+  }
+  const tokens = new JsonTokens(text);
+  while (tokens.next() !== "") {
+    if (tokens.depth > maxDepth) {
+      throw new Error(`invalid JSON: nesting exceeds the limit of ${maxDepth.toLocaleString("en")} levels`);
+    }
   }
 }
 
@@ -81,7 +99,7 @@ export function detectJsonLayout(line: string): "multi-line" | "multiple" | unde
   }
   const tokens = new JsonTokens(line);
   let rest: string | undefined;
-  while (tokens.next() !== "") {
+  while (tokens.next() !== "" && tokens.depth <= maxDepth) {
     if (!isValidToken(tokens.text)) {
       return undefined;
     }

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { UsageError } from "../usage.ts";
-import { fail, parseColumnSpec, readCell, type Table, tooFewColumnsMessage } from "./columns.ts";
+import { fail, findCellEnd, parseColumnSpec, readCell, type Table, tooFewColumnsMessage } from "./columns.ts";
 import { memberText, withoutMember } from "./json-member.ts";
 import { parseOrExplain } from "./json-syntax.ts";
 import { decodeLatin1 } from "./lines.ts";
@@ -70,19 +70,26 @@ function selectColumnByName(name: string, table: Table): { column: undefined; se
 
 /** Reads a whitespace-separated column. */
 function readWord(text: string, column: number): KeyMatch {
-  const words = [...text.matchAll(/\S+/gu)];
-  const match = words[column - 1] ?? fail(tooFewColumnsMessage(words.length));
-  const to = words[column]?.index ?? text.length;
-  return { key: match[0], rest: () => (text.slice(0, match.index) + text.slice(to)).trimEnd() };
+  const words = text.matchAll(/\S+/gu);
+  let count = 0;
+  for (const { 0: key, index } of words) {
+    if (++count === column) {
+      const to = words.next().value?.index ?? text.length;
+      return { key, rest: () => (text.slice(0, index) + text.slice(to)).trimEnd() };
+    }
+  }
+  return fail(tooFewColumnsMessage(count));
 }
 
 /** Reads a column without interpreting quotes. */
 function readField(text: string, column: number, separator: string): KeyMatch {
-  const fields = text.split(separator);
-  return {
-    key: fields[column - 1] ?? fail(tooFewColumnsMessage(fields.length)),
-    rest: () => fields.toSpliced(column - 1, 1).join(separator),
-  };
+  let from = 0;
+  for (let n = 1; n < column; n++) {
+    const end = text.indexOf(separator, from);
+    from = end < 0 ? fail(tooFewColumnsMessage(n)) : end + separator.length;
+  }
+  const to = findCellEnd(text, from, separator);
+  return { key: text.slice(from, to), rest: () => removeCell(text, from, to, separator) };
 }
 
 function removeCell(text: string, from: number, to: number, separator: string): string {
@@ -189,7 +196,7 @@ const unescapeSegment = (segment: string) => segment.replaceAll("~1", "/").repla
 function findJsonKey(text: string, path: string, segments: string[]): Omit<KeyMatch, "rest"> {
   let value = parseOrExplain(text);
   for (const segment of segments) {
-    if (typeof value !== "object" || value === null || !Object.keys(value).includes(segment)) {
+    if (typeof value !== "object" || value === null || !Object.prototype.propertyIsEnumerable.call(value, segment)) {
       fail(`${path} not found`);
     }
     value = (value as Record<string, unknown>)[segment];

@@ -25,8 +25,8 @@ export interface LineOptions {
   delimiter?: Uint8Array | undefined;
   /** Maximum line length in bytes. A longer line is reported as soon as it exceeds the limit, and then skipped. */
   maxBytes?: number | undefined;
-  /** Whether to ignore line feeds inside quotes when detecting the line terminator. Required for CSV. */
-  hasQuotes?: boolean | undefined;
+  /** Whether every CR, LF and CRLF ends a line, as in CSV. In text, a lone CR may be part of a line. */
+  mixedEndings?: boolean | undefined;
 }
 
 /** If this many bytes of input contain a CR but no LF, the input is assumed to have classic Mac OS line endings. */
@@ -40,17 +40,16 @@ const cr = Uint8Array.of(0x0d);
  * buffer, so the caller must copy any line that it still needs after requesting the next group.
  */
 export async function* splitLines(
-  chunks: AsyncIterable<Uint8Array>,
-  { delimiter, maxBytes = Number.POSITIVE_INFINITY, hasQuotes = false }: LineOptions = {},
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  { delimiter, maxBytes = Number.POSITIVE_INFINITY, mixedEndings = false }: LineOptions = {},
 ): AsyncGenerator<Line[]> {
   const queue = createByteQueue();
   let terminator = delimiter ?? lf;
-  let isTerminatorKnown = delimiter !== undefined;
+  let isTerminatorKnown = delimiter !== undefined || mixedEndings;
+  let hasCr = false;
   let count = 0;
   // Whether the buffered bytes belong to an oversized line that is being skipped.
   let isSkipping = false;
-  // Whether the scan is inside quotes. Tracked only until the terminator is known.
-  let inQuotes = false;
 
   const createLine = (data: Uint8Array, lineEnding: string): Line =>
     data.length > maxBytes
@@ -58,16 +57,21 @@ export async function* splitLines(
       : { data, number: ++count, end: lineEnding };
 
   /** Removes the complete lines from the buffer. The search for a terminator starts at `from`. */
-  function takeLines(from: number): Line[] {
+  function takeLines(from: number, isAtEnd: boolean): Line[] {
     const lines: Line[] = [];
     const text = queue.bytes();
     const needle = terminator.length === 1 ? (terminator[0] as number) : terminator;
-    const lineEnding = Buffer.from(terminator).toString("latin1");
+    const find = (at: number): number => (mixedEndings ? findNewline(text, at, isAtEnd) : text.indexOf(needle, at));
+    const { buffer, byteOffset } = text;
+    const terminatorText = decodeLatin1(terminator);
     let start = 0;
-    for (let index = text.indexOf(needle, from); index >= 0; index = text.indexOf(needle, start)) {
+    for (let index = find(from); index >= 0; index = find(start)) {
       const isCrlf = delimiter === undefined && terminator === lf && index > start && text[index - 1] === 0x0d;
+      const lineEnding = isCrlf ? "\r\n" : mixedEndings && text[index] === 0x0d ? "\r" : terminatorText;
       if (!isSkipping) {
-        lines.push(createLine(text.subarray(start, isCrlf ? index - 1 : index), isCrlf ? "\r\n" : lineEnding));
+        // For short lines, the methods of a Uint8Array are several times faster than those of a Buffer.
+        const data = new Uint8Array(buffer, byteOffset + start, (isCrlf ? index - 1 : index) - start);
+        lines.push(createLine(data, lineEnding));
       }
       isSkipping = false;
       start = index + terminator.length;
@@ -76,65 +80,63 @@ export async function* splitLines(
     return lines;
   }
 
-  function hasLf(chunk: Uint8Array): boolean {
-    if (!hasQuotes) {
-      return chunk.includes(0x0a);
-    }
-    return chunk.some((byte) => {
-      inQuotes = inQuotes !== (byte === 0x22);
-      return byte === 0x0a && !inQuotes;
-    });
-  }
-
   /** Checks whether the input uses CR as its line terminator, which is assumed if it contains a CR but no LF. */
-  function usesCrEndings(chunk: Uint8Array, isAtEnd: boolean): boolean {
-    if (!isTerminatorKnown && hasLf(chunk)) {
-      isTerminatorKnown = true;
-    }
-    if (isTerminatorKnown || !(isAtEnd || queue.bytes().length > crDetectionBytes)) {
+  function usesCrEndings(from: number, isAtEnd: boolean): boolean {
+    const text = queue.bytes();
+    isTerminatorKnown ||= text.includes(0x0a, from);
+    if (isTerminatorKnown) {
       return false;
     }
     // The last byte may be the first half of a CRLF.
-    const text = queue.bytes().subarray(0, isAtEnd ? undefined : -1);
-    const hasCr = text.includes(0x0d) && text.some((byte, i) => byte === 0x0d && text[i + 1] !== 0x0a);
-    isTerminatorKnown = hasCr || hasQuotes;
-    return hasCr;
+    hasCr ||= text.subarray(from, isAtEnd ? undefined : -1).includes(0x0d);
+    isTerminatorKnown = hasCr && (isAtEnd || text.length > crDetectionBytes);
+    return isTerminatorKnown;
   }
 
   for await (const chunk of chunks) {
-    const searched = Math.max(0, queue.bytes().length - terminator.length + 1);
+    // Search the end of the previous chunk again: it may be a CR, or the start of a multi-byte terminator.
+    let from = Math.max(0, queue.bytes().length - terminator.length);
     queue.add(chunk);
-    let from = isTerminatorKnown ? searched : 0;
-    if (usesCrEndings(chunk, false)) {
+    if (usesCrEndings(from, false)) {
       terminator = cr;
       from = 0;
     }
-    // Do not split yet if the LFs so far may all be inside quotes.
-    const group = isTerminatorKnown || !hasQuotes ? takeLines(from) : [];
+    const group = takeLines(from, false);
     const rest = queue.bytes();
-    if (rest.length > maxBytes) {
+    const undecidedBytes = mixedEndings && rest.at(-1) === 0x0d ? 1 : 0;
+    if (rest.length - undecidedBytes > maxBytes) {
       if (!isSkipping) {
         group.push(createLine(rest, ""));
       }
       isSkipping = true;
-      // Keep the bytes that may be the start of a multi-byte terminator.
-      queue.drop(rest.length - terminator.length + 1);
+      // Keep the bytes that may be the start of a terminator.
+      queue.drop(rest.length - undecidedBytes - terminator.length + 1);
     }
     yield group;
   }
-  if (usesCrEndings(new Uint8Array(), true)) {
+  if (usesCrEndings(0, true)) {
     terminator = cr;
   }
-  yield takeLines(0);
+  yield takeLines(0, true);
   const last = queue.bytes();
   if (last.length > 0 && !isSkipping) {
     yield [createLine(last, "")];
   }
 }
 
+/** Finds the last byte of the next CR, LF or CRLF. A CR at the end of a read is left until the next byte is known. */
+function findNewline(text: Uint8Array, from: number, isAtEnd: boolean): number {
+  for (let i = from; i < text.length; i++) {
+    if (text[i] === 0x0a || (text[i] === 0x0d && (i + 1 < text.length ? text[i + 1] !== 0x0a : isAtEnd))) {
+      return i;
+    }
+  }
+  return -1;
+}
+
 /** Creates a byte queue. A view returned by `bytes` stays valid until the next call to `add`. */
-function createByteQueue(): { bytes(): Buffer; add(chunk: Uint8Array): void; drop(length: number): void } {
-  let buffer = Buffer.alloc(131_072);
+export function createByteQueue(): { bytes(): Buffer; add(chunk: Uint8Array): void; drop(length: number): void } {
+  let buffer = Buffer.alloc(0);
   let from = 0;
   let to = 0;
   return {
@@ -145,7 +147,7 @@ function createByteQueue(): { bytes(): Buffer; add(chunk: Uint8Array): void; dro
         const grown = Buffer.alloc(2 * size);
         grown.set(buffer.subarray(from, to));
         buffer = grown;
-      } else {
+      } else if (from > 0) {
         buffer.copyWithin(0, from, to);
       }
       from = 0;

@@ -1,7 +1,7 @@
 import { Buffer, isUtf8 } from "node:buffer";
 import { transcodeToUtf8 } from "../encoding.ts";
 import type { Input } from "../input.ts";
-import { findColumn, readCells, type Table } from "./columns.ts";
+import { findColumn, formatNames, readCells, type Table } from "./columns.ts";
 import { readCsvRecords } from "./csv-records.ts";
 import { inspectRecord } from "./csv-sample.ts";
 import { parseDumpLine } from "./dump-line.ts";
@@ -47,17 +47,57 @@ export interface BlankLineCounts {
 }
 
 /** Splits a file into the lines, records or JSON values that become messages. */
-export function splitMessages(input: Input, options: InputFormat, blankLines: BlankLineCounts): AsyncGenerator<Line[]> {
-  const { format, delimiter, encoding, maxBytes } = options;
-  const text = transcodeToUtf8(input.name, input.chunks, encoding ?? (delimiter?.includes(0) ? "binary" : undefined));
+export async function* splitMessages(
+  input: Input,
+  options: InputFormat,
+  blankLines: BlankLineCounts,
+): AsyncGenerator<Line[]> {
+  const { format, delimiter, encoding, skipLines, fromLine, sendBlank, log } = options;
+  const content: Content = { isEmpty: true, hasArray: false, isLoneHeader: false };
+  async function* readText(): AsyncGenerator<Uint8Array> {
+    const textEncoding = encoding ?? (delimiter?.includes(0) ? "binary" : undefined);
+    for await (const chunk of transcodeToUtf8(input.name, input.chunks, textEncoding)) {
+      content.isEmpty &&= chunk.length === 0;
+      content.hasArray ||= format === "json" && chunk.includes(0x5b);
+      yield chunk;
+    }
+  }
+  let hasMessages = false;
+  for await (const group of splitText({ ...input, chunks: readText() }, options, blankLines, content)) {
+    hasMessages ||= group.length > 0;
+    yield group;
+  }
+  const isSkippedOnRequest = skipLines > 0 || fromLine > 1 || sendBlank === false;
+  if (!(hasMessages || content.isEmpty || content.hasArray || content.isLoneHeader || isSkippedOnRequest)) {
+    const reason = blankLines.skipped > 0 ? ": its records are all blank; use --blank-lines send to send them" : "";
+    log(`no messages found in ${input.name}${reason}`);
+  }
+}
+
+/** The properties of an input that explain why it has no messages. */
+interface Content {
+  isEmpty: boolean;
+  /** Whether JSON input has an array, which must be `[]` if there are no messages. */
+  hasArray: boolean;
+  /** Whether there is a header, followed by empty lines at most. */
+  isLoneHeader: boolean;
+}
+
+function splitText(
+  { name, chunks }: Input,
+  options: InputFormat,
+  blankLines: BlankLineCounts,
+  content: Content,
+): AsyncGenerator<Line[]> {
+  const { format, delimiter, maxBytes } = options;
   if (format === "json") {
-    return skipToLine(options.fromLine, splitJsonValues(text, maxBytes));
+    return skipToLine(options.fromLine, splitJsonValues(chunks, maxBytes));
   }
   const lineGroups = skipToLine(
     options.skipLines + 1,
-    splitLines(text, { delimiter, maxBytes, hasQuotes: format === "csv" }),
+    splitLines(chunks, { delimiter, maxBytes, mixedEndings: format === "csv" }),
   );
-  const records = readRecords(input.name, lineGroups, options, blankLines);
+  const records = readRecords(name, lineGroups, options, blankLines, content);
   return format === "messages" ? mapLines(records, parseDumpLine) : records;
 }
 
@@ -82,6 +122,7 @@ async function* readRecords(
   lineGroups: AsyncIterable<Line[]>,
   options: InputFormat,
   blankLines: BlankLineCounts,
+  content: Content,
 ): AsyncGenerator<Line[]> {
   const { format, delimiter, fromLine, table, sendBlank } = options;
   const separator = () => (format === "csv" ? table.separator : undefined);
@@ -100,11 +141,13 @@ async function* readRecords(
         checker.begin(line, isJson);
         skipsBlank ||= isJson && sendBlank === undefined;
       }
+      content.isLoneHeader &&= line.data.length === 0;
       if (isBlank && skipsBlank) {
         blankLines.skipped++;
       } else if (needsHeader && !isBlank) {
         readHeader(name, line, table);
         needsHeader = false;
+        content.isLoneHeader = true;
       } else if (line.number >= fromLine) {
         blankLines.sent += isBlank ? 1 : 0;
         records.push(checker.check(line));
@@ -155,22 +198,29 @@ function isBlankLine({ data, problem }: Line, separator: string | undefined): bo
 
 function readHeader(name: string, { data, number, problem }: Line, table: Table): void {
   const { separator = ",", hasEscapes, keyColumnName } = table;
+  const invalidHeaderError = ({ message }: Error): Error =>
+    new Error(`invalid header on line ${number} of ${name}: ${message}`);
+  // A header that could not be delimited has no data. It is an error even if unused, because it may include records.
+  if (problem && (table.wantsNames || data.length === 0)) {
+    throw invalidHeaderError(problem);
+  }
   if (keyColumnName === undefined && !table.wantsNames) {
     return;
   }
-  if (problem && table.wantsNames) {
-    throw new Error(`invalid header on line ${number} of ${name}: ${problem.message}`);
+  let names: string[];
+  try {
+    names = readCells(Buffer.from(data).toString(), { separator, hasEscapes });
+  } catch (error) {
+    throw invalidHeaderError(error as Error);
   }
-  const names = readCells(Buffer.from(data).toString(), { separator, hasEscapes });
   table.names = names;
   if (keyColumnName === undefined) {
     return;
   }
   const position = findColumn(names, keyColumnName);
   if (position === 0) {
-    const columnList = names.map((column) => JSON.stringify(column.slice(0, 50))).join(", ");
     throw new Error(
-      `column ${JSON.stringify(keyColumnName)} not found in the header on line ${number} of ${name}: columns are ${columnList}; use --skip-lines N to skip lines above the header`,
+      `column ${JSON.stringify(keyColumnName)} not found in the header on line ${number} of ${name}: columns are ${formatNames(names)}; use --skip-lines N to skip lines above the header`,
     );
   }
   table.keyColumn = position;

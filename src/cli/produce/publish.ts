@@ -9,6 +9,9 @@ import type { Line } from "./lines.ts";
 import { createResultTracker } from "./result-tracker.ts";
 import type { Source } from "./source.ts";
 
+/** Maximum number of lines to queue after Ctrl-C. One read can return many more, which would delay the exit. */
+const maxLinesAfterInterrupt = 500;
+
 export interface PublishOptions {
   attributes: Record<string, string>;
   /** Returns the key and payload of a line. Throws if a required key is missing. */
@@ -37,8 +40,14 @@ export async function publish(
   const controller = new AbortController();
   interrupt.signal.addEventListener("abort", () => controller.abort());
 
+  // Backpressure can hold back lines that were read before Ctrl-C. They are still sent if they cannot be read again.
+  let linesAfterInterrupt = source.isStream ? maxLinesAfterInterrupt : 0;
+
   const fail = (line: number, error: unknown) => {
     tracker.recordFailure(line, error);
+    if (!keepGoing || interrupt.signal.aborted) {
+      linesAfterInterrupt = 0;
+    }
     if (keepGoing) {
       return;
     }
@@ -89,7 +98,7 @@ export async function publish(
           usedProducers.add(next);
         }
         await producer.ready();
-        if (controller.signal.aborted) {
+        if (controller.signal.aborted && --linesAfterInterrupt < 0) {
           break;
         }
         send(line);

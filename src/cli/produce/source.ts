@@ -13,6 +13,8 @@ export interface Source {
   progressAt(lines: number): number | undefined;
   /** Whether the input can be resumed with `--from-line`. */
   isResumable: boolean;
+  /** Whether the input is a pipe or a terminal, whose lines cannot be read again. */
+  isStream: boolean;
   readonly blankLines: BlankLineCounts;
 }
 
@@ -39,6 +41,7 @@ export async function readSource(file: string, options: InputFormat): Promise<So
     // Read the start of a file now, to report format errors early. Standard input may not have data yet.
     groups: file === "-" ? groups : await prefetchFirst(groups),
     isResumable: true,
+    isStream: input.size === undefined,
     progressAt: (lines) => size && Math.min(1, (totals.bytes / size) * (lines / totals.lines)),
     blankLines,
   };
@@ -87,6 +90,7 @@ export function createMessageSource(name: string, unit: string, parts: readonly 
     unit,
     groups: groups(),
     isResumable: false,
+    isStream: false,
     progressAt: (lines) => lines / parts.length,
     blankLines: { skipped: 0, sent: 0 },
   };

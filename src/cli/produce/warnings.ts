@@ -1,5 +1,6 @@
 import { Buffer, isUtf8 } from "node:buffer";
 import { isDumpLine } from "./dump-line.ts";
+import { checkDepth } from "./json-syntax.ts";
 import { decodeLatin1, type Line } from "./lines.ts";
 
 /** Warns about lines that look malformed. */
@@ -81,10 +82,9 @@ function opensCell({ data }: Line): boolean {
 
 function isJsonText({ data, problem }: Line): boolean {
   try {
-    return (
-      problem !== undefined ||
-      JSON.parse(Buffer.from(data.buffer, data.byteOffset, data.length).toString()) !== undefined
-    );
+    const text = Buffer.from(data.buffer, data.byteOffset, data.length).toString();
+    checkDepth(text);
+    return problem !== undefined || JSON.parse(text) !== undefined;
   } catch {
     return false;
   }

@@ -61,6 +61,15 @@ function toChunkedStream(text: string, size: number): Readable {
 const stock = jsonSchemaColumnTypes(
   JSON.stringify({ properties: { item: { type: "string" }, pieces: { type: "integer" }, price: { type: "number" } } }),
 );
+
+test("detects the separator if a read ends inside a quoted header cell", async () => {
+  const input = Readable.from(
+    ['"a\n', 'b";pieces\r', "\nx;2\n"].map((text) => Buffer.from(text)),
+    { highWaterMark: 1 },
+  );
+  expect((await convert(input, stock)).rows).toEqual([{ "a\nb": "x", pieces: 2 }]);
+});
+
 const drafts = [
   ...[4, 6, 7].map((n) => `http://json-schema.org/draft-0${n}/schema#`),
   ...["2019-09", "2020-12"].map((name) => `https://json-schema.org/draft/${name}/schema`),

@@ -130,6 +130,41 @@ describe("blank lines", () => {
   });
 });
 
+test.each<[string, string, string[], boolean]>([
+  ["a.csv", "\n \n", [], true],
+  ["a.csv", "a,b\n,\n,\n", ["--header"], true],
+  ["a.csv", "sep=;\n", [], true],
+  ["a.log", "\n", ["--key-from", "field:1"], true],
+  ["a.json", ",", ["--format", "json"], true],
+  ["a.csv", "", [], false],
+  ["a.csv", "\ufeff", [], false],
+  ["a.csv", "a,b\r\n\r\n", ["--header"], false],
+  ["a.json", "[ ]\n", ["--format", "json"], false],
+  ["a.log", "a\n", ["--skip-lines", "1"], false],
+  ["a.log", "a\n", ["--from-line", "2"], false],
+  ["a.log", "\n", ["--blank-lines", "skip"], false],
+])("%s with the content %j and the arguments %j yields no message; warns: %s", async (name, content, args, warns) => {
+  const { code, payloads, stderr } = await send(name, content, "--quiet", ...args);
+  expect([code, payloads, stderr]).toEqual([0, [], warns ? expect.stringContaining("no messages found in") : ""]);
+});
+
+test.each<[object, boolean]>([
+  [{ properties: { order_id: { type: "integer" } } }, true],
+  [{ $ref: "#/$defs/order", $defs: { order: { properties: { order_id: {} } } } }, true],
+  [{ type: "object" }, false],
+  [{ properties: { order_id: {}, price: { type: "number" } } }, false],
+  [{ properties: { "Order ID": {} } }, false],
+  [{ properties: { id: {} }, patternProperties: { "^Order": {} } }, false],
+  [{ properties: { id: {} }, additionalProperties: { type: "integer" } }, false],
+])("compares a header with the JSON Schema %j; warns once: %s", async (schema, warns) => {
+  const file = join(folder, "schema.json");
+  await writeFile(file, JSON.stringify(schema));
+  const args = ["--header", "--schema", `json:header-${topics}`, "--schema-file", file];
+  const { code, stderr } = await send("a.csv", "Order ID,Price\n1,2\n3,4\n", ...args);
+  const warnings = stderr.match(/no column of the header matches.*"Order ID".*"order_id"/g) ?? [];
+  expect([code, warnings.length, stderr.includes("no column")]).toEqual([0, warns ? 1 : 0, warns]);
+});
+
 test("warns once about invalid lines in a JSON Lines file", async () => {
   for (const content of ['{"a":1}\n# x\nTypeError: x\n', '// exported\n{"a":1}\n']) {
     const { code, payloads, stderr } = await send("a.jsonl", content);
@@ -195,6 +230,25 @@ describe("CSV", () => {
   test("supports the CR line endings that Excel for Mac writes", async () => {
     const { payloads } = await send("a.csv", 'id,note\r1,"a\nb"\r2,x\r');
     expect(payloads).toEqual(["id,note", '1,"a\nb"', "2,x"]);
+  });
+
+  test.each([",", "\t"])("accepts mixed line endings in a file with the separator %j", async (separator) => {
+    const rows = ["id,customer", '1,"a\rb\r\nc\nd"', "2,e", "3,f"].map((row) => row.replace(",", separator));
+    for (const content of [`${rows.join("\r")}\n`, `${rows[0]}\n${rows[1]}\r${rows[2]}\r\n${rows[3]}\r`]) {
+      const { code, payloads, stderr } = await send("a.csv", `${content}4`, ...byName);
+      expect({ code, payloads }).toEqual({ code: 1, payloads: rows.slice(1) });
+      expect(stderr).toContain("line 8: cannot extract key");
+    }
+  });
+
+  test("reports the line of an unclosed quote in a multi-line record", async () => {
+    const { stderr } = await send("a.csv", 'a,b\n"x\ny","z\n1,2\n');
+    expect(stderr).toContain("line 2: unterminated quoted field on line 3");
+  });
+
+  test("rejects a header whose unclosed quote would hide the records", async () => {
+    const { code, stderr } = await send("a.csv", 'a,"b\n1,2\n', "--header");
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/invalid header on line 1 .*unterminated/)]);
   });
 
   test.each<[string, string]>([

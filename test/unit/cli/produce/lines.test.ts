@@ -40,16 +40,19 @@ describe("lines", () => {
     expect(await ofText(text)).toEqual(expected);
   });
 
-  test.each<[string, string[]]>([
-    ['a,"b\nc"\rd\r', ['a,"b\nc"', "d"]],
-    ['a,"b\nc"\r', ['a,"b\nc"']],
-    ['"b\nc"\r\nd\r\n', ['"b', 'c"', "d"]],
-    ['5" disk\r\nb\r\n', ['5" disk', "b"]],
-    ['"a', ['"a']],
-  ])("ignores quoted newlines when detecting the line endings of %j", async (text, expected) => {
-    for (const chunks of [[bytes(text)], [...bytes(text)].map((byte) => Uint8Array.of(byte))]) {
-      expect(await linesOf(stream(chunks), { hasQuotes: true })).toEqual(expected);
+  test("splits on any mix of CR, LF and CRLF with mixedEndings, regardless of chunk boundaries", async () => {
+    const input = bytes("a\rb\nc\r\n\r\r\n\n\rd\r");
+    for (let i = 0; i <= input.length; i++) {
+      for (let j = i; j <= input.length; j++) {
+        const chunks = [input.subarray(0, i), input.subarray(i, j), input.subarray(j)];
+        expect(await linesOf(stream(chunks), { mixedEndings: true })).toEqual(["a", "b", "c", "", "", "", "", "d"]);
+      }
     }
+  });
+
+  test("finds a CR at the end of a read after a line that reaches or exceeds the size limit", async () => {
+    const chunks = ["abc\r", "\nabcd\r", "e\r"].map(bytes);
+    expect(await linesOf(stream(chunks), { mixedEndings: true, maxBytes: 3 })).toEqual(["abc", "", "e"]);
   });
 
   test("preserves invalid UTF-8", async () => {
