@@ -3,7 +3,7 @@
 // almost all members, and the whole value yields few errors.
 
 /** A smaller payload cannot hold enough members to matter. */
-const minPayloadSize = 30_000;
+const minPayloadSize = 65_536;
 /** The sample keeps this many members of each array or object. No tuple is longer, so none has its items shifted. */
 const keptMembers = 256;
 /** Of the further members, the sample keeps one in this many. */
@@ -55,17 +55,16 @@ function takeSample(json: unknown, focus: readonly string[]): Sample {
     if (!isContainer(value) || depth > maxDepth) {
       return value;
     }
-    const keys = Array.isArray(value) ? undefined : Object.keys(value);
-    const count = keys?.length ?? (value as unknown as unknown[]).length;
-    const kept = selectIndexes(count, keys ? keys.indexOf(focus[depth] ?? "") : Number(focus[depth])).map(
-      (index) => keys?.[index] ?? String(index),
-    );
-    const members = kept.map((key) => copy(value[key], depth + 1));
-    const result = keys ? Object.fromEntries(kept.map((key, i) => [key, members[i]])) : members;
-    if (kept.length < count || members.some((member) => changed.has(member))) {
-      changed.set(result, keys ? undefined : kept);
+    const { members, kept } = omitMembers(value, focus[depth]);
+    let isChanged = kept !== undefined;
+    for (const key of Object.keys(members)) {
+      members[key] = copy(members[key], depth + 1);
+      isChanged ||= changed.has(members[key]);
     }
-    return result;
+    if (isChanged) {
+      changed.set(members, Array.isArray(value) ? kept : undefined);
+    }
+    return members;
   }
 
   const value = copy(json, 0);
@@ -86,9 +85,24 @@ function takeSample(json: unknown, focus: readonly string[]): Sample {
   };
 }
 
+/** Returns a shallow copy. If it lacks members, `kept` has the original keys of the others. */
+function omitMembers(value: Container, focus: string | undefined): { members: Container; kept?: string[] } {
+  if (Array.isArray(value)) {
+    const kept = value.length > keptMembers ? selectIndexes(value.length, Number(focus)) : undefined;
+    const members = (kept?.map((index) => value[index]) ?? [...value]) as unknown as Container;
+    return kept ? { members, kept: kept.map(String) } : { members };
+  }
+  const keys = Object.keys(value);
+  if (keys.length <= keptMembers) {
+    return { members: { ...value } };
+  }
+  const kept = selectIndexes(keys.length, keys.indexOf(focus ?? "")).map((index) => keys[index] as string);
+  return { members: Object.fromEntries(kept.map((key) => [key, value[key]])), kept };
+}
+
 /** Picks at random within each stride, so that no pattern of invalid members escapes the sample. */
 function selectIndexes(count: number, focus: number): number[] {
-  const indexes = Array.from({ length: Math.min(count, keptMembers) }, (_, i) => i);
+  const indexes = Array.from({ length: keptMembers }, (_, i) => i);
   for (let start = keptMembers; start < count; start += stride) {
     const length = Math.min(stride, count - start);
     if (start <= focus && focus < start + keptMembers) {
