@@ -17,7 +17,7 @@ export interface FuzzResult {
   slowestMs: number;
 }
 
-const maxHeapMb = 256;
+const maxHeapMb = 128;
 
 /** If an input fails, times out or exhausts the heap, rejects with the command that reproduces it. */
 export async function fuzz(job: FuzzJob): Promise<FuzzResult> {

@@ -19,7 +19,7 @@ const limits = {
   limitMs: 5_000,
 };
 
-for (const target of positionals.length > 0 ? positionals : Object.keys(targets)) {
+for (const target of positionals.length > 0 ? positionals : [...Object.keys(targets), "costly"]) {
   try {
     const { inputs, accepted, slowestMs } = await fuzz({ target, ...limits });
     console.log(`${target}: ${inputs} inputs from seed ${limits.first}, ${accepted} accepted, slowest ${slowestMs} ms`);

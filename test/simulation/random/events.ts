@@ -40,6 +40,14 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
       return endAfterDelay(
         cluster.fault({ rpc: "SendMessage", delayMs: 1_000_000_000, times: Number.POSITIVE_INFINITY }),
       );
+    case "drain-topic": {
+      // As a broker does when it shuts down: the calls in flight lose their responses, and their retries are rejected.
+      for (const { application } of stage.actors) {
+        application.link.reset();
+      }
+      const message = "Unable to publish the message: Topic is draining or closed; retry lookup/moved";
+      return endAfterDelay(cluster.fault({ rpc: "SendMessage", code: 7, message, times: Number.POSITIVE_INFINITY }));
+    }
     case "crash-replica":
       return pick(services, event.service).crash(forMs);
     case "pause-process":

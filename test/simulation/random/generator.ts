@@ -124,6 +124,7 @@ const fault: fc.Arbitrary<ScenarioEvent> = fc.oneof(
   { arbitrary: eventOf("kill-broker", { partition: index, forS: outageS, times: oneOf(1, 1, 3) }), weight: 2 },
   eventOf("suspend-broker", { partition: index, forS: outageS }),
   eventOf("block-sends", { forS: outageS }),
+  eventOf("drain-topic", { forS: outageS }),
   eventOf("token-outage", { outage: oneOf("error", "no-token", "hang"), forS: outageS }),
 );
 

@@ -129,7 +129,7 @@ type Fault =
   | { kind: "kill-broker"; partition: number; forS: number; times: number }
   | { kind: "suspend-broker"; partition: number; forS: number }
   /** The brokers respond to every call except SendMessage, as with a hung disk. */
-  | { kind: "block-sends"; forS: number }
+  | { kind: "block-sends" | "drain-topic"; forS: number }
   | { kind: "crash-replica"; service: number; forS: number }
   | { kind: "pause-process"; process: number; forS: number }
   | { kind: "hang-link"; process: number; forS: number }

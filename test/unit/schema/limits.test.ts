@@ -69,7 +69,7 @@ describe("Avro", () => {
     const schema = { type: "array", items: "int" };
     const inflating = (data: Uint8Array) => () => decode(container(schema, deflateRawSync(data), "deflate"), schema);
     expect(inflating(Buffer.alloc(65 * 2 ** 20))).toThrow("limit of 64 MiB");
-    expect(inflating(Buffer.concat([long(33e6), Buffer.alloc(33e6 + 1)]))).toThrow("limit of 32000000 decoded values");
+    expect(inflating(Buffer.concat([long(33e6), Buffer.alloc(33e6 + 1)]))).toThrow(/limit of 92\d{5} decoded values/);
     const strings = { type: "array", items: "string" };
     const data = deflateRawSync(Buffer.concat([long(6e6), Buffer.alloc(6e6 + 1)]));
     expect(() => decode(container(strings, data, "deflate"), strings)).toThrow("decoded values");

@@ -50,7 +50,20 @@ function hasExpired({ isHealthy, scenario, history }: Analysis, service: Service
   // A non-reliable topic has no acknowledgements, and the message may expire in the consumer's buffer.
   const isLate =
     consumedAt >= expiresAt - 1 || (scenario.topic.dispatch === "non-reliable" && send.expiresAt !== undefined);
-  return isLate && (!isPrompt || expiresAt - settledAt < 500);
+  return (isLate && (!isPrompt || expiresAt - settledAt < 500)) || hasExpiredDuringRepair(history, service, send);
+}
+
+/** A message that is published while its subscription is deleted reaches the consumer only when the repair ends. */
+function hasExpiredDuringRepair({ losses }: Analysis["history"], service: ServiceHistory, send: Send): boolean {
+  const { expiresAt = Number.POSITIVE_INFINITY, settledAt = 0 } = send;
+  const deletedAt = losses.findLast(
+    ({ cause, subscription, at }) => cause === "deletion" && subscription === service.subscription && at <= settledAt,
+  )?.at;
+  const repairs = service.processes.flatMap(({ events }) =>
+    events.filter(({ type }) => type === "subscription-repaired"),
+  );
+  const repairedAt = deletedAt === undefined ? undefined : repairs.find(({ at }) => at >= deletedAt)?.at;
+  return repairedAt !== undefined && repairedAt >= expiresAt;
 }
 
 /**
