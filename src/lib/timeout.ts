@@ -29,6 +29,25 @@ export function expireAfter(callback: () => void, ms: number): () => void {
   return () => clearTimeout(timer);
 }
 
+const tickMs = 1_000;
+
+/** Like {@link expireAfter}, but a pause of the process counts as one second, however long it lasts. */
+export function expireAfterRunning(callback: () => void, ms: number): () => void {
+  let cancel: () => void;
+
+  function wait(remainingMs: number): void {
+    if (remainingMs > tickMs) {
+      const timer = setTimeout(() => wait(remainingMs - tickMs), tickMs);
+      cancel = () => clearTimeout(timer);
+    } else {
+      cancel = expireAfter(callback, remainingMs);
+    }
+  }
+
+  wait(ms);
+  return () => cancel();
+}
+
 /** A timeout for one operation. */
 export interface TimeLimit {
   /** Aborts when the timeout expires, when a signal passed to `timeLimit` aborts, or when `end()` is called. */
@@ -40,16 +59,24 @@ export interface TimeLimit {
 }
 
 export function timeLimit(ms: number, ...signals: (AbortSignal | undefined)[]): TimeLimit {
+  return createTimeLimit((onExpired) => expireAfter(onExpired, ms), signals);
+}
+
+/** @param startTimer Returns a function that cancels the timer. */
+export function createTimeLimit(
+  startTimer: (onExpired: () => void) => () => void,
+  signals: readonly (AbortSignal | undefined)[],
+): TimeLimit {
   const controller = new AbortController();
   const abort = () => controller.abort();
   let isExpired = false;
   // Avoid AbortSignal.any, which in Node 24 leaks memory for as long as any of its source signals is alive.
   const cleanups = signals.map((signal) => onAbort(signal, abort));
   cleanups.push(
-    expireAfter(() => {
+    startTimer(() => {
       isExpired = true;
       abort();
-    }, ms),
+    }),
   );
   return {
     signal: controller.signal,

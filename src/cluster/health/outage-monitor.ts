@@ -35,6 +35,9 @@ export function createOutageMonitor(
 ): OutageMonitor {
   const { pendingQueries } = outage;
   const createdAt = now();
+  /** Silence before this time does not count: the client did not exist yet, or its process was paused. */
+  let listeningSince = createdAt;
+  let checkDueAt = 0;
   let activeOperations = 0;
   let maxTimeoutMs = 0;
   let wasUnresponsive = false;
@@ -45,6 +48,7 @@ export function createOutageMonitor(
   function scheduleCheck(): void {
     // `close` can cancel only the latest timer, so there must never be a second one.
     cancelTimer?.();
+    checkDueAt = now() + checkIntervalMs;
     cancelTimer = isClosed || activeOperations === 0 ? undefined : delay(checkSeeds, checkIntervalMs);
   }
 
@@ -56,8 +60,11 @@ export function createOutageMonitor(
 
   function checkSeeds(): void {
     const time = now();
+    if (time - checkDueAt >= unresponsiveAfterMs) {
+      listeningSince = time;
+    }
     const isLate = (url: string) =>
-      time - Math.max(createdAt, pendingQueriesOf(url)?.since ?? time) >= unresponsiveAfterMs;
+      time - Math.max(listeningSince, pendingQueriesOf(url)?.since ?? time) >= unresponsiveAfterMs;
     const hasFailed = (url: string) => pendingQueriesOf(url)?.failure;
     const isUnresponsive =
       urls.some(isLate) &&

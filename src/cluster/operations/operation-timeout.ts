@@ -1,6 +1,6 @@
 import { closedError, DanubeError, isDanubeError } from "../../errors.ts";
 import { type TopicOperation, withDetails } from "../../lib/error-details.ts";
-import { timeLimit } from "../../lib/timeout.ts";
+import { createTimeLimit, expireAfter, expireAfterRunning } from "../../lib/timeout.ts";
 import { tokenTimeoutError } from "../auth/token-failure.ts";
 import type { Cluster } from "../cluster.ts";
 
@@ -11,6 +11,8 @@ export interface CallLimits {
   /** A structured form of `name`, which lets the CLI write a custom timeout message. */
   operation?: TopicOperation;
   timeoutMs: number;
+  /** Whether the timeout excludes the time for which the process is frozen. */
+  excludesPauses?: boolean;
   /** Aborted when the client is closed. */
   closing: AbortSignal;
   /** The abort signal passed by the caller. */
@@ -24,10 +26,11 @@ export interface CallLimits {
  */
 export async function runWithTimeout<T>(
   { outages, tokenOutage }: Cluster,
-  { name, operation, timeoutMs, closing, signal }: CallLimits,
+  { name, operation, timeoutMs, excludesPauses, closing, signal }: CallLimits,
   fn: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const limit = timeLimit(timeoutMs, closing, signal);
+  const startTimer = excludesPauses ? expireAfterRunning : expireAfter;
+  const limit = createTimeLimit((onExpired) => startTimer(onExpired, timeoutMs), [closing, signal]);
   const stopTracking = outages.trackOperation(timeoutMs);
   try {
     return await fn(limit.signal);

@@ -100,6 +100,8 @@ export class SendStalls implements ConditionSource {
     const latestFailure = watchRetries(events, topic, schema.subject);
     const startedAt = now();
     let waitedMs = 0;
+    // Samples do not count the time for which the process is frozen.
+    const runningMs = () => Math.min(now() - startedAt, waitedMs + sampleIntervalMs);
     const source: ConditionSource = {
       sample: () => {
         waitedMs += sampleIntervalMs;
@@ -115,10 +117,10 @@ export class SendStalls implements ConditionSource {
     stalls.watch(source);
     try {
       const created = await create();
-      this.#onCreated(destination, startedAt, latestFailure());
+      this.#onCreated(destination, now() - runningMs(), latestFailure());
       return created;
     } catch (error) {
-      this.onFailure(destination, now() - startedAt, error, latestFailure());
+      this.onFailure(destination, runningMs(), error, latestFailure());
       throw error;
     } finally {
       stalls.unwatch(source);

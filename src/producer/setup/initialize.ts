@@ -35,8 +35,7 @@ export interface SetupHistory {
 }
 
 /**
- * Performs the broker calls for `createProducer`, which create the topic, its producers and any subscriptions. They
- * share one timeout, so that its grace period after a pause covers all of them.
+ * Performs the broker calls for `createProducer`, which create the topic, its producers and any subscriptions.
  */
 export function setUpProducer(
   context: SetupContext,
@@ -144,6 +143,8 @@ function limitsOf({ closing }: ClientContext, { topic, createTimeoutMs, signal }
     name: `createProducer for ${topic}`,
     operation: { name: "createProducer", topic },
     timeoutMs: createTimeoutMs,
+    // Platforms freeze a function between its warm-up and its first invocation.
+    excludesPauses: true,
     closing,
     signal,
   };

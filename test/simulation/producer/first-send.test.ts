@@ -95,12 +95,14 @@ scenario("a later attempt creates the subscriptions if the client could not fini
   await expectSubscribed(sim);
 });
 
-scenario("a process that is frozen during its warm-up finishes it afterwards", async (sim) => {
-  const { app, danube } = await setUp(sim, { generation: "0.15" });
+scenario.each([59_000, 70_000])("a process that is frozen for %i ms finishes its warm-up", async (sim, frozenMs) => {
+  await setUp(sim, { generation: "0.15" });
+  const app = sim.spawn({ rttMs: 450 });
+  const danube = app.connect();
   const { send, ready } = app.modules.lazyProducer(danube, options);
   void ready();
   app.pause();
-  await sim.sleep(70_000);
+  await sim.sleep(frozenMs);
   app.resume();
   await send("first");
   expect(await texts(await danube.subscribe(billing), 1)).toEqual(["first"]);

@@ -41,10 +41,10 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
         cluster.fault({ rpc: "SendMessage", delayMs: 1_000_000_000, times: Number.POSITIVE_INFINITY }),
       );
     case "drain-topic": {
-      // As a broker does when it shuts down: the calls in flight lose their responses, and their retries are rejected.
-      for (const { application } of stage.actors) {
-        application.link.reset();
-      }
+      // As a broker does when it shuts down: a call loses its response, and its retries are rejected.
+      const endDrop = cluster.fault({ rpc: "SendMessage", drop: "response" });
+      await sim.sleep(200);
+      endDrop();
       const message = "Unable to publish the message: Topic is draining or closed; retry lookup/moved";
       return endAfterDelay(cluster.fault({ rpc: "SendMessage", code: 7, message, times: Number.POSITIVE_INFINITY }));
     }

@@ -155,19 +155,29 @@ const busyPublisher: fc.Arbitrary<PublisherSpec> = fc
     link,
     timeoutS,
     lifetime: spec.lifetime === "lazy" ? "lazy" : "long",
-    messages: 40,
-    intervalMs: 100,
+    messages: 100,
+    intervalMs: 35,
     bytes: 0,
   }));
 
+/** Strikes while the publisher is busy. */
+const publisherFault: fc.Arbitrary<ScenarioEvent> = fc
+  .oneof({ arbitrary: fault, weight: 4 }, eventOf("drain-topic", { forS: outageS }))
+  .filter(({ kind }) => kind !== "crash-replica")
+  .map((event) => ({ ...event, atS: 1 + (event.atS % 3), ...("process" in event && { process: event.process % 2 }) }));
+
 /** Without consumers, a scenario costs a fraction of the time, so the rare moments of publishing get more tries. */
 const publishersOnly: fc.Arbitrary<Scenario> = fc
-  .record({ seed, events, cluster, topic, publisher: busyPublisher, script })
-  .map(({ events, publisher, script, ...rest }) => ({
+  .record({
+    seed,
+    events: fc.array(publisherFault, { maxLength: 2 }),
+    cluster,
+    topic,
+    publisher: busyPublisher,
+    script,
+  })
+  .map(({ publisher, script, ...rest }) => ({
     ...rest,
-    events: events
-      .filter(({ kind }) => !["deploy", "crash-replica", "grow"].includes(kind))
-      .map((event) => ({ ...event, atS: event.atS % 4, ...("process" in event && { process: event.process % 2 }) })),
     publishers: [{ ...publisher, listsSubscriptions: false }],
     services: [],
     requester: null,

@@ -5,8 +5,8 @@ import { links } from "../scenario.ts";
 import { type Analysis, pausedMs, seconds, slackMs, type Violation } from "./analysis.ts";
 import { warningsOf } from "./health.ts";
 
-/** Without a fault, a producer is ready this long after its first call, on any link. */
-const creationMs = 8_000;
+/** Without a fault, a producer is ready this long after its first call, on any link, even with `admin`. */
+const creationMs = 12_000;
 
 function* sendsOf({ history }: Analysis): Iterable<[ScriptRun, ScriptSend]> {
   for (const run of history.scriptRuns) {
