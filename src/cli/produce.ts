@@ -88,7 +88,34 @@ failure, reports which lines were published and how to resume.
   danube produce /default/orders -m '{"id":1}'
   danube produce /default/orders orders.csv --header --key-from csv:customer
   danube produce /default/orders export.json --format json
-  tail -f app.log | danube produce /default/logs --order none`,
+  tail -f app.log | danube produce /default/logs --order none
+
+CSV and TSV: Quotes can be escaped as "" or \\". In TSV, quotes are literal unless they enclose the whole cell. Line
+endings inside quotes are published unchanged, and count in line numbers. A header, or a record that is converted to an
+object, can have up to 100,000 columns.
+
+With --header and a schema, a line fails unless each cell converts exactly to its field's type:
+
+  number        1250.5, 1,250.5, 1.250,5, 1 250,5 or 1.5e3. No currencies,
+                percentages or N/A, and no integers or decimals that a
+                spreadsheet has rounded (1.23457E+11).
+  boolean       true, false, t, f, 1 or 0
+  date, timestamp
+                ISO 8601, 2026-07-01 10:00:00+02 or 2026-07-01 10:00:00 UTC.
+                Non-local timestamps require a time zone. Avro timestamps also
+                accept the underlying number. No ambiguous dates (01/07/2026)
+                or spreadsheet serial dates. A millisecond column rejects a
+                count of seconds and a time with microseconds.
+  list, object  JSON
+
+The date rules apply to Avro's logical types, Protobuf's Timestamp, and the formats date and date-time in every JSON
+Schema draft. An empty cell becomes null if the field allows null, or else "" if the field allows that. Otherwise the
+field is omitted, as with a number, a date, an enum or a validated format.
+
+Without --decimal, the first unambiguous number in a numeric column sets the file's decimal separator, and numbers with
+the other one are rejected. Before an ambiguous number is sent, the first 20 records are searched, waiting up to 2 s on
+a pipe. While the separator is unknown, 1,250 is rejected, and 2.000 is read as 2, with one warning for an integer
+column or a semicolon-separated file.`,
   options,
   run,
 });

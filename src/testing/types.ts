@@ -131,7 +131,7 @@ export interface WebOptions {
 
 /**
  * A known Danube bug that loses, delays or stalls messages. The versions known to be affected are shown in parentheses.
- * If no versions are shown, the bug affects all versions.
+ * If no versions are shown, the bug affects all versions, and no fix is known.
  *
  * - `"unread-stream-blocks-topic"` (0.15 and earlier): a reliable topic is blocked if a subscribed consumer does not
  *   open or read its stream. Producers stop receiving responses after 37 messages. For a key-shared subscription, the
@@ -378,8 +378,8 @@ export interface EmbeddedBroker {
    */
   readonly webUrl: string | undefined;
   /**
-   * Returns the messages that the broker accepted for a topic or partition, oldest first. The result is limited to the
-   * newest 100,000 messages.
+   * Returns the messages that the broker accepted for a topic or partition, in the order accepted. For a partitioned
+   * topic, this includes all partitions. The broker keeps the newest 100,000 messages of each topic or partition.
    *
    * @example
    * ```ts
