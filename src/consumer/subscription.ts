@@ -68,6 +68,9 @@ export interface HandlerContext {
 /**
  * A message handler for {@link Subscription.run}. With automatic acknowledgement, the message is acknowledged when the
  * handler returns or its promise resolves. The return value is ignored.
+ *
+ * Each attempt receives a separate message object, which you can modify, spread, or pass to a worker thread with
+ * `postMessage`. If the payload cannot be decoded, copies of the message omit `payload`.
  */
 export type Handler<T> = (message: Message<T>, context: HandlerContext) => unknown;
 
@@ -108,6 +111,9 @@ export interface RunOptions extends ReadOptions {
    * A timed-out handler keeps its `concurrency` slot and its key until it settles, for at most `handlerTimeoutMs` or
    * 5 s, whichever is less. `run` and `close()` also wait for it, but not beyond the timeout of `stop()` or `close()`.
    * A handler that takes longer may run concurrently with the retry and with later messages that have the same key.
+   *
+   * The retry delay, the dead letter and the error reply to a requester do not wait for a timed-out handler. Its calls
+   * to `ack()`, `nack()` and `checkpoint()` have no effect, but a late `reply()` is still sent.
    *
    * Default: no timeout.
    */
@@ -300,14 +306,14 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
   readonly run: (handler: Handler<T>, options?: RunOptions) => Promise<RunResult>;
   /**
    * Stops consuming messages. The active `for await` loop or `run` call finishes its current messages and then ends. To
-   * resume, start another loop or call `run` again.
+   * resume, start another loop or call `run` again. A handler may call `stop()`.
    *
    * If no loop or `run` call is active, the next one ends immediately. The same applies if the current one was already
    * ended by `forMs` or `signal`.
    *
    * A shared subscription releases its queued messages to other consumers. A key-shared subscription first delivers the
    * messages already assigned to this consumer, because no other consumer would receive them. A stopped key-shared
-   * subscription cannot be resumed.
+   * subscription cannot be resumed: call `subscribe` again.
    *
    * @example
    * ```ts
@@ -327,9 +333,13 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
    * consumer. The broker redelivers messages that are still unacknowledged after the timeout. This method is
    * idempotent.
    *
+   * It also waits for manual acknowledgements, and finishes dead letters that have been started. If it has to abandon
+   * messages, it warns with `CLOSE_WAITS`, unless `timeoutMs` is 0.
+   *
    * If you call `close()` from a handler or a `for await` loop, it does not wait for the caller's current message. This
    * behavior requires `AsyncLocalStorage`. It is not available in browsers, or in loops on Workers and Bun 1.3.14. In
-   * those cases, `close()` waits until the timeout expires.
+   * those cases, `close()` waits until the timeout expires. A synchronous call from a timer or event callback also
+   * waits for the current message.
    *
    * @example
    * ```ts
