@@ -281,6 +281,16 @@ export interface AdminSubscriptions {
    * replaying them twice, pass the returned `next` offset as the `from` option of the next call for the same partition
    * and subscription.
    *
+   * In these cases, the replay continues with a warning on the console:
+   *
+   * - The dead letter has no `x-original-schema`, and the subject has several versions: it is replayed without a schema
+   *   ID. If the client cannot publish it, the broker replays it without its key.
+   * - The token lacks `Produce`, and the dead letter has a checkpoint but no key, schema or deadline: the broker
+   *   replays it, and every subscription resumes from the checkpoint.
+   * - The token lacks `ReadPayload`, and `deadLetterTopic` is omitted: the broker replays all dead letters unchanged,
+   *   including those of other subscriptions. If the failure policy of another topic in the namespace uses the same
+   *   dead-letter topic, the call rejects with `PERMISSION_DENIED` instead.
+   *
    * @example
    * ```ts
    * for (const { replayed, next } of await admin.subscriptions.replayDeadLetters("/default/orders", "billing")) {

@@ -58,9 +58,12 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
    * {@link ExpiringToken} to specify the expiry time. The token is sent in the `authorization: Bearer …` header. For
    * Danube 0.10 and earlier, the `Bearer` prefix is omitted.
    *
-   * The client caches the function's result until the token expires or a broker responds with `UNAUTHENTICATED`.
-   * Concurrent calls share a single token refresh. If the function throws or hangs, calls retry until their timeout,
-   * and open subscriptions retry indefinitely.
+   * The client caches the function's result. It refreshes the token 5 s before expiry, and when a broker responds with
+   * `UNAUTHENTICATED`. Concurrent calls share one refresh. If a refresh fails, the client uses the old token until it
+   * expires.
+   *
+   * If the function throws or hangs, calls retry until their timeout, and open subscriptions retry indefinitely. After
+   * three consecutive failures, the client calls the function at most four times per second.
    *
    * This option is equivalent to `with_token` in the Rust client and `WithTokenSupplier` in the Go client.
    */
