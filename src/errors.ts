@@ -1,5 +1,4 @@
 import { bunBuildHint } from "./lib/bun-build-hint.ts";
-import { checkOptions } from "./lib/check.ts";
 import { detailsOf, withDetails } from "./lib/error-details.ts";
 import { sanitizeText } from "./lib/safe-text.ts";
 import { CallFailure } from "./transport/call-failure.ts";
@@ -133,7 +132,7 @@ export class DanubeError extends Error {
 
   /** Creates a `DanubeError`. Use this constructor in tests to simulate client failures. */
   constructor(code: DanubeErrorCode, message: string, options: DanubeErrorOptions = {}) {
-    checkOptions("the options of DanubeError", options, ["cause", "retryable", "outcome"]);
+    // Unknown keys are accepted, so that a catch block can pass another error as the options.
     super(sanitizeText(String(message)), options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.retryable = options.retryable ?? retryableCodes.has(code);

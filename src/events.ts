@@ -349,7 +349,7 @@ export function createEventLog(onEvent: ((event: DanubeEvent) => void) | undefin
       }
       if (!onEvent) {
         if (event.type === "warning") {
-          console.warn(`danube: ${event.message}`);
+          console.warn(`danube: ${event.code}: ${event.message}`);
         }
         return;
       }

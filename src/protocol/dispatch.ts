@@ -31,7 +31,11 @@ export interface ReliableDispatch {
   readonly retention: "until-acknowledged" | "until-expired";
   /** See {@link ReliableOptions.retentionSeconds}. */
   readonly retentionSeconds: number;
-  /** Whether at least one option was passed to {@link reliable}. */
+  /**
+   * Whether at least one option was passed to {@link reliable}.
+   *
+   * @ignore
+   */
   readonly chosen: boolean;
 }
 

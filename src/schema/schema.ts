@@ -112,11 +112,17 @@ export interface Schema<T, Decoded = T> {
    *
    * If this property is omitted, payloads are encoded with `encode`. String and JSON schemas then keep their type, and
    * all other schemas use Bytes.
+   *
+   * @ignore
    */
   readonly beforeRegistry?: SchemaBeforeRegistry<T, Decoded> | undefined;
   /** @deprecated This property has no effect. */
   readonly registry?: unknown;
-  /** For internal use. Returns a copy of the schema whose `encode` and `decode` functions report warnings. */
+  /**
+   * For internal use. Returns a copy of the schema whose `encode` and `decode` functions report warnings.
+   *
+   * @ignore
+   */
   readonly warning?:
     | ((
         schema: Schema<never, unknown>,

@@ -27,7 +27,8 @@ export interface TopicRecord {
   log: TopicLog | undefined;
   /** The log that a killed broker still has on its disk. Set only with the bug `restart-redelivers-old-log`. */
   oldLog?: { readonly broker: number; readonly messages: TopicLog["messages"] } | undefined;
-  readonly acceptedMessages: AcceptedMessage[];
+  /** `order` counts the accepted messages of all topics. */
+  readonly acceptedMessages: { readonly order: number; readonly message: AcceptedMessage }[];
   /**
    * Failure policies by subscription name. Includes explicit policies, and the default policy of each other
    * subscription of a reliable topic that has had a consumer.

@@ -218,8 +218,14 @@ export async function startObservedBroker(
     urls: proxy
       ? [addressesOf(0).connectUrl]
       : nodes.all.map(({ server }) => `${scheme}://${urlHost}:${server.port()}`),
-    messages: (topic) =>
-      metadata.topics.get(topic)?.acceptedMessages.slice(-maxAcceptedMessages).map(withMessageToJson) ?? [],
+    messages(topic) {
+      const isPartition = (name: string) => name.replace(/-part-\d+$/, "") === topic;
+      return [...metadata.topics.values()]
+        .filter(({ name }) => name === topic || isPartition(name))
+        .flatMap(({ acceptedMessages }) => acceptedMessages.slice(-maxAcceptedMessages))
+        .sort((a, b) => a.order - b.order)
+        .map(({ message }) => withMessageToJson(message));
+    },
     topics: () => {
       const brokers = nodes.all.map(({ broker }) => broker);
       return [...metadata.topics.values()].map((record) => toTopicState(record, brokers));

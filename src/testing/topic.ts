@@ -12,6 +12,7 @@ import { defaultPolicyForTopic } from "./dead-letters.ts";
 import type { BugStall, MessageLoss } from "./fault-effects.ts";
 import type { TopicLog, TopicRecord } from "./metadata.ts";
 import { createTopicSchema, type StoredTopicSchema } from "./schema/topic-schema.ts";
+import type { AcceptedMessage } from "./types.ts";
 
 /** A registered producer. It stays registered until the topic is unloaded. */
 export interface ProducerEntry {
@@ -55,6 +56,7 @@ export interface Topic {
 /** Maximum number of messages that `messages()` returns per topic. Up to twice as many messages are kept in memory. */
 export const maxAcceptedMessages = 100_000;
 const decoder = new TextDecoder();
+let acceptedCount = 0;
 
 export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, brokerIndex: number): Topic {
   const { metadata, dispatch, observer } = clusterContext;
@@ -235,7 +237,7 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
 
 function recordAccepted(record: TopicRecord, message: StreamMessage, broker: number): void {
   const { payload, attributes, routingKey, producerName, requestId, publishTime, schemaId, schemaVersion } = message;
-  record.acceptedMessages.push({
+  const accepted: AcceptedMessage = {
     topic: record.name,
     payload,
     // Decoded lazily, because most messages are never inspected.
@@ -250,7 +252,8 @@ function recordAccepted(record: TopicRecord, message: StreamMessage, broker: num
     schemaId,
     schemaVersion,
     broker,
-  });
+  };
+  record.acceptedMessages.push({ order: acceptedCount++, message: accepted });
   // Trim in bulk, because removing one element from the front of the array costs as much as removing half of its
   // elements.
   if (record.acceptedMessages.length >= 2 * maxAcceptedMessages) {

@@ -1,4 +1,3 @@
-import { checkOptions } from "../lib/check.ts";
 import { detailsOf, withDetails } from "../lib/error-details.ts";
 
 /**
@@ -76,7 +75,6 @@ export class CallFailure extends Error {
 
   /** Creates a failure of the given kind. Intended for custom transports. */
   constructor(kind: FailureKind, message: string, options: CallFailureOptions = {}) {
-    checkOptions("the options of CallFailure", options, ["status", "metadata", "cause"]);
     super(message, { cause: options.cause });
     this.kind = kind;
     this.status = options.status;

@@ -1,5 +1,5 @@
-// Checks the README, docs/ and examples/: every TypeScript block compiles, complete programs run against the embedded
-// broker, links resolve, and the CLI accepts the documented options.
+// Checks the README, docs/ and examples/: every TypeScript block compiles, the examples of each page run in sequence on
+// one embedded broker, links resolve, and the CLI accepts the documented options.
 
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -57,17 +57,22 @@ async function feed(broker: EmbeddedBroker, topic: string, ended: Promise<unknow
     isEnded = true;
   };
   ended.then(stop, stop);
-  await broker.createTopic(topic);
-  while (!isEnded) {
-    await broker.publish(topic, JSON.stringify({ id: "1", total: 5 }));
+  const acksBefore = broker.calls("Ack");
+  // Give the program time to create the topic with its own options.
+  for (const createAt = Date.now() + 5_000; !isEnded; ) {
+    if (broker.topics().some((state) => state.topic.replace(/-part-\d+$/, "") === topic)) {
+      await broker.publish(topic, JSON.stringify({ id: "1", total: 5 }));
+    } else if (Date.now() > createAt) {
+      await broker.createTopic(topic);
+    }
     await sleep(100);
   }
-  return broker.calls("Ack") > 0;
+  return broker.calls("Ack") > acksBefore;
 }
 
 /** Runs a program until it exits. A program that handles SIGTERM receives one, as it would in production. */
-async function runProgram(runtime: Runtime, { name, file, code }: Block): Promise<void> {
-  await using broker = await startBroker({ generation: "0.19" });
+async function runProgram(broker: EmbeddedBroker, runtime: Runtime, { name, file, code }: Block): Promise<void> {
+  const sendsBefore = broker.calls("SendMessage");
   const topic = /\.subscribe\(\{\s*topic: "([^"]+)"/.exec(code)?.[1];
   const reads = topic !== undefined && !code.includes("startBroker(");
   const stopped = code.includes('"SIGTERM"') ? 'setTimeout(() => process.kill(process.pid, "SIGTERM"), 1_000);' : "";
@@ -78,11 +83,44 @@ async function runProgram(runtime: Runtime, { name, file, code }: Block): Promis
   const acknowledged = !reads || (await feed(broker, topic, running));
   const finished = await running;
   const sends = code.includes("send(") && !code.includes("startBroker(") && stopped === "";
-  if (finished.code !== 0 || !acknowledged || (sends && broker.calls("SendMessage") === 0)) {
+  if (finished.code !== 0 || !acknowledged || (sends && broker.calls("SendMessage") === sendsBefore)) {
     throw new Error(
       `${name} on ${runtime} exited with code ${finished.code} after ${broker.calls("SendMessage")} sends:\n${finished.output}`,
     );
   }
+}
+
+/** Whether a block uses the client of context.d.ts, and needs no file or host of its own. */
+const isFragment = (block: Block) =>
+  !isProgram(block) &&
+  !block.name.startsWith(recipesPage) &&
+  /\b(danube|admin)\.\w/.test(block.code) &&
+  !/\bconnect(Admin)?\(|from "(\.|cloudflare:)|\.listen\(|\bexport /.test(block.code);
+
+async function runFragments(broker: EmbeddedBroker, fragments: readonly Block[]): Promise<void> {
+  const files = fragments.map(({ file, code }) => {
+    writeFileSync(join(folder, `run-${file}`), code);
+    return join(folder, `run-${file}`);
+  });
+  const args = ["test/docs/run-fragments.ts", broker.urls[0] as string, ...files];
+  const { code, output } = await runOn("node", args, { timeoutMs: 120_000 });
+  expect(code, output).toBe(0);
+}
+
+/** Runs the examples in the order of the page, as a reader would. */
+async function runPage(runtime: Runtime, page: string): Promise<void> {
+  await using broker = await startBroker({ generation: "0.19" });
+  const fragments: Block[] = [];
+  const flushFragments = async () => fragments.length > 0 && runFragments(broker, fragments.splice(0));
+  for (const block of blocksOf(page)) {
+    if (isProgram(block)) {
+      await flushFragments();
+      await runProgram(broker, runtime, block);
+    } else if (isFragment(block)) {
+      fragments.push(block);
+    }
+  }
+  await flushFragments();
 }
 
 /** Returns GitHub's anchor for a heading. */
@@ -139,20 +177,19 @@ async function commands(): Promise<void> {
 rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
 const blocks = pages().flatMap(blocksOf);
-const programs = blocks.filter(isProgram).flatMap((block) => {
-  const targetRuntimes: readonly Runtime[] = block.name.startsWith("README.md") ? runtimes : ["node"];
-  return targetRuntimes.map((runtime) => ({ runtime, block }));
-});
+const runnablePages = pages().filter((page) => blocksOf(page).some((block) => isProgram(block) || isFragment(block)));
 
 test("the docs contain no broken links", links);
 
 test("every TypeScript block in the docs compiles", async () => {
-  expect(programs).not.toEqual([]);
+  expect(runnablePages).not.toEqual([]);
   await compile(blocks);
 });
 
 test("the CLI accepts every option used in the docs", commands);
 
-for (const { runtime, block } of programs) {
-  test.concurrent(`${block.name} runs on ${runtime}`, () => runProgram(runtime, block));
+for (const page of runnablePages) {
+  for (const runtime of page === "README.md" ? runtimes : (["node"] as const)) {
+    test.concurrent(`the examples of ${page} run in sequence on ${runtime}`, () => runPage(runtime, page));
+  }
 }

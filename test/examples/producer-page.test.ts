@@ -154,9 +154,7 @@ function parseOutput({ code, output }: RunResult) {
     code,
     prints: lines.filter((line) => !isWarning(line)),
     // On a busy machine the broker may stall for over a second. That warning is unrelated to the example.
-    warnings: lines
-      .filter((line) => isWarning(line) && !line.startsWith("danube: no broker is responding"))
-      .map(warningOf),
+    warnings: lines.filter((line) => isWarning(line) && !line.startsWith("danube: NO_BROKER_ANSWERS: ")).map(warningOf),
   };
 }
 

@@ -60,6 +60,8 @@ describe("DanubeError", () => {
   test("sets the outcome property only if an outcome is provided", () => {
     expect(new DanubeError("TIMEOUT", "x").outcome).toBeUndefined();
     expect(new DanubeError("TIMEOUT", "x", { outcome: "unknown" }).outcome).toBe("unknown");
+    const caught = new DanubeError("UNAVAILABLE", "x", { outcome: "unknown", retryable: false });
+    expect(new DanubeError(caught.code, "order 7", caught)).toMatchObject({ outcome: "unknown", retryable: false });
   });
 
   test("does not expose its brand symbol as an enumerable property", () => {

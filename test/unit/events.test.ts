@@ -26,7 +26,11 @@ describe("without a listener", () => {
     log.emit(warning("one"));
     log.emit(warning("two"));
     log.emit(warning("one", "AMBIGUOUS_OWNER"));
-    expect(warn.mock.calls).toEqual([["danube: one"], ["danube: two"], ["danube: one"]]);
+    expect(warn.mock.calls).toEqual([
+      ["danube: BROKER_ADDRESS: one"],
+      ["danube: BROKER_ADDRESS: two"],
+      ["danube: AMBIGUOUS_OWNER: one"],
+    ]);
     expect(log.warnings()).toEqual([warning("one"), warning("two"), warning("one", "AMBIGUOUS_OWNER")]);
   });
 
@@ -69,7 +73,11 @@ describe("incidents", () => {
       log.warn("MESSAGES_DROPPED", "dropping");
       log.warn("FROM_IGNORED", "advice");
     }
-    expect(warn.mock.calls).toEqual([["danube: dropping"], ["danube: advice"], ["danube: dropping"]]);
+    expect(warn.mock.calls).toEqual([
+      ["danube: MESSAGES_DROPPED: dropping"],
+      ["danube: FROM_IGNORED: advice"],
+      ["danube: MESSAGES_DROPPED: dropping"],
+    ]);
   });
 
   test("limits a flood of failed messages without silencing later failures", () => {
@@ -80,7 +88,7 @@ describe("incidents", () => {
     expect(warn).toHaveBeenCalledTimes(100);
     pass(30_000);
     log.warn("MESSAGE_SET_ASIDE", "later");
-    expect(warn).toHaveBeenLastCalledWith("danube: later");
+    expect(warn).toHaveBeenLastCalledWith("danube: MESSAGE_SET_ASIDE: later");
     expect(log.warnings()).toHaveLength(100);
   });
 });

@@ -120,8 +120,6 @@ const otherRows: Row[] = [
     ["TlsOptions", ({ brokers }) => connect({ brokers, tls: bad() })],
   ]),
   ["ReliableOptions", () => main.reliable(bad())],
-  ["DanubeErrorOptions", () => new main.DanubeError("TIMEOUT", "late", bad())],
-  ["CallFailureOptions", () => new main.CallFailure("lost", "cut", bad())],
 
   ...[main.bytes, main.text, main.int64, main.double].map((create): Row => ["SchemaOptions", () => create("s", bad())]),
   ["SchemaVersion", () => main.text("s", { version: bad({ min: 1 }) })],
@@ -174,6 +172,7 @@ const otherRows: Row[] = [
 
 /** The object types that the API accepts, or that are named like options, but that need no row. */
 const exempt = {
+  "options of errors, for which a catch block may pass another error": ["DanubeErrorOptions", "CallFailureOptions"],
   "base types of options that have a row": ["DefinitionOptions", "TelemetryOptions"],
   "implementations, which may have additional members": [
     ...[

@@ -53,6 +53,7 @@ export function createDenoProject(folder: string, npmProject: string, version: s
   }
   const [, text = ""] = /```json\n(.*?)```/s.exec(readFileSync("README.md", "utf8")) ?? [];
   const config = JSON.parse(isBefore(version, "2.3.6") ? text.replace('"links"', '"patch"') : text);
+  // Pinned, whereas the README allows any release of Zod 4.
   config.imports.zod = `npm:zod@${devDependencies.zod}`;
   writeFileSync(join(project, "deno.json"), JSON.stringify(config));
   return project;

@@ -86,10 +86,10 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     writeFileSync(join(project, "publish.mjs"), publisher);
     writeFileSync(
       join(project, "consume.mjs"),
-      `${consumer.replace(/console\.log.*/, "$& messages.stop();")}await danube.close();`,
+      `${consumer.replace(/console\.log.*/, "$& orders.stop();")}await danube.close();`,
     );
-    expect(await succeeds(start("publish.mjs"))).toContain("message 1 of first_producer is in /default/first_topic");
-    expect(await succeeds(start("consume.mjs"))).toMatch(/Hello Danube.*source: .readme./s);
+    expect(await succeeds(start("publish.mjs"))).toMatch(/stored in partition [0-2]/);
+    expect(await succeeds(start("consume.mjs"))).toMatch(/id: .o-1.,\s+total: .*12/s);
   });
 
   test.concurrent.each<[string, BrokerOptions, object]>([

@@ -15,8 +15,9 @@ test("the package resolves to the full client in a Worker", async () => {
 
 /** Starts a Worker whose handler is a program of the README. */
 async function readmeWorker(program: string, brokers: string) {
-  const [importLine, ...body] = program.replace(docsBroker, brokers).trim().split("\n");
-  const contents = `${importLine}
+  const lines = program.replace(docsBroker, brokers).trim().split("\n");
+  const body = lines.filter((line) => !line.startsWith("import "));
+  const contents = `${lines.filter((line) => line.startsWith("import ")).join("\n")}
     export default {
       async fetch() {
         const logged = [];
@@ -35,7 +36,7 @@ test.each(["0.15", "0.19"] as const)("the README's publisher and consumer run in
   await using broker = await startBroker({ generation });
   const [publisher = "", consumer = ""] = blocksOf("README.md").map(({ code }) => code);
   const publishing = await readmeWorker(publisher, broker.urls.join());
-  expect(await publishing.request({})).toEqual(["message 1 of first_producer is in /default/first_topic"]);
-  const consuming = await readmeWorker(consumer.replace(/console\.log.*/, "$& messages.stop();"), broker.urls.join());
-  expect(await consuming.request({})).toEqual(["Hello Danube", { source: "readme" }]);
+  expect(await publishing.request({})).toEqual([expect.stringMatching(/^stored in partition [0-2]$/)]);
+  const consuming = await readmeWorker(consumer.replace(/console\.log.*/, "$& orders.stop();"), broker.urls.join());
+  expect(await consuming.request({})).toEqual([{ id: "o-1", total: 12 }]);
 });

@@ -99,7 +99,10 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
   constructor({ subscription, consumer, namespace, ...options }: DanubeServerOptions) {
     super();
     rejectTopicOption('"consumer"', consumer);
-    this.#options = { onEvent: (event) => event.type === "warning" && this.logger.warn(event.message), ...options };
+    this.#options = {
+      onEvent: (event) => event.type === "warning" && this.logger.warn(`${event.code}: ${event.message}`),
+      ...options,
+    };
     this.#namespace = namespace;
     this.#defaults = { subscription, schema: jsonDecoder, create: { dispatch: "reliable" }, ...consumer };
     this.#connection = this.#connect();

@@ -198,7 +198,8 @@ function classifierFromRules<C extends string>(table: readonly ErrorRule<C>[]): 
     const { action = "fail" } = rule;
     const outcome =
       call === "SendMessage" ? (rule.outcome ?? (reason.kind === "status" ? "rejected" : "unknown")) : undefined;
-    const detail = [reason.message, rule.hint].filter(Boolean).join("; ");
+    const hint = rule.code === "NAMESPACE_NOT_FOUND" ? namespaceHint(call, topic) : rule.hint;
+    const detail = [reason.message, hint].filter(Boolean).join("; ");
     const error = new DanubeError(rule.code, `${call} for ${topic}: ${detail}`, {
       cause: reason,
       outcome,
@@ -206,6 +207,11 @@ function classifierFromRules<C extends string>(table: readonly ErrorRule<C>[]): 
     });
     return { error: withDetails(error, rule.options && { options: rule.options }), action };
   };
+}
+
+/** Only a call that creates a topic needs the namespace to exist. */
+function namespaceHint(call: string, topic: string): string | undefined {
+  return call.startsWith("Create") ? `create it with \`danube namespaces create ${topic.split("/")[1]}\`` : undefined;
 }
 
 export const classify: Classifier<CallName> = classifierFromRules([...commonRules, ...fallbackRules]);

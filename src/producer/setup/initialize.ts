@@ -19,7 +19,7 @@ import {
   type TopicProducers,
 } from "./partition-set.ts";
 import { prefetchOwners } from "./prefetch.ts";
-import type { TopicProducer } from "./registration.ts";
+import { reliableTopicAdvice, type TopicProducer } from "./registration.ts";
 
 export interface SetupContext extends ClientContext {
   /** The `cache` option of `connect`. */
@@ -158,12 +158,11 @@ function requireConsumers(hooks: SubscriptionHooks | undefined): SubscriptionHoo
 }
 
 /**
- * Rewords a `DISPATCH_MISMATCH` error that the `subscriptions` option caused. The default message suggests omitting the
- * `dispatch` option, which would not help in this case.
+ * Rewords a `DISPATCH_MISMATCH` error that the `subscriptions` option caused. The caller may not have set `dispatch`.
  */
 function explainMismatch(error: unknown, topic: string): unknown {
   if (isDanubeError(error) && error.code === "DISPATCH_MISMATCH") {
-    const message = `"subscriptions" requires a reliable topic, but ${topic} is non-reliable`;
+    const message = `"subscriptions" requires a reliable topic, but ${topic} is non-reliable; ${reliableTopicAdvice(topic)}`;
     return new DanubeError(error.code, message, { cause: error });
   }
   return error;

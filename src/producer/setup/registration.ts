@@ -294,6 +294,11 @@ class OwnerProducer implements TopicProducer {
   }
 }
 
+/** Says how to get a reliable topic in place of a non-reliable one. */
+export function reliableTopicAdvice(topic: string): string {
+  return `a topic's dispatch is fixed at creation, so use another name, or delete the topic (\`danube topics delete ${topic}\`) and create it again as reliable`;
+}
+
 /** Replaces unclear broker errors with actionable messages. */
 function clarifyError(
   { error, action }: Classification,
@@ -302,8 +307,11 @@ function clarifyError(
 ): Classification {
   let message: string | undefined;
   if (owner && error.code === "DISPATCH_MISMATCH") {
-    const actual = requested === "reliable" ? "non-reliable" : "reliable";
-    message = `dispatch mismatch for ${owner.topic}: requested ${requested}, found ${actual}; omit "dispatch" to use the topic's strategy`;
+    const topic = owner.topic.replace(/-part-\d+$/, "");
+    message =
+      requested === "reliable"
+        ? `dispatch mismatch for ${owner.topic}: requested reliable, found non-reliable, which stores no messages; ${reliableTopicAdvice(topic)}`
+        : `dispatch mismatch for ${owner.topic}: requested non-reliable, found reliable; omit "dispatch" to use the topic's strategy`;
   } else if (owner?.assigned === false && /served by another broker/i.test(error.message)) {
     // The broker's error is the same as for a topic that is being moved; only the duration differs.
     message = `${owner.topic} exists, but no broker serves it`;

@@ -28,7 +28,7 @@ export const exceptions = {
   "expired messages are reported": "errors.md#warnings",
   "failed messages are reported": "errors.md#warnings",
   "slow work fills the window": "reliability.md#stall-detection",
-  "new partitions may lack subscriptions": "publishing.md#add-partitions",
+  "new partitions may lack subscriptions": "administration.md#add-partitions",
 } as const;
 
 export type ExceptionName = keyof typeof exceptions;
