@@ -13,7 +13,7 @@ import { fetchStoredRange } from "./stored-log.ts";
  * Whether a ListSubscriptions result contains the subscription. Returns `undefined` if the result is inconclusive,
  * because brokers truncate names at a slash. A listed subscription may have a cursor, or only a failure policy.
  */
-export function isListed(listed: readonly string[], subscription: string): boolean | undefined {
+function isListed(listed: readonly string[], subscription: string): boolean | undefined {
   const [prefix = ""] = subscription.split("/");
   return listed.includes(prefix) && (prefix === subscription || undefined);
 }

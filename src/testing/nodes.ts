@@ -9,6 +9,7 @@ import type { Server } from "./server.ts";
 
 /** How long a topic rejects messages before it is unloaded. */
 const drainMs = 20;
+const drainStepMs = 4;
 
 /** A broker together with its servers and lifecycle state. */
 export interface BrokerNode {
@@ -70,7 +71,10 @@ export class BrokerNodes {
     for (const topic of this.all.flatMap(({ broker }) => broker.loadedTopics.get(record.name) ?? [])) {
       topic.draining = true;
     }
-    await sleep(drainMs);
+    // In steps, so that a client in the same process meets the draining topic even if the event loop is slow.
+    for (let ms = 0; ms < drainMs; ms += drainStepMs) {
+      await sleep(drainStepMs);
+    }
     // Also unload the topic from brokers that started while it was draining. Otherwise, the next owner would not
     // receive the log.
     for (const { broker } of this.all) {

@@ -1,15 +1,6 @@
 import type { Schema } from "../../schema/schema.ts";
+import type { ColumnTypes } from "./header-columns.ts";
 import { jsonSchemaColumnTypes } from "./json-schema-columns.ts";
-
-/**
- * Returns the types that a field accepts, or an empty array if the schema has no such field. Each type is a JSON type
- * name or one of these:
- *
- * - `"decimal"`, `"date"`, `"timestamp"`, `"local-timestamp"`, or an Avro timestamp type.
- * - `"nonempty-string"`: a string type that rejects `""`, such as an enum. `"empty-string"` accepts only `""`.
- * - `"symbol"`: a string that the schema validates, for cells that no other type accepts.
- */
-export type ColumnTypes = (name: string) => readonly string[];
 
 /** Derives the column types from a schema. `message` selects the message type in a Protobuf definition. */
 export async function loadColumnTypes(

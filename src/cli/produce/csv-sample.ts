@@ -2,10 +2,9 @@ import { Buffer } from "node:buffer";
 import { unlessAborted } from "../../lib/abort.ts";
 import { type TimeLimit, timeLimit } from "../../lib/timeout.ts";
 import { type DecimalConvention, detectConvention, isAmbiguousNumber } from "./cell-numbers.ts";
-import type { ColumnTypes } from "./column-types.ts";
 import { readCells, type Table } from "./columns.ts";
 import { sampleRecords } from "./csv-separator.ts";
-import { type Column, matchColumns } from "./header-columns.ts";
+import { type Column, type ColumnTypes, matchColumns } from "./header-columns.ts";
 import type { Line } from "./lines.ts";
 
 /** Maximum wait for the rest of the sample, which a pipe such as `tail -f` may never deliver. */

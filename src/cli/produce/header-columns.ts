@@ -1,5 +1,14 @@
 import { hasNumbers } from "./cell-values.ts";
-import type { ColumnTypes } from "./column-types.ts";
+
+/**
+ * Returns the types that a field accepts, or an empty array if the schema has no such field. Each type is a JSON type
+ * name or one of these:
+ *
+ * - `"decimal"`, `"date"`, `"timestamp"`, `"local-timestamp"`, or an Avro timestamp type.
+ * - `"nonempty-string"`: a string type that rejects `""`, such as an enum. `"empty-string"` accepts only `""`.
+ * - `"symbol"`: a string that the schema validates, for cells that no other type accepts.
+ */
+export type ColumnTypes = (name: string) => readonly string[];
 
 /** A CSV column, with the schema field that it fills. */
 export interface Column {

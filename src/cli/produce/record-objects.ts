@@ -2,10 +2,9 @@ import { Buffer } from "node:buffer";
 import { DanubeError } from "../../errors.ts";
 import { isAmbiguousNumber, type NumberState, recordConvention } from "./cell-numbers.ts";
 import { cellToJson } from "./cell-values.ts";
-import type { ColumnTypes } from "./column-types.ts";
 import { readCells, type Table } from "./columns.ts";
 import { sampledConvention } from "./csv-sample.ts";
-import { type Column, matchColumns } from "./header-columns.ts";
+import { type Column, type ColumnTypes, matchColumns } from "./header-columns.ts";
 import { parseJsonLine, parseTextLine } from "./line-values.ts";
 
 const skipLinesHint = "use --skip-lines to skip lines above the header";

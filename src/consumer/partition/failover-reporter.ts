@@ -143,7 +143,7 @@ export class FailoverReporter implements Workaround {
   #onResumed(session: SessionView, { from, mayHaveLost }: Incident, message: DeliveredMessage): void {
     const range = { from, to: Date.now() };
     const gaps = session.messages?.gaps;
-    // Only a consumer that receives all messages knows that nobody has received the start of the new log.
+    // Only a consumer that receives all messages knows that the start of the new log was skipped.
     const count = gaps?.next !== undefined && this.position.isInNewLog(message) ? offsetOf(message) : 0;
     if (count > 0) {
       gaps?.recordSkippedStart(count, range);

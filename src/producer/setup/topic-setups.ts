@@ -9,7 +9,7 @@ import { cancelWithoutBroker } from "./unattended-setup.ts";
 
 /**
  * Ensures that a topic that the client has created gets its `subscriptions`, even if the caller stops waiting. No other
- * client could create them safely without the admin API, and the topic would acknowledge messages that nobody receives.
+ * client could create them safely without the admin API, and the topic would acknowledge messages without keeping them.
  */
 export interface TopicSetups {
   /** Sets up a producer. If that is interrupted after it has created the topic, finishes the topic in the background. */

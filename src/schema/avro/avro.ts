@@ -8,7 +8,7 @@ import { checkSchemaArguments, type Schema, type SchemaOptions, type WarningList
 import { Buffer } from "./buffer.ts";
 import { createAvroContainers } from "./container.ts";
 import { withDecimalStrings } from "./decimal-strings.ts";
-import { type Decoder, createResolvingDecoder as decoderOfWritten } from "./decoder.ts";
+import { type AvroDecoder, createResolvingDecoder as decoderOfWritten } from "./decoder.ts";
 import { findAvroIncompatibilities } from "./evolution.ts";
 import { parseAvroJson, stringifyAvroJson } from "./json.ts";
 import { bundleAvro } from "./references.ts";
@@ -218,7 +218,7 @@ const encodings: Record<AvroEncoding, Encoding> = {
 };
 
 function createDatumDecoder(reader: AvroType, definition: string): (data: Uint8Array) => unknown {
-  let read: Decoder | undefined;
+  let read: AvroDecoder | undefined;
   return (data) => {
     read ??= decoderOfWritten(reader, definition);
     return read(asBuffer(data));
@@ -245,7 +245,7 @@ function createContainerDecoder(reader: AvroType, readerDefinition: string): (da
   // Every new schema has to be compiled, so its size is limited. Versions of the reader's own schema must still fit.
   const maxSchemaLength = Math.max(2 ** 20, 2 * readerDefinition.length);
   // Not a Map: comparing a few long strings is faster than hashing one.
-  const cache: { definition: string; read: Decoder }[] = [];
+  const cache: { definition: string; read: AvroDecoder }[] = [];
   return (file) => {
     const { definition, data, size } = readRecord(file);
     let writer = cache.find((entry) => entry.definition === definition);
@@ -261,7 +261,7 @@ function createContainerDecoder(reader: AvroType, readerDefinition: string): (da
   };
 }
 
-function compileEmbedded(reader: AvroType, definition: string): Decoder {
+function compileEmbedded(reader: AvroType, definition: string): AvroDecoder {
   try {
     return decoderOfWritten(reader, definition);
   } catch (error) {

@@ -28,13 +28,13 @@ const { ArrayType, EnumType, FixedType, MapType, RecordType, UnwrappedUnionType,
 type ReadFn = (cursor: AvroCursor) => unknown;
 
 /** Decodes a message. `size` is the number of bytes that the budget is based on. Default: the length of `data`. */
-export type Decoder = (data: Buffer, size?: number) => unknown;
+export type AvroDecoder = (data: Buffer, size?: number) => unknown;
 
 /**
  * Creates a decoder that reads data written with the definition `writerDefinition` and resolves it to the reader's
  * schema.
  */
-export function createResolvingDecoder(reader: AvroType, writerDefinition: string): Decoder {
+export function createResolvingDecoder(reader: AvroType, writerDefinition: string): AvroDecoder {
   const writer = compileWithoutDefaults(parseExact(writerDefinition));
   const read = createCompiler(reader, writer.scales)(reader.type, writer.type);
   return (data, size) => {
