@@ -101,6 +101,7 @@ const script: fc.Arbitrary<ScriptSpec> = fc.record({
   intervalMs: oneOf(0, 1_000, 1_000),
   createTimeoutMs: oneOf(null, null, null, null, null, 500, 1_000, 2_000),
   sendTimeoutMs: oneOf(null, null, 400, 800),
+  abortAfterMs: oneOf(null, null, null, null, 100),
 });
 
 const eventOf = <const Kind, Fields>(kind: Kind, fields: { [Key in keyof Fields]: fc.Arbitrary<Fields[Key]> }) =>

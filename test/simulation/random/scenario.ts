@@ -103,6 +103,8 @@ export interface ScriptSpec {
   intervalMs: number;
   createTimeoutMs: number | null;
   sendTimeoutMs: number | null;
+  /** The time after which the signal of each send aborts. */
+  abortAfterMs?: number | null;
   disruption: ScriptDisruption | null;
 }
 

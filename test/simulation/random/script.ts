@@ -179,7 +179,12 @@ class ScriptProcess {
   async #send({ send }: ScriptProducer): Promise<void> {
     const { sim } = this.#stage;
     const { process, sends } = this.#record;
-    const { signal } = this.#controller;
+    const { abortAfterMs } = this.#spec;
+    const controller = abortAfterMs ? new AbortController() : this.#controller;
+    const { signal } = controller;
+    if (abortAfterMs) {
+      void sim.sleep(abortAfterMs).then(() => controller.abort());
+    }
     const record: ScriptSend = {
       id: `${process.name}/${sends.length}/0`,
       startedAt: sim.now(),
