@@ -84,7 +84,8 @@ class ScriptProcess {
     await Promise.race([killed, this.#publish().then(() => this.#close(null))]);
     application.afterEachCallback(undefined);
     if (!this.#record.wasKilled) {
-      await application.sleep(0);
+      // A place in the queue that `ready()` has reserved, and that no send takes, expires after 10 ms.
+      await application.sleep(11);
       await this.#stage.exit(this.#actor);
     }
   }
