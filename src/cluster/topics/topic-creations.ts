@@ -26,15 +26,27 @@ export interface TopicCreations {
   markRequested(name: string): void;
   /**
    * Runs the setup of a topic, with a live set of the partitions that this client has created for it. If the setup
-   * fails, later setups get the same set, until each of `subscriptions` has been part of a successful one.
+   * fails, later setups get the same set, until each of its subscriptions has been part of a successful one.
    */
-  track<T>(
-    topic: string,
-    subscriptions: readonly string[],
-    setUp: (created: ReadonlySet<string>) => Promise<T>,
-  ): Promise<T>;
+  track<T>(plan: TopicPlan, setUp: (created: ReadonlySet<string>) => Promise<T>): Promise<T>;
   /** Whether this client has created the topic, or one of its partitions, and has not finished its setup. */
   isUnfinished(topic: string): boolean;
+  /** The partition count with which this client began to create an unfinished topic. */
+  plannedPartitions(topic: string): number | undefined;
+}
+
+/** What the setup of a topic is to create. */
+export interface TopicPlan {
+  readonly topic: string;
+  readonly partitions: number | undefined;
+  readonly subscriptions: readonly string[];
+}
+
+interface TopicSetup {
+  readonly created: Set<string>;
+  /** The subscriptions that are still owed. */
+  readonly subscriptions: Set<string>;
+  partitions?: number | undefined;
 }
 
 /** Holds only plain data, so that the requests of a Cloudflare Worker can share it. */
@@ -42,7 +54,7 @@ export interface CreationState {
   /** Maps each topic to the expiry time of its creation lock, on the monotonic clock. */
   readonly locks: Map<string, number>;
   /** The setups that have started and not succeeded, by topic. */
-  readonly setups: Map<string, { readonly created: Set<string>; readonly subscriptions: Set<string> }>;
+  readonly setups: Map<string, TopicSetup>;
 }
 
 export function createCreationState(): CreationState {
@@ -80,6 +92,10 @@ export function createTopicCreations({ locks, setups }: CreationState = createCr
 
   function isRecent(topic: string): boolean {
     return now() < (locks.get(topic) ?? 0);
+  }
+
+  function isUnfinished(topic: string): boolean {
+    return Boolean(setups.get(topic)?.created.size);
   }
 
   return {
@@ -122,9 +138,12 @@ export function createTopicCreations({ locks, setups }: CreationState = createCr
         setups.get(topic)?.created.add(name);
       }
     },
-    async track(topic, subscriptions, setUp) {
-      const setup = setups.get(topic) ?? { created: new Set<string>(), subscriptions: new Set<string>() };
+    async track({ topic, partitions, subscriptions }, setUp) {
+      const setup: TopicSetup = setups.get(topic) ?? { created: new Set<string>(), subscriptions: new Set<string>() };
       setBounded(setups, topic, setup, maxSetups);
+      if (setup.created.size === 0) {
+        setup.partitions = partitions;
+      }
       for (const name of subscriptions) {
         setup.subscriptions.add(name);
       }
@@ -137,6 +156,7 @@ export function createTopicCreations({ locks, setups }: CreationState = createCr
       }
       return result;
     },
-    isUnfinished: (topic) => Boolean(setups.get(topic)?.created.size),
+    isUnfinished,
+    plannedPartitions: (topic) => (isUnfinished(topic) ? setups.get(topic)?.partitions : undefined),
   };
 }

@@ -134,7 +134,9 @@ async function attach(
   }
   const owners = lookUpOwners(partitions);
   const layout = await findLayout(cluster, topic, signal);
-  checkLayout(layout, options, partitions);
+  // An interrupted creation may have left out the last partitions.
+  const grow = options.grow || cluster.creations.plannedPartitions(topic) === partitions;
+  checkLayout(layout, { ...options, grow }, partitions);
   return attachPartitions(partitions, partitionCount(layout), owners);
 
   function lookUpOwners(count: number): Promise<(Owner | undefined)[]> {

@@ -29,10 +29,10 @@ export function createTopicSetups(context: SetupContext): TopicSetups {
   const backgroundByTopic = new Map<string, Promise<void>>();
 
   function attempt(scope: SetupContext, options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined) {
-    const { topic, subscriptions = [] } = options;
+    const { topic, partitions, subscriptions = [] } = options;
     const previous = backgroundByTopic.get(topic);
-    const names = subscriptions.map(({ name }) => name);
-    return creations.track(topic, names, (created) => setUpProducer(scope, options, hooks, { created, previous }));
+    const plan = { topic, partitions, subscriptions: subscriptions.map(({ name }) => name) };
+    return creations.track(plan, (created) => setUpProducer(scope, options, hooks, { created, previous }));
   }
 
   async function finishInBackground(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined) {
