@@ -109,6 +109,19 @@ scenario.each([59_000, 70_000])("a process that is frozen for %i ms finishes its
   expect(app.warnings()).toEqual([]);
 });
 
+scenario("in a Worker, a later request creates the subscriptions that an earlier one has left", async (sim) => {
+  const { cluster, app, danube: reader } = await setUp(sim, { generation: "0.15" });
+  let request = 0;
+  const danube = app.modules.connectInWorker({ brokers: cluster.urls, onEvent() {} }, () => request);
+  const { send } = app.modules.lazyProducer(danube, options);
+  // The first request never gets past the topic.
+  cluster.fault({ rpc: "Subscribe", delayMs: 3_600_000 });
+  await expect(send("first", { timeoutMs: 1_000 })).rejects.toMatchObject({ outcome: "not-sent" });
+  request++;
+  await send("second", { timeoutMs: 3_000 });
+  expect(await texts(await reader.subscribe(billing), 1)).toEqual(["second"]);
+});
+
 scenario("sends with a short timeout join one creation", async (sim) => {
   const { cluster } = await setUp(sim);
   await cluster.createTopic(topic, { partitions: 3 });
