@@ -37,6 +37,17 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
     ),
 
   /**
+   * Danube 0.17 stops a subscription 256 messages into its backlog. An exclusive consumer checks for that only if it has
+   * received most of them itself, which a replica that took over halfway has not.
+   */
+  "successor-misses-lag-stall": ({ kind, message, subscription }, { services }) =>
+    kind === "bug stall not reported" &&
+    message.startsWith("lag-stops-subscription") &&
+    services.some(
+      (entry) => entry.subscription === subscription && isExclusive(entry.spec) && entry.processes.length > 1,
+    ),
+
+  /**
    * A replica that was replaced finishes a job after the broker has restarted with an empty log. Its acknowledgement
    * applies to the new message with the same offset.
    */
