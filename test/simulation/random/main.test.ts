@@ -15,7 +15,7 @@ test("an unknown option is a usage error", () => {
 });
 
 test("the report says how many messages were checked in full", () => {
-  const { status, stdout } = simulate("--from", "1", "--count", "1");
+  const { status, stdout } = simulate("--from", "1", "--count", "3");
   expect(stdout).toMatch(/^\d+ of [1-9]\d* acknowledged messages \([\d.]+ %\) were checked in full$/m);
   expect(status).toBe(0);
 });

@@ -20,7 +20,7 @@ export class Report {
 
   /** The share of the acknowledged messages to which every invariant applied. */
   checkedShare(): number {
-    return 1 - this.#totals.excused / this.#totals.messages;
+    return 1 - this.#totals.excused / Math.max(this.#totals.messages, 1);
   }
 
   format(run: string): string {

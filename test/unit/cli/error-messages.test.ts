@@ -92,8 +92,12 @@ describe("errors and warnings of a running client", async () => {
     const { danube, warnings } = start();
     const topic = "/default/b";
     await broker.createTopic(topic, { dispatch: "non-reliable" });
-    expect(await failure(danube.createProducer({ topic, dispatch: "reliable" }))).toContain(
+    await broker.createTopic("/default/stored", { dispatch: "reliable" });
+    expect(await failure(danube.createProducer({ topic: "/default/stored", dispatch: "non-reliable" }))).toContain(
       "omit --reliable or --non-reliable",
+    );
+    expect(await failure(danube.createProducer({ topic, dispatch: "reliable" }))).toContain(
+      "`danube topics delete /default/b`",
     );
     await danube.subscribe({ topic, subscription: "s", create: { dispatch: "reliable" } });
     await expect.poll(() => warnings).toEqual([expect.stringContaining("--create requests a reliable topic")]);
