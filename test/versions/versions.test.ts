@@ -219,8 +219,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
       const bin = mkdtempSync(join(folder, "bin-"));
       symlinkSync(executable, join(bin, runtime));
       symlinkSync("/bin/sh", join(bin, "sh"));
-      // Under npm, Bun uses these variables to locate Node.
-      const minimalEnv = { ...env, PATH: bin, NODE: undefined, npm_node_execpath: undefined };
+      const minimalEnv = { ...env, PATH: bin };
       const commands = readFileSync("README.md", "utf8").match(/^.* quickstart$/gm);
       const command = String(commands?.find((line) => line.startsWith(runtime)));
       const running = run("sh", ["-c", command], { cwd: createClone(bin), env: minimalEnv });
