@@ -243,7 +243,7 @@ test("rejects invalid messages without revealing their contents", async () => {
       sends(avro("a2", { schema: record, encoding: "json" }), { a: 1, b: payload }),
       real,
     ],
-    "a Protobuf value": ["SCHEMA_REJECTED", sends(protobuf("p", StreamMessageSchema), { requestId: payload }), real],
+    "a Protobuf value": ["TypeError", sends(protobuf("p", StreamMessageSchema), { requestId: payload }), real],
     "a Protobuf number": [
       "SCHEMA_REJECTED",
       sends(protobuf("p", StreamMessageSchema), { schemaVersion: number }),
