@@ -34,10 +34,12 @@ const tickMs = 1_000;
 /** Like {@link expireAfter}, but a pause of the process counts as one second, however long it lasts. */
 export function expireAfterRunning(callback: () => void, ms: number): () => void {
   let cancel: () => void;
+  let isCanceled = false;
 
   function wait(remainingMs: number): void {
     if (remainingMs > tickMs) {
-      const timer = setTimeout(() => wait(remainingMs - tickMs), tickMs);
+      // Deno 2.0 still runs a timer that is cleared in the turn in which it is due.
+      const timer = setTimeout(() => isCanceled || wait(remainingMs - tickMs), tickMs);
       cancel = () => clearTimeout(timer);
     } else {
       cancel = expireAfter(callback, remainingMs);
@@ -45,7 +47,10 @@ export function expireAfterRunning(callback: () => void, ms: number): () => void
   }
 
   wait(ms);
-  return () => cancel();
+  return () => {
+    isCanceled = true;
+    cancel();
+  };
 }
 
 /** A timeout for one operation. */
