@@ -7,6 +7,8 @@ import { warningsOf } from "./health.ts";
 
 /** Without a fault, a producer is ready this long after its first call, on any link, even with `admin`. */
 const creationMs = 12_000;
+/** However short its timeout, `close()` waits this long for the consumers that create the listed subscriptions. */
+const cleanupMs = 1_000;
 
 function* sendsOf({ history }: Analysis): Iterable<[ScriptRun, ScriptSend]> {
   for (const run of history.scriptRuns) {
@@ -98,7 +100,8 @@ function hasReasonToFail({ scenario, hasFaults }: Analysis, run: ScriptRun, send
 }
 
 /** `flush()` and `close()` resolve only after every earlier send has settled, and `close()` keeps its timeout. */
-export function* flushAndCloseWaitForSends({ history }: Analysis): Iterable<Violation> {
+export function* flushAndCloseWaitForSends({ scenario, history }: Analysis): Iterable<Violation> {
+  const extraMs = scenario.script?.subscriptions ? cleanupMs : 0;
   for (const { process, flushes, close, queuedAfterStream } of history.scriptRuns) {
     if (queuedAfterStream) {
       yield { kind: "stream closed early", process, message: `${queuedAfterStream} message(s) were still queued` };
@@ -113,7 +116,7 @@ export function* flushAndCloseWaitForSends({ history }: Analysis): Iterable<Viol
       }
     }
     const { calledAt = 0, resolvedAt = 0, timeoutMs = null } = close ?? {};
-    if (timeoutMs !== null && resolvedAt - calledAt > timeoutMs + slackMs(process, calledAt, resolvedAt)) {
+    if (timeoutMs !== null && resolvedAt - calledAt > timeoutMs + extraMs + slackMs(process, calledAt, resolvedAt)) {
       yield { kind: "close resolved late", process, message: `close() took ${seconds(resolvedAt - calledAt)}` };
     }
   }
