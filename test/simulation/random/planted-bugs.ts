@@ -78,7 +78,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   "aborted-job-is-acknowledged": {
     file: "consumer/dispatch/run.ts",
     original: "// The attempt was interrupted, so do not retry or dead-letter the message.",
-    replacement: "return dispatcher.finish(inFlight);",
+    replacement: "delivery.source.markHandled(delivery);",
   },
   "last-nack-is-dropped": {
     file: "consumer/dispatch/dispatcher.ts",
