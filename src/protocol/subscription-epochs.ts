@@ -1,6 +1,7 @@
 // The process remembers handled messages and checkpoints by topic and subscription name. Deleting a subscription or
 // moving its cursor starts a new epoch. State from earlier epochs no longer applies and is eventually evicted.
 
+import { withoutPartition } from "../cluster/names/topic-name.ts";
 import { setBounded } from "../lib/bounded-collections.ts";
 
 /** Maximum number of tracked subscriptions. An eviction starts a new epoch, which at worst causes duplicates. */
@@ -22,5 +23,5 @@ export function epochOf(topic: string, subscription: string): number {
 
 /** Ends the current epoch of a subscription. `topic` may include a partition suffix. */
 export function forgetSubscription(topic: string, subscription: string): void {
-  epochs.delete(`${topic.replace(/-part-\d+$/, "")} ${subscription}`);
+  epochs.delete(`${withoutPartition(topic)} ${subscription}`);
 }

@@ -1,4 +1,5 @@
 import type { ConnectRouter } from "@connectrpc/connect";
+import { withoutPartition } from "../cluster/names/topic-name.ts";
 import { createAckWaiter } from "./ack-waiter.ts";
 import type { AccessRecords } from "./admin/access.ts";
 import type { AdminCluster } from "./admin/cluster.ts";
@@ -219,7 +220,7 @@ export async function startObservedBroker(
       ? [addressesOf(0).connectUrl]
       : nodes.all.map(({ server }) => `${scheme}://${urlHost}:${server.port()}`),
     messages(topic) {
-      const isPartition = (name: string) => name.replace(/-part-\d+$/, "") === topic;
+      const isPartition = (name: string) => withoutPartition(name) === topic;
       return [...metadata.topics.values()]
         .filter(({ name }) => name === topic || isPartition(name))
         .flatMap(({ acceptedMessages }) => acceptedMessages.slice(-maxAcceptedMessages))

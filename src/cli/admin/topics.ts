@@ -1,5 +1,6 @@
 import type { TopicDescription, TopicSummary } from "../../admin/admin.ts";
 import { isDeadLetterTopic, namespaceOf } from "../../admin/find-topics.ts";
+import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import { type Command, defineCommand, type WithSummary } from "../command.ts";
 import { print, toJson } from "../output.ts";
 import { formatCount } from "../progress.ts";
@@ -141,7 +142,7 @@ type TopicListing = Omit<TopicDescription, "subscriptions">;
 function groupByTopic(summaries: readonly TopicSummary[]): TopicListing[] {
   const topics = new Map<string, TopicListing>();
   for (const summary of summaries) {
-    const topic = summary.topic.replace(/-part-\d+$/, "");
+    const topic = withoutPartition(summary.topic);
     const listing = topics.get(topic) ?? { topic, dispatch: summary.dispatch, partitions: [] };
     listing.partitions.push(summary);
     topics.set(topic, listing);

@@ -1,4 +1,5 @@
 import { parseArgs } from "node:util";
+import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import type { Command, CommandGroup } from "../command.ts";
 import { applyContext } from "../contexts.ts";
 import { resolveAliases } from "../official-cli.ts";
@@ -30,7 +31,7 @@ export async function completeNames(root: CommandGroup, line: string): Promise<s
           return subscriptions.list(positionals[0] ?? "");
         }
         const topicLists = await Promise.all((await namespaces.list()).map((namespace) => topics.list({ namespace })));
-        return topicLists.flat().map(({ topic }) => topic.replace(/-part-\d+$/, ""));
+        return topicLists.flat().map(({ topic }) => withoutPartition(topic));
       },
     );
     // Omit unsafe names: any client can choose a subscription name, and bash would execute a `$(...)` in it.

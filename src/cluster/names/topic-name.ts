@@ -19,3 +19,8 @@ export function checkTopic(topic: unknown): asserts topic is string {
     throw withDetails(error, { options: ["topic"], invalidTopic });
   }
 }
+
+/** Returns the topic that a partition belongs to. Returns any other name unchanged. */
+export function withoutPartition(name: string): string {
+  return name.replace(/-part-\d+$/, "");
+}

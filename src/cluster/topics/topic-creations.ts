@@ -3,6 +3,7 @@ import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
+import { withoutPartition } from "../names/topic-name.ts";
 
 /** Matches the broker error that means that a topic's metadata was created and the topic must be looked up again. */
 const metadataCreatedPattern: RegExp = /metadata was created/i;
@@ -134,7 +135,7 @@ export function createTopicCreations({ locks, setups }: CreationState = createCr
     isRecent,
     markServed: (topic) => void locks.delete(topic),
     markRequested(name) {
-      for (const topic of [name, name.replace(/-part-\d+$/, "")]) {
+      for (const topic of [name, withoutPartition(name)]) {
         setups.get(topic)?.created.add(name);
       }
     },

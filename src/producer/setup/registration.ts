@@ -5,6 +5,7 @@ import {
 } from "../../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { type Classification, classify } from "../../cluster/errors/error-table.ts";
+import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import { retryOnOwner } from "../../cluster/operations/owner-retry.ts";
 import {
   type Failover,
@@ -307,7 +308,7 @@ function clarifyError(
 ): Classification {
   let message: string | undefined;
   if (owner && error.code === "DISPATCH_MISMATCH") {
-    const topic = owner.topic.replace(/-part-\d+$/, "");
+    const topic = withoutPartition(owner.topic);
     message =
       requested === "reliable"
         ? `dispatch mismatch for ${owner.topic}: requested reliable, found non-reliable, which stores no messages; ${reliableTopicAdvice(topic)}`
