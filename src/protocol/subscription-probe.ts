@@ -16,7 +16,7 @@ import { type DispatcherCall, isTimeout } from "./blocked-dispatcher.ts";
 
 // No call reports whether a subscription is loaded, so the probe nacks a nonexistent message. The broker queues such a
 // Nack for the subscription. A subscription that is blocked until the next publish does not empty its queue, and once
-// 32 commands are queued, further Nacks and its consumers' Subscribe calls hang. Prefer the question "exists".
+// 32 commands are queued, further Nacks and its consumers' Subscribe calls hang. Prefer the mode "exists".
 
 /**
  * - `"blocked"`: the subscription is loaded, and its command queue is full.
@@ -45,10 +45,10 @@ export function mayBeBlocked(state: SubscriptionState): boolean {
 type Brokers = Pick<Cluster, "brokers" | "attemptTimeoutMs">;
 
 /**
- * Asks a topic's owner about a subscription. A subscription is loaded from its first consumer until the topic is
+ * Queries a topic's owner about a subscription. A subscription is loaded from its first consumer until the topic is
  * unloaded, and it exists until it is deleted. Rejects with `CallFailure`.
  *
- * | Question   | Danube                        | Calls                                                           |
+ * | Mode       | Danube                        | Calls                                                           |
  * | ---------- | ----------------------------- | --------------------------------------------------------------- |
  * | `"exists"` | 0.17 or later, `ManageTopic`  | Admin queries. As `"loaded"` if they find no consumer or cursor |
  * | `"exists"` | otherwise                     | An admin query, which fails                                     |
@@ -59,9 +59,9 @@ export async function probeSubscription(
   cluster: Brokers,
   call: DispatcherCall,
   subscription: string,
-  question: "exists" | "loaded",
+  mode: "exists" | "loaded",
 ): Promise<SubscriptionState> {
-  const record = question === "exists" ? await findRecord(cluster, call, subscription) : undefined;
+  const record = mode === "exists" ? await findRecord(cluster, call, subscription) : undefined;
   if (record === "in use") {
     return "present";
   }
@@ -98,7 +98,7 @@ async function findRecord(
   if (status === "subscription_not_found") {
     return "none";
   }
-  // Without a stored cursor, the broker counts the whole log as backlog. Ask again, because a message that was
+  // Without a stored cursor, the broker counts the whole log as backlog. Query again, because a message that was
   // published between the two calls would look acknowledged.
   const end = hasMessages ? maxOffset + 1n : 0n;
   return consumerCount > 0n || (backlog < end && (await explain()).backlog < end) ? "in use" : "listed";

@@ -167,7 +167,10 @@ export class ReplyInbox {
   }
 
   #releaseWaiting(): void {
-    for (const request of this.#isOpening() ? [] : this.#pending.values()) {
+    if (this.#isOpening()) {
+      return;
+    }
+    for (const request of this.#pending.values()) {
       request.onOpened?.();
     }
   }

@@ -14,7 +14,7 @@ import { isStatusFailure } from "../../transport/call-failure.ts";
 import { Unimplemented } from "../../wire/code.ts";
 import { classifyConsumerError } from "../errors.ts";
 
-// Finds the broker to ask about the `subscriptions` of a producer; see protocol/subscription-probe.ts.
+// Finds the broker to query about the `subscriptions` of a producer; see protocol/subscription-probe.ts.
 
 /** Queries about a subscription in the topic or partition `name`. */
 export interface PresenceQueries {
@@ -36,7 +36,7 @@ export function createPresenceQueries(
 ): PresenceQueries {
   const lock = createKeyedLock();
 
-  function askOwner(topic: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined> {
+  function existsOnOwner(topic: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined> {
     return queryOwner(cluster, feature, topic, signal, (_, target) =>
       probeSubscription(cluster, { target, topic, signal }, subscription, "exists"),
     ).then(
@@ -45,7 +45,7 @@ export function createPresenceQueries(
     );
   }
 
-  async function askAdmin(client: Admin, name: string, subscription: string, signal: AbortSignal) {
+  async function existsInAdmin(client: Admin, name: string, subscription: string, signal: AbortSignal) {
     const exists = await unlessAborted(client.subscriptions.exists(name, subscription), signal).catch((error) => {
       signal.throwIfAborted();
       cluster.events.warn(
@@ -73,8 +73,8 @@ export function createPresenceQueries(
 
   return {
     async exists(name, subscription, signal) {
-      const exists = hasAdminApi ? await askOwner(name, subscription, signal) : undefined;
-      return exists ?? (admin && askAdmin(admin, name, subscription, signal));
+      const exists = hasAdminApi ? await existsOnOwner(name, subscription, signal) : undefined;
+      return exists ?? (admin && existsInAdmin(admin, name, subscription, signal));
     },
     loadState,
   };
@@ -82,7 +82,7 @@ export function createPresenceQueries(
 
 /**
  * Looks for the subscriptions while the producers are being created, which adds no round trip to `createProducer`. For a
- * non-partitioned topic, it asks a seed broker, which often serves the topic and needs no lookup. Never rejects, because
+ * non-partitioned topic, it queries a seed broker, which often serves the topic and needs no lookup. Never rejects, because
  * the owner is queried again for whatever is not found here.
  */
 export async function prefetchSubscriptions(
