@@ -31,6 +31,9 @@ export const faultRanges: Readonly<Record<BrokerFault, VersionRange>> = {
   "key-shared-redelivers-late": {},
   "blocked-subscription-locks-topic": { to: "0.15" },
   "canceled-creation-orphans-topic": {},
+  "overlapping-creations-assign-twice": {},
+  "early-producer-opens-second-log": {},
+  "log-query-opens-stale-log": { from: "0.17" },
 };
 
 /** Bugs that are part of the protocol, and are therefore enabled by the `generation` option. */
@@ -52,6 +55,9 @@ const optInFaults: readonly BrokerFault[] = [
   "key-shared-redelivers-late",
   "blocked-subscription-locks-topic",
   "canceled-creation-orphans-topic",
+  "overlapping-creations-assign-twice",
+  "early-producer-opens-second-log",
+  "log-query-opens-stale-log",
 ];
 
 const faultNames = Object.keys(faultRanges) as readonly BrokerFault[];

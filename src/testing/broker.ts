@@ -4,10 +4,12 @@ import { ErrorType } from "../../gen/danube_0_4/danube_api_pb.ts";
 import { hasFeature } from "../protocol/features.ts";
 import type { ClusterContext } from "./cluster-context.ts";
 import type { ConsumerEntry } from "./consumers/subscription.ts";
-import type { TopicRecord } from "./metadata.ts";
+import { canCreationRace, createWithoutLock } from "./creation-race.ts";
+import { isAssignedTo, type TopicRecord } from "./metadata.ts";
 import { panic } from "./panic.ts";
 import type { RequestedProducer } from "./producer-request.ts";
 import { randomId } from "./random-id.ts";
+import { rewindLog } from "./rewind-log.ts";
 import { loadTopic, type ProducerEntry, type Topic } from "./topic.ts";
 import { createTopicRecord } from "./topic-record.ts";
 
@@ -18,10 +20,14 @@ import { createTopicRecord } from "./topic-record.ts";
 export interface Broker {
   readonly index: number;
   readonly loadedTopics: Map<string, Topic>;
+  /** The length of each log that a query has opened, by topic. Used only by the bug `log-query-opens-stale-log`. */
+  readonly staleLogs: Map<string, number>;
+  /** Returns the log that an admin query reads, which is empty unless this broker serves the topic. */
+  openLog(topic: string): Topic["log"];
   /** Loads a topic that is assigned to this broker. */
   load(record: TopicRecord): Topic;
   unload(topic: string, cause?: "killed"): void;
-  createProducer(request: RequestedProducer): bigint;
+  createProducer(request: RequestedProducer): bigint | Promise<bigint>;
   /** Stores a topic's metadata without assigning the topic to a broker, unless the topic exists. */
   createWithoutOwner(request: RequestedProducer): void;
   publish(message: StreamMessage): Promise<unknown> | undefined;
@@ -34,7 +40,8 @@ export interface Broker {
 }
 
 export function createBroker(index: number, clusterContext: ClusterContext): Broker {
-  const { metadata, options, standalone, version, errors, resolveTopicName } = clusterContext;
+  const { metadata, options, standalone, version, errors, resolveTopicName, observer } = clusterContext;
+  const { faults } = clusterContext.dispatch;
   const { enforceExclusive = false, autoCreateTopics = true, maxProducersPerTopic = 0, maxMessageSize = 0 } = options;
   const comparesDispatch = hasFeature(version, "dispatchCompared");
   const softDispatch = hasFeature(version, "softDispatch");
@@ -47,8 +54,15 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
   // The topic of each producer and consumer ID. As in real brokers, IDs are looked up across all loaded topics.
   const producers = new Map<bigint, Topic>();
   const consumers = new Map<bigint, Topic>();
+  const staleLogs = new Map<string, number>();
+  const topicsWithSecondLog = new WeakSet<Topic>();
 
   function load(record: TopicRecord): Topic {
+    const staleLength = staleLogs.get(record.name);
+    if (staleLength !== undefined) {
+      staleLogs.delete(record.name);
+      rewindLog(record, staleLength, "log-query-opens-stale-log", observer);
+    }
     const topic = loadedTopics.get(record.name) ?? loadTopic(record, clusterContext, index);
     loadedTopics.set(record.name, topic);
     return topic;
@@ -58,7 +72,17 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
   function findLocalTopic(name: string): Topic | undefined {
     const topic = loadedTopics.get(name);
     const record = metadata.topics.get(name);
-    return topic ?? (record && !standalone && metadata.findBroker(name) === index ? load(record) : undefined);
+    return topic ?? (record && !standalone && metadata.findBroker(name) === index ? loadEagerly(record) : undefined);
+  }
+
+  /** Loads a topic for a client's call, which races with the load that the assignment has started. */
+  function loadEagerly(record: TopicRecord): Topic {
+    const topic = load(record);
+    const isNew = record.storedLength === undefined;
+    if (faults.has("early-producer-opens-second-log") && isNew && isAssignedTo(record, index)) {
+      topicsWithSecondLog.add(topic);
+    }
+    return topic;
   }
 
   /** Returns a topic that this broker serves. A missing topic is created only if `request` holds a producer request. */
@@ -73,13 +97,22 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
     if (!request || !autoCreateTopics) {
       throw errors.topicNotFound(`Unable to find the topic: ${name}`);
     }
-    const record = createTopicRecord(clusterContext, { ...request, topic: name });
-    metadata.topics.set(name, record);
+    const record = addRecord(name, request);
     if (standalone) {
       return load(record);
     }
     clusterContext.assignTopic(record);
-    throw errors.create(
+    throw topicCreatedError();
+  }
+
+  function addRecord(name: string, request: RequestedProducer): TopicRecord {
+    const record = createTopicRecord(clusterContext, { ...request, topic: name });
+    metadata.topics.set(name, record);
+    return record;
+  }
+
+  function topicCreatedError(): ConnectError {
+    return errors.create(
       "The topic metadata was created, need to redo the lookup to find the correct broker",
       Code.Unavailable,
       ErrorType.SERVICE_NOT_READY,
@@ -141,6 +174,14 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
   return {
     index,
     loadedTopics,
+    staleLogs,
+    openLog(name) {
+      const topic = loadedTopics.get(name);
+      if (!topic && faults.has("log-query-opens-stale-log") && !staleLogs.has(name)) {
+        staleLogs.set(name, metadata.topics.get(name)?.storedLength ?? 0);
+      }
+      return topic?.log ?? [];
+    },
     load,
     unload(name, cause) {
       const topic = loadedTopics.get(name);
@@ -154,10 +195,18 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
         }
       }
       topic?.unload(cause);
+      if (topic && topicsWithSecondLog.has(topic) && cause !== "killed") {
+        // The broker hands over the end of the log that it has never written to.
+        rewindLog(topic.record, 0, "early-producer-opens-second-log", observer);
+      }
     },
     createProducer(request) {
       const { dispatch, subject } = request;
       const name = resolveTopicName(request.topic);
+      if (autoCreateTopics && !loadedTopics.has(name) && canCreationRace(clusterContext, name)) {
+        const create = () => clusterContext.assignTopic(addRecord(name, request));
+        return createWithoutLock(clusterContext, name, create).then(() => Promise.reject(topicCreatedError()));
+      }
       const isNew = !metadata.topics.has(name);
       const topic = resolveTopic(name, request);
       const dispatchDiffers = typeof dispatch !== "string" && topic.record.reliable !== dispatch.reliable;
@@ -176,7 +225,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
     createWithoutOwner(request) {
       const name = resolveTopicName(request.topic);
       if (autoCreateTopics && !metadata.topics.has(name)) {
-        metadata.topics.set(name, createTopicRecord(clusterContext, { ...request, topic: name }));
+        addRecord(name, request);
       }
     },
     publish(message) {

@@ -1,3 +1,4 @@
+import type { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../gen/danube/danube_api_pb.ts";
 import type { ResolvedPolicy } from "./admin/failure-policy.ts";
 import type { LogEntry } from "./consumers/stored-message.ts";
 import type { TopicInlineSchema } from "./inline-schema.ts";
@@ -23,6 +24,10 @@ export interface TopicRecord {
   readonly intent: IntentSettings | undefined;
   /** Index of the broker that the topic is assigned to. */
   owner: number | undefined;
+  /** Another broker that the topic is assigned to. Set only with the bug `overlapping-creations-assign-twice`. */
+  secondOwner?: number | undefined;
+  /** The length of the log when the topic was last unloaded, or `undefined` if it has never been unloaded. */
+  storedLength?: number | undefined;
   /** The topic's log. Set only while no broker has the topic loaded. */
   log: TopicLog | undefined;
   /** The log that a killed broker still has on its disk. Set only with the bug `restart-redelivers-old-log`. */
@@ -46,6 +51,8 @@ export interface TopicRecord {
   readonly storedCheckpoints: Set<string>;
   /** The existing subscriptions that have had a consumer or a cursor at some point. */
   readonly usedSubscriptions: Set<string>;
+  /** The types of the existing subscriptions that have had a consumer. */
+  readonly subscriptionTypes: Map<string, SubscriptionType>;
 }
 
 /** The metadata shared by all brokers of a cluster. Real brokers replicate it with Raft. */
@@ -81,21 +88,21 @@ export function createMetadata(namespaces: readonly string[]): ClusterMetadata {
     findBroker(topic) {
       // Like the real broker, pick the first assignment (by broker, then by name) whose path contains the name.
       // A topic whose name is a prefix of another can therefore resolve to the other topic's broker.
-      let first: TopicRecord | undefined;
+      let first: number | undefined;
       for (const record of orphanedTopics.size > 0 ? [...topics.values(), ...orphanedTopics] : topics.values()) {
-        if (record.owner !== undefined && record.name.includes(topic) && (!first || isBefore(record, first))) {
-          first = record;
+        if (record.owner !== undefined && record.name.includes(topic)) {
+          first = Math.min(record.owner, record.secondOwner ?? record.owner, first ?? record.owner);
         }
       }
-      return first?.owner;
+      return first;
     },
     namesWithPrefix,
     partitionsOf: (topic) => (topics.has(topic) ? [topic] : namesWithPrefix(topic)),
   };
 }
 
-function isBefore(a: TopicRecord, b: TopicRecord): boolean {
-  return a.owner === b.owner ? a.name < b.name : (a.owner as number) < (b.owner as number);
+export function isAssignedTo({ owner, secondOwner }: TopicRecord, broker: number): boolean {
+  return owner === broker || secondOwner === broker;
 }
 
 export function namespaceOf(topic: string): string {

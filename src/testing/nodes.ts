@@ -3,13 +3,15 @@ import { hasFeature } from "../protocol/features.ts";
 import type { Broker } from "./broker.ts";
 import type { ServedTopic } from "./cluster-topics.ts";
 import type { RequestHandler } from "./http2/exchange.ts";
-import type { ClusterMetadata, TopicRecord } from "./metadata.ts";
+import { type ClusterMetadata, isAssignedTo, type TopicRecord } from "./metadata.ts";
 import type { ClusterOptions } from "./options.ts";
 import type { Server } from "./server.ts";
 
 /** How long a topic rejects messages before it is unloaded. */
 const drainMs = 20;
 const drainStepMs = 4;
+/** How long a real broker waits before it retries loading a topic whose metadata is incomplete. */
+const loadRetryMs = 500;
 
 /** A broker together with its servers and lifecycle state. */
 export interface BrokerNode {
@@ -54,8 +56,11 @@ export class BrokerNodes {
   assignTopic(record: TopicRecord): void {
     if (this.#options.standalone) {
       this.at(0).broker.load(record);
-    } else {
+    } else if (record.owner === undefined) {
       this.#assign(record, this.#findLeastLoaded());
+    } else if (record.secondOwner === undefined) {
+      record.secondOwner = this.#findLeastLoaded(record.owner);
+      this.#scheduleLoad(record, "secondOwner", this.#options.loadMs + loadRetryMs);
     }
   }
 
@@ -80,6 +85,7 @@ export class BrokerNodes {
     for (const { broker } of this.all) {
       broker.unload(record.name);
     }
+    record.secondOwner = undefined;
     this.#assign(record, nextOwner);
   }
 
@@ -91,6 +97,7 @@ export class BrokerNodes {
   /** Unloads a topic from every broker that serves it, without assigning another owner. */
   remove(record: TopicRecord): void {
     record.owner = undefined;
+    record.secondOwner = undefined;
     for (const { broker } of this.all) {
       if (broker.loadedTopics.get(record.name)?.record === record) {
         broker.unload(record.name);
@@ -105,6 +112,7 @@ export class BrokerNodes {
     node.lifetime = new AbortController();
     await Promise.all([node.server.stop(), node.admin?.stop()]);
     unloadAbruptly(node.broker);
+    node.broker.staleLogs.clear();
     this.#scheduleFailover(node);
   }
 
@@ -117,7 +125,7 @@ export class BrokerNodes {
     await Promise.all([node.server.start(), node.admin?.start()]);
     const { standalone, version } = this.#options;
     for (const record of this.#metadata.topics.values()) {
-      if (record.owner === index || (standalone && hasFeature(version, "servesAfterRestart"))) {
+      if (isAssignedTo(record, index) || (standalone && hasFeature(version, "servesAfterRestart"))) {
         node.broker.load(record);
       }
     }
@@ -139,7 +147,7 @@ export class BrokerNodes {
       node.server.resume();
       node.admin?.resume();
       for (const record of this.#metadata.topics.values()) {
-        if (record.owner === index) {
+        if (isAssignedTo(record, index)) {
           node.broker.load(record);
         }
       }
@@ -160,6 +168,10 @@ export class BrokerNodes {
         if (record.owner === index) {
           this.#assign(record, this.#findLeastLoaded(index) ?? index);
         }
+        if (record.secondOwner === index) {
+          record.secondOwner = this.#findLeastLoaded(index) ?? index;
+          this.#scheduleLoad(record, "secondOwner", this.#options.loadMs);
+        }
       }
     });
   }
@@ -175,8 +187,13 @@ export class BrokerNodes {
 
   #assign(record: TopicRecord, index: number | undefined): void {
     record.owner = index;
-    this.#options.dispatch.timers.schedule(this.#options.loadMs, () => {
-      const node = record.owner === undefined ? undefined : this.all[record.owner];
+    this.#scheduleLoad(record, "owner", this.#options.loadMs);
+  }
+
+  #scheduleLoad(record: TopicRecord, role: "owner" | "secondOwner", delayMs: number): void {
+    this.#options.dispatch.timers.schedule(delayMs, () => {
+      const index = record[role];
+      const node = index === undefined ? undefined : this.all[index];
       if (node?.server.isRunning()) {
         node.broker.load(record);
       }

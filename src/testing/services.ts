@@ -96,7 +96,7 @@ export function registerServices(
           context.signal.throwIfAborted();
         }
       }
-      const producerId = broker.createProducer(producerRequest);
+      const producerId = await broker.createProducer(producerRequest);
       return { requestId: producerRequest.requestId, producerId, producerName: producerRequest.name };
     }),
   );

@@ -45,6 +45,7 @@ export function createTopicRecord(
     storedCursors: new Map(),
     storedCheckpoints: new Set(),
     usedSubscriptions: new Set(),
+    subscriptionTypes: new Map(),
   };
 }
 

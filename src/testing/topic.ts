@@ -125,6 +125,7 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
         record.policies.set(name, policy);
       }
       record.usedSubscriptions.add(name);
+      record.subscriptionTypes.set(name, type);
       const onConsumed = (entry: LogEntry) => observer?.onConsumed(record.name, name, entry);
       const subscription = record.reliable
         ? createReliableSubscription({
@@ -163,6 +164,7 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
       log.checkpoints.delete(name);
       record.policies.delete(name);
       record.usedSubscriptions.delete(name);
+      record.subscriptionTypes.delete(name);
     },
     log: log.messages,
     seek(name, offset) {
@@ -231,6 +233,7 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
       } else {
         record.log ??= log;
       }
+      record.storedLength = record.log?.messages.length ?? 0;
     },
   };
 }

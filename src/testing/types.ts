@@ -189,6 +189,14 @@ export interface WebOptions {
  *   delivers its old log from a subscription's stored cursor, and then skips its new log up to the end of the old one.
  * - `"canceled-creation-orphans-topic"`: if the CreateProducer call that creates a topic is canceled within 10 ms, the
  *   topic exists, but no broker serves it.
+ * - `"overlapping-creations-assign-twice"`: a cluster takes 50 ms to create a topic. Another creation in that time
+ *   assigns the topic to a second broker, which takes 500 ms longer to load it. Each owner has a separate log.
+ * - `"early-producer-opens-second-log"`: a CreateProducer or Subscribe call that reaches the owner of a new topic before
+ *   `loadMs` has passed opens a second log. After the next move, offsets restart at 0, so subscriptions lose their
+ *   backlog and skip new messages up to their cursors.
+ * - `"log-query-opens-stale-log"` (0.17 or later): a broker that is queried about the log of a topic that it does not
+ *   serve opens that log as of the topic's last move. If the broker later becomes the owner, it continues from there, so
+ *   subscriptions lose their backlog and skip new messages up to their cursors.
  */
 export type BrokerFault =
   | "unread-stream-blocks-topic"
@@ -213,7 +221,10 @@ export type BrokerFault =
   | "cold-reads-give-up"
   | "key-shared-redelivers-late"
   | "blocked-subscription-locks-topic"
-  | "canceled-creation-orphans-topic";
+  | "canceled-creation-orphans-topic"
+  | "overlapping-creations-assign-twice"
+  | "early-producer-opens-second-log"
+  | "log-query-opens-stale-log";
 
 /**
  * Name of a broker RPC. In Danube 0.6 or later, `"GetSchema"` is the schema registry RPC. In earlier versions, it is

@@ -16,7 +16,6 @@ export function registerStoredMessages(
   { broker, clusterContext, intercept }: AdminServiceOptions,
 ): void {
   const { method } = TopicAdmin;
-  const logOf = (topic: string) => broker.loadedTopics.get(topic)?.log ?? [];
   const { faults } = clusterContext.dispatch;
   /**
    * The messages at which a cold read has already failed. A later read that starts at one of these messages succeeds.
@@ -24,7 +23,7 @@ export function registerStoredMessages(
   const cached = new WeakSet<LogEntry>();
 
   function read(topic: string, from: bigint | number, count: number): LogEntry[] {
-    const log = logOf(topic);
+    const log = broker.openLog(topic);
     const first = log[Number(from)];
     if (faults.has("cold-reads-give-up") && first && first !== log.at(-1) && !cached.has(first)) {
       cached.add(first);
@@ -42,7 +41,7 @@ export function registerStoredMessages(
       const page = read(topic, from, seekPageSize);
       const found = page.find(({ message }) => message.publishTime >= time);
       if (found || page.length === 0) {
-        return found?.offset ?? BigInt(logOf(topic).length);
+        return found?.offset ?? BigInt(broker.openLog(topic).length);
       }
     }
   }
@@ -58,7 +57,7 @@ export function registerStoredMessages(
   );
   router.rpc(method.getTopicTimeRange, ({ name: topic }, context) =>
     intercept("GetTopicTimeRange", context, () => {
-      const last = logOf(topic).at(-1);
+      const last = broker.openLog(topic).at(-1);
       if (!last) {
         return { topic };
       }
@@ -74,11 +73,11 @@ export function registerStoredMessages(
       if (toOffset === undefined && time === undefined) {
         throw new ConnectError("must specify either to_offset or to_timestamp_ns", Code.InvalidArgument);
       }
+      const resolvedOffset = toOffset ?? offsetAt(topic, time as bigint);
       if (!loadedTopic) {
         // Real brokers may still store a cursor, which the owner then overwrites.
         throw new ConnectError("topic storage unavailable", Code.NotFound);
       }
-      const resolvedOffset = toOffset ?? offsetAt(topic, time as bigint);
       loadedTopic.seek(subscription, resolvedOffset);
       return { success: true, topic, subscription, resolvedOffset };
     }),

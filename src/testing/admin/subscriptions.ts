@@ -1,3 +1,5 @@
+import { create } from "@bufbuild/protobuf";
+import { WireType } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { SubscriptionPoisonPolicy as Poison, TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import { hasFeature } from "../../protocol/features.ts";
@@ -41,6 +43,7 @@ export function registerSubscriptions(
     if (!listSubscriptionNames(name).includes(subscription)) {
       return { status: "subscription_not_found", diagnosis: "The topic has no subscription with this name." };
     }
+    broker.openLog(name);
     const topic = broker.loadedTopics.get(name);
     const consumers = topic?.subscriptions.get(subscription)?.consumers ?? [];
     const consumerCount = consumers.filter((consumer) => consumer.isAttached()).length;
@@ -100,8 +103,18 @@ export function registerSubscriptions(
   );
   router.rpc(method.getSubscriptionFailurePolicy, ({ topic: name, subscription }, context) =>
     intercept("GetSubscriptionFailurePolicy", context, () => {
-      const resolved = metadata.topics.get(name)?.policies.get(subscription);
-      return resolved ? { failurePolicy: resolved.policy } : {};
+      const record = metadata.topics.get(name);
+      const resolved = record?.policies.get(subscription);
+      const response = create(
+        method.getSubscriptionFailurePolicy.output,
+        resolved && { failurePolicy: resolved.policy },
+      );
+      const type = record?.subscriptionTypes.get(subscription);
+      if (type) {
+        // Field 2 is `subscription_type`, which the client's Protobuf definitions omit.
+        response.$unknown = [{ no: 2, wireType: WireType.Varint, data: Uint8Array.of(type) }];
+      }
+      return response;
     }),
   );
   if (hasFeature(clusterContext.version, "adminOnClientPort")) {

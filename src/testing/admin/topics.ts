@@ -3,8 +3,9 @@ import { DispatchStrategy, TopicAdmin, type TopicInfo } from "../../../gen/danub
 import { hasFeature } from "../../protocol/features.ts";
 import type { Plain } from "../../wire/message.ts";
 import { addTopic, checkFullName, partitionsOf } from "../create-topic.ts";
+import { canCreationRace, createWithoutLock } from "../creation-race.ts";
 import { resolveIntent } from "../intents.ts";
-import type { TopicRecord } from "../metadata.ts";
+import { isAssignedTo, type TopicRecord } from "../metadata.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 import { registerStoredMessages } from "./stored-messages.ts";
 import { registerSubscriptions } from "./subscriptions.ts";
@@ -27,7 +28,11 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
     return { name, brokerId, delivery: reliable ? "Reliable" : "NonReliable" };
   }
 
-  function create(names: readonly string[], dispatch: DispatchStrategy, intentName = ""): { success: true } {
+  async function create(
+    names: readonly string[],
+    dispatch: DispatchStrategy,
+    intentName = "",
+  ): Promise<{ success: true }> {
     const intent = hasFeature(clusterContext.version, "intents") ? resolveIntent(intentName) : undefined;
     const reliable = dispatch === DispatchStrategy.Reliable || intent?.reliable === true;
     for (const name of names) {
@@ -36,7 +41,12 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
         if (metadata.topics.has(name)) {
           throw new ConnectError(`Topic '${name}' already exists`, Code.AlreadyExists);
         }
-        clusterContext.assignTopic(addTopic(clusterContext, name, reliable, intent));
+        const add = () => clusterContext.assignTopic(addTopic(clusterContext, name, reliable, intent));
+        if (canCreationRace(clusterContext, name)) {
+          await createWithoutLock(clusterContext, name, add);
+        } else {
+          add();
+        }
       } catch (error) {
         const { code, rawMessage } = ConnectError.from(error);
         const reason = `code: '${codeDescriptions[code] ?? Code[code]}', message: "${rawMessage}"`;
@@ -53,7 +63,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
   function remove(name: string, brokerIndex = metadata.topics.get(name)?.owner): void {
     const record = metadata.topics.get(name);
     metadata.topics.delete(name);
-    if (record && record.owner === brokerIndex) {
+    if (record && (record.owner === brokerIndex || record.secondOwner === brokerIndex)) {
       cluster.remove(record);
     } else if (record?.owner !== undefined) {
       metadata.orphanedTopics.add(record);
@@ -91,7 +101,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
   router.rpc(method.listBrokerTopics, ({ brokerId }, context) =>
     intercept("ListBrokerTopics", context, () => {
       const records = [...metadata.topics.values(), ...metadata.orphanedTopics].filter(
-        ({ owner }) => String(owner) === brokerId,
+        ({ owner, secondOwner }) => String(owner) === brokerId || String(secondOwner) === brokerId,
       );
       return { topics: records.map((record) => toTopicInfo(record, brokerId)) };
     }),
@@ -130,7 +140,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
         throw new ConnectError(`Unable to unload the topic ${name} due to Unable to find topic`, Code.NotFound);
       }
       // The lookup may have found another topic's broker, in which case nothing happens.
-      const isTarget = (record: TopicRecord) => record.name === name && record.owner === brokerIndex;
+      const isTarget = (record: TopicRecord) => record.name === name && isAssignedTo(record, brokerIndex);
       const orphan = [...metadata.orphanedTopics].find(isTarget);
       const record = metadata.topics.get(name);
       if (orphan) {

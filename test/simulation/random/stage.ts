@@ -170,8 +170,18 @@ export class Stage {
   }
 }
 
+const races: BrokerFault[] = [
+  "overlapping-creations-assign-twice",
+  "early-producer-opens-second-log",
+  "log-query-opens-stale-log",
+];
+
 function bugsOf({ cluster: { generation, bugs }, seed }: Scenario): BrokerFault[] {
   // A restarted broker does not always find its old log.
   const isLogGone = seed % 2 === 0;
-  return bugs ? allBugsOf(generation).filter((bug) => !(isLogGone && bug === "restart-redelivers-old-log")) : [];
+  return bugs
+    ? allBugsOf(generation)
+        .filter((bug) => !races.includes(bug))
+        .filter((bug) => !(isLogGone && bug === "restart-redelivers-old-log"))
+    : [];
 }
