@@ -107,10 +107,11 @@ export function createClient(setup: ClientSetup): Client {
       await Promise.all([...scope.pending].map((producer) => producer.close({ timeoutMs: remainingMs() })));
     }
     closing.abort();
-    await producers.close({ timeoutMs: remainingMs() });
+    // The next steps may all wait for the same hung creation, so they share its time.
+    const creationMs = countdown(await producers.close({ timeoutMs: remainingMs() }));
     // Last, because producers use them to create their subscriptions.
-    await internalConsumers.close({ timeoutMs: remainingMs() });
-    await brokers.finishCreations(remainingMs());
+    await internalConsumers.close({ timeoutMs: remainingMs() ?? creationMs() });
+    await brokers.finishCreations(Math.min(creationMs(), remainingMs() ?? Number.POSITIVE_INFINITY));
     cluster.close();
     state = "closed";
   }

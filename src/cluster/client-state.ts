@@ -6,6 +6,7 @@ import type { LastResponses } from "./connections/last-response.ts";
 import type { ClusterOptions } from "./options.ts";
 import { type AddressResolver, createAddressResolver } from "./routing/address-resolver.ts";
 import type { FailoverRecords } from "./routing/failovers.ts";
+import { NewTopics } from "./routing/new-topics.ts";
 import { createSeeds, type Seeds } from "./routing/seed-selector.ts";
 import { type CreationState, createCreationState } from "./topics/topic-creations.ts";
 
@@ -21,6 +22,7 @@ export interface ClientState {
   readonly tokenState: TokenState;
   readonly tokenFormat: TokenFormat;
   readonly creationState: CreationState;
+  readonly newTopics: NewTopics;
   readonly failovers: FailoverRecords;
   readonly protocolState: ProtocolState;
 }
@@ -37,6 +39,7 @@ export function createClientState(options: ClusterOptions): ClientState {
     // Brokers that issue tokens for API keys expect the token without the `Bearer` prefix.
     tokenFormat: createTokenFormat({ bare: apiKey !== undefined }),
     creationState: createCreationState(),
+    newTopics: new NewTopics(),
     failovers: new Map(),
     protocolState: { generation: latestGeneration },
   };

@@ -11,8 +11,10 @@ import { createStallMonitor, type StallMonitor } from "./health/stall-monitor.ts
 import type { ClusterOptions } from "./options.ts";
 import type { FailoverRecords } from "./routing/failovers.ts";
 import { createLookups, type Lookups } from "./routing/lookup.ts";
+import type { NewTopics } from "./routing/new-topics.ts";
 import { createOwnership, type Ownership } from "./routing/ownership.ts";
 import type { Seeds } from "./routing/seed-selector.ts";
+import { createTopicWaits, type TopicWaits } from "./routing/topic-waits.ts";
 import { createLayoutLookup, type TopicLayout } from "./topics/partition-layout.ts";
 import { createTopicCreations, type TopicCreations } from "./topics/topic-creations.ts";
 
@@ -28,6 +30,9 @@ export interface Cluster {
   /** Queries the seeds for a topic's partition layout. Rejects with `CallFailure`. */
   queryLayout(topic: string, signal: AbortSignal): Promise<TopicLayout>;
   readonly creations: TopicCreations;
+  readonly newTopics: NewTopics;
+  readonly markSettled: Lookups["markSettled"];
+  readonly waits: TopicWaits;
   readonly failovers: FailoverRecords;
   readonly brokers: BrokerClient;
   readonly events: EventLog;
@@ -95,16 +100,20 @@ export function createCluster(
     }
     return token === undefined ? undefined : toTokenProvider(token);
   }
-  const creations = createTopicCreations(creationState);
-  const { lookup, waitForNewOwner } = createLookups({
+  const { newTopics } = clientState;
+  const waits = createTopicWaits();
+  const creations = createTopicCreations(newTopics, creationState);
+  const { lookup, markSettled, waitForNewOwner } = createLookups({
     ...options,
     seeds,
     addressing,
     brokers,
     events,
-    isJustCreated: creations.isRecent,
+    newTopics,
+    waits,
+    closed: closed.signal,
   });
-  const ownership = createOwnership(lookup, events, sweeper);
+  const ownership = createOwnership(lookup, events, sweeper, (topic) => newTopics.mayChangeOwner(topic));
   const queryLayout = createLayoutLookup({ ...options, seeds, brokers });
   const stalls = createStallMonitor(events);
   return {
@@ -116,6 +125,9 @@ export function createCluster(
     waitForNewOwner,
     queryLayout,
     creations,
+    newTopics,
+    markSettled,
+    waits,
     failovers: clientState.failovers,
     brokers,
     events,

@@ -1,7 +1,7 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { isBrokerLost } from "../cluster/errors/disruption.ts";
-import { findLayout } from "../cluster/operations/find-layout.ts";
-import type { TopicLayout } from "../cluster/topics/partition-layout.ts";
+import { findLayout, hasNewPartition, suspectNew, waitForPartitions } from "../cluster/operations/find-layout.ts";
+import { partitionCount, type TopicLayout } from "../cluster/topics/partition-layout.ts";
 import { DanubeError } from "../errors.ts";
 import { LazyAbortController } from "../lib/abort.ts";
 import { withDetails } from "../lib/error-details.ts";
@@ -61,10 +61,24 @@ export class PartitionSet {
 
   /** Resolves when all streams are open. Waits for the topic if it does not exist. */
   async open(signal: AbortSignal): Promise<void> {
-    const layout = await this.#waitForTopic(signal);
-    await Promise.all(this.#addConsumers(layout).map((consumer) => this.#open(consumer, signal)));
+    const { cluster } = this.#host.context;
+    const { topic, partitions, create } = this.#host.options;
+    const openAll = (layout: TopicLayout) =>
+      Promise.all(this.#addConsumers(layout).map((consumer) => this.#open(consumer, signal)));
+    const requiredCount = Array.isArray(partitions) ? Math.max(...partitions) + 1 : 0;
+    const layout = await waitForPartitions(cluster, topic, await this.#waitForTopic(signal), requiredCount, signal);
+    await openAll(layout);
+    const count = partitionCount(layout);
+    // Another client may have been creating the partitions when they were counted.
+    if (hasNewPartition(cluster, topic, count) || (count > 0 && count < (create?.partitions ?? 0))) {
+      const latest = await findLayout(cluster, topic, signal);
+      if (partitionCount(latest) > count) {
+        suspectNew(cluster, topic, latest);
+        await openAll(latest);
+      }
+    }
     this.#state = "open";
-    if (layout.kind === "partitioned" && !Array.isArray(this.#host.options.partitions)) {
+    if (layout.kind === "partitioned" && !Array.isArray(partitions)) {
       void this.polling.withSignal((signal) => this.#pollPartitions(signal));
     }
   }
@@ -160,7 +174,7 @@ export class PartitionSet {
 
   /** Resolves with the topic's partition layout once the topic exists. */
   async #waitForTopic(signal: AbortSignal): Promise<TopicLayout> {
-    const { cluster, producers, lock } = this.#host.context;
+    const { cluster, producers } = this.#host.context;
     const { topic, subscription, create, createTimeoutMs } = this.#host.options;
     let hasWarned = false;
     function warn(detail: string): void {
@@ -182,6 +196,9 @@ export class PartitionSet {
         break;
       }
       if (layout.kind !== "none") {
+        if (missingSince !== undefined) {
+          suspectNew(cluster, topic, layout);
+        }
         return layout;
       }
       missingSince ??= now();
@@ -192,7 +209,7 @@ export class PartitionSet {
         }
         const { intent, ...wanted } = { ...create, topic };
         const options = { ...wanted, signal, createTimeoutMs: Math.ceil(createTimeoutFraction * createTimeoutMs) };
-        await lock(`create ${creationCount++ % maxConcurrentCreations}`, signal, async () =>
+        await this.#limitCreations(signal, () =>
           intent ? createWithIntent(cluster, { ...wanted, intent }, signal) : producers.createTopic(options),
         );
         continue;
@@ -208,6 +225,20 @@ export class PartitionSet {
     throw withDetails(new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist${fix}`), {
       options: ["create"],
     });
+  }
+
+  /** Runs a creation when it is its turn. The next one starts once this topic is assigned and only has to settle. */
+  async #limitCreations(signal: AbortSignal, create: () => Promise<void>): Promise<void> {
+    const { cluster, lock } = this.#host.context;
+    let creation: Promise<void> | undefined;
+    const untilAssigned = () =>
+      new Promise<unknown>((resolve) => {
+        const stopWatching = cluster.waits.watch(this.#host.options.topic, resolve);
+        creation = create().finally(stopWatching);
+        creation.then(resolve, resolve);
+      });
+    await lock(`create ${creationCount++ % maxConcurrentCreations}`, signal, untilAssigned);
+    await creation;
   }
 
   /** Creates and returns a consumer for each selected partition that does not have one yet. */

@@ -106,6 +106,8 @@ export async function waitFor(promise: Promise<unknown>, ms: number): Promise<vo
  * Starts a countdown and returns a function that reports the remaining time in milliseconds. That function returns
  * `undefined` if `timeoutMs` is `undefined`.
  */
+export function countdown(timeoutMs: number): () => number;
+export function countdown(timeoutMs: number | undefined): () => number | undefined;
 export function countdown(timeoutMs: number | undefined): () => number | undefined {
   const startedAt = now();
   return () => (timeoutMs === undefined ? undefined : Math.max(0, Math.round(timeoutMs - (now() - startedAt))));

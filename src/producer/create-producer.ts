@@ -33,7 +33,8 @@ export interface Producers {
   /** Creates a topic if it is missing. */
   createTopic(options: ProducerOptions): Promise<void>;
   status(): ProducerStatus[];
-  close(options: CloseOptions): Promise<void>;
+  /** Resolves with how much longer a closing client may wait for unfinished creations, in milliseconds. */
+  close(options: CloseOptions): Promise<number>;
 }
 
 export interface ProducersOptions {
@@ -126,8 +127,10 @@ export function createProducers(
     createTopic: async (options) => createTopic(context, resolveProducerOptions(options, context.options)),
     status: () => tracker.all().map(({ status }) => status()),
     async close(options) {
-      await Promise.all([...tracker.all().map(({ close }) => close(options)), setups.finish(options.timeoutMs)]);
+      const closing = tracker.all().map(({ close }) => close(options));
+      const [unusedMs] = await Promise.all([setups.finish(options.timeoutMs), ...closing]);
       deadlines.close();
+      return unusedMs;
     },
   };
 }

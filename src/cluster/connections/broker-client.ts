@@ -22,8 +22,8 @@ export interface CallOptions {
   withoutToken?: boolean | undefined;
   /** Whether the call may create a topic. Such a call is not canceled; see {@link UninterruptedCalls.run}. */
   mayCreateTopic?: boolean | undefined;
-  /** Called when a request that may create a topic is about to be sent. */
-  onCreating?: (() => void) | undefined;
+  /** Called when a request that may create a topic is about to be sent. Returns a callback for its failure. */
+  onCreating?: (() => (reason: unknown) => void) | undefined;
 }
 
 /**
@@ -97,10 +97,14 @@ export function createBrokerClient({
       if (!options.mayCreateTopic) {
         return unary(target, rpc, request, options);
       }
+      let onFailure: ((reason: unknown) => void) | undefined;
       return creations.run(target.url, options, (limits, onSending) =>
         unary(target, rpc, request, limits, () => {
           onSending();
-          options.onCreating?.();
+          onFailure ??= options.onCreating?.();
+        }).catch((reason) => {
+          onFailure?.(reason);
+          throw reason;
         }),
       );
     },

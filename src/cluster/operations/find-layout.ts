@@ -1,7 +1,9 @@
+import { now } from "../../lib/time.ts";
 import type { Cluster } from "../cluster.ts";
 import { classify } from "../errors/error-table.ts";
 import { recover } from "../errors/recovery.ts";
-import type { TopicLayout } from "../topics/partition-layout.ts";
+import { settleMs } from "../routing/new-topics.ts";
+import { brokerTopicNames, partitionCount, type TopicLayout } from "../topics/partition-layout.ts";
 
 /** Looks up a topic's partition layout, retrying while brokers are unavailable. Rejects with `DanubeError`. */
 export function findLayout(
@@ -16,4 +18,39 @@ export function findLayout(
     signal,
     classify: (reason) => classify("TopicPartitions", reason, topic),
   });
+}
+
+/**
+ * Looks again at a topic that has fewer partitions than `expected`, for as long as their number grows. Another client
+ * may be creating them.
+ */
+export async function waitForPartitions(
+  cluster: Cluster,
+  topic: string,
+  layout: TopicLayout,
+  expected: number,
+  signal: AbortSignal,
+): Promise<TopicLayout> {
+  if (layout.kind !== "partitioned" || layout.partitions >= expected) {
+    return layout;
+  }
+  await cluster.waits.until(topic, now() + settleMs, signal);
+  const latest = await findLayout(cluster, topic, signal);
+  if (partitionCount(latest) <= layout.partitions) {
+    return latest;
+  }
+  suspectNew(cluster, topic, latest);
+  return waitForPartitions(cluster, topic, latest, expected, signal);
+}
+
+/** Makes the lookups of a topic that has just appeared, or of its partitions, wait until they have settled. */
+export function suspectNew({ newTopics }: Cluster, topic: string, layout: TopicLayout): void {
+  for (const name of brokerTopicNames(topic, partitionCount(layout))) {
+    newTopics.suspect(name);
+  }
+}
+
+/** Whether a partition was found new, in which case `partitions` may have been counted during the creation. */
+export function hasNewPartition({ newTopics }: Cluster, topic: string, partitions: number): boolean {
+  return partitions > 0 && brokerTopicNames(topic, partitions).some((name) => newTopics.has(name));
 }

@@ -8,7 +8,10 @@ import type { Cluster } from "../cluster.ts";
 export interface CallLimits {
   /** The operation's name in error messages. */
   name: string;
-  /** A structured form of `name`, which lets the CLI write a custom timeout message. */
+  /**
+   * A structured form of `name`, which lets the CLI write a custom timeout message. The timeout
+   * excludes the waits for this topic; see routing/topic-waits.ts.
+   */
   operation?: TopicOperation;
   timeoutMs: number;
   /** Whether the timeout excludes the time for which the process is frozen. */
@@ -25,12 +28,28 @@ export interface CallLimits {
  * aborted afterwards, to cancel any remaining calls.
  */
 export async function runWithTimeout<T>(
-  { outages, tokenOutage }: Cluster,
+  { outages, tokenOutage, waits }: Cluster,
   { name, operation, timeoutMs, excludesPauses, closing, signal }: CallLimits,
   fn: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const startTimer = excludesPauses ? expireAfterRunning : expireAfter;
-  const limit = createTimeLimit((onExpired) => startTimer(onExpired, timeoutMs), [closing, signal]);
+  let extensionMs = 0;
+  const stopWatching = operation && waits.watch(operation.topic, (ms) => (extensionMs += ms));
+
+  function startExtensibleTimer(onExpired: () => void): () => void {
+    let cancel = startTimer(extendOrExpire, timeoutMs);
+    function extendOrExpire(): void {
+      if (extensionMs > 0 && !limit.signal.aborted) {
+        cancel = startTimer(extendOrExpire, Math.ceil(extensionMs));
+        extensionMs = 0;
+      } else {
+        onExpired();
+      }
+    }
+    return () => cancel();
+  }
+
+  const limit = createTimeLimit(startExtensibleTimer, [closing, signal]);
   const stopTracking = outages.trackOperation(timeoutMs);
   try {
     return await fn(limit.signal);
@@ -57,6 +76,7 @@ export async function runWithTimeout<T>(
     throw reason;
   } finally {
     limit.end();
+    stopWatching?.();
     stopTracking();
   }
 }

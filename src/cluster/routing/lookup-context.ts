@@ -14,8 +14,6 @@ export interface LookupResponse {
 /** The context of one topic lookup. */
 export interface LookupContext {
   readonly topic: string;
-  /** Whether this client has just created the topic. */
-  readonly isJustCreated: boolean;
   readonly signal: AbortSignal;
   readonly seeds: readonly string[];
   /**
@@ -28,6 +26,10 @@ export interface LookupContext {
   brokers(): Target[];
   /** Whether the target of a redirect is neither a seed nor a broker that has ever responded to a lookup. */
   mayBeUnroutable(redirect: LookupResponse): boolean;
+  /** Reports that the topic is assigned to a broker that had not loaded it. */
+  onUnloaded(): void;
+  /** Waits between two polls of an owner that is loading the topic. */
+  waitForLoad(ms: number): Promise<void>;
   readonly hasMapBrokerUrl: boolean;
   readonly warn: EventLog["warn"];
 }

@@ -4,6 +4,9 @@ import {
   topicPartitions,
 } from "../../../gen/danube/danube_api_wire.ts";
 import type { EventLog } from "../../events.ts";
+import { now } from "../../lib/time.ts";
+import { timeLimit } from "../../lib/timeout.ts";
+import { sleep, sleepUnref } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import * as Code from "../../wire/code.ts";
 import type { BrokerClient } from "../connections/broker-client.ts";
@@ -15,10 +18,13 @@ import {
   createAddressResolver,
 } from "./address-resolver.ts";
 import type { LookupContext, LookupResponse } from "./lookup-context.ts";
+import { type NewTopics, settleMs } from "./new-topics.ts";
 import { waitForNewOwner } from "./owner-poll.ts";
-import type { Lookup, Owner } from "./ownership.ts";
+import type { Lookup, Owner, TopicHistory } from "./ownership.ts";
 import { followRedirects } from "./redirects.ts";
+import { warnOfSecondOwner } from "./second-owner.ts";
 import type { Seeds } from "./seed-selector.ts";
+import type { TopicWaits } from "./topic-waits.ts";
 
 export interface LookupOptions extends Omit<AddressResolverOptions, "seeds"> {
   seeds: Seeds;
@@ -27,18 +33,26 @@ export interface LookupOptions extends Omit<AddressResolverOptions, "seeds"> {
   attemptTimeoutMs: number;
   /** Converts advertised addresses into targets. Default: a new resolver. */
   addressing?: AddressResolver | undefined;
-  /** Whether this client has just created the topic. The lookup then does not wait for the owner to load the topic. */
-  isJustCreated?(topic: string): boolean;
+  newTopics: NewTopics;
+  waits: TopicWaits;
+  /** Ends the background checks. */
+  closed: AbortSignal;
 }
 
 export interface Lookups {
+  /** Waits until a new topic has settled; see new-topics.ts. */
   readonly lookup: Lookup;
+  /** Records that the client starts to use a topic. If it is new, looks for a second owner in the background. */
+  markSettled(topic: string): void;
   /** Polls the other brokers until one takes over from an unresponsive owner; see owner-poll.ts. */
   waitForNewOwner(owner: Owner, signal: AbortSignal): Promise<Owner | undefined>;
 }
 
+/** Short, because the check for a second owner keeps the process alive while a broker hangs. */
+const ownerCheckTimeoutMs = 2_000;
+
 export function createLookups(options: LookupOptions): Lookups {
-  const { seeds, brokers, events, attemptTimeoutMs } = options;
+  const { seeds, brokers, events, attemptTimeoutMs, newTopics, waits, closed } = options;
   const { addressing = createAddressResolver({ ...options, seeds: seeds.urls }) } = options;
   const { intern, targetOf, markReachable, wasReachable } = addressing;
 
@@ -53,6 +67,8 @@ export function createLookups(options: LookupOptions): Lookups {
       markReachable(queriedBroker.url);
       if (type === "connect") {
         markReachable(brokerUrl);
+      } else {
+        newTopics.isCluster = true;
       }
       return { queriedBroker, type, target, brokerUrl };
     } catch (reason) {
@@ -79,19 +95,25 @@ export function createLookups(options: LookupOptions): Lookups {
     return { topic, target, brokerUrl, assigned: type !== "not-found", isAuthoritative: type === "connect" };
   }
 
-  function createContext(topic: string, signal: AbortSignal): LookupContext {
+  function knownBrokers(): Target[] {
+    const targets = [...seeds.urls.map(directTarget), ...addressing.knownTargets()];
+    return [...new Map(targets.map((target) => [targetKey(target), target])).values()];
+  }
+
+  function createContext(topic: string, signal: AbortSignal, mayBeNew = false): LookupContext {
     return {
       topic,
-      isJustCreated: options.isJustCreated?.(topic) ?? false,
       signal,
       seeds: seeds.urls,
       query: (target, name = topic) => query(target, name, signal),
       listTopics: (target, prefix) => listTopics(target, prefix, signal),
-      brokers: () => [
-        ...new Map(
-          [...seeds.urls.map(directTarget), ...addressing.knownTargets()].map((target) => [targetKey(target), target]),
-        ).values(),
-      ],
+      brokers: knownBrokers,
+      onUnloaded() {
+        if (mayBeNew) {
+          newTopics.suspect(topic);
+        }
+      },
+      waitForLoad: (ms) => (newTopics.isUnsettled(topic) ? waits.until(topic, now() + ms, signal) : sleep(ms, signal)),
       mayBeUnroutable: ({ target: { url }, brokerUrl }) =>
         !seeds.urls.includes(url) && !wasReachable(url) && !wasReachable(brokerUrl),
       hasMapBrokerUrl: options.mapBrokerUrl !== undefined,
@@ -99,14 +121,65 @@ export function createLookups(options: LookupOptions): Lookups {
     };
   }
 
+  async function locate(topic: string, signal: AbortSignal, history: TopicHistory): Promise<LookupResponse> {
+    const response = await seeds.query((url) => query(intern(directTarget(url)), topic, signal));
+    if (response.type !== "redirect") {
+      return response;
+    }
+    return followRedirects(createContext(topic, signal, !history.hadOwner), response).catch((reason) => {
+      // The owner is down, so a later wait for the topic to load is a failover.
+      history.hadOwner ||= !signal.aborted;
+      throw reason;
+    });
+  }
+
+  async function lookup(
+    topic: string,
+    signal: AbortSignal,
+    history: TopicHistory = { hadOwner: false },
+  ): Promise<Owner> {
+    const startedAt = now();
+    const owner = toOwner(topic, await locate(topic, signal, history));
+    if (!owner.assigned) {
+      if (!history.hadOwner) {
+        newTopics.markMissing(topic);
+      }
+      return owner;
+    }
+    // Without a Connect, the lookup has already waited for longer than an assignment takes to settle.
+    const settledAt = owner.isAuthoritative ? newTopics.markLoaded(topic) : startedAt;
+    if (startedAt < settledAt) {
+      await waits.until(topic, settledAt, signal);
+      return lookup(topic, signal, history);
+    }
+    markSettled(topic);
+    return owner;
+  }
+
+  function markSettled(topic: string): void {
+    if (newTopics.isUnsettled(topic) && knownBrokers().length > 1) {
+      void checkOwners(topic);
+    }
+    newTopics.markSettled(topic);
+  }
+
+  async function checkOwners(topic: string): Promise<void> {
+    if (!newTopics.isCluster) {
+      // The lookup did not wait, so a second owner may still be loading the topic.
+      await sleepUnref(settleMs, closed);
+    }
+    await warnOfSecondOwner({
+      ...createContext(topic, closed),
+      query(target) {
+        const limit = timeLimit(ownerCheckTimeoutMs, closed);
+        return query(target, topic, limit.signal).finally(limit.end);
+      },
+    });
+  }
+
   return {
-    async lookup(topic, signal) {
-      const response = await seeds.query((url) => query(intern(directTarget(url)), topic, signal));
-      return toOwner(
-        topic,
-        response.type === "redirect" ? await followRedirects(createContext(topic, signal), response) : response,
-      );
-    },
+    lookup,
+    markSettled,
     async waitForNewOwner(previousOwner, signal) {
       const response = await waitForNewOwner(createContext(previousOwner.topic, signal), previousOwner, signal);
       return response && toOwner(previousOwner.topic, response);

@@ -24,8 +24,14 @@ export interface Owner {
   readonly isAuthoritative: boolean;
 }
 
+/** What earlier lookups have shown about a topic. */
+export interface TopicHistory {
+  /** If a topic that had an owner is found without one, it is moving rather than new. */
+  hadOwner: boolean;
+}
+
 /** Looks up the broker that serves a topic. Rejects with `CallFailure`. */
-export type Lookup = (topic: string, signal: AbortSignal) => Promise<Owner>;
+export type Lookup = (topic: string, signal: AbortSignal, history?: TopicHistory) => Promise<Owner>;
 
 /** The cache of topic owners. */
 export interface Ownership {
@@ -36,6 +42,8 @@ export interface Ownership {
    * accept a new producer and reclaim the lost topic (see redirects.ts).
    */
   owner(topic: string, signal?: AbortSignal): Promise<Owner>;
+  /** Returns the owner that was found last, however long ago. */
+  latest(topic: string): Owner | undefined;
   /** Records an owner that no broker has confirmed. `owner()` still performs a lookup for the topic. */
   assume(owner: Owner): void;
   /** Records that the broker accepted a previously unassigned topic. Returns the owner to use from now on. */
@@ -50,7 +58,7 @@ export interface Ownership {
 const ownerTtlMs = 1_000;
 
 /** The cache entry of a topic. */
-interface OwnerEntry {
+interface OwnerEntry extends TopicHistory {
   owner: Owner | undefined;
   /** Time at which the owner was last found, on the monotonic clock. */
   foundAt: number;
@@ -63,12 +71,24 @@ interface OwnerEntry {
 /** The `foundAt` of an entry without a confirmed owner. */
 const neverFound = Number.NEGATIVE_INFINITY;
 
-export function createOwnership(lookup: Lookup, events: EventLog, sweeper: Sweeper): Ownership {
+/** @param mayChangeOwner Whether the cached owner of a topic must not be used. */
+export function createOwnership(
+  lookup: Lookup,
+  events: EventLog,
+  sweeper: Sweeper,
+  mayChangeOwner: (topic: string) => boolean = () => false,
+): Ownership {
   const topics = new Map<string, OwnerEntry>();
   const shareLookup = singleFlight<string, Owner>();
 
   function getOrCreateEntry(topic: string): OwnerEntry {
-    const entry = topics.get(topic) ?? { owner: undefined, foundAt: neverFound, evictions: 0, refCount: 0 };
+    const entry = topics.get(topic) ?? {
+      owner: undefined,
+      hadOwner: false,
+      foundAt: neverFound,
+      evictions: 0,
+      refCount: 0,
+    };
     topics.set(topic, entry);
     return entry;
   }
@@ -76,7 +96,7 @@ export function createOwnership(lookup: Lookup, events: EventLog, sweeper: Sweep
   async function find(topic: string, signal: AbortSignal): Promise<Owner> {
     events.tally.lookups++;
     const evictionsBefore = topics.get(topic)?.evictions;
-    const owner = await lookup(topic, signal);
+    const owner = await lookup(topic, signal, topics.get(topic));
     signal.throwIfAborted();
     // An unassigned topic is not cached: the next call creates it and repeats the lookup.
     return owner.assigned && topics.get(topic)?.evictions === evictionsBefore ? cacheOwner(owner) : owner;
@@ -85,6 +105,7 @@ export function createOwnership(lookup: Lookup, events: EventLog, sweeper: Sweep
   function cacheOwner(owner: Owner): Owner {
     const entry = getOrCreateEntry(owner.topic);
     entry.foundAt = now();
+    entry.hadOwner = true;
     if (entry.refCount === 0) {
       sweeper.add(sweep);
     }
@@ -113,13 +134,16 @@ export function createOwnership(lookup: Lookup, events: EventLog, sweeper: Sweep
   return {
     async owner(topic, signal) {
       const entry = topics.get(topic);
-      const isFresh = entry !== undefined && now() - entry.foundAt < ownerTtlMs;
+      const isFresh = entry !== undefined && now() - entry.foundAt < ownerTtlMs && !mayChangeOwner(topic);
       return isFresh && entry.owner
         ? entry.owner
         : shareLookup(topic, (sharedSignal) => find(topic, sharedSignal), signal);
     },
+    latest: (topic) => topics.get(topic)?.owner,
     assume(owner) {
-      getOrCreateEntry(owner.topic).owner ??= owner;
+      const entry = getOrCreateEntry(owner.topic);
+      entry.owner ??= owner;
+      entry.hadOwner = true;
     },
     confirm(owner) {
       const confirmed = owner.assigned ? owner : { ...owner, assigned: true };

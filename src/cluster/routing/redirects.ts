@@ -179,14 +179,18 @@ async function handleUnloadedTopic(context: LookupContext, redirect: LookupRespo
   }
   const collidingName = names?.find((name) => isPrefixCollision(name, topic));
   if (names && !collidingName) {
+    context.onUnloaded();
     // The lookup may still have matched a name that ends with the topic name. Brokers cannot list such names.
     const owner = await findOwner(context, context.brokers(), [redirect.queriedBroker, redirect.target]);
-    return owner ?? (context.isJustCreated ? redirect : waitUntilLoaded(context, redirect));
+    return owner ?? waitUntilLoaded(context, redirect);
   }
   const deadline = now() + settleTimeoutMs;
   for (let round = 0; (round < minPolls || now() < deadline) && !signal.aborted; round++) {
     const connect = await findOwner(context, context.brokers());
     if (connect) {
+      if (connect.brokerUrl === redirect.brokerUrl) {
+        context.onUnloaded();
+      }
       return connect;
     }
     if (round % pollsPerDiscovery === 0) {
@@ -218,9 +222,12 @@ async function handleUnloadedTopic(context: LookupContext, redirect: LookupRespo
  * the topic a second time if it is already loading it, and the next unload would then drop acknowledged messages.
  * Returns `redirect` if the wait expires, so that those calls load a topic whose assignment the owner has missed.
  */
-async function waitUntilLoaded({ query, signal }: LookupContext, redirect: LookupResponse): Promise<LookupResponse> {
+async function waitUntilLoaded(
+  { query, waitForLoad }: LookupContext,
+  redirect: LookupResponse,
+): Promise<LookupResponse> {
   for (const deadline = now() + loadTimeoutMs; now() < deadline; ) {
-    await sleep(pollMs, signal);
+    await waitForLoad(pollMs);
     const response = await query(redirect.target);
     if (response.type === "connect") {
       return response;

@@ -3,7 +3,9 @@ import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
+import { classify } from "../errors/error-table.ts";
 import { withoutPartition } from "../names/topic-name.ts";
+import type { NewTopics } from "../routing/new-topics.ts";
 
 /** Matches the broker error that means that a topic's metadata was created and the topic must be looked up again. */
 const metadataCreatedPattern: RegExp = /metadata was created/i;
@@ -19,12 +21,17 @@ export interface TopicCreations {
    * rejects with a `CallFailure` of kind `"refused"`, so that the caller repeats its lookup.
    */
   attempt<T>(topic: string, operation: () => Promise<T>, signal: AbortSignal): Promise<T>;
-  /** Whether this client is creating the topic, or has just created it. */
-  isRecent(topic: string): boolean;
   /** Releases the creation lock of a topic. Called once a broker serves the topic. */
   markServed(topic: string): void;
-  /** Records that a request to create a topic or partition is being sent. Its response may never arrive. */
-  markRequested(name: string): void;
+  /**
+   * Records that a request to create a topic or partition is being sent. Its response may never arrive, so it counts as
+   * created unless the returned function receives a rejection.
+   */
+  markRequested(name: string): (reason: unknown) => void;
+  /** Makes the topic's new producers wait for `ms` milliseconds from now. */
+  hold(topic: string, ms: number): void;
+  /** Returns the end of the topic's hold, on the monotonic clock, or `undefined` if it has passed. */
+  heldUntil(topic: string): number | undefined;
   /**
    * Runs the setup of a topic, with a live set of the partitions that this client has created for it. If the setup
    * fails, later setups get the same set, until each of its subscriptions has been part of a successful one.
@@ -56,10 +63,12 @@ export interface CreationState {
   readonly locks: Map<string, number>;
   /** The setups that have started and not succeeded, by topic. */
   readonly setups: Map<string, TopicSetup>;
+  /** Maps each topic to the end of its hold, on the monotonic clock. */
+  readonly holds: Map<string, number>;
 }
 
 export function createCreationState(): CreationState {
-  return { locks: new Map(), setups: new Map() };
+  return { locks: new Map(), setups: new Map(), holds: new Map() };
 }
 
 /** Bounds memory if the setups of ever new topics fail. */
@@ -68,10 +77,13 @@ const maxSetups = 10_000;
 const maxLockMs = 10_000;
 const pollMs = 50;
 /** How long a new topic's metadata may take to reach the other brokers. */
-const settleMs = 1_000;
+const replicationMs = 1_000;
 const minSweepSize = 16;
 
-export function createTopicCreations({ locks, setups }: CreationState = createCreationState()): TopicCreations {
+export function createTopicCreations(
+  newTopics: NewTopics,
+  { locks, setups, holds }: CreationState = createCreationState(),
+): TopicCreations {
   const inFlight = new Map<string, Promise<unknown>>();
 
   // The map size at which expired entries are removed. Removing them on every call would be slow when many topics are
@@ -121,7 +133,8 @@ export function createTopicCreations({ locks, setups }: CreationState = createCr
           return created;
         } catch (reason) {
           if (reason instanceof CallFailure && metadataCreatedPattern.test(reason.message)) {
-            reserve(topic, settleMs);
+            newTopics.isCluster = true;
+            reserve(topic, replicationMs);
           } else {
             locks.delete(topic);
           }
@@ -132,12 +145,28 @@ export function createTopicCreations({ locks, setups }: CreationState = createCr
       }
       throw new CallFailure("refused", `${topic} is being created`);
     },
-    isRecent,
     markServed: (topic) => void locks.delete(topic),
     markRequested(name) {
-      for (const topic of [name, withoutPartition(name)]) {
-        setups.get(topic)?.created.add(name);
+      newTopics.markMissing(name);
+      // A rejection says nothing about an earlier request.
+      const affected = [name, withoutPartition(name)]
+        .flatMap((topic) => setups.get(topic) ?? [])
+        .filter(({ created }) => !created.has(name));
+      for (const { created } of affected) {
+        created.add(name);
       }
+      return (reason) => {
+        for (const { created } of isRejection(reason, name) ? affected : []) {
+          created.delete(name);
+        }
+      };
+    },
+    hold: (topic, ms) => setBounded(holds, topic, now() + ms, maxSetups),
+    heldUntil(topic) {
+      if ((holds.get(topic) ?? 0) <= now()) {
+        holds.delete(topic);
+      }
+      return holds.get(topic);
     },
     async track({ topic, partitions, subscriptions }, setUp) {
       const setup: TopicSetup = setups.get(topic) ?? { created: new Set<string>(), subscriptions: new Set<string>() };
@@ -160,4 +189,16 @@ export function createTopicCreations({ locks, setups }: CreationState = createCr
     isUnfinished,
     plannedPartitions: (topic) => (isUnfinished(topic) ? setups.get(topic)?.partitions : undefined),
   };
+}
+
+/** Whether a failed creation has left no new topic. One that lost to a concurrent creation has left one. */
+function isRejection(reason: unknown, name: string): boolean {
+  if (!(reason instanceof CallFailure)) {
+    return false;
+  }
+  if (reason.kind !== "status") {
+    return classify("SendMessage", reason, name).error.outcome === "not-sent";
+  }
+  const isConcurrent = reason.message.includes(`'${name}' already exists`);
+  return !isConcurrent && classify("CreateProducer", reason, name).action !== "locate";
 }

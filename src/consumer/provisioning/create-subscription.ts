@@ -8,7 +8,7 @@ import type { Subscribe } from "../subscription.ts";
  * earlier. Until the eviction, messages for that consumer's keys may be delayed until the next publish, even if another
  * consumer is connected.
  */
-const evictionWaitMs = 4_000;
+export const evictionWaitMs = 4_000;
 
 /**
  * Connects and closes a consumer, because brokers retain messages only for subscriptions that have had a consumer. The

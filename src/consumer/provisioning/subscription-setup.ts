@@ -6,15 +6,16 @@ import { DanubeError, isDanubeError } from "../../errors.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
-import { sleep } from "../../lib/timers.ts";
 import { watchRetries } from "../../producer/diagnostics/retry-watcher.ts";
 import type { FirstSendChecks, ProducedTopic } from "../../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
+import { prefetchOwners } from "../../producer/setup/prefetch.ts";
 import { isLoaded, noSubscription, probeSubscription } from "../../protocol/subscription-probe.ts";
 import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { classifyConsumerError } from "../errors.ts";
+import type { SubscribeOptions } from "../options.ts";
 import type { Subscribe } from "../subscription.ts";
-import { createSubscription } from "./create-subscription.ts";
+import { createSubscription, evictionWaitMs } from "./create-subscription.ts";
 import { createPresenceQueries } from "./subscription-presence.ts";
 
 // Implements the `subscriptions` option of `createProducer`.
@@ -90,6 +91,9 @@ export async function createMissingSubscriptions(
       return !isLoaded(await loadState(name, spec.name, signal));
     }
     const isFound = prefetched.has(name, spec.name) || (await exists(name, spec.name, signal));
+    if (isFound === false && (await settle(name, signal))) {
+      return (await exists(name, spec.name, signal)) !== true;
+    }
     if (isFound !== undefined) {
       return !isFound;
     }
@@ -108,10 +112,21 @@ export async function createMissingSubscriptions(
     return false;
   }
 
+  /** Takes an absent subscription as a sign of a new topic. Returns whether the owner had to be looked up again. */
+  async function settle(name: string, signal: AbortSignal): Promise<boolean> {
+    cluster.newTopics.suspect(name, startedAt);
+    if (!cluster.newTopics.mayChangeOwner(name)) {
+      cluster.markSettled(name);
+      return false;
+    }
+    await prefetchOwners(cluster, [name], signal);
+    return true;
+  }
+
   async function waitUntilLoaded(name: string, spec: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
     let state = await loadState(name, spec.name, signal);
     while (state === "absent" && now() < startedAt + otherProducerWaitMs) {
-      await sleep(pollMs, signal);
+      await Promise.all([settle(name, signal), cluster.waits.until(name, now() + pollMs, signal)]);
       state = await loadState(name, spec.name, signal);
     }
     // A topic's lock is only held for long by a call that waits for a loaded subscription.
@@ -156,10 +171,22 @@ export async function createMissingSubscriptions(
   async function create({ name: subscription, type = "shared" }: ProducerSubscription, missing: number[]) {
     // With `admin`, the subscription gets the failure policy that its consumers would have given it.
     const consumer = { topic, subscription, type, admin, createTimeoutMs, signal };
-    await createSubscription({ subscribe }, partitions > 0 ? { ...consumer, partitions: missing } : consumer).catch(
-      (error) => ignoreExclusiveConflict(signal.aborted ? (latestFailure() ?? signal.reason) : error),
+    await connectAndClose(partitions > 0 ? { ...consumer, partitions: missing } : consumer).catch((error) =>
+      ignoreExclusiveConflict(signal.aborted ? (latestFailure() ?? signal.reason) : error),
     );
     signal.throwIfAborted();
+  }
+
+  async function connectAndClose(consumer: SubscribeOptions<never>): Promise<void> {
+    if (consumer.type !== "key-shared") {
+      return createSubscription({ subscribe }, consumer);
+    }
+    // A retry or another producer finds the subscription in place, and must still wait for the eviction.
+    const hold = () => cluster.creations.hold(topic, evictionWaitMs);
+    hold();
+    await subscribe(consumer)
+      .then((subscription) => subscription.close())
+      .finally(hold);
   }
 
   async function verify(name: string, specs: readonly ProducerSubscription[]): Promise<void> {

@@ -82,6 +82,10 @@ async function setUpWithSubscriptions(
   const checks = await subscriber
     .createMissing(options, { partitions, created, prefetched: await prefetching }, signal)
     .catch(releaseAndRethrow(topicProducers));
+  // The checks may have found the topic new, and then another owner.
+  for (const producer of all) {
+    producer.followOwner();
+  }
   return { ...topicProducers, all: all.map((producer) => withFirstSendCheck(producer, checks.get(producer.topic))) };
 }
 
@@ -105,6 +109,24 @@ async function setUpTopic(
     );
   }
   return producers;
+}
+
+/** Waits until a subscription that this client has just created can receive the producers' messages. */
+export async function waitForHold(
+  context: ClientContext,
+  options: ResolvedProducerOptions,
+  topicProducers: TopicProducers,
+): Promise<TopicProducers> {
+  const { cluster } = context;
+  const time = cluster.creations.heldUntil(options.topic);
+  if (time === undefined) {
+    return topicProducers;
+  }
+  await runWithTimeout(cluster, limitsOf(context, options), (signal) =>
+    cluster.waits.until(options.topic, time, signal),
+  ).catch(releaseAndRethrow(topicProducers));
+  // The hold may have been extended.
+  return waitForHold(context, options, topicProducers);
 }
 
 /** Returns a rejection handler that releases the producers and rethrows. */
@@ -180,6 +202,7 @@ function withFirstSendCheck(topicProducer: TopicProducer, check: (() => Promise<
     state: topicProducer.state,
     invalidate: (producer, cause) => topicProducer.invalidate(producer, cause),
     isRegistered: (producer, signal) => topicProducer.isRegistered(producer, signal),
+    followOwner: () => topicProducer.followOwner(),
     latest: () => topicProducer.latest(),
     currentError: () => topicProducer.currentError(),
     unavailableSince: () => topicProducer.unavailableSince(),
@@ -189,7 +212,10 @@ function withFirstSendCheck(topicProducer: TopicProducer, check: (() => Promise<
     current: () => (isChecked ? topicProducer.current() : undefined),
     async get(signal) {
       // The check outlives a message that times out, so that short timeouts cannot restart it forever.
-      pendingCheck ??= check().then(() => (isChecked = true));
+      pendingCheck ??= check().then(() => {
+        topicProducer.followOwner();
+        isChecked = true;
+      });
       await unlessAborted(pendingCheck, signal);
       return topicProducer.get(signal);
     },

@@ -10,7 +10,7 @@ import { unlessAborted } from "../../lib/abort.ts";
 import { dispatchOfIntent, type Intent } from "../../protocol/dispatch.ts";
 import { isStatusFailure } from "../../transport/call-failure.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
-import { checkLayout, checkPartition } from "./partition-set.ts";
+import { checkPartition, findMatchingLayout } from "./partition-set.ts";
 
 /**
  * Creates a missing topic, or its missing partitions, with an intent. This requires the admin API. The admin API is
@@ -60,10 +60,7 @@ export async function applyIntent(
 ): Promise<void> {
   const { cluster } = context;
   const { topic, partitions } = options;
-  const layout = await findLayout(cluster, topic, signal);
-  if (partitions !== undefined) {
-    checkLayout(layout, options, partitions);
-  }
+  const layout = await findMatchingLayout(cluster, options, signal);
   if (layout.kind === "none") {
     await createWithIntent(cluster, { topic, intent, partitions }, signal);
   } else if (layout.kind === "partitioned") {

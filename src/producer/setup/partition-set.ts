@@ -1,4 +1,5 @@
-import { findLayout } from "../../cluster/operations/find-layout.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { findLayout, hasNewPartition, waitForPartitions } from "../../cluster/operations/find-layout.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import {
   brokerTopicNames,
@@ -127,17 +128,22 @@ async function attach(
       adoptPartitions(reason, () => resolveLayout(cluster, topic, layout, signal)),
     );
     if (adoptedCount > 0) {
-      return attachPartitions(adoptedCount, adoptedCount, lookUpOwners(adoptedCount));
+      return attachExisting(adoptedCount);
     }
     await register();
     return { partitions: 0, all: [singleProducer] };
   }
   const owners = lookUpOwners(partitions);
-  const layout = await findLayout(cluster, topic, signal);
-  // An interrupted creation may have left out the last partitions.
-  const grow = options.grow || cluster.creations.plannedPartitions(topic) === partitions;
-  checkLayout(layout, { ...options, grow }, partitions);
+  const layout = await findMatchingLayout(cluster, options, signal);
   return attachPartitions(partitions, partitionCount(layout), owners);
+
+  async function attachExisting(count: number): Promise<TopicProducers> {
+    const attached = await attachPartitions(count, count, lookUpOwners(count));
+    const latest = hasNewPartition(cluster, topic, count)
+      ? partitionCount(await findLayout(cluster, topic, signal))
+      : 0;
+    return latest > count ? attachExisting(latest) : attached;
+  }
 
   function lookUpOwners(count: number): Promise<(Owner | undefined)[]> {
     return prefetchOwners(cluster, brokerTopicNames(topic, count), signal);
@@ -181,8 +187,25 @@ async function adoptPartitions(reason: unknown, queryLayout: () => Promise<Topic
   return partitionCount(layout);
 }
 
-/** Throws if the requested partition count conflicts with the existing topic. */
-export function checkLayout(layout: TopicLayout, { topic, grow }: ResolvedProducerOptions, partitions: number): void {
+/** Looks up the topic's layout, and rejects if it conflicts with the requested partition count. */
+export async function findMatchingLayout(
+  cluster: Cluster,
+  options: ResolvedProducerOptions,
+  signal: AbortSignal,
+): Promise<TopicLayout> {
+  const { topic, partitions } = options;
+  const found = await findLayout(cluster, topic, signal);
+  if (partitions === undefined) {
+    return found;
+  }
+  // An interrupted creation may have left out the last partitions, unless it had an intent and began with the last.
+  const grow = options.grow || (!options.create && cluster.creations.plannedPartitions(topic) === partitions);
+  const layout = grow ? found : await waitForPartitions(cluster, topic, found, partitions, signal);
+  checkLayout(layout, { ...options, grow }, partitions);
+  return layout;
+}
+
+function checkLayout(layout: TopicLayout, { topic, grow }: ResolvedProducerOptions, partitions: number): void {
   if (layout.kind === "plain") {
     throw new DanubeError(
       "TOPIC_CONFLICT",

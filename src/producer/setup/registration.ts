@@ -80,6 +80,8 @@ export interface TopicProducer {
   get(signal: AbortSignal): Promise<BrokerProducer>;
   /** Invalidates `producer`, because it no longer exists or the topic has moved. */
   invalidate(producer: BrokerProducer, cause: DanubeError): void;
+  /** Makes `get` register again if a lookup has since found another owner, even though the former one still works. */
+  followOwner(): void;
   /** Whether the broker still knows the producer. Used to classify unrecognized errors. */
   isRegistered(producer: BrokerProducer, signal: AbortSignal): Promise<boolean>;
   /** Topic or partition name. */
@@ -157,6 +159,15 @@ class OwnerProducer implements TopicProducer {
       this.state.current = undefined;
       this.#recordError(cause);
       this.#cluster.ownership.invalidate(producer.owner, cause);
+    }
+  }
+
+  followOwner(): void {
+    const latest = this.#cluster.ownership.latest(this.topic);
+    const owner = this.state.current?.owner;
+    // A broker may have several addresses, and its name is unknown if the producer has created the topic.
+    if (latest && owner?.isAuthoritative && latest.brokerUrl !== owner.brokerUrl) {
+      this.state.current = undefined;
     }
   }
 
@@ -251,7 +262,7 @@ class OwnerProducer implements TopicProducer {
 
   async #create(owner: Owner, signal: AbortSignal): Promise<BrokerProducer> {
     const { topic, state } = this;
-    const { ownership, creations, attemptTimeoutMs } = this.#cluster;
+    const { ownership, creations, newTopics, markSettled, attemptTimeoutMs } = this.#cluster;
     const options = this.#options;
     const settings = {
       ...options,
@@ -268,6 +279,13 @@ class OwnerProducer implements TopicProducer {
         throw new DanubeError("DISPATCH_MISMATCH", dispatch);
       }
       state.dispatch = dispatch;
+    }
+    if (settings.isNew) {
+      if (newTopics.mayChangeOwner(topic)) {
+        // A cluster accepts such a call only if another client has just created the topic.
+        throw new CallFailure("refused", `${topic} is being created`);
+      }
+      markSettled(topic);
     }
     recordCreation(this.#record, producerId, now() - startedAt);
     const confirmed = ownership.confirm(owner);

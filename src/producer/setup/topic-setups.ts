@@ -1,9 +1,10 @@
 import { isDanubeError } from "../../errors.ts";
+import { now } from "../../lib/time.ts";
 import { waitFor } from "../../lib/timeout.ts";
 import { watchRetries } from "../diagnostics/retry-watcher.ts";
 import type { SubscriptionHooks } from "../hooks.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
-import { type SetupContext, setUpProducer } from "./initialize.ts";
+import { type SetupContext, setUpProducer, waitForHold } from "./initialize.ts";
 import { releaseTopicProducers, type TopicProducers } from "./partition-set.ts";
 import { cancelWithoutBroker } from "./unattended-setup.ts";
 
@@ -14,8 +15,8 @@ import { cancelWithoutBroker } from "./unattended-setup.ts";
 export interface TopicSetups {
   /** Sets up a producer. If that is interrupted after it has created the topic, finishes the topic in the background. */
   run(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined): Promise<TopicProducers>;
-  /** Waits for the topics that are being finished, for a few seconds at most. */
-  finish(timeoutMs?: number): Promise<void>;
+  /** Waits for the topics that are being finished, for a few seconds at most. Resolves with the unused time. */
+  finish(timeoutMs?: number): Promise<number>;
 }
 
 /** The codes of a setup that has ended because of its caller, rather than because of the broker's response. */
@@ -63,12 +64,14 @@ export function createTopicSetups(context: SetupContext): TopicSetups {
           .then(() => active.delete(settled));
         active.add(settled);
       }
-      return result;
+      return result.then((topicProducers) => waitForHold(context, options, topicProducers));
     },
     async finish(timeoutMs = closeTimeoutMs) {
+      const startedAt = now();
       if (active.size > 0) {
         await waitFor(Promise.all(active), Math.min(timeoutMs, closeTimeoutMs));
       }
+      return Math.max(0, Math.round(closeTimeoutMs - (now() - startedAt)));
     },
   };
 }

@@ -98,10 +98,42 @@ describe("a topic that its owner has not loaded yet", () => {
     expect(cluster.topics()).toMatchObject([{ servedBy: [ownerOf(cluster, topic)] }]);
   });
 
-  scenario("is loaded immediately by the client that has created it", async (sim) => {
-    const { danube } = await setUp(sim, { generation: "0.15", brokers: 3, loadMs: 500 });
-    const startedAt = sim.now();
-    await danube.createProducer({ topic });
-    expect(sim.now() - startedAt).toBeLessThan(400);
+  scenario("is not loaded by the client that has created it", async (sim) => {
+    const { cluster, danube } = await setUp(sim, { generation: "0.15", brokers: 3, loadMs: 500 });
+    const creating = danube.createProducer({ topic });
+    await sim.sleep(490);
+    expect(cluster.topics()).toMatchObject([{ servedBy: [] }]);
+    await creating;
   });
+});
+
+scenario.each(["CreateProducer", "Subscribe"])(
+  "close() waits only once for subscriptions if %s hangs",
+  async (sim, rpc) => {
+    const { cluster, danube } = await setUp(sim);
+    cluster.fault({ rpc, delayMs: 60_000, times: 100 });
+    danube.createProducer({ topic, subscriptions: [{ name: "billing" }] }).catch(() => {});
+    await sim.sleep(100);
+    const startedAt = sim.now();
+    await danube.close();
+    // A consumer gets another second to be released.
+    expect(sim.now() - startedAt).toBeLessThan(rpc === "Subscribe" ? 6_050 : 5_050);
+  },
+);
+
+scenario.each([
+  [14, "Unable to find the namespace default"],
+  [7, "no binding grants Produce"],
+  [5, "Unable to find the topic"],
+  [8, "too many requests"],
+])("a creation that was rejected with status %i does not grow an operator's topic", async (sim, code, message) => {
+  const { cluster, danube } = await setUp(sim);
+  const removeFault = cluster.fault({ rpc: "CreateProducer", code, message, times: 1_000 });
+  const options = { topic, partitions: 4, dispatch: "reliable" } as const;
+  await expect(danube.createProducer(options)).rejects.toThrow(message);
+  await sim.sleep(100);
+  removeFault();
+  await cluster.createTopic(topic, { partitions: 2 });
+  await expect(danube.createProducer(options)).rejects.toMatchObject({ code: "TOPIC_CONFLICT" });
+  expect(cluster.topics()).toHaveLength(2);
 });

@@ -1,8 +1,10 @@
 import { expect, vi } from "vitest";
 import { directTarget } from "../../../src/cluster/connections/connection-pool.ts";
 import { createLookups, type LookupOptions } from "../../../src/cluster/routing/lookup.ts";
+import { NewTopics } from "../../../src/cluster/routing/new-topics.ts";
 import type { Owner } from "../../../src/cluster/routing/ownership.ts";
 import { createSeeds } from "../../../src/cluster/routing/seed-selector.ts";
+import { createTopicWaits } from "../../../src/cluster/routing/topic-waits.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import * as Code from "../../../src/wire/code.ts";
@@ -68,6 +70,9 @@ export function lookupAmong(
     allowInsecure: false,
     gateway: false,
     mapBrokerUrl: undefined,
+    newTopics: new NewTopics(),
+    waits: createTopicWaits(),
+    closed: new AbortController().signal,
     ...options,
   });
   const find = (name = topic, signal = new AbortController().signal) => lookup(name, signal);

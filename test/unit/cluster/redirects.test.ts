@@ -2,7 +2,7 @@ import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../src/entries/main.ts";
 import { settled, trackPromise } from "../support/outcomes.ts";
-import { connectTo, notFound, redirectTo } from "./lookup-script.ts";
+import { connectTo, redirectTo } from "./lookup-script.ts";
 import { a, b, c, fails, laterListing, listing, lookupAmong, respondWith, topic } from "./lookups.ts";
 
 beforeEach(() => void vi.useFakeTimers());
@@ -157,17 +157,6 @@ describe("Redirect responses", () => {
 describe("topic names with a common prefix", () => {
   const longer = `${topic}-eu`;
 
-  test("accepts a redirect immediately for a topic that the client has just created", async () => {
-    for (const response of [redirectTo(c), notFound]) {
-      const { find, warnings } = lookupAmong(
-        { [a]: respondWith(redirectTo(c), [topic, "/default/other"]), [c]: respondWith(response) },
-        { isJustCreated: () => true },
-      );
-      expect((await find()).target.url).toBe(c);
-      expect(warnings()).toEqual([]);
-    }
-  });
-
   test("accepts a redirect after two seconds if the topic name is unambiguous", async () => {
     const { find, warnings } = lookupAmong({
       [a]: respondWith(redirectTo(c), [topic]),
@@ -277,12 +266,14 @@ describe("topic names with a common prefix", () => {
     ["/iot/temp/c", "/iot/temp"],
     ["/iot/temp/10", "/iot/temp/1"],
   ])("distinguishes topic %s from %s on brokers that cannot list a namespace", async (name, other) => {
-    const { find } = lookupAmong(
-      { [a]: { ...respondWith(redirectTo(c)), names: laterListing([name, other]) }, [c]: respondWith(redirectTo(c)) },
-      { isJustCreated: () => true },
-    );
-    // The name is unambiguous, so the lookup does not wait.
-    expect((await find(name)).target.url).toBe(c);
+    const { find } = lookupAmong({
+      [a]: { ...respondWith(redirectTo(c)), names: laterListing([name, other]) },
+      [c]: respondWith(redirectTo(c)),
+    });
+    // The name is unambiguous, so the lookup waits only for the owner to load the topic.
+    const result = trackPromise(find(name));
+    await vi.advanceTimersByTimeAsync(2_000);
+    expect(result.value).toMatchObject({ target: { url: c } });
   });
 
   test("follows the redirect if none of several seed brokers confirms topic ownership", async () => {

@@ -1,5 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { describe, expect, test, vi } from "vitest";
+import { NewTopics } from "../../../src/cluster/routing/new-topics.ts";
 import { createCreationState, createTopicCreations } from "../../../src/cluster/topics/topic-creations.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { rejection, settled, trackPromise } from "../support/outcomes.ts";
@@ -9,7 +10,7 @@ const neverAborted = () => new AbortController().signal;
 
 describe("topic creation", () => {
   test("allows only one creation attempt per topic at a time", async () => {
-    const creations = createTopicCreations();
+    const creations = createTopicCreations(new NewTopics());
     const first = Promise.withResolvers<string>();
     let second = 0;
     const created = trackPromise(creations.attempt(topic, () => first.promise, neverAborted()));
@@ -27,7 +28,7 @@ describe("topic creation", () => {
   });
 
   test("allows a new creation attempt after a failed attempt", async () => {
-    const creations = createTopicCreations();
+    const creations = createTopicCreations(new NewTopics());
     const reason = new Error("no");
     const failing = creations.attempt(topic, () => Promise.reject(reason), neverAborted());
     const other = creations.attempt(topic, async () => 1, neverAborted());
@@ -39,7 +40,7 @@ describe("topic creation", () => {
   test("rejects creation attempts for about a second after the topic metadata is created", async () => {
     vi.useFakeTimers();
     try {
-      const creations = createTopicCreations();
+      const creations = createTopicCreations(new NewTopics());
       const message = "The topic metadata was created, need to redo the lookup to find the correct broker";
       const recorded = new CallFailure("status", message, { status: Code.Unavailable });
       const first = rejection(creations.attempt(topic, () => Promise.reject(recorded), neverAborted()));
@@ -63,7 +64,7 @@ describe("topic creation", () => {
   });
 
   test("rejects a waiting attempt when its signal aborts", async () => {
-    const creations = createTopicCreations();
+    const creations = createTopicCreations(new NewTopics());
     void creations.attempt(topic, () => new Promise(() => {}), neverAborted());
     const controller = new AbortController();
     const waiting = trackPromise(creations.attempt(topic, async () => 1, controller.signal));
@@ -77,7 +78,10 @@ describe("topic creation", () => {
     vi.useFakeTimers();
     try {
       const started = createCreationState();
-      const [item, other] = [createTopicCreations(started), createTopicCreations(started)];
+      const [item, other] = [
+        createTopicCreations(new NewTopics(), started),
+        createTopicCreations(new NewTopics(), started),
+      ];
       const neverAborted = new AbortController().signal;
       const first = Promise.withResolvers<string>();
       const created = item.attempt(topic, () => first.promise, neverAborted);

@@ -4,8 +4,10 @@ import type { Danube } from "../../../src/client/danube.ts";
 import type { Cluster } from "../../../src/cluster/cluster.ts";
 import type { Target } from "../../../src/cluster/connections/connection-pool.ts";
 import { createStallMonitor } from "../../../src/cluster/health/stall-monitor.ts";
+import { NewTopics } from "../../../src/cluster/routing/new-topics.ts";
 import { createOwnership, type Owner } from "../../../src/cluster/routing/ownership.ts";
 import { createSeeds } from "../../../src/cluster/routing/seed-selector.ts";
+import { createTopicWaits } from "../../../src/cluster/routing/topic-waits.ts";
 import { createTopicCreations } from "../../../src/cluster/topics/topic-creations.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { createMultiVersionProtocol } from "../../../src/protocol/all-dialects.ts";
@@ -56,6 +58,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
   };
   // Nothing is swept, unless a test does it.
   const sweeper = { add() {}, close() {} };
+  const newTopics = new NewTopics();
   const cluster: Cluster = {
     seeds: createSeeds(["http://a:1"]),
     tokenOutage: () => undefined,
@@ -65,7 +68,10 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
     stalls: createStallMonitor(log),
     ownership: createOwnership(lookup, log, sweeper),
     queryLayout: async () => ({ kind: "none" }),
-    creations: createTopicCreations(),
+    creations: createTopicCreations(newTopics),
+    newTopics,
+    markSettled: (topic) => newTopics.markSettled(topic),
+    waits: createTopicWaits(),
     brokers,
     events: log,
     sweeper,

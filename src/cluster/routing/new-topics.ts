@@ -1,0 +1,82 @@
+import { now } from "../../lib/time.ts";
+
+// A cluster assigns a topic twice if two creations overlap, and the owners load it up to 500 ms apart. Until both have
+// loaded it, a seed's response to a lookup can change. A client that uses the first response would then publish to
+// another log than its consumers read. Lookups of a new topic therefore wait; see lookup.ts.
+
+/** How long the assignment of a new topic may still change after an owner has loaded it. */
+export const settleMs = 1_000;
+/** After this time, a sign that a topic was new says nothing about it. */
+const signTtlMs = 10_000;
+
+interface NewTopic {
+  readonly expiresAt: number;
+  /** When the topic was first found loaded. */
+  loadedAt: number | undefined;
+  isSettled: boolean;
+}
+
+/**
+ * The topics and partitions that a client has found new. Holds only plain data, so that the requests of a Worker can
+ * share it. Times are on the monotonic clock.
+ */
+export class NewTopics {
+  /** Whether a broker has responded as only a cluster does. A standalone broker has no assignments to wait for. */
+  isCluster: boolean = false;
+  /** In the order of their expiry. */
+  readonly #topics = new Map<string, NewTopic>();
+
+  /** Records that the topic does not exist yet. If it had settled before, it has been deleted since. */
+  markMissing(topic: string): void {
+    this.#topics.delete(topic);
+    this.suspect(topic);
+  }
+
+  /** Records a sign that an existing topic is new. Further signs do not restart its wait. */
+  suspect(topic: string, loadedAt?: number): void {
+    if (!this.has(topic)) {
+      this.#topics.set(topic, { expiresAt: now() + signTtlMs, loadedAt, isSettled: false });
+    }
+  }
+
+  /** Whether the topic was recently found new, even if it has settled since. */
+  has(topic: string): boolean {
+    return this.#find(topic) !== undefined;
+  }
+
+  isUnsettled(topic: string): boolean {
+    return this.#find(topic)?.isSettled === false;
+  }
+
+  /** Whether the topic's owner must be looked up again before it is used. */
+  mayChangeOwner(topic: string): boolean {
+    return this.isCluster && this.isUnsettled(topic);
+  }
+
+  /** Records that an owner has loaded the topic. Returns the time from which a lookup can be trusted. */
+  markLoaded(topic: string): number {
+    const entry = this.#find(topic);
+    if (!entry || !this.mayChangeOwner(topic)) {
+      return Number.NEGATIVE_INFINITY;
+    }
+    entry.loadedAt ??= now();
+    return entry.loadedAt + settleMs;
+  }
+
+  markSettled(topic: string): void {
+    const entry = this.#find(topic);
+    if (entry) {
+      entry.isSettled = true;
+    }
+  }
+
+  #find(topic: string): NewTopic | undefined {
+    for (const [name, { expiresAt }] of this.#topics) {
+      if (expiresAt > now()) {
+        break;
+      }
+      this.#topics.delete(name);
+    }
+    return this.#topics.get(topic);
+  }
+}

@@ -1,0 +1,144 @@
+import { describe, expect } from "vitest";
+import { failoverMs, ownerOf, setUp, warningsOf } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+const topic = "/default/orders";
+const subscriptions = [{ name: "billing" }];
+
+async function durationOf(sim: Simulation, operation: Promise<unknown>): Promise<number> {
+  const startedAt = sim.now();
+  await operation;
+  return sim.now() - startedAt;
+}
+
+describe.each(["0.15", "0.19"] as const)("a first deploy on Danube %s", (generation) => {
+  const starts = [undefined, 3].flatMap((partitions) =>
+    [0, 30, 200, 450, 760].flatMap((lateMs) => [0, 1, 2].map((seed) => ({ partitions, lateMs, seed }))),
+  );
+
+  scenario.each(starts)("delivers every message: %j", async (sim, { partitions, lateMs, seed }) => {
+    const faults = ["overlapping-creations-assign-twice", "early-producer-opens-second-log"] as const;
+    const cluster = await sim.startCluster({ generation, brokers: 3, faults });
+    const brokers = [...cluster.urls.slice(seed), ...cluster.urls.slice(0, seed)];
+    const sent: string[] = [];
+    const replicas = await Promise.all(
+      [0, 0, lateMs].map(async (startMs, replica) => {
+        await sim.sleep(startMs);
+        const danube = sim.spawn().connect({ brokers });
+        const { send } = await danube.createProducer({ topic, partitions, subscriptions });
+        for (const text of [0, 1, 2].map((i) => `${replica}-${i}`)) {
+          await send(text);
+          sent.push(text);
+        }
+        return danube;
+      }),
+    );
+    const received = new Set<string>();
+    const billing = await sim.spawn().connect({ brokers }).subscribe({ topic, subscription: "billing" });
+    await billing.run((message) => void received.add(message.text()), { forMs: 5_000 });
+    expect(received).toEqual(new Set(sent));
+    expect(cluster.topics().some(({ servedBy }) => servedBy.length > 1)).toBe(true);
+    const codes = replicas.flatMap((danube) => danube.status().warnings.map(({ code }) => code));
+    expect(new Set(codes)).toEqual(new Set(["AMBIGUOUS_OWNER"]));
+  });
+});
+
+describe("the wait for a new topic", () => {
+  scenario.each(["createProducer", "subscribe"])("does not count against the timeout of %s", async (sim, call) => {
+    const { danube } = await setUp(sim, { brokers: 3, loadMs: 900 });
+    const options = { topic, createTimeoutMs: 500 };
+    const opening =
+      call === "subscribe"
+        ? danube.subscribe({ ...options, subscription: "billing", create: { dispatch: "reliable", partitions: 3 } })
+        : danube.createProducer({ ...options, partitions: 3, subscriptions });
+    const ms = await durationOf(sim, opening);
+    expect(ms).toBeGreaterThanOrEqual(1_900);
+    expect(ms).toBeLessThan(2_300);
+    await sim.sleep(5_000);
+    expect(warningsOf(danube)).toEqual([]);
+  });
+
+  scenario("postpones the timeout only by its own duration", async (sim) => {
+    const { cluster, danube } = await setUp(sim, { brokers: 3 });
+    cluster.fault({ rpc: "Subscribe", delayMs: 60_000, times: 100 });
+    const creating = danube.createProducer({ topic, partitions: 8, subscriptions, createTimeoutMs: 500 });
+    expect(await durationOf(sim, expect(creating).rejects.toMatchObject({ code: "TIMEOUT" }))).toBeLessThan(1_800);
+  });
+
+  scenario("continues in the call after an abort", async (sim) => {
+    const { app, danube } = await setUp(sim, { brokers: 3 });
+    await expect(danube.createProducer({ topic, signal: app.timeoutSignal(600) })).rejects.toThrow("aborted");
+    const ms = await durationOf(sim, danube.createProducer({ topic }));
+    expect(ms).toBeGreaterThanOrEqual(450);
+    expect(ms).toBeLessThan(700);
+  });
+
+  scenario("overlaps for the topics that consumers create", async (sim) => {
+    const { danube } = await setUp(sim, { brokers: 3 });
+    const subscribe = (_: unknown, i: number) =>
+      danube.subscribe({ topic: `/default/t${i}x`, subscription: "s", create: { dispatch: "reliable" } });
+    expect(await durationOf(sim, Promise.all(Array.from({ length: 100 }, subscribe)))).toBeLessThan(2_500);
+  });
+
+  scenario("does not apply to a standalone broker", async (sim) => {
+    const { danube } = await setUp(sim);
+    expect(await durationOf(sim, danube.createProducer({ topic, partitions: 3, subscriptions }))).toBeLessThan(300);
+  });
+
+  scenario("does not apply to an existing topic", async (sim) => {
+    const { app, danube } = await setUp(sim, { brokers: 3 });
+    await danube.createProducer({ topic, partitions: 3, subscriptions });
+    const sending = app
+      .connect()
+      .createProducer({ topic, subscriptions })
+      .then(({ send }) => send("order"));
+    expect(await durationOf(sim, sending)).toBeLessThan(100);
+  });
+
+  scenario("does not apply to a client that starts during a failover", async (sim) => {
+    const { app, cluster } = await setUp(sim, { brokers: 3, failoverMs, loadMs: 400 });
+    await cluster.createTopic(topic);
+    await cluster.kill(ownerOf(cluster, topic));
+    const creating = app.connect({ backoff: () => 50 }).createProducer({ topic });
+    expect(await durationOf(sim, creating)).toBeLessThan(failoverMs + 700);
+  });
+});
+
+describe("a topic whose partitions are still being created", () => {
+  async function halfCreated(sim: Simulation) {
+    const fixture = await setUp(sim, { brokers: 3, loadMs: 200 });
+    void fixture.cluster.createTopic(`${topic}-part-0`);
+    void sim.sleep(300).then(() => fixture.cluster.createTopic(`${topic}-part-1`));
+    return fixture;
+  }
+
+  scenario.each([2, undefined])("is used in full by a producer with partitions: %s", async (sim, partitions) => {
+    const { danube } = await halfCreated(sim);
+    expect(await danube.createProducer({ topic, partitions, createTimeoutMs: 500 })).toMatchObject({ partitions: 2 });
+  });
+
+  scenario.each([{}, { partitions: [0, 1] }])("is read in full by a consumer with %j", async (sim, options) => {
+    const { danube } = await halfCreated(sim);
+    const billing = await danube.subscribe({ topic, subscription: "billing", ...options });
+    expect(billing.status().partitions).toHaveLength(2);
+  });
+});
+
+describe("the wait for a new key-shared subscription", () => {
+  const options = { topic, subscriptions: [{ name: "workers", type: "key-shared" }], createTimeoutMs: 500 } as const;
+
+  scenario("does not count against createTimeoutMs, and occurs once", async (sim) => {
+    const { danube } = await setUp(sim);
+    expect(await durationOf(sim, danube.createProducer(options))).toBeGreaterThanOrEqual(4_000);
+    expect(await durationOf(sim, danube.createProducer(options))).toBeLessThan(100);
+  });
+
+  scenario.each([options, { topic }])("continues in the next producer: %j", async (sim, next) => {
+    const { app, danube } = await setUp(sim);
+    await expect(danube.createProducer({ ...options, signal: app.timeoutSignal(1_000) })).rejects.toThrow("aborted");
+    const ms = await durationOf(sim, danube.createProducer(next));
+    expect(ms).toBeGreaterThanOrEqual(3_000);
+    expect(ms).toBeLessThan(3_300);
+  });
+});
