@@ -3,8 +3,7 @@ import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { versionOf } from "../../src/testing/generations.ts";
 import { bundle, withEntry } from "../bundle.ts";
-import { portableCases } from "../contract/all-cases.ts";
-import { clusterCases } from "../contract/cluster.ts";
+import { isConcurrent, portableCases } from "../contract/all-cases.ts";
 import { casesFor, type Fixture } from "../contract/fixture.ts";
 import { freePort, startGrpcWebEnvoy } from "../interop/programs.ts";
 import { refusingPort } from "../refusing-port.ts";
@@ -60,9 +59,7 @@ afterAll(async () => {
 });
 
 for (const { name } of casesFor(portableCases, versionOf(generation))) {
-  // Cluster cases check how topics are distributed, so they cannot run while other cases create topics.
-  const tried = clusterCases.some((testCase) => testCase.name === name) ? test : test.concurrent;
-  tried(name, async () => {
+  test(name, { concurrent: isConcurrent(name) }, async () => {
     const failure = await page.evaluate(([name, fixture]) => runContractCase(name, fixture), [name, fixture] as const);
     expect(failure).toBe(undefined);
   });

@@ -1,8 +1,7 @@
 import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
 import { versionOf } from "../../src/testing/generations.ts";
-import { portableCases } from "../contract/all-cases.ts";
+import { isConcurrent, portableCases } from "../contract/all-cases.ts";
 import { useBrokers } from "../contract/brokers.ts";
-import { clusterCases } from "../contract/cluster.ts";
 import { casesFor } from "../contract/fixture.ts";
 import { type Host, hosts } from "./hosts.ts";
 import type { CaseResult, Order } from "./response.ts";
@@ -27,9 +26,7 @@ afterEach(async () => {
 
 for (const { name } of casesFor(portableCases, versionOf(generation))) {
   const reason = limitations[entry].find(({ cases }) => cases.includes(name));
-  // The cluster cases check the distribution of topics, which concurrent topic creation would distort.
-  const tried = clusterCases.some((testCase) => testCase.name === name) ? test : test.concurrent;
-  tried(name, async () => {
+  test(name, { concurrent: isConcurrent(name) }, async () => {
     const order: Order = { name, world: fixture };
     const { failure } = await host.request<CaseResult>(order);
     if (reason) {

@@ -1,6 +1,8 @@
 import { cases } from "./cases.ts";
+import { clusterCases } from "./cluster.ts";
 import { acknowledgementCases } from "./consumers/acknowledgements.ts";
 import { deadLetterCases } from "./consumers/dead-letters.ts";
+import { firstDeployCases } from "./consumers/first-deploy.ts";
 import { keySharedCases } from "./consumers/key-shared.ts";
 import { moveCases } from "./consumers/moves.ts";
 import { subscribedPartitionCases } from "./consumers/partitions.ts";
@@ -22,7 +24,16 @@ export const allCases: readonly Case[] = [
   ...keySharedCases,
   ...positionCases,
   ...taskCases,
+  ...firstDeployCases,
 ];
+
+/**
+ * Whether a case may run beside others, so that their waits for new topics overlap. The cluster cases check the
+ * distribution of topics, which concurrent creations would distort.
+ */
+export function isConcurrent(name: string): boolean {
+  return !clusterCases.some((testCase) => testCase.name === name);
+}
 
 /**
  * The cases for every runtime. The admin entry point requires Node, Deno or Bun, and browsers and edge runtimes reach

@@ -1,6 +1,6 @@
 import { expect, inject, test } from "vitest";
 import { generations, versionOf } from "../../src/testing/generations.ts";
-import { allCases as cases } from "./all-cases.ts";
+import { allCases as cases, isConcurrent } from "./all-cases.ts";
 import { useBrokers } from "./brokers.ts";
 import { casesFor, runCase } from "./fixture.ts";
 import { nodeInstruments } from "./instruments-node.ts";
@@ -26,5 +26,5 @@ test("the list of contract cases is complete and has no duplicate names", () => 
 });
 
 for (const testCase of casesFor(cases, versionOf(generation))) {
-  test(testCase.name, () => runCase(testCase, fixture, nodeInstruments));
+  test(testCase.name, { concurrent: isConcurrent(testCase.name) }, () => runCase(testCase, fixture, nodeInstruments));
 }

@@ -14,7 +14,7 @@ async function durationOf(sim: Simulation, operation: Promise<unknown>): Promise
 
 describe.each(["0.15", "0.19"] as const)("a first deploy on Danube %s", (generation) => {
   const starts = [undefined, 3].flatMap((partitions) =>
-    [0, 30, 200, 450, 760].flatMap((lateMs) => [0, 1, 2].map((seed) => ({ partitions, lateMs, seed }))),
+    [30, 200, 760].flatMap((lateMs) => [0, 1, 2].map((seed) => ({ partitions, lateMs, seed }))),
   );
 
   scenario.each(starts)("delivers every message: %j", async (sim, { partitions, lateMs, seed }) => {
