@@ -21,7 +21,7 @@ const subscription = "s";
 async function start(sim: Simulation, faults: BrokerOptions["faults"]) {
   const cluster = await sim.startCluster({ generation: "0.19", brokers: 3, faults });
   const transportTo = (broker: number) => sim.spawn().modules.createTransport(cluster.urls[broker] as string);
-  const subscribe = (broker = ownerOf(cluster, topic), type = Type.Exclusive) =>
+  const subscribe = (broker = ownerOf(cluster, topic), type: Type = Type.Exclusive) =>
     subscriber({ topic, subscription, type, over: connectGrpc(sim, cluster.urls[broker]) });
 
   async function publish(...texts: string[]): Promise<void> {
