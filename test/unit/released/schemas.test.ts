@@ -54,7 +54,7 @@ const tooStrict: Record<string, string[]> = {
   b97d5b85: ["zod-ignore-case", "zod-coerce", "zod-trim", "valibot-ignore-case", "valibot-trim"],
 };
 
-for (const commit of ["b97d5b85", "f61a2115"]) {
+for (const commit of ["b97d5b85", "f61a2115", "0f45d9a9"]) {
   const source = new URL(`../../released/${commit}/stored/standard-schemas.mjs`, import.meta.url);
   const { schemas }: { schemas: Record<string, Row> } = await import(source.href);
 
