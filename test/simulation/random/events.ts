@@ -84,7 +84,7 @@ async function grow(stage: Stage): Promise<void> {
   await publisher.publishAll();
 }
 
-async function move({ cluster, scenario, unreachable }: Stage, partition: string): Promise<void> {
+export async function move({ cluster, scenario, unreachable }: Stage, partition: string): Promise<void> {
   const owner = cluster.topics().find((state) => state.topic === partition)?.owner ?? 0;
   const next = (owner + 1) % scenario.cluster.brokers;
   // An administrator moves topics only in a healthy cluster.

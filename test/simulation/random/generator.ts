@@ -187,7 +187,19 @@ const publishersOnly: fc.Arbitrary<Scenario> = fc
 
 export const scenarios: fc.Arbitrary<Scenario> = fc
   .oneof({ arbitrary: publishersOnly, weight: 2 }, application)
-  .map(feasible);
+  .map(feasible)
+  .map(withReplica);
+
+const replicaDelaysMs = [0, 10, 40, 200, 760];
+
+/** Adds a replica to half of the scripts on a cluster. The seed decides, so that the scenarios keep their numbers. */
+function withReplica(scenario: Scenario): Scenario {
+  const { seed, cluster, script } = scenario;
+  const replicaAfterMs = replicaDelaysMs[seed % (2 * replicaDelaysMs.length)];
+  return script && cluster.brokers > 1 && replicaAfterMs !== undefined
+    ? { ...scenario, script: { ...script, replicaAfterMs } }
+    : scenario;
+}
 
 const maxBytesPerPublisher = 6_000_000;
 const maxPublishingMs = 300_000;

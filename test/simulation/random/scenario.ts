@@ -90,6 +90,8 @@ export interface ScriptSpec {
   atS: number;
   /** How many processes run it, one after another. */
   runs: number;
+  /** If set, another process starts this long after the first, and the topic moves after the last run. */
+  replicaAfterMs?: number;
   isLazy: boolean;
   /** Whether it calls `ready()` a second before its first send. */
   warmsUp: boolean;

@@ -1,4 +1,5 @@
 import type { DanubeError, LazyProducer, Producer, ProducerOptions } from "../../../src/entries/main.ts";
+import { move } from "./events.ts";
 import { isAcknowledged, type ScriptRun, type ScriptSend } from "./history.ts";
 import { idIn, listedSubscriptions, payloadOf, scriptTopic } from "./messages.ts";
 import type { ScriptDisruption, ScriptSpec } from "./scenario.ts";
@@ -20,8 +21,30 @@ export class Script {
 
   /** Runs the program, each time in a new process. Only the first run is disrupted. */
   async runAll(): Promise<void> {
-    const { atS, runs, disruption } = this.#spec;
-    await this.#stage.sim.sleep(1_000 * atS);
+    const { sim, cluster, history } = this.#stage;
+    const { atS, replicaAfterMs } = this.#spec;
+    await sim.sleep(1_000 * atS);
+    if (replicaAfterMs === undefined) {
+      return this.#runInSequence();
+    }
+    await Promise.all([
+      this.#runInSequence(),
+      sim.sleep(replicaAfterMs).then(() => new ScriptProcess(this.#stage, this.#spec, "script-replica").run(null)),
+    ]);
+    const hasTwoOwners = cluster
+      .topics()
+      .some(({ topic, servedBy }) => topic.startsWith(scriptTopic) && servedBy.length > 1);
+    for (const { process } of history.scriptRuns) {
+      process.mayWarn ||= hasTwoOwners;
+    }
+    // A second or stale log loses messages only when its topic moves.
+    for (const partition of this.#stage.partitions(scriptTopic)) {
+      await move(this.#stage, partition);
+    }
+  }
+
+  async #runInSequence(): Promise<void> {
+    const { runs, disruption } = this.#spec;
     for (let run = 0; run < runs; run++) {
       await new ScriptProcess(this.#stage, this.#spec, `script-${run}`).run(run === 0 ? disruption : null);
     }
@@ -73,7 +96,7 @@ class ScriptProcess {
   async run(disruption: ScriptDisruption | null): Promise<void> {
     const { application, record } = this.#actor;
     const { createTimeoutMs, sendTimeoutMs, runs } = this.#spec;
-    record.mayWarn = runs > 1 || disruption !== null || createTimeoutMs !== null || sendTimeoutMs !== null;
+    record.mayWarn = runs > 1 || this.#spec.disruption !== null || createTimeoutMs !== null || sendTimeoutMs !== null;
     const { promise: killed, resolve: onKilled } = Promise.withResolvers<void>();
     let steps = 0;
     application.afterEachCallback(() => {

@@ -170,18 +170,12 @@ export class Stage {
   }
 }
 
-const races: BrokerFault[] = [
-  "overlapping-creations-assign-twice",
-  "early-producer-opens-second-log",
-  "log-query-opens-stale-log",
-];
-
-function bugsOf({ cluster: { generation, bugs }, seed }: Scenario): BrokerFault[] {
-  // A restarted broker does not always find its old log.
-  const isLogGone = seed % 2 === 0;
-  return bugs
-    ? allBugsOf(generation)
-        .filter((bug) => !races.includes(bug))
-        .filter((bug) => !(isLogGone && bug === "restart-redelivers-old-log"))
-    : [];
+function bugsOf({ cluster: { generation, bugs }, seed, script }: Scenario): BrokerFault[] {
+  const isOmitted: Partial<Record<BrokerFault, boolean>> = {
+    // A restarted broker does not always find its old log.
+    "restart-redelivers-old-log": seed % 2 === 0,
+    // This bug slows down every creation, and stored scenarios depend on their timing.
+    "overlapping-creations-assign-twice": script?.replicaAfterMs === undefined,
+  };
+  return bugs ? allBugsOf(generation).filter((bug) => !isOmitted[bug]) : [];
 }

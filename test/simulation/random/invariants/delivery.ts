@@ -157,6 +157,15 @@ function isUnavoidable(analysis: Analysis, service: ServiceHistory, { bug, subsc
   }
 }
 
+/** Clients can avoid these bugs. Their symptoms resemble those of a stale cursor, which would otherwise excuse them. */
+export function* logsAreNotRewound({ history }: Analysis): Iterable<Violation> {
+  for (const { cause, topic, subscription, ids } of history.losses) {
+    if (ids.size > 0 && (cause === "early-producer-opens-second-log" || cause === "log-query-opens-stale-log")) {
+      yield { kind: cause, message: `${subscription} lost ${ids.size} message(s) of ${topic}` };
+    }
+  }
+}
+
 /** Deleting a service's subscription loses no message, unless a broker bug has stalled it for good. */
 export function* deletionsLoseNothing(analysis: Analysis): Iterable<Violation> {
   for (const loss of analysis.history.losses.filter((loss) => loss.cause === "deletion" && !isDead(loss))) {

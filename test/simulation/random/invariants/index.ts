@@ -21,6 +21,7 @@ const invariants: readonly Invariant[] = [
   scripts.scriptSendsSettle,
   scripts.flushAndCloseWaitForSends,
   delivery.deletionsLoseNothing,
+  delivery.logsAreNotRewound,
   delivery.servicesFinish,
   delivery.messagesAreDelivered,
   delivery.deliveriesAreValid,
