@@ -1,5 +1,4 @@
 import type { Target } from "../connections/connection-pool.ts";
-import { withoutPartition } from "../names/topic-name.ts";
 import type { LookupContext } from "./lookup-context.ts";
 
 /** Warns if more than one of the known brokers serves a topic. Never rejects. */
@@ -16,7 +15,7 @@ export async function warnOfSecondOwner({ topic, brokers, query, warn }: LookupC
   if (owners.size > 1) {
     const problem = `${topic} is served by ${[...owners.keys()].join(" and ")}, because several clients created it concurrently`;
     const effect = "clients that reach different owners do not exchange messages";
-    const fix = `recreate ${withoutPartition(topic)} (see "Two owners" in the known broker issues), and create topics at deployment`;
+    const fix = 'to repair the topic, see "Two owners" in docs/known-issues.md, and create topics at deployment';
     warn("AMBIGUOUS_OWNER", `${problem}; ${effect}; ${fix}`);
   }
 }
