@@ -1,6 +1,10 @@
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
+import { hasLoaded, opensLog } from "../cluster/operations/log-queries.ts";
 import { DanubeError } from "../errors.ts";
+import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
+import { isStatusFailure } from "../transport/call-failure.ts";
+import { NotFound } from "../wire/code.ts";
 import type { RpcInvoker } from "../wire/rpc.ts";
 import type { TopicSummary } from "./admin.ts";
 import { adminAddressOf } from "./admin-address.ts";
@@ -16,11 +20,15 @@ import {
   topicPropagationMs,
 } from "./find-topics.ts";
 
+/** How long to wait for a broker to load a topic that is assigned to it. */
+const loadTimeoutMs = 3_000;
+const pollMs = 100;
+
 /** A topic or partition, with a way to call its owner. Any other broker would respond from its own local log. */
 export interface OwnedPartition extends TopicSummary {
-  /** The owner's admin URL, or `undefined` if there is only one broker. */
-  url: string | undefined;
   invoke: RpcInvoker;
+  /** Like `invoke`, with `resource` instead of the topic name in error messages. */
+  invokerFor(resource: string): RpcInvoker;
 }
 
 /** Returns the topic, or its partitions in order, each with a function that calls its owner. */
@@ -60,7 +68,39 @@ export async function resolveOwners(calls: AdminCalls, topic: string): Promise<O
   return Promise.all(
     parts.map(async (part) => {
       const url = brokers.length > 1 ? await findOwnerUrl(part) : undefined;
-      return { ...part, url, invoke: calls.createInvoker(part.topic, url) };
+      const isStandalone = url === undefined && part.broker === undefined;
+      function invokerFor(resource: string): RpcInvoker {
+        const invoke = calls.createInvoker(resource, url);
+        return isStandalone ? invoke : guardLog(invoke, part.topic);
+      }
+      return { ...part, invoke: invokerFor(part.topic), invokerFor };
     }),
   );
+}
+
+/** Delays each call that opens the log until the broker has loaded the topic; see cluster/operations/log-queries.ts. */
+function guardLog(invoke: RpcInvoker, topic: string): RpcInvoker {
+  return async (rpc, request) => {
+    const deadline = now() + loadTimeoutMs;
+    while (opensLog(rpc) && !(await mayHaveLoaded(invoke, topic))) {
+      if (now() >= deadline) {
+        throw new DanubeError("UNAVAILABLE", `the assigned broker has not loaded ${topic}; the topic may be moving`);
+      }
+      await sleep(pollMs);
+    }
+    return invoke(rpc, request);
+  };
+}
+
+/** Trusts the assignment if the token lacks the Lookup permission, or if the port serves only the admin API. */
+function mayHaveLoaded(invoke: RpcInvoker, topic: string): Promise<boolean> {
+  return hasLoaded(invoke, topic).catch((error: DanubeError) => {
+    if (error.code === "PERMISSION_DENIED" || error.code === "UNSUPPORTED") {
+      return true;
+    }
+    if (isStatusFailure(error.cause) && error.cause.status === NotFound) {
+      return false;
+    }
+    throw error;
+  });
 }

@@ -1,6 +1,7 @@
 import { createProducer, DispatchStrategy, sendMessage } from "../../gen/danube/danube_api_wire.ts";
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import type { PeekedMessage } from "../../gen/danube_admin/danube_admin_wire.ts";
+import { replayDlq } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
 import { sanitizeText } from "../lib/safe-text.ts";
 import { errorMessage } from "../lib/user-callbacks.ts";
@@ -95,7 +96,7 @@ async function replayPartition(calls: AdminCalls, part: PartitionReplay): Promis
       const maxMessages = total - result.replayed;
       const request = { topic, subscription, dlqTopic: source.topic, maxMessages, startOffset: BigInt(result.next) };
       const resource = `${source.topic} from offset ${result.next}`;
-      const response = await calls.call(TopicAdmin.method.replayDlq, request, resource, source.url);
+      const response = await source.invokerFor(resource)(replayDlq, request);
       if (response.replayedCount === 0) {
         throw new DanubeError("UNAVAILABLE", `the broker could not read ${resource}`);
       }

@@ -81,10 +81,8 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
       return occurrences > 1;
     }
     // Danube 0.10 to 0.16 list a subscription once per stored record. A single entry may be just its failure policy.
-    const listsOnce = await call(explainConsumerStall, { topic, subscription }, topic).then(
-      () => true,
-      falseIfUnsupported,
-    );
+    // The query only detects the version. With a subscription, it would open the log on a broker that is not the owner.
+    const listsOnce = await call(explainConsumerStall, { topic }, topic).then(() => true, falseIfUnsupported);
     return listsOnce || !(await hasPolicy().catch(falseIfUnsupported));
   }
 

@@ -54,14 +54,18 @@ type Brokers = Pick<Cluster, "brokers" | "attemptTimeoutMs">;
  * | `"exists"` | otherwise                     | An admin query, which fails                                     |
  * | `"loaded"` | 0.10 or later                 | One Nack. If it waits, a lookup and three more                  |
  * | `"loaded"` | 0.9 and earlier               | One Nack, with the result `"unsupported"`                       |
+ *
+ * The mode `"exists"` opens the log, so the broker must have just confirmed that it has loaded the topic. Its admin
+ * queries time out after `queryTimeoutMs`.
  */
 export async function probeSubscription(
   cluster: Brokers,
   call: DispatcherCall,
   subscription: string,
   mode: "exists" | "loaded",
+  queryTimeoutMs: number = cluster.attemptTimeoutMs,
 ): Promise<SubscriptionState> {
-  const record = mode === "exists" ? await findRecord(cluster, call, subscription) : undefined;
+  const record = mode === "exists" ? await findRecord(cluster, call, subscription, queryTimeoutMs) : undefined;
   if (record === "in use") {
     return "present";
   }
@@ -81,27 +85,32 @@ export async function probeSubscription(
 
 /** `"listed"` may be a subscription that has acknowledged nothing, or only a failure policy, which retains nothing. */
 async function findRecord(
-  { brokers, attemptTimeoutMs: timeoutMs }: Brokers,
+  { brokers }: Brokers,
   { target, topic, signal }: DispatcherCall,
   subscription: string,
+  timeoutMs: number,
 ): Promise<"in use" | "listed" | "none"> {
   const query: RpcInvoker = (rpc, request) => brokers.unary(target, rpc, request, { timeoutMs, signal });
-  const explain = () => query(explainConsumerStall, { topic, subscription });
-  const [{ status, consumerCount, backlog }, { hasMessages, maxOffset }] = await Promise.all([
-    explain(),
-    query(getTopicTimeRange, { name: topic }),
-  ]);
   if (subscription.includes("/")) {
     // The broker cannot look up such a name.
     return (await query(getSubscriptionFailurePolicy, { topic, subscription })).failurePolicy ? "in use" : "none";
   }
+  const explain = () => query(explainConsumerStall, { topic, subscription });
+  // This call always fails if the owner lacks offset 0, so its result is awaited only where it is needed.
+  const range = query(getTopicTimeRange, { name: topic });
+  range.catch(() => {});
+  const { status, consumerCount, backlog } = await explain();
   if (status === "subscription_not_found") {
     return "none";
   }
+  if (consumerCount > 0n) {
+    return "in use";
+  }
+  const { hasMessages, maxOffset } = await range;
   // Without a stored cursor, the broker counts the whole log as backlog. Query again, because a message that was
   // published between the two calls would look acknowledged.
   const end = hasMessages ? maxOffset + 1n : 0n;
-  return consumerCount > 0n || (backlog < end && (await explain()).backlog < end) ? "in use" : "listed";
+  return backlog < end && (await explain()).backlog < end ? "in use" : "listed";
 }
 
 async function sendNack(

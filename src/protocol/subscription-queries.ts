@@ -1,6 +1,7 @@
 import { explainConsumerStall, listSubscriptions } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
+import { checkLoaded } from "../cluster/operations/log-queries.ts";
 import { isStatusFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { RpcInvoker } from "../wire/rpc.ts";
@@ -26,9 +27,8 @@ export async function hasConnectedConsumer(
   subscription: string,
   options: CallOptions,
 ): Promise<boolean | undefined> {
-  const response = await ignoreUnsupported(
-    brokers.unary(target, explainConsumerStall, { topic, subscription }, options),
-  );
+  const query = createLogInvoker(brokers, target, topic, options);
+  const response = await ignoreUnsupported(query(explainConsumerStall, { topic, subscription }));
   return response && hasConsumers(toDiagnosis(response, subscription));
 }
 
@@ -47,7 +47,7 @@ export async function fetchPosition(
   subscription: string,
   options: CallOptions,
 ): Promise<SubscriptionPosition | undefined> {
-  const query: RpcInvoker = (rpc, request) => brokers.unary(target, rpc, request, options);
+  const query = createLogInvoker(brokers, target, topic, options);
   const responses = await ignoreUnsupported(
     Promise.all([fetchStoredRange(query, topic), query(explainConsumerStall, { topic, subscription })]),
   );
@@ -70,6 +70,15 @@ export async function fetchSubscriptions(
   options: CallOptions,
 ): Promise<string[] | undefined> {
   return (await ignoreUnsupported(brokers.unary(target, listSubscriptions, { name }, options)))?.subscriptions;
+}
+
+/** Returns an invoker that rejects if the topic has left `target`, which a consumer may not have noticed yet. */
+function createLogInvoker(brokers: BrokerClient, target: Target, topic: string, options: CallOptions): RpcInvoker {
+  const query: RpcInvoker = (rpc, request) => brokers.unary(target, rpc, request, options);
+  return async (rpc, request) => {
+    await checkLoaded(query, topic);
+    return query(rpc, request);
+  };
 }
 
 function ignoreUnsupported<T>(call: Promise<T>): Promise<T | undefined> {

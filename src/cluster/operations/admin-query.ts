@@ -6,6 +6,7 @@ import type { RpcMethod } from "../../wire/rpc.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Target } from "../connections/connection-pool.ts";
 import { type Classifier, createClassifier } from "../errors/error-table.ts";
+import { checkLoaded, opensLog } from "./log-queries.ts";
 import { retryOnOwner } from "./owner-retry.ts";
 
 // biome-ignore format: one rule per line
@@ -56,8 +57,8 @@ export function isUnavailableFeature(error: unknown): boolean {
 export type TimedQuery = <I, O>(rpc: RpcMethod<I, O>, request: Partial<I>, timeoutMs?: number) => Promise<O>;
 
 /**
- * Runs `operation` against the owner of a topic or partition, and retries transient failures. The call must go to the
- * owner, because any other broker would respond from its local log.
+ * Runs `operation` against the owner of a topic or partition, and retries transient failures. Before each call that
+ * opens the log, it checks that the broker has the topic loaded; see log-queries.ts.
  */
 export function queryOwner<T>(
   cluster: Cluster,
@@ -76,7 +77,10 @@ export function queryOwner<T>(
       if (!assigned) {
         throw new CallFailure("refused", `no broker currently serves ${topic}`);
       }
-      const query: TimedQuery = (rpc, request, timeoutMs = cluster.attemptTimeoutMs) => {
+      const query: TimedQuery = async (rpc, request, timeoutMs = cluster.attemptTimeoutMs) => {
+        if (opensLog(rpc)) {
+          await checkLoaded(query, topic);
+        }
         call = rpc.name;
         return cluster.brokers.unary(target, rpc, request, { timeoutMs, signal });
       };

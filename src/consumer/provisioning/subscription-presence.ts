@@ -1,14 +1,16 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { directTarget, type Target } from "../../cluster/connections/connection-pool.ts";
+import type { Target } from "../../cluster/connections/connection-pool.ts";
 import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
+import { checkLoaded } from "../../cluster/operations/log-queries.ts";
 import { retryOnOwner } from "../../cluster/operations/owner-retry.ts";
 import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
-import { unlessAborted } from "../../lib/abort.ts";
 import { createKeyedLock } from "../../lib/keyed-lock.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import type { PrefetchedSubscriptions } from "../../producer/hooks.ts";
 import type { ResolvedProducerOptions } from "../../producer/options.ts";
+import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
+import { awaitOptional, optionalTimeoutMs } from "../../protocol/optional-query.ts";
 import { isLoaded, probeSubscription, type SubscriptionState } from "../../protocol/subscription-probe.ts";
 import { isStatusFailure } from "../../transport/call-failure.ts";
 import { Unimplemented } from "../../wire/code.ts";
@@ -18,7 +20,7 @@ import { classifyConsumerError } from "../errors.ts";
 
 /** Queries about a subscription in the topic or partition `name`. */
 export interface PresenceQueries {
-  /** Resolves with `undefined` if no admin API is available. */
+  /** Resolves with `undefined` if no admin API is available, or if its query fails. */
   exists(name: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined>;
   /** Whether the owner has loaded the subscription. */
   loadState(name: string, subscription: string, signal: AbortSignal): Promise<SubscriptionState>;
@@ -31,29 +33,42 @@ const feature: FeatureRequirement = {
 
 export function createPresenceQueries(
   cluster: Cluster,
-  { subscriptions = [], admin }: ResolvedProducerOptions,
+  { subscriptions = [], admin, createTimeoutMs }: ResolvedProducerOptions,
   { hasAdminApi }: PrefetchedSubscriptions,
 ): PresenceQueries {
   const lock = createKeyedLock();
+  const timeoutMs = optionalTimeoutMs(createTimeoutMs);
+  let hasAdminFailed = false;
 
+  /** Retries the search for the owner, which a send needs too, but not the query. */
   function existsOnOwner(topic: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined> {
-    return queryOwner(cluster, feature, topic, signal, (_, target) =>
-      probeSubscription(cluster, { target, topic, signal }, subscription, "exists"),
-    ).then(
-      (state) => state !== "absent",
-      (error) => (signal.aborted ? Promise.reject(error) : undefined),
-    );
+    return queryOwner(cluster, feature, topic, signal, async (query, target) => {
+      await checkLoaded(query, topic);
+      try {
+        return (
+          (await probeSubscription(cluster, { target, topic, signal }, subscription, "exists", timeoutMs)) !== "absent"
+        );
+      } catch {
+        signal.throwIfAborted();
+        // If the owner has failed or lost the topic, the next owner is queried.
+        await checkLoaded(query, topic);
+        return undefined;
+      }
+    }).catch((error) => (signal.aborted ? Promise.reject(error) : undefined));
   }
 
   async function existsInAdmin(client: Admin, name: string, subscription: string, signal: AbortSignal) {
-    const exists = await unlessAborted(client.subscriptions.exists(name, subscription), signal).catch((error) => {
-      signal.throwIfAborted();
-      cluster.events.warn(
-        "ADMIN_FAILED",
-        `${name}: failed to look up subscription ${subscription}: ${errorText(error)}`,
-      );
-      return undefined;
-    });
+    const exists = await awaitOptional(client.subscriptions.exists(name, subscription), timeoutMs, signal).catch(
+      (error) => {
+        signal.throwIfAborted();
+        hasAdminFailed = true;
+        cluster.events.warn(
+          "ADMIN_FAILED",
+          `${name}: failed to look up subscription ${subscription}: ${errorText(error)}`,
+        );
+        return undefined;
+      },
+    );
     // The admin API may lag behind a consumer that has just connected.
     return exists === false ? isLoaded(await loadState(name, subscription, signal)) : exists;
   }
@@ -74,28 +89,32 @@ export function createPresenceQueries(
   return {
     async exists(name, subscription, signal) {
       const exists = hasAdminApi ? await existsOnOwner(name, subscription, signal) : undefined;
-      return exists ?? (admin && existsInAdmin(admin, name, subscription, signal));
+      return exists ?? (admin && !hasAdminFailed ? existsInAdmin(admin, name, subscription, signal) : undefined);
     },
     loadState,
   };
 }
 
 /**
- * Looks for the subscriptions while the producers are being created, which adds no round trip to `createProducer`. For a
- * non-partitioned topic, it queries a seed broker, which often serves the topic and needs no lookup. Never rejects, because
- * the owner is queried again for whatever is not found here.
+ * Looks for the subscriptions while the producers are being created. Never rejects, because the owner is queried again
+ * for whatever is not found here.
  */
 export async function prefetchSubscriptions(
   cluster: Cluster,
-  { topic, partitions, subscriptions = [], admin }: ResolvedProducerOptions,
+  { topic, partitions, subscriptions = [], admin, createTimeoutMs }: ResolvedProducerOptions,
   signal: AbortSignal,
 ): Promise<PrefetchedSubscriptions> {
   const found = new Set<string>();
+  const { ownership, brokers } = cluster;
+  const timeoutMs = optionalTimeoutMs(createTimeoutMs);
+  const cached = new Set(ownership.status().map((owner) => owner.topic));
   let hasAdminApi = true;
 
   function probe(target: Target, name: string, subscription: string): Promise<SubscriptionState> {
     const call = { target, topic: name, signal };
-    return probeSubscription(cluster, call, subscription, "exists").catch((reason) => {
+    return probeSubscription(cluster, call, subscription, "exists", timeoutMs).catch((reason) => {
+      // Do not wait a second time for an unresponsive admin API.
+      hasAdminApi &&= !isTimeout(reason);
       if (!isStatusFailure(reason)) {
         throw reason;
       }
@@ -106,11 +125,15 @@ export async function prefetchSubscriptions(
   }
 
   async function find(name: string, subscription: string): Promise<void> {
-    const owner = partitions ? await cluster.ownership.owner(name, signal) : undefined;
-    const state = owner
-      ? await probe(owner.target, name, subscription)
-      : await cluster.seeds.query((url) => probe(directTarget(url), name, subscription));
-    if (isLoaded(state)) {
+    const { assigned, isAuthoritative, target } = await ownership.owner(name, signal);
+    if (!assigned) {
+      return;
+    }
+    // Only a new lookup that the owner itself has answered shows that the topic is loaded there.
+    if (!isAuthoritative || cached.has(name)) {
+      await checkLoaded((rpc, request) => brokers.unary(target, rpc, request, { timeoutMs, signal }), name);
+    }
+    if (isLoaded(await probe(target, name, subscription))) {
       found.add(`${name} ${subscription}`);
     }
   }

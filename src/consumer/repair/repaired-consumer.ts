@@ -1,8 +1,8 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { untilAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
+import { awaitOptional, optionalTimeoutMs } from "../../protocol/optional-query.ts";
 import type { Delivery } from "../delivery.ts";
 import { FailoverReporter } from "../partition/failover-reporter.ts";
 import type { PartitionConsumer, PartitionEvent, PartitionOptions } from "../partition/interfaces.ts";
@@ -77,7 +77,11 @@ export function createRepairedConsumer(
     async open(signal) {
       const operation = `set the failure policy of subscription ${subscription}`;
       // An unresponsive admin API may take longer than the caller's timeout.
-      await Promise.race([policy.load(signal).catch((error) => reportFailure(operation, error)), untilAborted(signal)]);
+      await awaitOptional(policy.load(signal), optionalTimeoutMs(), signal).catch((error) => {
+        if (!signal.aborted) {
+          reportFailure(operation, error);
+        }
+      });
       await repairer.consumer.open(signal);
     },
     status: () => repairer.consumer.status(),

@@ -7,10 +7,10 @@ test.for([
   ["partitions: 3", 3, 4],
   ["partitions: 12", 3, 4],
   ["three discovered partitions", 4, 5],
-  ["subscriptions", 3, 3],
+  ["subscriptions", 4, 4],
   ["subscriptions, partitions: 3", 4, 4],
-  ["subscriptions with a backlog", 3, 3],
-  ["subscriptions with a cursor and a backlog", 3, 3],
+  ["subscriptions with a backlog", 4, 4],
+  ["subscriptions with a cursor and a backlog", 4, 4],
   ["subscriptions with a backlog, partitions: 3", 4, 4],
 ] as const)(
   'scenario "%s" takes %i round trips with reliable dispatch and %i with default dispatch',
