@@ -62,8 +62,11 @@ export interface AdminTopics {
   describe(topic: string): Promise<TopicDescription>;
   /**
    * Creates a topic. If a partitioned topic is incomplete, creates the missing partitions. Resolves with `false` if the
-   * topic already exists with the requested settings. Added partitions have no subscriptions; to grow a topic that is
-   * in use, call `createProducer` with `grow: true`.
+   * topic already exists with the requested settings.
+   *
+   * A higher partition count grows the topic. On Danube 0.17 or later, the subscriptions of a reliable topic are
+   * extended to the added partitions. The call resolves even if that fails, so check with `subscriptions.exists` before
+   * publishing: a partition retains no messages for a subscription that it lacks.
    *
    * In a cluster, a new topic becomes available after about half a second. To attach a schema to the topic, call
    * `schemas.configureTopic` on the messaging client.

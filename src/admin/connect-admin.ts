@@ -5,6 +5,7 @@ import { createAdminBindings, createAdminRoles, createToken } from "./access.ts"
 import type { Admin } from "./admin.ts";
 import { createAdminBrokers } from "./brokers.ts";
 import { createAdminCalls } from "./calls.ts";
+import type { GrowthListener } from "./grow-topic.ts";
 import { createAdminNamespaces } from "./namespaces.ts";
 import { type AdminOptions, resolveAdminOptions } from "./options.ts";
 import { createAdminSubscriptions } from "./subscriptions.ts";
@@ -24,12 +25,17 @@ import { createAdminTopics } from "./topics.ts";
  * ```
  */
 export function connectAdmin(options: AdminOptions<TlsSource> | string): Admin {
+  return createAdmin(options);
+}
+
+/** Creates an admin client that reports when `topics.create` adds partitions, which its result does not show. */
+export function createAdmin(options: AdminOptions<TlsSource> | string, onGrowth?: GrowthListener): Admin {
   const resolved = resolveAdminOptions(options);
   const createTransport = selectTransport({ ...resolved, transport: "auto" }, nodeTransports);
   const calls = createAdminCalls(resolved, createTransport);
   const { close } = calls;
   return {
-    topics: createAdminTopics(calls),
+    topics: createAdminTopics(calls, onGrowth),
     subscriptions: createAdminSubscriptions(calls),
     namespaces: createAdminNamespaces(calls),
     brokers: createAdminBrokers(calls),

@@ -10,7 +10,7 @@ import { FailedPrecondition, Internal, InvalidArgument, NotFound, Unimplemented 
 // biome-ignore format: one table row per line
 const rules: readonly ErrorRule<string>[] = [
   { status: Unimplemented, text: /not available in/i, code: "UNSUPPORTED" },
-  { calls: ["ExplainConsumerStall", "GetTopicTimeRange", "PeekMessages"], status: Unimplemented, code: "UNSUPPORTED", hint: "this operation requires Danube 0.17 or later" },
+  { calls: ["ExplainConsumerStall", "GetTopicTimeRange", "PeekMessages", "SeekSubscription"], status: Unimplemented, code: "UNSUPPORTED", hint: "this operation requires Danube 0.17 or later" },
   { calls: ["CreateTopic"], status: NotFound, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
   { calls: ["CreateTopic"], status: NotFound, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
   { calls: ["CreateTopic"], status: NotFound, text: /already exist/i, code: "TOPIC_CONFLICT" },

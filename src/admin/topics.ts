@@ -22,11 +22,12 @@ import {
   topicPropagationMs,
   toTopicSummary,
 } from "./find-topics.ts";
+import { copyToAddedPartitions, type GrowthListener } from "./grow-topic.ts";
 import { createTopicReadMethods } from "./stored-messages.ts";
 
 const { createTopic, deleteTopic, explainConsumerStall, listBrokerTopics, unloadTopic } = TopicAdmin.method;
 
-export function createAdminTopics(calls: AdminCalls): AdminTopics {
+export function createAdminTopics(calls: AdminCalls, onGrowth?: GrowthListener): AdminTopics {
   const { call } = calls;
 
   async function listServedTopics(broker: string): Promise<TopicSummary[]> {
@@ -172,11 +173,14 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
       if (existing.some((summary) => summary.dispatch !== dispatch)) {
         throw new DanubeError("DISPATCH_MISMATCH", `topic ${topic} already exists and is not ${dispatch}`);
       }
+      const added = new Set(names.filter((name) => !existing.some((summary) => summary.topic === name)));
       let created = false;
-      for (const name of names) {
-        created =
-          (!existing.some((summary) => summary.topic === name) && (await createIfMissing(name, dispatch, intent))) ||
-          created;
+      for (const name of added) {
+        created = (await createIfMissing(name, dispatch, intent)) || created;
+      }
+      if (created && existing.length > 0) {
+        const failures = dispatch === "reliable" ? await copyToAddedPartitions(calls, topic, names, added) : [];
+        onGrowth?.({ from: existing.length, failures });
       }
       return created;
     },

@@ -1,6 +1,7 @@
 import process from "node:process";
 import type { Admin } from "../../admin/admin.ts";
-import { connectAdmin } from "../../entries/admin.ts";
+import { createAdmin } from "../../admin/connect-admin.ts";
+import type { GrowthListener } from "../../admin/grow-topic.ts";
 import { accessOptions, adminUrlOption, configuredBrokers, resolveAccess, resolveBrokerUrls } from "../connection.ts";
 import { toCliMessage } from "../error-messages.ts";
 import type { Values } from "../options.ts";
@@ -30,9 +31,10 @@ export const adminOptions: typeof baseOptions & typeof adminUrlOption & typeof a
 export async function withAdmin<T>(
   values: Values<typeof adminOptions>,
   callback: (admin: Admin) => Promise<T>,
+  onGrowth?: GrowthListener,
 ): Promise<T> {
   const timeoutMs = parseInteger("timeout-ms", values["timeout-ms"], 1);
-  const admin = await withUsageErrors(() => createAdminClient(values, timeoutMs));
+  const admin = await withUsageErrors(() => createAdminClient(values, timeoutMs, onGrowth));
   try {
     return await withUsageErrors(() => callback(admin));
   } finally {
@@ -41,17 +43,18 @@ export async function withAdmin<T>(
 }
 
 /** Creates an admin client. Flags take precedence over environment variables, which may point to another cluster. */
-function createAdminClient(values: Values<typeof adminOptions>, timeoutMs: number | undefined): Admin {
+function createAdminClient(
+  values: Values<typeof adminOptions>,
+  timeoutMs: number | undefined,
+  onGrowth: GrowthListener | undefined,
+): Admin {
   const envUrl = values.broker === undefined ? process.env["DANUBE_ADMIN_URL"] || undefined : undefined;
   const url = values.admin ?? envUrl;
   const brokers = url === undefined ? configuredBrokers(values) : undefined;
   const access = resolveAccess(values, brokers ?? [url ?? "http://127.0.0.1"]);
   try {
-    return connectAdmin({
-      url: brokers ? resolveBrokerUrls(values, brokers, access).join() : (url ?? "127.0.0.1"),
-      timeoutMs,
-      ...access,
-    });
+    const urls = brokers ? resolveBrokerUrls(values, brokers, access).join() : (url ?? "127.0.0.1");
+    return createAdmin({ url: urls, timeoutMs, ...access }, onGrowth);
   } catch (error) {
     const urlSource = brokers ? "--broker" : values.admin === undefined ? "DANUBE_ADMIN_URL" : "--admin";
     throw error instanceof TypeError ? new UsageError(toCliMessage(error, { url: urlSource })) : error;

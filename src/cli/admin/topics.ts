@@ -1,8 +1,9 @@
 import type { TopicDescription, TopicSummary } from "../../admin/admin.ts";
 import { isDeadLetterTopic, namespaceOf } from "../../admin/find-topics.ts";
+import type { CopyFailure, TopicGrowth } from "../../admin/grow-topic.ts";
 import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import { type Command, defineCommand, type WithSummary } from "../command.ts";
-import { print, toJson } from "../output.ts";
+import { print, printError, toJson } from "../output.ts";
 import { formatCount } from "../progress.ts";
 import { formatTable } from "../table.ts";
 import { parseInteger, UsageError } from "../usage.ts";
@@ -60,7 +61,7 @@ export const create: WithSummary<Command> = {
   ...defineCommand({
     name: "topics create",
     arguments: ["TOPIC"],
-    description: `Create a topic, or its missing partitions. Does nothing if the topic already exists. TOPIC has the form /namespace/topic.
+    description: `Create a topic, or its missing partitions. A higher partition count grows an existing topic, and extends its subscriptions. TOPIC has the form /namespace/topic.
 
   danube topics create /default/orders --reliable --partitions 4`,
     options: {
@@ -75,10 +76,24 @@ export const create: WithSummary<Command> = {
       }
       const dispatch = values.reliable ? "reliable" : "non-reliable";
       const partitions = parseInteger("partitions", values.partitions, 1);
-      const created = await withAdmin(values, (admin) => admin.topics.create(topic, { dispatch, partitions }));
-      print(
-        values.json ? toJson({ topic, created }) : `${topic}: ${created ? `created, ${dispatch}` : "already exists"}`,
+      let growth: TopicGrowth | undefined;
+      const created = await withAdmin(
+        values,
+        (admin) => admin.topics.create(topic, { dispatch, partitions }),
+        (result) => (growth = result),
       );
+      if (values.json) {
+        print(toJson({ topic, created }));
+      }
+      if (growth) {
+        const report = values.json ? printError : print;
+        report(`${topic}: grew from ${growth.from} to ${partitions} partitions`);
+        for (const failure of growth.failures) {
+          printError(formatCopyFailure(topic, failure));
+        }
+      } else if (!values.json) {
+        print(`${topic}: ${created ? `created, ${dispatch}` : "already exists"}`);
+      }
       return 0;
     },
   }),
@@ -135,6 +150,12 @@ Non-reliable topics cannot be moved; they are reassigned when their broker stops
     },
   }),
 };
+
+function formatCopyFailure(topic: string, { subscription, reason }: CopyFailure): string {
+  const affected = subscription === undefined ? "the subscriptions" : `subscription ${subscription}`;
+  const fix = `before publishing, restart the consumers or run \`danube subscriptions create ${topic} NAME --type TYPE\``;
+  return `warning: could not extend ${affected} to the new partitions (${reason}); ${fix}`;
+}
 
 type TopicListing = Omit<TopicDescription, "subscriptions">;
 

@@ -125,3 +125,25 @@ scenario.each([...generations, "0.19 without ManageTopic"])(
     expect([writes(), warningsOf(danube)]).toEqual([before, []]);
   },
 );
+
+describe("admin.topics.create with a higher count", () => {
+  scenario.each([1, 3])("extends subscriptions and their policies (%i brokers)", async (sim, brokers) => {
+    const { cluster, danube, admin } = await setUp(sim, { brokers });
+    await cluster.createTopic(topic, { partitions: 2 });
+    await admin.subscriptions.setFailurePolicy(topic, "billing", { ackTimeoutMs: 77_000 });
+    await (await danube.subscribe(billing)).close();
+    expect(await admin.topics.create(topic, { dispatch: "reliable", partitions: 4 })).toBe(true);
+    await cluster.publish(`${topic}-part-3`, "order");
+    expect(await texts(await danube.subscribe(billing), 1)).toEqual(["order"]);
+    expect(await admin.subscriptions.failurePolicy(`${topic}-part-3`, "billing")).toMatchObject({
+      ackTimeoutMs: 77_000,
+    });
+  });
+
+  scenario.each(["ListSubscriptions", "SeekSubscription"] as const)("resolves even if %s fails", async (sim, rpc) => {
+    const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
+    await danube.createProducer({ topic, partitions: 2, subscriptions });
+    cluster.fault({ rpc, code: 14, message: "unavailable", times: 1_000 });
+    expect(await admin.topics.create(topic, { dispatch: "reliable", partitions: 4 })).toBe(true);
+  });
+});

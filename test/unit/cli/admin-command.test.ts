@@ -51,6 +51,26 @@ async function subscribedTopic(subscription: string): Promise<string> {
 }
 
 describe("topics", () => {
+  test.each([
+    ["0.19", "billing", undefined],
+    ["0.19", "shop/billing", "subscription shop/…"],
+    ["0.15", "billing", "subscription billing"],
+  ] as const)(
+    "topics create reports growth (Danube %s, subscription %s)",
+    async (generation, subscription, missing) => {
+      await using server = await startBroker({ generation });
+      await using client = connect({ brokers: server.urls });
+      const topic = newTopic();
+      await client.createProducer({ topic, partitions: 2, subscriptions: [{ name: subscription }] });
+      const stderr = vi.spyOn(console, "error").mockImplementation(() => {});
+      onTestFinished(() => stderr.mockRestore());
+      const args = [topic, "--reliable", "--admin", server.adminUrl, "--partitions"];
+      expect(await outputOf("topics", "create", ...args, "3")).toBe(`${topic}: grew from 2 to 3 partitions`);
+      expect(stderr.mock.calls.flat()).toEqual(missing ? [expect.stringContaining(`could not extend ${missing}`)] : []);
+      expect(await json("topics", "create", ...args, "4")).toEqual({ topic, created: true });
+    },
+  );
+
   test("topics create is idempotent and creates a non-reliable topic by default", async () => {
     const topic = newTopic();
     expect(await outputOf("topics", "create", topic, "--reliable", "--partitions", "2")).toBe(

@@ -1,0 +1,79 @@
+import { DanubeError } from "../errors.ts";
+import { now } from "../lib/time.ts";
+import { sleep } from "../lib/timers.ts";
+import { errorText } from "../lib/user-callbacks.ts";
+import { copySubscriptions, listPartitions, type WithOwner } from "../protocol/copy-subscriptions.ts";
+import { optionalTimeoutMs } from "../protocol/optional-query.ts";
+import type { AdminCalls } from "./calls.ts";
+import { hasErrorCode } from "./errors.ts";
+import { listSubscriptionNames, topicPropagationMs } from "./find-topics.ts";
+import { type OwnedPartition, resolveOwners } from "./owners.ts";
+
+/** A subscription that may be missing from added partitions. */
+export interface CopyFailure {
+  /** `undefined` if the subscriptions could not be listed. */
+  readonly subscription: string | undefined;
+  readonly reason: string;
+}
+
+/** The result of adding partitions to an existing topic. */
+export interface TopicGrowth {
+  /** Number of partitions before the call. */
+  readonly from: number;
+  readonly failures: readonly CopyFailure[];
+}
+
+export type GrowthListener = (growth: TopicGrowth) => void;
+
+/** How long to wait for a cluster to assign and load new partitions. */
+const retryTimeoutMs = 5_000;
+
+/** Copies the subscriptions of a reliable topic to the partitions in `added`. Never rejects. */
+export async function copyToAddedPartitions(
+  calls: AdminCalls,
+  topic: string,
+  names: readonly string[],
+  added: ReadonlySet<string>,
+): Promise<CopyFailure[]> {
+  let subscriptions: string[] | undefined;
+  try {
+    const existing = names.filter((name) => !added.has(name)).map((name) => ({ topic: name }));
+    subscriptions = await listSubscriptionNames(calls, existing);
+    if (subscriptions.length === 0) {
+      return [];
+    }
+    const withOwner = createOwnerCaller(calls, topic);
+    const partitions = await listPartitions(withOwner, names, added, optionalTimeoutMs());
+    const { failed, unverified } = await copySubscriptions(withOwner, partitions);
+    const reason = "brokers truncate listed names at the first slash";
+    return [
+      ...[...failed].map(([subscription, error]) => ({ subscription, reason: errorText(error) })),
+      ...[...unverified].map((name) => ({ subscription: `${name}/…`, reason })),
+    ];
+  } catch (error) {
+    return (subscriptions ?? [undefined]).map((subscription) => ({ subscription, reason: errorText(error) }));
+  }
+}
+
+function createOwnerCaller(calls: AdminCalls, topic: string): WithOwner {
+  let owners: Promise<OwnedPartition[]> | undefined;
+  return async (name, operation) => {
+    const deadline = now() + retryTimeoutMs;
+    for (;;) {
+      try {
+        owners ??= resolveOwners(calls, topic);
+        const owner = (await owners).find((part) => part.topic === name);
+        if (!owner) {
+          throw new DanubeError("UNAVAILABLE", `no broker currently serves ${name}`);
+        }
+        return await operation(owner.invoke);
+      } catch (error) {
+        if (!hasErrorCode(error, "UNAVAILABLE") || now() >= deadline) {
+          throw error;
+        }
+        owners = undefined;
+        await sleep(topicPropagationMs);
+      }
+    }
+  };
+}
