@@ -107,7 +107,6 @@ export async function prefetchSubscriptions(
   const found = new Set<string>();
   const { ownership, brokers } = cluster;
   const timeoutMs = optionalTimeoutMs(createTimeoutMs);
-  const cached = new Set(ownership.status().map((owner) => owner.topic));
   let hasAdminApi = true;
 
   function probe(target: Target, name: string, subscription: string): Promise<SubscriptionState> {
@@ -125,12 +124,13 @@ export async function prefetchSubscriptions(
   }
 
   async function find(name: string, subscription: string): Promise<void> {
+    const mayBeCached = ownership.latest(name) !== undefined;
     const { assigned, isAuthoritative, target } = await ownership.owner(name, signal);
     if (!assigned) {
       return;
     }
     // Only a new lookup that the owner itself has answered shows that the topic is loaded there.
-    if (!isAuthoritative || cached.has(name)) {
+    if (!isAuthoritative || mayBeCached) {
       await checkLoaded((rpc, request) => brokers.unary(target, rpc, request, { timeoutMs, signal }), name);
     }
     if (isLoaded(await probe(target, name, subscription))) {

@@ -33,10 +33,10 @@ export function* listedSubscriptionsReceiveMessages(analysis: Analysis): Iterabl
 function excuseLoss(
   analysis: Analysis,
   run: ScriptRun,
-  { id }: ScriptSend,
+  { id, settledAt = 0 }: ScriptSend,
   subscription: string,
 ): ExceptionName | undefined {
-  const { history, hasFaults } = analysis;
+  const { scenario, history, hasFaults } = analysis;
   const [partition = scriptTopic] = history.scriptStored.filter((stored) => stored.id === id).map(({ topic }) => topic);
   const bug =
     history.losses.find((loss) => loss.subscription === subscription && loss.ids.has(id))?.cause ??
@@ -44,8 +44,15 @@ function excuseLoss(
   if (bug !== undefined && isException(bug)) {
     return bug;
   }
-  // A process that exits because it has run out of time is as good as dead.
-  const hasDied = ({ wasKilled, close }: ScriptRun) => wasKilled || close?.timeoutMs === 0 || hasFaults;
+  const isSplit = history.scriptRuns.some(({ process }) =>
+    warningsOf(process).some(({ code, message }) => code === "AMBIGUOUS_OWNER" && message.startsWith(`${partition} `)),
+  );
+  if (isSplit && scenario.cluster.proxy) {
+    return "a proxy spreads lookups over two owners";
+  }
+  // A process that exits because it has run out of time is as good as dead. To its replica, so is a frozen one.
+  const hasDied = ({ wasKilled, close, process }: ScriptRun) =>
+    wasKilled || close?.timeoutMs === 0 || hasFaults || pausedMs(process, run.process.startedAt, settledAt) > 0;
   const isReported = warningsOf(run.process).some(({ code }) => code === "SUBSCRIPTION_MISSING");
   return isReported && history.scriptRuns.slice(0, history.scriptRuns.indexOf(run)).some(hasDied)
     ? "the process died between the topic and its subscriptions"
