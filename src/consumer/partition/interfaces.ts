@@ -145,7 +145,7 @@ export interface Driver extends AttachCalls {
    * Whether any consumer of the subscription has an open stream. Resolves with `undefined` if this client cannot query
    * the broker for that information.
    */
-  isConnected(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
+  isConnected(owner: Owner, signal: AbortSignal, isConfirmed?: boolean): Promise<boolean | undefined>;
   /** Whether the subscription has had a consumer since the owner loaded the topic, and whether it accepts commands. */
   probe(owner: Owner, signal: AbortSignal): Promise<SubscriptionState>;
   isReliable(owner: Owner, signal: AbortSignal): Promise<boolean>;

@@ -136,10 +136,17 @@ class BrokerDriver implements Driver {
     return status === ClientStatus.OK;
   }
 
-  isConnected(owner: Owner, signal: AbortSignal) {
+  isConnected(owner: Owner, signal: AbortSignal, isConfirmed?: boolean) {
     const { topicName, subscription } = this.session.options;
     return this.#trackCall(owner, signal, (signal) =>
-      hasConnectedConsumer(this.#cluster.brokers, owner.target, topicName, subscription, this.#limits(signal)),
+      hasConnectedConsumer(
+        this.#cluster.brokers,
+        owner.target,
+        topicName,
+        subscription,
+        this.#limits(signal),
+        isConfirmed,
+      ),
     );
   }
 

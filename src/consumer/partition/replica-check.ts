@@ -29,7 +29,8 @@ export class ReplicaCheck implements Workaround {
     // A session that ends its own stream cannot tell whether another replica had just taken it.
     if (this.#wasDisconnected || (stream?.result?.kind === "renew" && !options.isNameUnique)) {
       // The Subscribe need not wait, because this consumer counts as connected only when its stream opens.
-      driver.isConnected(owner, signal).then(
+      // It must not overtake the query, so the lookup that has just found the owner is not repeated.
+      driver.isConnected(owner, signal, owner.isAuthoritative).then(
         (isConnected) => isConnected && gaps.onOtherReplica(),
         () => {},
       );

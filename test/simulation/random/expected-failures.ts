@@ -1,5 +1,6 @@
+import type { ScriptRun } from "./history.ts";
 import type { Analysis, Violation } from "./invariants/analysis.ts";
-import { isExclusive } from "./scenario.ts";
+import { isExclusive, links } from "./scenario.ts";
 
 type Matcher = (violation: Violation, analysis: Analysis) => boolean;
 
@@ -8,6 +9,29 @@ type Matcher = (violation: Violation, analysis: Analysis) => boolean;
  * `scenarios/NAME.json` reproduces it. Remove the entry when you fix the bug, and keep the scenario.
  */
 export const expectedFailures: Readonly<Record<string, Matcher>> = {
+  /**
+   * A replica finds the topic missing, and its request to create it reaches the broker to which another replica's
+   * request has just assigned it. That broker accepts the producer, and opens a second log.
+   */
+  "creation-reaches-loading-owner": ({ kind, id = "" }, { scenario, history }) => {
+    const losses = history.losses.filter(({ cause }) => cause === "early-producer-opens-second-log");
+    const affected = kind === "early-producer-opens-second-log" ? losses : losses.filter(({ ids }) => ids.has(id));
+    const windowMs = 2 * (links[scenario.script?.link ?? "lan"].rttMs ?? 1);
+    const timesOf = (run: ScriptRun, topic: string, pattern: RegExp) =>
+      run.process.events
+        .filter((event) => "topic" in event && event.topic === topic)
+        .filter((event) => pattern.test(event.type === "retrying" ? event.error.message : event.type))
+        .map(({ at }) => at);
+    const wasAcceptedAsCreation = (topic: string) =>
+      history.scriptRuns.some((run) => {
+        const [acceptedAt = Number.NaN] = timesOf(run, topic, /^owner-found$|is being created/);
+        return history.scriptRuns
+          .flatMap((other) => (other === run ? [] : timesOf(other, topic, /metadata was created/)))
+          .some((createdAt) => Math.abs(acceptedAt - createdAt) <= windowMs);
+      });
+    return affected.length > 0 && affected.every(({ topic }) => wasAcceptedAsCreation(topic));
+  },
+
   /**
    * After a takeover, the broker gives the new replica a newer message before the unacknowledged ones. Resubscribing at
    * the first message would restore the order, but loses messages on a real broker.
