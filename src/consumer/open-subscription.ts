@@ -193,7 +193,7 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
 
   createConsumer(partition: number | undefined): PartitionConsumer {
     const { cluster, lock, clientClosing, onAcknowledge, isDisposable, createRepairedConsumer } = this.context;
-    const { topic, subscription, isNameUnique, type, keys, admin, sharedStorage } = this.options;
+    const { topic, subscription, isNameUnique, type, keys, admin } = this.options;
     const topicName = brokerTopicName(topic, partition);
     const name = partition === undefined ? this.options.name : `${this.options.name}-${partition}`;
     const names = { topic, partition, topicName, subscription, name };
@@ -213,7 +213,7 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
       this.events.warn("ADMIN_FAILED", `cannot repair subscriptions on ${topic}: "admin" requires Node, Deno or Bun`);
     }
     return (
-      (admin && createRepairedConsumer?.(cluster, options, admin, sharedStorage)) ??
+      (admin && createRepairedConsumer?.(cluster, options, admin, this.options)) ??
       createPartitionConsumer(cluster, options)
     );
   }

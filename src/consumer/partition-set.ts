@@ -212,6 +212,7 @@ export class PartitionSet {
         await this.#limitCreations(signal, () =>
           intent ? createWithIntent(cluster, { ...wanted, intent }, signal) : producers.createTopic(options),
         );
+        missingSince = undefined;
         continue;
       }
       if (isConfirmedMissing && isOpening) {

@@ -23,3 +23,25 @@ export async function awaitOptional<T>(query: Promise<T>, timeoutMs: number, sig
     limit.end();
   }
 }
+
+/**
+ * Waits for an operation of the admin client, which may consist of many calls. If it takes long, a single call shows
+ * whether the port is silent. A port that is only slow gets most of `operationTimeoutMs`.
+ */
+export async function awaitAdmin<T>(
+  admin: { namespaces: { list(): Promise<unknown> } },
+  operation: Promise<T>,
+  operationTimeoutMs: number,
+  signal: AbortSignal,
+): Promise<T> {
+  const timeoutMs = optionalTimeoutMs(operationTimeoutMs);
+  const settled = Promise.allSettled([operation]);
+  const isSlow = await awaitOptional(settled, timeoutMs / 4, signal).then(
+    () => false,
+    () => !signal.aborted,
+  );
+  if (isSlow) {
+    await awaitOptional(Promise.race([settled, Promise.allSettled([admin.namespaces.list()])]), timeoutMs, signal);
+  }
+  return awaitOptional(operation, Math.ceil(operationTimeoutMs / 2), signal);
+}

@@ -149,7 +149,7 @@ export function createLookups(options: LookupOptions): Lookups {
     // Without a Connect, the lookup has already waited for longer than an assignment takes to settle.
     const settledAt = owner.isAuthoritative ? newTopics.markLoaded(topic) : startedAt;
     if (startedAt < settledAt) {
-      await waits.until(topic, settledAt, signal);
+      await waits.until(topic, settledAt, signal, now() - startedAt);
       return lookup(topic, signal, history);
     }
     markSettled(topic);

@@ -7,8 +7,11 @@ import { withoutPartition } from "../names/topic-name.ts";
  * the timeouts of `createProducer` and `subscribe` exclude them. The partitions of a topic count as that topic.
  */
 export interface TopicWaits {
-  /** Waits until `time`, on the monotonic clock. Rejects if `signal` aborts. */
-  until(topic: string, time: number, signal: AbortSignal): Promise<void>;
+  /**
+   * Waits until `time`, on the monotonic clock. Rejects if `signal` aborts. `callsMs` is the expected duration of the
+   * calls that the wait adds, which counts as part of it.
+   */
+  until(topic: string, time: number, signal: AbortSignal, callsMs?: number): Promise<void>;
   /**
    * Reports the duration of the topic's current and future waits, in advance. Overlapping waits count once. Returns a
    * function that stops reporting.
@@ -39,13 +42,13 @@ export function createTopicWaits(): TopicWaits {
     };
   }
 
-  async function until(name: string, time: number, signal: AbortSignal): Promise<void> {
+  async function until(name: string, time: number, signal: AbortSignal, callsMs = 0): Promise<void> {
     // Keeps the entry for an operation that starts during the wait.
     const stopWatching = watch(name, () => {});
     const entry = topics.get(withoutPartition(name)) as WatchedTopic;
-    const addedMs = time - Math.max(now(), entry.waitsUntil);
+    const addedMs = time + callsMs - Math.max(now(), entry.waitsUntil);
     if (addedMs > 0) {
-      entry.waitsUntil = time;
+      entry.waitsUntil = time + callsMs;
       for (const onWait of entry.listeners) {
         onWait(addedMs);
       }

@@ -10,7 +10,7 @@ import { errorText } from "../../lib/user-callbacks.ts";
 import type { PrefetchedSubscriptions } from "../../producer/hooks.ts";
 import type { ResolvedProducerOptions } from "../../producer/options.ts";
 import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
-import { awaitOptional, optionalTimeoutMs } from "../../protocol/optional-query.ts";
+import { awaitAdmin, optionalTimeoutMs } from "../../protocol/optional-query.ts";
 import { isLoaded, probeSubscription, type SubscriptionState } from "../../protocol/subscription-probe.ts";
 import { isStatusFailure } from "../../transport/call-failure.ts";
 import { Unimplemented } from "../../wire/code.ts";
@@ -58,17 +58,20 @@ export function createPresenceQueries(
   }
 
   async function existsInAdmin(client: Admin, name: string, subscription: string, signal: AbortSignal) {
-    const exists = await awaitOptional(client.subscriptions.exists(name, subscription), timeoutMs, signal).catch(
-      (error) => {
-        signal.throwIfAborted();
-        hasAdminFailed = true;
-        cluster.events.warn(
-          "ADMIN_FAILED",
-          `${name}: failed to look up subscription ${subscription}: ${errorText(error)}`,
-        );
-        return undefined;
-      },
-    );
+    const exists = await awaitAdmin(
+      client,
+      client.subscriptions.exists(name, subscription),
+      createTimeoutMs,
+      signal,
+    ).catch((error) => {
+      signal.throwIfAborted();
+      hasAdminFailed = true;
+      cluster.events.warn(
+        "ADMIN_FAILED",
+        `${name}: failed to look up subscription ${subscription}: ${errorText(error)}`,
+      );
+      return undefined;
+    });
     // The admin API may lag behind a consumer that has just connected.
     return exists === false ? isLoaded(await loadState(name, subscription, signal)) : exists;
   }

@@ -2,7 +2,7 @@ import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { now } from "../../lib/time.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
-import { awaitOptional, optionalTimeoutMs } from "../../protocol/optional-query.ts";
+import { awaitAdmin } from "../../protocol/optional-query.ts";
 import type { Delivery } from "../delivery.ts";
 import { FailoverReporter } from "../partition/failover-reporter.ts";
 import type { PartitionConsumer, PartitionEvent, PartitionOptions } from "../partition/interfaces.ts";
@@ -20,7 +20,7 @@ export function createRepairedConsumer(
   cluster: Cluster,
   options: PartitionOptions,
   admin: Admin,
-  sharedStorage: boolean,
+  { sharedStorage, createTimeoutMs }: { sharedStorage: boolean; createTimeoutMs: number },
 ): PartitionConsumer {
   const { topicName: topic, subscription, listener } = options;
   const reportFailure = (operation: string, error: unknown) =>
@@ -77,7 +77,7 @@ export function createRepairedConsumer(
     async open(signal) {
       const operation = `set the failure policy of subscription ${subscription}`;
       // An unresponsive admin API may take longer than the caller's timeout.
-      await awaitOptional(policy.load(signal), optionalTimeoutMs(), signal).catch((error) => {
+      await awaitAdmin(admin, policy.load(signal), createTimeoutMs, signal).catch((error) => {
         if (!signal.aborted) {
           reportFailure(operation, error);
         }

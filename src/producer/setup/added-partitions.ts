@@ -7,7 +7,7 @@ import {
   listPartitions,
   type WithOwner,
 } from "../../protocol/copy-subscriptions.ts";
-import { awaitOptional, optionalTimeoutMs } from "../../protocol/optional-query.ts";
+import { awaitAdmin, optionalTimeoutMs } from "../../protocol/optional-query.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import type { TopicProducers } from "./partition-set.ts";
 
@@ -107,9 +107,8 @@ async function tryListSubscriptions(
   topic: string,
   signal: AbortSignal,
 ): Promise<string[] | undefined> {
-  const timeoutMs = optionalTimeoutMs(createTimeoutMs);
   const listed =
-    admin && (await awaitOptional(admin.subscriptions.list(topic), timeoutMs, signal).catch(() => undefined));
+    admin && (await awaitAdmin(admin, admin.subscriptions.list(topic), createTimeoutMs, signal).catch(() => undefined));
   signal.throwIfAborted();
   return listed;
 }

@@ -104,3 +104,15 @@ scenario.each(["new", "existing"])("a silent admin port does not fail createProd
   expect(new Set(warningsOf(danube))).toEqual(new Set(["ADMIN_FAILED"]));
   expect(await texts(await danube.subscribe(billing), 1)).toEqual(["order"]);
 });
+
+scenario.each([
+  [200, 3_000],
+  [800, 60_000],
+])("an admin port with a round trip of %i ms still creates a subscription", async (sim, rttMs, createTimeoutMs) => {
+  const { cluster, danube } = await setUp(sim, { generation: "0.15" });
+  await cluster.createTopic(topic);
+  const admin = sim.spawn({ rttMs }).connectAdmin();
+  await (await danube.createProducer({ topic, subscriptions, admin, createTimeoutMs })).send("order");
+  expect(warningsOf(danube)).toEqual([]);
+  expect(await texts(await danube.subscribe(billing), 1)).toEqual(["order"]);
+});

@@ -17,6 +17,8 @@ const passes = Number(process.env["RUNS"] ?? 1);
 const maxMicrotasks = 30;
 /** Longer than any program takes. */
 const longMs = 10_000;
+/** Timeouts exclude the wait for a new topic: one second, a poll of its owner, and their lookups. */
+const newTopicWaitMs = 1_250;
 
 /** The point at which a disruption is injected: after some timer and I/O callbacks, and then some microtasks. */
 interface Step {
@@ -84,7 +86,11 @@ async function runOnce(
   if (injected) {
     const waiting = pending();
     const ended = Promise.all([context.track("the disruption", Promise.all(injected)), running]);
-    await withTimeout(disruption.withinMs + (disruption.closesClient ? 0 : (program.slackMs ?? 0)) + 1, ended);
+    const extensionMs = disruption.codes.includes("TIMEOUT") && !program.existingTopic ? newTopicWaitMs : 0;
+    await withTimeout(
+      disruption.withinMs + extensionMs + (disruption.closesClient ? 0 : (program.slackMs ?? 0)) + 1,
+      ended,
+    );
     expect(waiting.filter(({ outcome }) => outcome === "pending")).toEqual([]);
     await withTimeout(longMs, ended);
   }

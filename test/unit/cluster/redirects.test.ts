@@ -258,7 +258,10 @@ describe("topic names with a common prefix", () => {
       [b]: respondWith(connectTo(b)),
       [c]: respondWith(redirectTo(c)),
     });
-    expect((await find()).target.url).toBe(b);
+    // A new topic whose second owner is still loading it gets the same responses.
+    const result = trackPromise(find());
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(result.value).toMatchObject({ target: { url: b } });
   });
 
   test.each([
