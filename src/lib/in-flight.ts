@@ -47,6 +47,8 @@ export function createInFlightWindow<T extends InFlightItem>({
   // The longest queue of a key, as of the latest addition.
   let longest: Queue<T> | undefined;
   let inFlight = 0;
+  // Number of items that are in flight or waiting in any queue.
+  let size = 0;
 
   function enqueue(item: T, queue: Queue<T>): void {
     queue.push(item);
@@ -78,6 +80,7 @@ export function createInFlightWindow<T extends InFlightItem>({
 
   return {
     add(item) {
+      size++;
       const key = keyOf(item) ?? "";
       const keyQueue = queuesByKey?.get(key);
       if (keyQueue) {
@@ -91,6 +94,7 @@ export function createInFlightWindow<T extends InFlightItem>({
     },
     done(item) {
       inFlight--;
+      size--;
       promoteNext(item);
       pump();
     },
@@ -101,13 +105,14 @@ export function createInFlightWindow<T extends InFlightItem>({
       }
       item.waitQueue = undefined;
       queue.remove(item);
+      size--;
       if (queue === runnable) {
         promoteNext(item);
       }
       return true;
     },
     roundsAhead(extra) {
-      const rounds = Math.floor((inFlight + runnable.size() + extra) / limit);
+      const rounds = Math.floor((size + extra) / limit);
       // The new items may all have the busiest key.
       return queuesByKey ? Math.max(rounds, 1 + (longest?.size() ?? 0) + extra) : rounds;
     },

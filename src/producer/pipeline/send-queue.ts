@@ -82,7 +82,7 @@ export function createSendQueue(
     const expected = messages - outstanding.size();
     const time = now();
     return (
-      !rate.allows(messages, bytes, maxWaitMs, time) ||
+      !rate.allows(bytes, maxWaitMs, time) ||
       busiest.expectedWaitMs(expected) > maxWaitMs ||
       oldestAgeMs(time) > maxWaitMs
     );

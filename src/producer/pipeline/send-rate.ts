@@ -1,49 +1,45 @@
 /**
- * Limits a queue to what the broker has acknowledged in the last few seconds, plus an initial allowance. Nothing is
- * extrapolated from a shorter period, because responses arrive in bursts that look like a much faster link.
+ * Limits a queue to the bytes that the broker has acknowledged in the last few seconds, plus an initial allowance.
+ * Nothing is extrapolated from a shorter period, because responses arrive in bursts that look like a much faster link.
  */
 export interface SendRate {
   /** Records that a message of `size` bytes was acknowledged. */
   record(size: number): void;
-  /** Whether a new message would be sent within `maxWaitMs` if `messages` others, of `bytes` in total, are ahead. */
-  allows(messages: number, bytes: number, maxWaitMs: number, time: number): boolean;
+  /** Whether a new message would be sent within `maxWaitMs` if `bytes` are ahead of it. */
+  allows(bytes: number, maxWaitMs: number, time: number): boolean;
 }
 
-/** A longer queue would not make sending faster, and would time out if the link slowed down. */
-const maxPeriodMs = 4_000;
-/** The allowance without evidence of the rate: a number of messages, and what a link of 128 kbit/s carries. */
-const initialMessages = 64;
+/**
+ * A longer queue holds more keys of a sorted import, which are sent concurrently. This one still meets the default
+ * timeout if the link becomes eight times slower.
+ */
+const maxPeriodMs = 6_500;
+/** The allowance without evidence of the rate: what a link of 128 kbit/s carries. */
 const slowBytesPerMs = 16;
 
-interface Totals {
+interface Total {
   readonly time: number;
-  readonly messages: number;
   readonly bytes: number;
 }
 
 export function createSendRate(startedAt: number): SendRate {
-  let totalMessages = 0;
   let totalBytes = 0;
   // The measurement starts at `older`, and moves on to `newer` when that is a period old.
-  let older: Totals = { time: startedAt, messages: 0, bytes: 0 };
+  let older: Total = { time: startedAt, bytes: 0 };
   let newer = older;
 
   return {
     record(size) {
-      totalMessages++;
       totalBytes += size;
     },
-    allows(messages, bytes, maxWaitMs, time) {
+    allows(bytes, maxWaitMs, time) {
       const periodMs = Math.min(maxPeriodMs, maxWaitMs);
       if (time - newer.time >= periodMs) {
         older = newer;
-        newer = { time, messages: totalMessages, bytes: totalBytes };
+        newer = { time, bytes: totalBytes };
       }
       const share = periodMs / Math.max(periodMs, time - older.time);
-      return (
-        messages < initialMessages + share * (totalMessages - older.messages) &&
-        bytes < slowBytesPerMs * maxWaitMs + share * (totalBytes - older.bytes)
-      );
+      return bytes < slowBytesPerMs * maxWaitMs + share * (totalBytes - older.bytes);
     },
   };
 }

@@ -35,7 +35,8 @@ export function timeoutError(entry: QueueEntry, topic: string, advice: string): 
     const silence = `no response from the broker${outcome === "unknown" ? "" : " to earlier messages"}`;
     return new DanubeError("TIMEOUT", `${problem}: ${cause?.message ?? silence}`, { cause, outcome });
   }
-  const cause = failure?.code === "TIMEOUT" ? undefined : failure;
+  // A timeout without a cause is that of an earlier message, not of a call to the broker.
+  const cause = failure?.code === "TIMEOUT" && !failure.cause ? undefined : failure;
   if (!cause) {
     // Under a lasting overload, every message reaches the front too late, and only timeouts advance the queue.
     progress.advancedAt = now();

@@ -52,6 +52,12 @@ const imports: Record<string, Import> = {
     row: (i, progress) => ({ key: progress < 0.4 ? `key-${i}` : "last" }),
     minRate: 250,
   },
+  "more sorted keys than may be in flight": {
+    link: { rttMs: 300 },
+    producer: { order: "key", maxInFlight: 2 },
+    row: (i) => ({ key: `key-${Math.floor(i / 20)}` }),
+    minRate: 6,
+  },
   "many partitions, and then one": {
     link: { rttMs: 300 },
     producer: { sendTimeoutMs: 10_000, partitions: 24 },
@@ -118,6 +124,33 @@ scenario.each(Object.keys(imports))("ready() prevents timeouts with %s", async (
   expect(app.warnings().filter(({ code }) => !isDistant || code !== "NO_BROKER_ANSWERS")).toEqual([]);
   expect((count * 1_000) / (sim.now() - startedAt)).toBeGreaterThan(minRate);
 });
+
+scenario.each([
+  { order: "key", partitions: 1, bytes: 100, rows: 2_400, minRatio: 0.55 },
+  { order: "key", partitions: 8, bytes: 100, rows: 2_400, minRatio: 0.55 },
+  { order: "key", partitions: 1, bytes: 2_000, rows: 1_200, minRatio: 0.3 },
+  { order: "partition", partitions: 8, bytes: 100, rows: 2_400, minRatio: 0.9 },
+])(
+  "ready() keeps several keys of a sorted import in flight: %j",
+  async (sim, { bytes, rows, minRatio, ...options }) => {
+    await sim.startCluster({ generation: "0.19" });
+    const danube = sim.spawn({ rttMs: 100 }).connect();
+
+    async function durationOf(awaitsReady: boolean): Promise<number> {
+      const { ready, send } = await danube.createProducer({ topic, ...options });
+      const startedAt = sim.now();
+      const sends: Promise<unknown>[] = [];
+      for (let i = 0; i < rows; i++) {
+        await (awaitsReady && ready());
+        sends.push(send(new Uint8Array(bytes), { key: `customer-${Math.floor(i / 60)}` }));
+      }
+      await Promise.all(sends);
+      return sim.now() - startedAt;
+    }
+
+    expect((await durationOf(false)) / (await durationOf(true))).toBeGreaterThan(minRatio);
+  },
+);
 
 scenario("writable() takes rows no faster than a distant broker accepts them", async (sim) => {
   const cluster = await sim.startCluster({ generation: "0.19" });

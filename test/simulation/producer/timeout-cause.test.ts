@@ -127,6 +127,19 @@ scenario("reports both the queue and an outage that began shortly before the tim
   }
 });
 
+scenario.each(["partition", "key", "none"])(
+  "blames a broker that hangs behind a backlog (order %s)",
+  async (sim, order) => {
+    const cluster = await sim.startCluster();
+    const danube = sim.spawn({ rttMs: 50 }).connect({ attemptTimeoutMs: 1_000, sendTimeoutMs: 6_000 });
+    const producer = await danube.createProducer({ topic, order, maxInFlight: 1 });
+    void sim.sleep(4_500).then(() => cluster.suspend(0));
+    const [, errors] = await Promise.all([errorsOf(sim, producer, 110), errorsOf(sim, producer, 80, 200)]);
+    expectOutage(errors.slice(-40), /respon/);
+    expect(errors.slice(-40).every(({ cause }) => cause !== undefined)).toBe(true);
+  },
+);
+
 scenario("does not report a brief failure that the queue has recovered from", async (sim) => {
   await sim.startCluster();
   const app = sim.spawn({ rttMs: 200 });
