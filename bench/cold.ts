@@ -85,9 +85,11 @@ function firstMessageRows(
     args,
     baseline: baseline && `${runtime}, ${baseline}`,
   });
+  // The uncounted first round creates this topic. The stream of nats.js exists beforehand too.
+  const existingTopic = uniqueTopic();
   const publish =
-    (root: string, transport: TransportName, packagedFor = runtime) =>
-    () => ["bench/cold-start.mjs", entryOf(root, packagedFor), url, transport, uniqueTopic()];
+    (root: string, transport: TransportName, packagedFor = runtime, topic = () => existingTopic) =>
+    () => ["bench/cold-start.mjs", entryOf(root, packagedFor), url, transport, topic()];
   const rows = [createRow("empty script", () => ["bench/cold-empty.mjs"])];
   if (natsServers) {
     rows.push(createRow("nats.js", () => ["bench/cold-start-nats.mjs", natsServers, natsSubject]));
@@ -98,6 +100,7 @@ function firstMessageRows(
       rows.push(createRow(`${transport}, other checkout`, publish(against, transport)));
     }
     rows.push(createRow(transport, publish(".", transport), baseline));
+    rows.push(createRow(`${transport}, new topic`, publish(".", transport, runtime, uniqueTopic), transport));
     if (runtime === "deno") {
       rows.push(createRow(`${transport}, from npm`, publish(".", transport, "node"), baseline));
     }

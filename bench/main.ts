@@ -7,7 +7,8 @@
 //                                 nats.js; also the latency from send to the handler
 //   npm run bench -- request      request/reply, compared with a single send and its delivery, and with nats.js
 //   npm run bench -- wan          send rates on links of 1, 8 and 100 Mbit/s with messages of 1, 32 and 512 KiB, compared
-//                                 with h2load; exits with 1 if a ratio is below 0.9, or after a retry or a warning
+//                                 with h2load; then imports with each order, compared with --against;
+//                                 exits with 1 if a ratio is below 0.9, or after a retry or a warning
 //   npm run bench -- cold         time from process start to the first acknowledged message in each runtime, compared
 //                                 with an empty script and nats.js; also the CPU time of the import, compared with a
 //                                 single-file bundle
@@ -30,8 +31,10 @@
 //   --server-threads N  threads of the plain server (default: one per core)
 //   --rows REGEX        run only matching rows. rates matches "SERVER: ROW", such as "plain: socket: each awaited" or
 //                       "broker: h2load, 64 in flight"; rust matches the names of our rows; cold matches
-//                       "RUNTIME, TRANSPORT"; wan matches cells, such as "8 Mbit/s, 32 KiB"
-//   --against FOLDER    alternate with the library of another built checkout, for rates, consume and cold
+//                       "RUNTIME, TRANSPORT"; wan matches cells, such as "8 Mbit/s, 32 KiB" or
+//                       "import: key, sorted, 8 partitions, 20 ms, 100 B"
+//   --against FOLDER    alternate with the library of another built checkout, for rates, consume and cold; the imports
+//                       of wan accept several folders, separated by commas
 //
 // Set DANUBE_TEST_URL=http://host:6650,… to use external brokers. The embedded broker is limited by JavaScript speed.
 //
@@ -130,7 +133,7 @@ if (extraArgs.length > 0 || !areNumbersValid || !areNamesValid || !rows) {
   await benchRequests({ rounds, seconds, json });
 } else if (benchmark === "wan") {
   const transport = transports.includes("socket") ? "socket" : "node";
-  process.exitCode = (await benchWan({ rounds, seconds, json, rttMs, transport, rows })) ? 0 : 1;
+  process.exitCode = (await benchWan({ against, rounds, seconds, json, rttMs, transport, rows })) ? 0 : 1;
 } else if (benchmark === "cold") {
   await benchColdStart({ against, rounds, json, transports: transports.filter(isDirect), rows });
 } else if (benchmark === "round-trips") {

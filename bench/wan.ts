@@ -1,18 +1,15 @@
 import { run } from "../scripts/run.ts";
 import { connect } from "../src/entries/main.ts";
 import { runH2load } from "./h2load.ts";
+import { benchImports, type ImportOptions } from "./imports.ts";
 import { formatRunInfo, getRunInfo, type RunSettings } from "./rounds.ts";
 import { withBroker } from "./servers.ts";
 import { type LinkProfile, type ShapedLink, startShapedLink } from "./shaped-link.ts";
 import { median } from "./table.ts";
 import { uniqueTopic } from "./workloads.ts";
 
-export interface WanOptions extends RunSettings {
+export interface WanOptions extends RunSettings, ImportOptions {
   rttMs: number;
-  transport: "node" | "socket";
-  /** Selects cells by name, such as `8 Mbit/s, 32 KiB`. */
-  rows: RegExp;
-  json: boolean;
 }
 
 interface Cell extends LinkProfile {
@@ -27,21 +24,21 @@ interface Upload {
 }
 
 const inFlight = 256;
-/** The lowest acceptable ratio to h2load. */
+/** The lowest acceptable ratio to h2load, or to another checkout. */
 const minRatio = 0.9;
 
 /** Measures publishing on shaped links; see main.ts. Returns whether every cell meets the goal. */
 export async function benchWan(options: WanOptions): Promise<boolean> {
   const { rttMs, rows, json } = options;
-  if ((await run("h2load", ["--version"])).code !== 0) {
-    console.error("h2load is not installed (Debian: nghttp2-client)");
-    return false;
-  }
   const cells = [1, 8, 100]
     .flatMap((mbit) =>
       [1, 32, 512].map((size) => ({ name: `${mbit} Mbit/s, ${size} KiB`, mbit, rttMs, bytes: size * 1_024 })),
     )
     .filter(({ name }) => rows.test(name));
+  if (cells.length > 0 && (await run("h2load", ["--version"])).code !== 0) {
+    console.error("h2load is not installed (Debian: nghttp2-client)");
+    return false;
+  }
   const runInfo = { ...getRunInfo(options), rttMs, transport: options.transport };
   if (!json) {
     console.log(formatRunInfo(runInfo));
@@ -56,10 +53,15 @@ export async function benchWan(options: WanOptions): Promise<boolean> {
       console.log(`${name.padEnd(20)} ${rates}, ratio ${ratio.toFixed(2)}, retries and warnings: ${troubles}`);
     }
   }
+  const imports = await benchImports(options);
   if (json) {
-    console.log(JSON.stringify({ ...runInfo, rows: results }));
+    console.log(JSON.stringify({ ...runInfo, rows: results, imports }));
   }
-  return results.length > 0 && results.every(({ ratio, troubles }) => ratio >= minRatio && troubles === 0);
+  return (
+    results.length + imports.length > 0 &&
+    imports.every(({ ratio = 1, failed }) => ratio >= minRatio && failed === 0) &&
+    results.every(({ ratio, troubles }) => ratio >= minRatio && troubles === 0)
+  );
 }
 
 /** Starts a new embedded broker for each cell, because it keeps all messages in memory. */
