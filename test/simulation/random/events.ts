@@ -58,8 +58,11 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
       const { link } = pick([...stage.actors], event.process).application;
       return repeat(event.times, repeatAfterMs.reset, () => link.reset());
     }
-    case "drop-link":
-      return pick([...stage.actors], event.process).application.link.drop();
+    case "drop-link": {
+      const { application, record } = pick([...stage.actors], event.process);
+      record.wasLinkDropped = true;
+      return application.link.drop();
+    }
     case "token-outage":
       return endAfterDelay(stage.tokens?.fail(event.outage));
   }

@@ -23,6 +23,7 @@ export const exceptions = {
   "a lag of about 256 messages looks like a loss, before 0.17": "errors.md#warnings",
   "deduplication state is not shared between processes": "consuming.md#duplicates-and-idempotency",
   "key-shared subscriptions warn of broker bugs": "known-issues.md#key-shared-subscriptions",
+  "an at-most-once send fails on a dropped connection": "reliability.md#reconnection-and-backoff",
   "expired messages are skipped": "tasks.md#time-to-live",
   "the process died between the topic and its subscriptions": "publishing.md#publish-before-consumers-start",
   "a proxy spreads lookups over two owners": "known-issues.md#two-owners",

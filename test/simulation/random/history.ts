@@ -49,6 +49,8 @@ export interface ProcessRecord {
   /** When the process was killed or began to shut down. */
   stoppedAt: number | undefined;
   readonly pauses: { from: number; to: number }[];
+  /** Whether the network has silently dropped its connections. An idle one stays in use until a call reveals that. */
+  wasLinkDropped?: boolean;
   /** One sample per second, from `runningAt` to `stoppedAt`, except while the process is paused. */
   readonly samples: Sample[];
   /** Number of timers and sockets that were still open after `close()`. */

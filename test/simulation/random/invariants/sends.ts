@@ -43,10 +43,22 @@ export function* sendsSucceed(analysis: Analysis): Iterable<Violation> {
         kind: isHealthy ? "healthy send failed" : "sends did not resume",
         send,
         message: `${id} failed at ${seconds(settledAt)}: ${error.message}`,
-        exception: blocked && "unread-stream-blocks-topic",
+        exception: revealedDroppedConnection(send)
+          ? "an at-most-once send fails on a dropped connection"
+          : blocked && "unread-stream-blocks-topic",
       };
     }
   }
+}
+
+/** Whether a send that must not be retried was in flight when the client noticed an earlier, silent drop. */
+function revealedDroppedConnection({ spec, error, process, startedAt, settledAt = 0 }: Send): boolean {
+  return (
+    spec.resend === "never" &&
+    error?.outcome === "unknown" &&
+    process.wasLinkDropped === true &&
+    process.events.some(({ type, at }) => type === "disconnected" && at >= startedAt && at <= settledAt)
+  );
 }
 
 /** A transient failure ends a send only at its deadline. */
