@@ -62,6 +62,8 @@ export interface Http2Connection<Head> {
   mark(): Marker;
   /** Whether a marker is in flight or was just acknowledged, so that it may be why the peer ends the connection. */
   hasRecentMarker(): boolean;
+  /** When the first marker was sent, if any. */
+  firstMarkerAt(): number | undefined;
 
   // The code that performs the I/O calls the following methods.
   /** Processes received bytes. */
@@ -140,6 +142,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   let chunksReceived = 0;
   let bytesSent = 0;
   let receivedSinceProgress = 0;
+  let firstMarkerAt: number | undefined;
   let receivedAt = Number.NEGATIVE_INFINITY;
 
   const writer = createFrameWriter({
@@ -155,6 +158,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   const pacer = createPacer({
     ...options,
     requestMarker: allowsMarkers ? markers.sendIfIdle : undefined,
+    ping,
     onCapacity: () => outgoing.sendBacklog(),
   });
   const outgoing = createOutgoing<Head>({
@@ -202,6 +206,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   writer.windowUpdate(0, connectionWindow - 65_535);
 
   function writeMarker(): void {
+    firstMarkerAt ??= now();
     pacer.onMarkerSent();
     writer.settings([]);
   }
@@ -210,6 +215,13 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     pacer.onMarkerAck();
     markers.onAck();
     outgoing.sendBacklog();
+  }
+
+  function ping(): void {
+    // The peer echoes the payload, which then shows how far it has read.
+    const payload = new Uint8Array(8);
+    new DataView(payload.buffer).setBigUint64(0, BigInt(pacer.position()));
+    writer.ping(payload, false);
   }
 
   function onPingAck(payload: DataView): void {
@@ -384,12 +396,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       resets.add(stream);
       endIfDone();
     },
-    ping() {
-      // The peer echoes the payload, which then shows how far it has read.
-      const payload = new Uint8Array(8);
-      new DataView(payload.buffer).setBigUint64(0, BigInt(pacer.position()));
-      writer.ping(payload, false);
-    },
+    ping,
     acceptsRequests: () => !draining && !isClosed,
     streamCount,
     queuedCount: () => (outgoing.hasSlot() ? 0 : outgoing.unstartedCount()),
@@ -402,6 +409,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     delayedUntil,
     mark: markers.mark,
     hasRecentMarker: markers.isRecent,
+    firstMarkerAt: () => firstMarkerAt,
     receive(chunk) {
       if (isClosed) {
         return;

@@ -33,6 +33,8 @@ export interface Pacer {
 export interface PacerOptions {
   /** Sends a marker, unless one is in flight. Omitted if the peer does not tolerate markers. */
   requestMarker: (() => void) | undefined;
+  /** Sends a PING, whose acknowledgement confirms the bytes so far. Called at most once. */
+  ping(): void;
   /** Called when the window has opened by itself. */
   onCapacity(): void;
   delay(callback: () => void, ms: number): () => void;
@@ -56,13 +58,19 @@ const tickMs = 250;
 const patienceMs = 1_500;
 /** A response that takes this many times as long as the window should last may be late because of the broker. */
 const lateFactor = 1.5;
+/** A longer round trip is mostly transfer time. A window that grew with it would make other calls time out. */
+const maxMarkerRoundTripMs = 3_000;
 
-/** Assumes 256 kbit/s for up to 15 s, and otherwise 1 Mbit/s, so that large messages do not hide a dead link for long. */
-function slowTransferMs(bytes: number): number {
-  return Math.max(Math.min(bytes / 32, 15_000), bytes / 128);
+/** Link rates in bytes per millisecond: 256 and 64 kbit/s. */
+const slowRate = 32;
+const slowestRate = 8;
+
+/** Assumes `rate` for up to 15 s, and otherwise 1 Mbit/s, so that large messages do not hide a dead link for long. */
+function slowTransferMs(bytes: number, rate: number): number {
+  return Math.max(Math.min(bytes / rate, 15_000), bytes / 128);
 }
 
-export function createPacer({ requestMarker, onCapacity, delay, now }: PacerOptions): Pacer {
+export function createPacer({ requestMarker, ping, onCapacity, delay, now }: PacerOptions): Pacer {
   const window = createSendWindow();
   const minWindowBytes = window.size();
   const unconfirmed: Checkpoint[] = [];
@@ -80,6 +88,9 @@ export function createPacer({ requestMarker, onCapacity, delay, now }: PacerOpti
   let progressAt = Number.NEGATIVE_INFINITY;
   // When a request last wrote a frame other than its final one.
   let partialWriteAt = Number.NEGATIVE_INFINITY;
+  // `slowRate` detects a dead link sooner, but applies only while confirmations show that the link reaches it.
+  let assumedRate = slowestRate;
+  let hasPinged = false;
   let silentMs = 0;
   let stopTimer: (() => void) | undefined;
 
@@ -93,7 +104,15 @@ export function createPacer({ requestMarker, onCapacity, delay, now }: PacerOpti
   const reliesOnMarkers = () => requestMarker !== undefined && !(marker && marker.position < released);
   /** A marker covers half of the window, and each half must last for a round trip. */
   const latencyMs = () => (markerRoundTripMs === undefined ? window.roundTripMs() : 2 * markerRoundTripMs);
-  const transferMs = () => slowTransferMs((unconfirmed[0]?.position ?? written) - read);
+  const transferMs = (rate = assumedRate) => slowTransferMs((unconfirmed[0]?.position ?? written) - read, rate);
+
+  /** On the slowest links, the window would open before the first marker or response has arrived. */
+  function pingIfDue(): void {
+    if (!hasPinged && read === 0 && written >= minWindowBytes / 4) {
+      hasPinged = true;
+      ping();
+    }
+  }
 
   function markIfDue(): void {
     if (written - Math.max(signalPosition, released) >= window.size() / 2) {
@@ -104,6 +123,10 @@ export function createPacer({ requestMarker, onCapacity, delay, now }: PacerOpti
   function recordProgress(): void {
     progressAt = now();
     silentMs = 0;
+  }
+
+  function recordRate(bytes: number, elapsedMs: number): void {
+    assumedRate = bytes >= slowRate * elapsedMs ? slowRate : slowestRate;
   }
 
   /** Returns the last checkpoint that was confirmed, if any. */
@@ -130,7 +153,8 @@ export function createPacer({ requestMarker, onCapacity, delay, now }: PacerOpti
     }
     silentMs += tickMs;
     const overdueMs = silentMs - window.roundTripMs();
-    if (overdueMs >= patienceMs + transferMs()) {
+    // A peer that has confirmed nothing may never do so, and gets less time.
+    if (overdueMs >= patienceMs + transferMs(read === 0 ? slowRate : assumedRate)) {
       released = written;
       onCapacity();
       return;
@@ -157,6 +181,7 @@ export function createPacer({ requestMarker, onCapacity, delay, now }: PacerOpti
       written += bytes;
       if (!awaitsPeer) {
         partialWriteAt = now();
+        pingIfDue();
         markIfDue();
         return;
       }
@@ -174,6 +199,7 @@ export function createPacer({ requestMarker, onCapacity, delay, now }: PacerOpti
         return;
       }
       const elapsedMs = progressAt - checkpoint.sentAt;
+      recordRate(checkpoint.bytesAhead, elapsedMs);
       const targetMs = window.targetMs(latencyMs());
       if (elapsedMs <= targetMs || !reliesOnMarkers()) {
         window.recordSample(checkpoint.bytesAhead, elapsedMs, latencyMs());
@@ -198,9 +224,10 @@ export function createPacer({ requestMarker, onCapacity, delay, now }: PacerOpti
         window.recordSample(0, elapsedMs);
       } else if (position > read) {
         if (bytesAhead <= minWindowBytes) {
-          markerRoundTripMs = Math.min(markerRoundTripMs ?? elapsedMs, elapsedMs);
+          markerRoundTripMs = Math.min(markerRoundTripMs ?? maxMarkerRoundTripMs, elapsedMs);
         }
         advance(position);
+        recordRate(bytesAhead, elapsedMs);
         window.recordSample(bytesAhead, elapsedMs, latencyMs());
       }
     },

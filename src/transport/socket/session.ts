@@ -67,8 +67,8 @@ export function createSocketSession({ url, options, dial, limits }: SocketSessio
         closeFailure = failure;
         peers.delete(peer);
         stopLingering?.();
-        if (connection.acceptsRequests() && connection.hasRecentMarker()) {
-          limits.stopMarkers(false);
+        if (connection.acceptsRequests()) {
+          limits.recordClose(connection);
         }
         connection.handleClose(failure);
       },
@@ -102,8 +102,10 @@ export function createSocketSession({ url, options, dial, limits }: SocketSessio
       onDraining(code, debugData) {
         if (code === ErrorCode.enhanceYourCalm && debugData === tooManyPings) {
           limits.doublePingInterval();
-        } else if (code !== ErrorCode.noError && connection.hasRecentMarker()) {
-          limits.stopMarkers(code === ErrorCode.enhanceYourCalm);
+        } else if (code === ErrorCode.enhanceYourCalm && connection.hasRecentMarker()) {
+          limits.stopMarkers();
+        } else if (code !== ErrorCode.noError) {
+          limits.recordClose(connection);
         }
         if (current === peer) {
           current = undefined;

@@ -89,6 +89,22 @@ describe("slow uplinks", () => {
     expect(troubleOf(app)).toEqual([]);
   });
 
+  scenario.each(
+    [64, 96, 128].flatMap((kbit) =>
+      [30, 60, 100, 300].flatMap((size) =>
+        (["none", "partition"] as const).map((order) => [kbit, size, order] as const),
+      ),
+    ),
+  )("%d kbit/s is not an outage for messages of %d KiB (order %s)", async (sim, kbit, size, order) => {
+    const { cluster, app, create } = await setUp(sim, { rttMs: 300, upMbit: kbit / 1_000 });
+    const uploads = sendAll(await create({ order }), 300 / size, size * KiB);
+    await sim.sleep(2_000);
+    await (await create({ topic: "/default/other", subscriptions: [] })).send("small");
+    await uploads;
+    expect(cluster.messages(topic)).toHaveLength(300 / size);
+    expect(troubleOf(app)).toEqual([]);
+  });
+
   scenario("connections to several brokers share the link", async (sim) => {
     const { app, create } = await setUp(sim, slow, {}, { brokers: 3 });
     const uploads = sendAll(await create({ partitions: 12 }), 12, 512 * KiB);
@@ -136,6 +152,32 @@ describe("slow uplinks", () => {
 });
 
 describe("failures during a transfer", () => {
+  scenario.each([
+    ["one reset", 1, 1, 3_000],
+    ["two resets in a row", 1, 2, 3_000],
+    ["one reset of four connections", 4, 1, 3_000],
+    ["occasional resets", 1, 4, 70_000],
+  ])("small messages still pass an upload after %s", async (sim, _, clients, resets, intervalMs) => {
+    const { app, create } = await setUp(sim, slow);
+    const options = { topic, sendTimeoutMs: 600_000 };
+    const photos = await create(options);
+    const others = await Promise.all(Array.from({ length: clients - 1 }, () => app.connect().createProducer(options)));
+    // Each message takes four seconds, so every reset interrupts one.
+    const count = Math.ceil((resets * intervalMs) / 4_000);
+    const interrupted = Promise.all([photos, ...others].map((producer) => sendAll(producer, count, 512 * KiB)));
+    for (let i = 0; i < resets; i++) {
+      await sim.sleep(intervalMs);
+      app.link.reset();
+    }
+    await interrupted;
+
+    const { send } = await create({ topic: "/default/alarms" });
+    const upload = sendAll(photos, 1, 2_000 * KiB);
+    await sim.sleep(1_000);
+    expect(await timed(sim, send("alarm"))).toBeLessThan(4_000);
+    await upload;
+  });
+
   scenario.each([
     ["socket", 3_500],
     ["intercepted", 10_500],

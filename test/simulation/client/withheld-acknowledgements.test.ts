@@ -138,12 +138,15 @@ describe("a proxy that limits SETTINGS frames", () => {
     expect(trouble()).toEqual([]);
   });
 
-  scenario.each(["limit", "disconnect"] as const)("costs one reconnection (%s)", async (sim, settings) => {
+  scenario.each([
+    ["limit", 1],
+    ["disconnect", 3],
+  ] as const)("of the kind %s costs %d reconnections", async (sim, settings, reconnections) => {
     const { cluster, proxy, app, upload } = await setUp(sim, links.slow, { settings });
     const tookMs = await upload(repeat(40, 512));
     expect((40 * 512 * KiB) / 125 / tookMs).toBeGreaterThan(0.9);
-    expect(proxy.counts.emptySettings).toBe(settings === "limit" ? 15 : 1);
-    expect(app.events.filter(({ type }) => type === "disconnected").length).toBeLessThanOrEqual(1);
+    expect(proxy.counts.emptySettings).toBe(settings === "limit" ? 15 : 3);
+    expect(app.events.filter(({ type }) => type === "disconnected").length).toBeLessThanOrEqual(reconnections);
     expect(cluster.messages(topic).length).toBeLessThanOrEqual(41);
     // The lookup on the new connection queues behind the data of the old one, and may be reported as late.
     expect(app.warnings().filter(({ code }) => code !== "NO_BROKER_ANSWERS")).toEqual([]);
