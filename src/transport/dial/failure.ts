@@ -4,7 +4,7 @@ import { CallFailure } from "../call-failure.ts";
 import { findCause, formatCauses, isForbidden, messageOf } from "../error-causes.ts";
 import { endpointOf } from "./endpoint.ts";
 
-/** Matches runtime errors for an unreachable host. Any other failure of a TLS connection is treated as a TLS error. */
+/** Matches network errors that interrupt a TLS handshake, or whose phase the runtime does not report. */
 const networkErrorPattern =
   /ECONN|ENOTFOUND|EAI_|ETIMEDOUT|EHOST|ENET|EPIPE|EADDR|refused|timed out|unreachable|getaddrinfo|failed to lookup|reset by peer|no route|socket (hang|was closed|disconnected)|was closed|aborted|unexpected end of file|handshake eof/i;
 
@@ -13,6 +13,23 @@ const unknownCaPattern = /self.signed|UnknownIssuer|UNABLE_TO_(GET_ISSUER|VERIFY
 
 /** Classifies an error that prevented a connection. */
 export function dialFailure(url: string, reason: unknown): CallFailure {
+  return classifyDialError(url, reason, url.startsWith("https:") && !findCause(reason, precedesHandshake));
+}
+
+/** Classifies an error that is known to have occurred before any TLS handshake. */
+export function tcpFailure(url: string, reason: unknown): CallFailure {
+  return classifyDialError(url, reason, false);
+}
+
+/** Whether the error comes from resolving the host or connecting to it. A host with several addresses has `errors`. */
+function precedesHandshake(error: unknown): boolean {
+  const { syscall, errors } = Object(error) as { syscall?: unknown; errors?: unknown };
+  return (
+    syscall === "getaddrinfo" || syscall === "connect" || (Array.isArray(errors) && errors.some(precedesHandshake))
+  );
+}
+
+function classifyDialError(url: string, reason: unknown, mayBeTls: boolean): CallFailure {
   const denial = describePermissionDenial(reason, endpointOf(url).authority);
   if (denial) {
     return new CallFailure("forbidden", `cannot connect to ${url}: ${denial}`, { cause: reason });
@@ -22,7 +39,7 @@ export function dialFailure(url: string, reason: unknown): CallFailure {
   if (!isNetwork && findCause(reason, isRuntimeDefect)) {
     return runtimeFailure(url, reason);
   }
-  return url.startsWith("https:") && !isNetwork
+  return mayBeTls && !isNetwork
     ? withDetails(
         new CallFailure("untrusted", `TLS handshake with ${url} failed: ${text}${tlsHint(text)}`, { cause: reason }),
         {
@@ -49,7 +66,8 @@ export function classifyConnectionError(url: string, reason: unknown, hasReceive
  */
 export function classifySocketException(url: string, reason: unknown): CallFailure {
   const failure = dialFailure(url, reason);
-  const isUnexplained = failure.kind === "unreachable" && !networkErrorPattern.test(formatCauses(reason));
+  const isUnexplained =
+    failure.kind === "unreachable" && !precedesHandshake(reason) && !networkErrorPattern.test(formatCauses(reason));
   return isUnexplained ? runtimeFailure(url, reason) : failure;
 }
 

@@ -13,7 +13,7 @@ import { CallFailure } from "../call-failure.ts";
 import type { DialOptions } from "../transport-options.ts";
 import type { Dial } from "./byte-stream.ts";
 import { endpointOf } from "./endpoint.ts";
-import { classifyConnectionError, dialFailure } from "./failure.ts";
+import { classifyConnectionError, dialFailure, tcpFailure } from "./failure.ts";
 import { createTunnelHandshake, type HttpProxy, parseProxy } from "./http-proxy.ts";
 import { http1Failure } from "./http1-response.ts";
 import { type Pems, readPems } from "./pem.ts";
@@ -190,7 +190,9 @@ async function open(
     socket = closeOnAbort(await Deno.connectTls({ hostname: host, port, cert, key, ...tls }), signal);
   } else {
     if (proxy === undefined) {
-      socket = await connectTcp(host, port, signal);
+      socket = await connectTcp(host, port, signal).catch((reason) => {
+        throw tcpFailure(url, reason);
+      });
     } else {
       ({ socket, received } = await openTunnel(parseProxy(proxy), authority, dialTimeoutMs, signal));
     }

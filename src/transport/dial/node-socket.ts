@@ -1,14 +1,22 @@
 import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
+import { onAbort } from "../../lib/abort.ts";
+import { isRuntimeBefore, runtimeVersion } from "../../lib/runtime-version.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { DialOptions, TlsOptions } from "../transport-options.ts";
 import { checkTls } from "./check-tls.ts";
 import { endpointOf } from "./endpoint.ts";
-import { classifySocketException } from "./failure.ts";
+import { classifySocketException, tcpFailure } from "./failure.ts";
 import { parseProxy } from "./http-proxy.ts";
 import { openTunnel } from "./node-tunnel.ts";
 import { readPems } from "./pem.ts";
 import { defaultDialTimeoutMs, resolveTls, tlsFailure } from "./resolve-tls.ts";
+
+/**
+ * Whether to create a TLS socket only after TCP has connected. Deno never frees a TLS socket that failed to connect, or
+ * anything that its listeners refer to, so a long outage would exhaust the memory.
+ */
+const connectsTcpFirst = runtimeVersion.Deno !== undefined && !isRuntimeBefore("Deno", "2.8");
 
 /** Throws a `TypeError` for invalid settings. Function-valued settings are validated later, when they are called. */
 export function checkDialOptions({ tls, proxy }: DialOptions): void {
@@ -32,17 +40,17 @@ function staticValueOf<T>(setting: T): Exclude<T, (...args: never) => unknown> |
 }
 
 export interface OpenSocketOptions {
-  /** Receives incoming data in place of "data" events. Ignored when a proxy is used. */
+  /** Receives incoming data in place of "data" events. Not every socket supports it; see `attach`. */
   onread?: OnReadOpts;
   /** Aborts the connection attempt. */
   signal: AbortSignal;
   /**
-   * Called with each new socket, so that the caller can control whether it keeps the process alive. TLS through a proxy
-   * uses two sockets.
+   * Called with each new socket, so that the caller can control whether it keeps the process alive. TLS may use
+   * two sockets.
    */
   onSocket?(socket: Socket): void;
-  /** Called with the socket to the broker, before it emits any event. */
-  attach(socket: Socket): void;
+  /** Called with the socket to the broker, before it emits any event. If `emitsData`, it ignores `onread`. */
+  attach(socket: Socket, emitsData: boolean): void;
 }
 
 /**
@@ -56,30 +64,60 @@ export async function openSocket(url: string, options: DialOptions, openOptions:
   const tls = secure ? toNodeTlsOptions(url, host, await resolveTls(url, options, signal)) : undefined;
   // Import node:tls lazily, because loading it noticeably slows the startup of scripts that do not use TLS.
   const nodeTls = tls && (await import("node:tls"));
-  const tunnel =
-    proxy === undefined
-      ? undefined
-      : await openTunnel(parseProxy(proxy), authority, { dialTimeoutMs, signal, onSocket });
+  let tcp: Socket | undefined;
+  if (proxy !== undefined) {
+    tcp = await openTunnel(parseProxy(proxy), authority, { dialTimeoutMs, signal, onSocket });
+  } else if (tls && connectsTcpFirst && !signal.aborted) {
+    tcp = await openTcp(url, signal, onSocket).catch((reason) => {
+      if (!signal.aborted) {
+        throw tcpFailure(url, reason);
+      }
+      return undefined;
+    });
+  }
   if (signal.aborted) {
-    tunnel?.destroy();
+    tcp?.destroy();
     throw new CallFailure("aborted", `the connection to ${url} was aborted`);
   }
   let socket: Socket | undefined;
   try {
-    const target = { host, port, ...(tunnel ? { socket: tunnel } : onread && { onread }) };
-    socket = nodeTls ? nodeTls.connect({ ...target, ...tls }) : (tunnel ?? connectTcp(target));
-    if (!tunnel) {
+    const target = { host, port, ...(tcp ? { socket: tcp } : onread && { onread }) };
+    socket = nodeTls ? nodeTls.connect({ ...target, ...tls }) : (tcp ?? connectTcp(target));
+    if (!tcp) {
       rejectSelfConnection(socket);
     } else if (tls) {
-      socket.once("close", () => tunnel.destroy());
+      socket.once("close", () => tcp.destroy());
     }
     onSocket(socket);
-    attach(socket);
+    attach(socket, tcp !== undefined);
   } catch (reason) {
     socket?.destroy();
-    tunnel?.destroy();
+    tcp?.destroy();
     throw classifySocketException(url, reason);
   }
+}
+
+/** Resolves with a connected socket. Rejects with the runtime's error, or when `signal` aborts. */
+function openTcp(url: string, signal: AbortSignal, onSocket: (socket: Socket) => void): Promise<Socket> {
+  return new Promise((resolve, reject) => {
+    const { host, port } = endpointOf(url);
+    const socket = connectTcp({ host, port }).setNoDelay(true);
+    rejectSelfConnection(socket);
+    onSocket(socket);
+    const stopListening = onAbort(signal, () => {
+      socket.destroy();
+      reject(signal.reason);
+    });
+    // This listener is never removed, because an unhandled "error" event terminates the process.
+    socket.on("error", reject);
+    socket.once("connect", () => {
+      stopListening?.();
+      // A self-connection has been destroyed, and its error follows.
+      if (!socket.destroyed) {
+        resolve(socket);
+      }
+    });
+  });
 }
 
 function toNodeTlsOptions(url: string, host: string, tls: TlsOptions = {}): ConnectionOptions {

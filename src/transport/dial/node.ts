@@ -59,7 +59,7 @@ export const dialNode: Dial = (url, options = {}, rawListener) => {
     listener.onOpen();
   }
 
-  function attach(brokerSocket: Socket): void {
+  function attach(brokerSocket: Socket, emitsData: boolean): void {
     socket = brokerSocket;
     brokerSocket.setNoDelay(true);
     brokerSocket.on("drain", () => listener.onDrain());
@@ -74,8 +74,8 @@ export const dialNode: Dial = (url, options = {}, rawListener) => {
       }
       listener.onClose(failure);
     });
-    if (options.proxy !== undefined) {
-      // This also delivers any bytes that arrived together with the proxy's response.
+    if (emitsData) {
+      // This also delivers any bytes that arrived together with a proxy's response.
       brokerSocket.on("data", (chunk: Uint8Array) => {
         if (hasReceived || !isHttp1(chunk)) {
           listener.onBytes(chunk);
