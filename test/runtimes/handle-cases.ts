@@ -74,6 +74,14 @@ async function consumer() {
 }
 
 export const cases: Record<string, (context: TestContext) => Promise<void>> = {
+  async "while a lazy producer is warming up"() {
+    const { lazyProducer } = await import("@danube-messaging/client");
+    const danube = await client();
+    const warmUp = lazyProducer(danube, { topic: topic() }).ready();
+    await danube.close();
+    await warmUp;
+  },
+
   async "closes cleanly after publishing"() {
     const { text } = await import("@danube-messaging/client");
     const danube = await client();

@@ -1,4 +1,4 @@
-import { DanubeError } from "../../errors.ts";
+import { DanubeError, isDanubeError } from "../../errors.ts";
 import { makeSerializable } from "../../lib/bigint-json.ts";
 import { now } from "../../lib/time.ts";
 import { countdown, expireAfter } from "../../lib/timeout.ts";
@@ -115,7 +115,8 @@ export function createScopedProducer<T>(
       // If the creation fails, the next `send` tries again and reports the reason.
       await ensureCreation()
         .wait({ timeoutMs: sendTimeoutMs })
-        .catch(() => limit.ready());
+        // The timer of a reservation would outlive `close()`.
+        .catch((error) => (isDanubeError(error) && error.code === "CLOSED" ? undefined : limit.ready()));
     }
     return producer?.ready();
   }
