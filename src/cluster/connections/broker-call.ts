@@ -46,6 +46,8 @@ export class BrokerCall<A> implements Cancelable {
   readonly #request: BrokerCallRequest<A>;
   #authorization: string | undefined;
   #authRejections = 0;
+  /** The latest rejection of a token that had the `Bearer` prefix. */
+  #bearerRejection: CallFailure | undefined;
   #responsesBefore = 0;
   #startedAt = 0;
   #lease: Lease | undefined;
@@ -106,9 +108,12 @@ export class BrokerCall<A> implements Cancelable {
     if (failure instanceof CallFailure && this.#shouldRetryAuth(failure)) {
       // Retry with a new token, or with the other header format.
       this.#authRejections++;
+      if (this.#usesBearer()) {
+        this.#bearerRejection = failure;
+      }
       this.begin();
     } else {
-      this.#fail(failure);
+      this.#fail(this.#mostSpecific(failure));
     }
   }
 
@@ -193,6 +198,19 @@ export class BrokerCall<A> implements Cancelable {
       this.#authorization !== undefined &&
       this.#context.credentials.handleRejection(this.#authorization, this.#authRejections + 1)
     );
+  }
+
+  #usesBearer(): boolean {
+    return this.#authorization?.startsWith("Bearer ") === true;
+  }
+
+  /** A broker that requires the `Bearer` prefix reports any token without it as invalid, which hides the real reason. */
+  #mostSpecific(failure: unknown): unknown {
+    const isInvalidToken =
+      failure instanceof CallFailure &&
+      failure.status === Code.Unauthenticated &&
+      /invalid token/i.test(failure.message);
+    return isInvalidToken && !this.#usesBearer() ? (this.#bearerRejection ?? failure) : failure;
   }
 
   /** Releases the lease and reports the call's failure to the connection. */

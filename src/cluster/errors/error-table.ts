@@ -140,8 +140,8 @@ const commonRules: readonly ErrorRule[] = [
   { calls: sendCalls, status: PermissionDenied, text: /schema id \S+ not found/i, code: "SCHEMA_REJECTED", action: "retry-limited" },
   { calls: sendCalls, status: PermissionDenied, text: /missing schema_id|schema subject mismatch|requires schema|payload validation failed|schema version not found|failed to create validator/i, code: "SCHEMA_REJECTED" },
   { calls: sendCalls, status: PermissionDenied, text: /WAL is not configured/i, code: "UNAVAILABLE", action: "retry-limited" },
-  // The message may already have been written to the log.
-  { calls: sendCalls, status: PermissionDenied, text: /wal writer|write buffer/i, code: "UNAVAILABLE", action: "retry-limited", outcome: "unknown" },
+  // The message may already have been written to the log. After a disk error, the broker may write it later.
+  { calls: sendCalls, status: PermissionDenied, text: /wal writer|wal write failed|write buffer/i, code: "UNAVAILABLE", action: "retry-limited", outcome: "unknown" },
   { calls: sendCalls, status: PermissionDenied, code: "PERMISSION_DENIED", action: "health-check" },
   { calls: sendCalls, status: NotFound, code: "UNAVAILABLE", action: "health-check" },
 ];

@@ -181,6 +181,22 @@ describe("UNAUTHENTICATED responses", () => {
     expect(brokers.status()[0]?.callsInFlight).toBe(0);
   });
 
+  test.each([
+    [["revoked", "Invalid token"], "revoked"],
+    [["Invalid token", "expired"], "expired"],
+    [["expired", "revoked", "Invalid token"], "revoked"],
+    [["expired", "Invalid token", "Invalid token"], "Invalid token"],
+  ])("reports the rejections %j as %j", async (reasons, message) => {
+    const { call, calls } = setUp({ token: reasons.length === 2 ? "abc" : tokens() });
+    const result = trackPromise(call(a));
+    for (const [i, reason] of reasons.entries()) {
+      await settled();
+      calls[i]?.fail(new CallFailure("status", reason, { status: Code.Unauthenticated }));
+    }
+    await settled();
+    expect(result.value).toMatchObject({ status: Code.Unauthenticated, message });
+  });
+
   test("does not retry when no token is configured", async () => {
     const { failWith, calls } = setUp();
     expect(await failWith(a, status(Code.Unauthenticated))).toMatchObject({ status: Code.Unauthenticated });

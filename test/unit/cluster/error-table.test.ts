@@ -219,6 +219,9 @@ describe("send outcome", () => {
     ]) {
       expect(outcome(code)).toBe("unknown");
     }
+    // After a disk error, the message stays in the broker's buffer.
+    const diskFull = "WAL error: wal write failed: I/O error: wal flush failed: No space left on device";
+    expect(outcome(Code.PermissionDenied, `Unable to publish the message: ${diskFull}`)).toBe("unknown");
     // The broker writes the log in a different task from the one that responds.
     expect(outcome(Code.PermissionDenied, "Unable to publish the message: wal writer channel closed")).toBe("unknown");
   });
