@@ -3,6 +3,7 @@ import { pathToFileURL } from "node:url";
 import { expect, inject, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
 import { runOn } from "../../scripts/runtimes.ts";
+import { refusingPort } from "../refusing-port.ts";
 
 const { runtime = "node" } = inject("run");
 
@@ -28,6 +29,13 @@ test("an idle client does not keep the process alive", async () => {
 
 test("a client that timed out does not keep the process alive", async () => {
   expect(await outputOf(["test/runtimes/cancellation.ts"], 8_000)).toContain("TIMEOUT");
+});
+
+test.each(["socket", "node"])("refused TLS connections are freed with the %s transport", async (transport) => {
+  const flags = { node: ["--expose-gc"], deno: ["--v8-flags=--expose-gc"], bun: [] }[runtime];
+  const url = `https://127.0.0.1:${await refusingPort()}`;
+  const output = await outputOf([...flags, "test/runtimes/outage.ts", url, transport], 60_000);
+  expect(Number(/(-?\d+) KiB per attempt/.exec(output)?.[1]), output).toBeLessThan(15);
 });
 
 test("handlers and message loops run in the OpenTelemetry context of the current message", async () => {
