@@ -57,7 +57,7 @@ export const inputOptions = {
   delimiter: {
     type: "string",
     value: "END",
-    help: "line terminator, such as '\\0' or ';' (default: LF or CRLF, or CR if the file contains no LF; in CSV and TSV, any mix of the three)",
+    help: "line terminator, such as '\\0' or ';' (default: LF or CRLF, or CR if the file contains no LF; in CSV and TSV, also a CR between complete rows)",
   },
   encoding: {
     type: "string",

@@ -2,6 +2,7 @@ import { Buffer, isUtf8 } from "node:buffer";
 import { transcodeToUtf8 } from "../encoding.ts";
 import type { Input } from "../input.ts";
 import { findColumn, formatNames, readCells, type Table } from "./columns.ts";
+import { joinStrayCrs } from "./csv-line-endings.ts";
 import { readCsvRecords } from "./csv-records.ts";
 import { inspectRecord } from "./csv-sample.ts";
 import { parseDumpLine } from "./dump-line.ts";
@@ -131,7 +132,8 @@ async function* readRecords(
   const checker = createLineChecker(name, needsDetection, options);
   let needsHeader = options.header;
   let skipsBlank = !(sendBlank ?? !options.isData);
-  for await (const group of format === "csv" ? readCsvRecords(lineGroups, { ...options, name }) : lineGroups) {
+  const csv = { ...options, name };
+  for await (const group of format === "csv" ? joinStrayCrs(readCsvRecords(lineGroups, csv), csv) : lineGroups) {
     const records: Line[] = [];
     for (const line of options.isText ? group.map(requireUtf8) : group) {
       const isBlank = isBlankLine(line, separator());

@@ -234,7 +234,7 @@ describe("CSV", () => {
 
   test.each([",", "\t"])("accepts mixed line endings in a file with the separator %j", async (separator) => {
     const rows = ["id,customer", '1,"a\rb\r\nc\nd"', "2,e", "3,f"].map((row) => row.replace(",", separator));
-    for (const content of [`${rows.join("\r")}\n`, `${rows[0]}\n${rows[1]}\r${rows[2]}\r\n${rows[3]}\r`]) {
+    for (const content of [`${rows.join("\r")}\n`, `${rows[0]}\n${rows[1]}\r${rows[2]}\r\n${rows[3]}\n`]) {
       const { code, payloads, stderr } = await send("a.csv", `${content}4`, ...byName);
       expect({ code, payloads }).toEqual({ code: 1, payloads: rows.slice(1) });
       expect(stderr).toContain("line 8: cannot extract key");

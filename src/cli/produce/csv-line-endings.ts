@@ -1,0 +1,193 @@
+import { Buffer } from "node:buffer";
+import { countColumns, type Table } from "./columns.ts";
+import type { CsvOptions } from "./csv-records.ts";
+import { sampleRecords } from "./csv-separator.ts";
+import { decodeLatin1, type Line } from "./lines.ts";
+
+// Records arrive split at every CR outside quotes. In a file with LF endings, such a CR is usually part of a cell:
+// Python's csv module does not quote it, and awk keeps the CR of a CRLF file in the last column that it has read.
+
+/** No row has this many CRs, so they are line endings. */
+const maxFragments = 10_000;
+const cr = Uint8Array.of(0x0d);
+
+/** Joins the records that a stray CR has split. */
+export async function* joinStrayCrs(groups: AsyncIterable<Line[]>, options: CsvOptions): AsyncGenerator<Line[]> {
+  let sample: Line[] = [];
+  let joiner: RowJoiner | undefined;
+  let isDetected = false;
+  for await (const group of groups) {
+    let records = group;
+    if (!isDetected) {
+      records = sample.concat(group);
+      const ending = detectEnding(records.slice(0, sampleRecords), options.table);
+      if (ending === undefined) {
+        sample = records.map(copyOf);
+        continue;
+      }
+      sample = [];
+      isDetected = true;
+      joiner = ending === "cr" ? undefined : new RowJoiner(ending.columns, options);
+    }
+    yield joiner?.add(records) ?? records;
+  }
+  // An input that ends undetected has no LF, except at its end.
+  yield joiner?.end() ?? sample;
+}
+
+/** Returns `"cr"`, the number of columns of a file with LF endings, or `undefined` if more records are needed. */
+function detectEnding(sample: readonly Line[], table: Table): "cr" | { columns: number } | undefined {
+  const lines: Line[][] = [[]];
+  for (const record of sample) {
+    const fragments = lines.at(-1) as Line[];
+    if (!isEmpty(record)) {
+      fragments.push(record);
+    }
+    if (record.end !== "\r" && fragments.length > 0) {
+      lines.push([]);
+    }
+  }
+  const [first = [], second = []] = lines;
+  if (first[1]?.end === "\r" && looksLikeRows(first.slice(0, 2), table)) {
+    return "cr";
+  }
+  const isFull = sample.length === sampleRecords;
+  if (lines.length === 1) {
+    return isFull ? "cr" : undefined;
+  }
+  if (first.length === 1) {
+    return { columns: widthOf(first, table) };
+  }
+  if (lines.length === 2 && !isFull) {
+    return undefined;
+  }
+  return { columns: widthOf(looksLikeRows([...first, ...second], table) ? first.slice(0, 1) : second, table) };
+}
+
+/** Whether records have the same width, and none continues the previous one with a separator, as awk's output does. */
+function looksLikeRows(records: readonly Line[], table: Table): boolean {
+  const widths = new Set(records.map((record) => widthOf([record], table)));
+  const continues = ({ data }: Line) => decodeLatin1(data).startsWith(separatorOf(table));
+  return widths.size === 1 && !records.slice(1).some(continues);
+}
+
+/** Ends a row at a lone CR only if that leaves complete rows on both sides. */
+class RowJoiner {
+  readonly #options: CsvOptions;
+  #columns: number;
+  #sampledRows = 0;
+  /** A complete row that ended with a CR. The following fragments may still belong to its last cell. */
+  #row: Line[] = [];
+  /** The fragments after `#row`, which are not yet a complete row. */
+  #next = { fragments: [] as Line[], columns: 1, bytes: 0 };
+  #strayCount = 0;
+  #output: Line[] = [];
+
+  constructor(columns: number, options: CsvOptions) {
+    this.#columns = columns;
+    this.#options = options;
+  }
+
+  add(records: readonly Line[]): Line[] {
+    for (const record of records) {
+      const isContinued = this.#row.length + this.#next.fragments.length > 0;
+      if (record.problem) {
+        this.#endLine();
+        this.#emit(record);
+      } else if (isContinued || record.end === "\r") {
+        this.#addFragment(record);
+      } else {
+        // The first line may be a title.
+        if (this.#columns === 1 && this.#sampledRows++ < sampleRecords) {
+          this.#columns = widthOf([record], this.#options.table);
+        }
+        this.#emit(record);
+      }
+    }
+    return this.#output.splice(0);
+  }
+
+  end(): Line[] {
+    this.#endLine();
+    return this.#output;
+  }
+
+  #addFragment(fragment: Line): void {
+    const next = this.#next;
+    next.fragments.push(copyOf(fragment));
+    next.columns += widthOf([fragment], this.#options.table) - 1;
+    next.bytes += fragment.data.length;
+    if (next.columns >= this.#columns) {
+      this.#emitJoined(this.#row);
+      this.#row = this.#takeNext();
+    } else if (next.fragments.length >= maxFragments) {
+      this.#emitJoined(this.#row.splice(0));
+      this.#emitAll(this.#takeNext());
+    }
+    if (fragment.end !== "\r" || next.bytes > this.#options.maxBytes) {
+      this.#endLine();
+    }
+  }
+
+  #takeNext(): Line[] {
+    const { fragments } = this.#next;
+    this.#next = { fragments: [], columns: 1, bytes: 0 };
+    return fragments;
+  }
+
+  #endLine(): void {
+    this.#emitJoined(this.#row.splice(0).concat(this.#takeNext()));
+  }
+
+  /** Emits one row. Empty fragments around it remain blank lines, as in files with CR CR LF endings. */
+  #emitJoined(fragments: readonly Line[]): void {
+    const from = fragments.findIndex((fragment) => !isEmpty(fragment));
+    const to = fragments.findLastIndex((fragment) => !isEmpty(fragment));
+    if (from === to) {
+      this.#emitAll(fragments);
+      return;
+    }
+    const { number } = fragments[from] as Line;
+    const { name, log } = this.#options;
+    if (this.#strayCount === 0) {
+      log(`line ${number} of ${name} has a carriage return in an unquoted cell; such characters stay in their cells`);
+    }
+    const parts = fragments.slice(from, to + 1).flatMap(({ data }) => [cr, data]);
+    this.#emitAll(fragments.slice(0, from));
+    this.#emit({ data: Buffer.concat(parts.slice(1)), number, end: (fragments[to] as Line).end });
+    this.#strayCount += to - from;
+    this.#emitAll(fragments.slice(to + 1));
+  }
+
+  #emitAll(records: readonly Line[]): void {
+    for (const record of records) {
+      this.#emit(record);
+    }
+  }
+
+  #emit(record: Line): void {
+    this.#output.push(this.#strayCount === 0 ? record : { ...record, number: record.number - this.#strayCount });
+  }
+}
+
+/** The number of columns that the fragments have when they are joined. */
+function widthOf(fragments: readonly Line[], table: Table): number {
+  const dialect = { separator: separatorOf(table), hasEscapes: table.hasEscapes };
+  return fragments.reduce(
+    (columns, { data }) => columns + Math.max(0, countColumns(decodeLatin1(data), dialect) - 1),
+    1,
+  );
+}
+
+function separatorOf({ separator = "," }: Table): string {
+  return decodeLatin1(Buffer.from(separator));
+}
+
+function isEmpty({ data, problem }: Line): boolean {
+  return data.length === 0 && !problem;
+}
+
+/** The next read reuses the buffer of a line. */
+function copyOf(line: Line): Line {
+  return { ...line, data: new Uint8Array(line.data) };
+}
