@@ -40,6 +40,10 @@ export interface SendQueue {
 
 /** The fraction of its timeout that a message may wait before `ready()` applies backpressure. */
 const maxWaitFraction = 0.25;
+/** The work to queue if more would not make sending faster. A longer queue would time out if the link slowed down. */
+const shortQueueMs = 4_000;
+/** The period of the byte limit otherwise. It still meets the default timeout on a link that becomes 8 times slower. */
+const longQueueMs = 6_500;
 
 /** Creates a producer's send queue, which also updates the client-wide counters in `tally`. */
 export function createSendQueue(
@@ -52,7 +56,9 @@ export function createSendQueue(
 ): SendQueue {
   const outstanding = deadlines.createGroup();
   let flushes: { maxSequence: number; remaining: number; resolve(): void }[] = [];
-  const rate = createSendRate(now());
+  // A sorted import sends only as many keys concurrently as its queue holds.
+  const needsLongQueue = order === "key" || (order === "partition" && senders.length > 1);
+  const rate = createSendRate(now(), needsLongQueue ? longQueueMs : shortQueueMs);
   let latestSequence = 0;
   // The next message probably has the same timeout as the latest one.
   let latestTimeoutMs = sendTimeoutMs;
@@ -83,7 +89,7 @@ export function createSendQueue(
     const time = now();
     return (
       !rate.allows(bytes, maxWaitMs, time) ||
-      busiest.expectedWaitMs(expected) > maxWaitMs ||
+      busiest.expectedWaitMs(expected) > (needsLongQueue ? maxWaitMs : Math.min(maxWaitMs, shortQueueMs)) ||
       oldestAgeMs(time) > maxWaitMs
     );
   }

@@ -9,11 +9,6 @@ export interface SendRate {
   allows(bytes: number, maxWaitMs: number, time: number): boolean;
 }
 
-/**
- * A longer queue holds more keys of a sorted import, which are sent concurrently. This one still meets the default
- * timeout if the link becomes eight times slower.
- */
-const maxPeriodMs = 6_500;
 /** The allowance without evidence of the rate: what a link of 128 kbit/s carries. */
 const slowBytesPerMs = 16;
 
@@ -22,7 +17,7 @@ interface Total {
   readonly bytes: number;
 }
 
-export function createSendRate(startedAt: number): SendRate {
+export function createSendRate(startedAt: number, maxPeriodMs: number): SendRate {
   let totalBytes = 0;
   // The measurement starts at `older`, and moves on to `newer` when that is a period old.
   let older: Total = { time: startedAt, bytes: 0 };

@@ -90,6 +90,12 @@ const imports: Record<string, Import> = {
     },
     minRate: 170,
   },
+  "a round trip that becomes ten times longer": {
+    link: { rttMs: 40 },
+    producer: {},
+    disturb: (app) => app.link.shape({ rttMs: 400 }),
+    minRate: 9,
+  },
   "a link that becomes eight times slower": {
     link: { rttMs: 50, upMbit: 4 },
     producer: { order: "none" },

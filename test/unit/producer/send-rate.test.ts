@@ -3,7 +3,7 @@ import { createSendRate } from "../../../src/producer/pipeline/send-rate.ts";
 
 function setUp(maxWaitMs = 15_000) {
   let time = 0;
-  const rate = createSendRate(time);
+  const rate = createSendRate(time, 6_500);
   /** Returns the number of messages of `size` bytes that may be queued. */
   const limit = (size = 100) => {
     let messages = 0;
