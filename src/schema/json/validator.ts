@@ -2,7 +2,6 @@ import type { Schema as Definition, OutputUnit } from "@cfworker/json-schema";
 import { DanubeError } from "../../errors.ts";
 import { type Budget, createValidationBudget, createWarningBudget } from "../limits.ts";
 import { toValidatorInput } from "./definition.ts";
-import { findErrorsBySampling, type LocatedError, type Sample } from "./sample.ts";
 import { findDuplicates, isDuplicateError } from "./unique-items.ts";
 import { describeViolations, maxExplainedSize } from "./violations.ts";
 
@@ -14,9 +13,6 @@ export type JsonSchemaLibrary = typeof import("@cfworker/json-schema");
  * `budget` is exhausted.
  */
 export type JsonSchemaValidator = (value: unknown, size: number, budget: Budget) => string | undefined;
-
-/** The keywords under which an error does not make the value invalid, or depends on other members. */
-const conditionalPattern = /\/(anyOf|oneOf|not|if|then|else|contains|dependentSchemas|dependencies)\//;
 
 // biome-ignore format: a list of words
 const containerKeywords: ReadonlySet<string> = new Set([
@@ -66,23 +62,12 @@ export function createJsonSchemaValidator(library: JsonSchemaLibrary, definition
     }
   }
 
-  function findFirstErrors(value: unknown): OutputUnit[] {
-    return library.validate(value, schema, draft, subschemas, true).errors;
-  }
-
   return (value, size, budget) => {
     currentBudget = budget;
-    // The library stops at the first invalid item of an array, but not at the first invalid property of a map.
-    const sampleErrors = findErrorsBySampling(value, size, (sample) =>
-      locateErrors(findFirstErrors(sample.value), sample),
-    );
-    if (sampleErrors.length > 0) {
-      return describeErrors(sampleErrors);
-    }
     arraysWithDuplicates?.push(...findDuplicates(value, budget));
     try {
-      const errors = findFirstErrors(value);
-      if (errors.length === 0) {
+      const { valid, errors } = library.validate(value, schema, draft, subschemas, true);
+      if (valid) {
         return undefined;
       }
       currentBudget = createWarningBudget();
@@ -91,18 +76,6 @@ export function createJsonSchemaValidator(library: JsonSchemaLibrary, definition
       arraysWithDuplicates?.splice(0);
     }
   };
-}
-
-/** Returns the errors of a sample that the whole value has too. */
-function locateErrors(errors: readonly OutputUnit[], sample: Sample): (OutputUnit & LocatedError)[] {
-  return errors.flatMap((error) => {
-    const [, ...pointer] = error.instanceLocation.split("/");
-    const keys = pointer.map((key) => decodeURI(key).replaceAll("~1", "/").replaceAll("~0", "~"));
-    const path = !conditionalPattern.test(error.keywordLocation) && sample.locate(keys);
-    // Only indexes differ, which need no escaping.
-    const location = path && ["#", ...path.map((key, i) => (key === keys[i] ? pointer[i] : key))].join("/");
-    return path && location ? { ...error, path, instanceLocation: location } : [];
-  });
 }
 
 /** Whether the schema is recursive, that is, whether any subschema directly or indirectly references itself. */

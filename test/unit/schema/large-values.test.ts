@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import { json } from "../../../src/schema/json/json.ts";
 
@@ -12,11 +12,20 @@ const length = 30_000;
 const numbers = Array.from({ length }, (_, i) => i);
 const record = (valueAt: (i: number) => unknown) => Object.fromEntries(numbers.map((i) => [`k${i}`, valueAt(i)]));
 
-describe("a sample of a large value", () => {
+describe("a large value", () => {
   test.for([
     ["a minimum length", z.array(z.number()).min(length), numbers],
     ["a union", z.union([z.array(z.string()), z.array(z.number()).length(length)]), numbers],
     ["dates", z.array(z.date()), numbers.map((i) => new Date(i))],
+    ["bigints", z.array(z.bigint()), numbers.map(BigInt)],
+    [
+      "a date that only another union branch declares",
+      z.union([
+        z.object({ kind: z.literal("a"), at: z.date() }),
+        z.object({ at: z.any().refine((at) => at instanceof Date, { abort: true }), numbers: z.array(z.number()) }),
+      ]),
+      { at: new Date(0), numbers },
+    ],
     ["a late required key", z.object({ k20000: z.number() }).loose(), record((i) => i)],
     [
       "references between members",
@@ -33,7 +42,7 @@ describe("a sample of a large value", () => {
     ["minItems and contains", { minItems: length, contains: { const: 20_000 } }, numbers],
     ["required and minProperties", { required: ["k20000"], minProperties: length }, record((i) => i)],
     ["anyOf", { anyOf: [{ items: { type: "string" } }, { minItems: length }] }, numbers],
-  ] as const)("does not reject a valid value with %s", async ([, definition, value]) => {
+  ] as const)("is accepted with %s", async ([, definition, value]) => {
     expect(await encode(definition, value)).toEqual(value);
   });
 
@@ -44,8 +53,44 @@ describe("a sample of a large value", () => {
     [{ items: { type: "string" } }, numbers.map(valueAt), "#/12345: "],
     [{ additionalProperties: { type: "string" } }, record(valueAt), "#/k12345: "],
     [z.array(z.number().max(length - 2)), numbers, `#/${length - 1}: `],
-  ] as const)("names the first invalid member (%#)", async ([definition, value, location]) => {
+  ] as const)("is rejected with its first invalid member (%#)", async ([definition, value, location]) => {
     await expect(encode(definition, value)).rejects.toThrow(`schema large: ${location}`);
+  });
+});
+
+describe("Zod's validation of a large value", () => {
+  const bytesOf = (value: unknown) => Buffer.from(JSON.stringify(value));
+
+  test("visits each item once, and stops at the first wrong type", () => {
+    let visits = 0;
+    const item = z.number().refine(() => ++visits);
+    const { decode } = json("large", { schema: z.array(item) });
+    decode?.(bytesOf(numbers));
+    expect(visits).toBe(length);
+    expect(() => decode?.(bytesOf(["1", ...numbers]))).toThrow("#/0: ");
+    expect(visits).toBe(length);
+  });
+
+  test("does not stop early once the schema is known to have dates", () => {
+    const visit = vi.fn(() => true);
+    const { decode } = json("large", { schema: z.object({ numbers: z.any().refine(visit), at: z.date() }) });
+    const message = bytesOf({ numbers, at: new Date(0) });
+    decode?.(message);
+    visit.mockClear();
+    decode?.(message);
+    expect(visit).toHaveBeenCalledTimes(2);
+  });
+
+  test("works with a version that ignores abortEarly", async () => {
+    const schema = z.array(z.date().or(z.number()));
+    Object.defineProperty(schema, "safeParse", { value: (value: unknown) => z.safeParse(schema, value) });
+    expect(await encode(schema, [...numbers, new Date(0)])).toEqual([...numbers, new Date(0)]);
+    await expect(encode(schema, [true, true, ...numbers])).rejects.toThrow(/#\/0: .*#\/1: /);
+  });
+
+  test("reports a transform that throws", async () => {
+    const schema = z.array(z.number().transform((item) => BigInt(item)));
+    await expect(encode(schema, [...numbers, 0.5])).rejects.toThrow("a transform or refinement threw RangeError");
   });
 });
 

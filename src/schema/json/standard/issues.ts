@@ -1,8 +1,7 @@
 // The issues that Standard Schema libraries report.
 
-import type { LocatedError, Sample } from "../sample.ts";
 import { describeViolations } from "../violations.ts";
-import { type Container, copyContainers } from "./values.ts";
+import { type Container, copyContainers, isContainer } from "./values.ts";
 
 export interface Issue {
   readonly message: string;
@@ -13,32 +12,10 @@ export interface Issue {
   readonly errors?: unknown;
   /** The same for Valibot, as one list. */
   readonly issues?: unknown;
-  /** The kind of issue, for Zod and ArkType. */
-  readonly code?: unknown;
-  /** The same for Valibot. */
-  readonly type?: unknown;
 }
-
-/** Fewer issues in a sample suggest so few in the whole value that it can be validated itself. */
-const minSampleIssues = 20;
-/** The application's own checks, which may compare a member with others that a sample has omitted. */
-const customCheckPattern = /custom|check|predicate|transform/;
 
 export function describeIssues(issues: readonly Issue[]): string {
   return describeViolations(issues, (issue) => [["#", ...pathOf(issue)].join("/"), withoutValue(issue.message)]);
-}
-
-/** Returns the first issues of a sample, if they show that the whole value has a great many. */
-export function locateIssues(issues: readonly Issue[], sample: Sample): (Issue & LocatedError)[] {
-  const located: (Issue & LocatedError)[] = [];
-  for (const issue of issues) {
-    const kind = issue.code ?? issue.type;
-    const path = typeof kind === "string" && !customCheckPattern.test(kind) && sample.locate(pathOf(issue));
-    if (path && located.push({ message: issue.message, path }) === minSampleIssues) {
-      return located;
-    }
-  }
-  return [];
 }
 
 /**
@@ -104,6 +81,21 @@ export function reviveExpected(
     }
   }
   return hasRevived;
+}
+
+/** Whether {@link reviveExpected} might resolve the first issues of a validation, if it had all of them. */
+export function mayNeedRevival(json: unknown, firstIssues: readonly Issue[]): boolean {
+  return firstIssues.some((issue) => {
+    const member = pathOf(issue).reduce(getOwnProperty, json);
+    // A branch of a union may have stopped before the issue that reveals the expected type.
+    return issue.errors ? hasRevivableString(member) : revive(member, String(issue.expected)) !== undefined;
+  });
+}
+
+function hasRevivableString(json: unknown): boolean {
+  return isContainer(json)
+    ? Object.values(json).some(hasRevivableString)
+    : revive(json, "date or bigint") !== undefined;
 }
 
 function getOwnProperty(parent: unknown, key: string): unknown {

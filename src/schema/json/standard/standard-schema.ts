@@ -1,8 +1,9 @@
 import { classOf, isError, isPlainObject } from "../../../lib/cross-realm.ts";
 import { syncResult } from "../../../lib/user-callbacks.ts";
 import { type Budget, isStackOverflow } from "../../limits.ts";
-import { findErrorsBySampling } from "../sample.ts";
-import { describeIssues, type Issue, locateIssues, reviveExpected } from "./issues.ts";
+import { maxExplainedSize } from "../violations.ts";
+import { validateUntilFirstIssue } from "./abort-early.ts";
+import { describeIssues, type Issue, reviveExpected } from "./issues.ts";
 import { isContainer, mapMembers } from "./values.ts";
 
 /** The result of validating parsed JSON: the value that consumers receive, or a description of the problem. */
@@ -99,31 +100,27 @@ export function createStandardCheck(schema: StandardSchema, mayBeRecursive: bool
   if (isAsync(schema)) {
     throw new TypeError(asyncSchemaMessage);
   }
+  // Reviving needs all issues, so stopping early would only add a validation for a schema with dates or bigints.
+  let hasRevived = false;
 
-  /** Validates `root.value`, and restores its dates and bigints. */
-  function validateRoot(root: { value: unknown }, budget: Budget): Result {
-    const { value } = root;
+  return (value, size, budget) => {
     if (mayBeRecursive && isDeeperThan(value, maxUnmeteredDepth)) {
       validate(schema, withMetering(value, budget));
       // Throw if the budget is exhausted, since the library may have caught the `LimitError`.
       budget.spend(0);
-    }
-    let result = validate(schema, value);
-    while (result.issues && reviveExpected(root, result.issues)) {
-      result = validate(schema, root.value);
-    }
-    return result;
-  }
-
-  return (value, size, budget) => {
-    const issues = findErrorsBySampling(value, size, (sample) =>
-      locateIssues(validateRoot({ value: sample.value }, budget).issues ?? [], sample),
-    );
-    if (issues.length > 0) {
-      return { input: value, violation: describeIssues(issues) };
+    } else if (size > maxExplainedSize && !hasRevived) {
+      const result = validateUntilFirstIssue(schema, value);
+      if (result) {
+        return { ...toOutput(result), input: value };
+      }
     }
     const root = { value };
-    const output = toOutput(validateRoot(root, budget));
+    let result = validate(schema, value);
+    while (result.issues && reviveExpected(root, result.issues)) {
+      hasRevived = true;
+      result = validate(schema, root.value);
+    }
+    const output = toOutput(result);
     output.input = root.value;
     return output;
   };
