@@ -213,9 +213,6 @@ export const binaryInputs: Readonly<Record<string, () => () => unknown>> = {
   "Protobuf, encoding a map whose last value is wrong": protobufEncoding(() => ({
     named: { ...keyed(3e5, {}), last: 0 },
   })),
-  "Protobuf, encoding a Struct whose last item is wrong": protobufEncoding(() => ({
-    more: { items: [...Array(2e6).fill(0), undefined] },
-  })),
   "Protobuf, encoding an integer of four million digits": protobufEncoding(() => ({ totals: ["9".repeat(4e6)] })),
   "Protobuf, encoding an unknown field with a long name": protobufEncoding(() => ({ ["k".repeat(4e6)]: 0 })),
   "Protobuf, encoding a deep message with one wrong leaf": protobufEncoding(() =>

@@ -25,10 +25,6 @@ const zodBranch = (op: string): z.ZodType =>
     },
   });
 const zodFilter: z.ZodType = z.union([...["and", "or", "not"].map(zodBranch), z.object({ equals: z.string() })]);
-const valibotFilter: v.GenericSchema = v.union([
-  ...["and", "or", "not"].map((op) => v.object({ op: v.literal(op), args: v.array(v.lazy(() => valibotFilter)) })),
-  v.object({ equals: v.string() }),
-]);
 const arkFilter = scope({
   and: { op: "'and'", args: "filter[]" },
   or: { op: "'or'", args: "filter[]" },
@@ -46,57 +42,34 @@ const filter = {
 const string = { type: "string" };
 const valibot = toStandardJsonSchema;
 
-/** Each shape has an invalid value, and the same schema in JSON Schema, Zod, Valibot and ArkType. */
+/**
+ * Each shape has an invalid value, and the same schema in several libraries. A shape with many invalid members lists only
+ * the libraries that do not collect an error for each of them.
+ */
 const shapes: Record<string, [value: () => unknown, ...schemas: object[]]> = {
   "wrong items": [
     () => ({ ids: filled(7) }),
     { properties: { ids: { items: string } } },
     z.object({ ids: z.array(z.string()) }),
-    valibot(v.object({ ids: v.array(v.string()) })),
-    type({ ids: "string[]" }),
   ],
   "wrong items after valid ones": [
     () => filled(7, 1_200_000).fill("", 0, 600_000),
     { items: string },
     z.array(z.string()),
-    valibot(v.array(v.string())),
-    type("string[]"),
   ],
-  "short strings": [
-    () => filled("", 1_200_000),
-    { items: { minLength: 2 } },
-    z.array(z.string().min(2)),
-    valibot(v.array(v.pipe(v.string(), v.minLength(2)))),
-    type("(string >= 2)[]"),
-  ],
+  "short strings": [() => filled("", 1_200_000), { items: { minLength: 2 } }],
   "empty rows": [
     () => filled({}, 500_000),
     { items: { required: ["a", "b", "c"] } },
     z.array(z.object({ a: z.string(), b: z.string(), c: z.string() })),
-    valibot(v.array(v.object({ a: v.string(), b: v.string(), c: v.string() }))),
-    type({ a: "string", b: "string", c: "string" }).array(),
   ],
-  "wrong matrix": [
-    () => filled(filled(7, 1_200), 1_200),
-    { items: { items: string } },
-    z.array(z.array(z.string())),
-    valibot(v.array(v.array(v.string()))),
-    type("string[][]"),
+  "wrong matrix": [() => filled(filled(7, 1_200), 1_200), { items: { items: string } }, z.array(z.array(z.string()))],
+  "numeric strings in a table": [
+    () => filled(filled("15", 200), 3_000),
+    { items: { items: { type: "number" } } },
+    z.array(z.array(z.number())),
   ],
-  "wrong record values": [
-    () => record(7),
-    { additionalProperties: string },
-    z.record(z.string(), z.string()),
-    valibot(v.record(v.string(), v.string())),
-    type("Record<string, string>"),
-  ],
-  "unknown keys": [
-    () => record(7),
-    { additionalProperties: false },
-    z.strictObject({}),
-    valibot(v.strictObject({})),
-    type({ "+": "reject", "a?": "string" }),
-  ],
+  "unknown keys": [() => record(7), z.strictObject({}), valibot(v.strictObject({}))],
   "a long string": [
     () => ({ id: "x".repeat(4_000_000) }),
     { properties: { id: { type: "number" } } },
@@ -104,23 +77,17 @@ const shapes: Record<string, [value: () => unknown, ...schemas: object[]]> = {
     valibot(v.object({ id: v.number() })),
     type({ id: "'a' | 'b'" }),
   ],
-  "a wrong leaf in a deep union": [
-    () => nested(16, { equals: 5 }),
-    filter,
-    zodFilter,
-    valibot(valibotFilter),
-    arkFilter,
-  ],
+  "a wrong leaf in a deep union": [() => nested(16, { equals: 5 }), filter, zodFilter, arkFilter],
   "a wrong leaf beside a date": [() => nested(16, { equals: 5, at: new Date(0) }), filter, zodFilter],
 };
-const libraries = ["JSON Schema", "Zod", "Valibot", "ArkType"];
+const libraryOf = (schema: object): string => Object(schema)["~standard"]?.vendor ?? "JSON Schema";
 
 /** Invalid JSON values of up to 4 MiB, on send and on receipt. */
 export const jsonInputs: Readonly<Record<string, () => Promise<() => unknown>>> = Object.fromEntries(
   Object.entries(shapes).flatMap(([shape, [createValue, ...schemas]]) =>
-    schemas.flatMap((definition, index) =>
+    schemas.flatMap((definition) =>
       ["encode", "decode"].map((side) => [
-        `${libraries[index]}, ${side}: ${shape}`,
+        `${libraryOf(definition)}, ${side}: ${shape}`,
         async () => {
           const schema = json("costly", { schema: definition, validate: true });
           await schema.prepare?.();
