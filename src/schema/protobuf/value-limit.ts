@@ -11,6 +11,9 @@ const emptyCollectionCost = 4;
 const bytesCost = 12;
 const unknownFieldCost = 16;
 
+/** The limit for a message of 4 MiB. Smaller messages get as much, because sparse rows decode to many values per byte. */
+const minLimit = 11_400_000;
+
 /** The nesting limit of protobuf-es. */
 const maxDepth = 100;
 
@@ -40,7 +43,7 @@ export function createValueLimit(descriptor: DescMessage): (data: Uint8Array) =>
   const maxEmptyCost = [...types.values()].reduce((max, { empty }) => Math.max(max, empty), bytesCost);
   const maxCostPerByte = (objectCost + maxEmptyCost) / 2;
   return (data) => {
-    const limit = 3_000_000 + 2 * data.length;
+    const limit = Math.max(minLimit, 3_000_000 + 2 * data.length);
     // Most messages are too small to reach the limit.
     if (data.length * maxCostPerByte > limit) {
       countMessage(costs, new BinaryReader(data), data.length, new Budget(limit, "decoded values"), 1);
