@@ -24,11 +24,14 @@ export function isStackOverflow(error: unknown): boolean {
 export class Budget {
   readonly #limit: number;
   readonly #unit: string;
+  readonly #option: string | undefined;
   #remaining: number;
 
-  constructor(limit: number, unit: string) {
+  /** `option` is the name of the schema option that raises the limit. */
+  constructor(limit: number, unit: string, option?: string) {
     this.#limit = limit;
     this.#unit = unit;
+    this.#option = option;
     this.#remaining = limit;
   }
 
@@ -36,7 +39,8 @@ export class Budget {
   spend(amount: number): void {
     this.#remaining -= amount;
     if (this.#remaining < 0 && !this.toleratesExcess()) {
-      throw new LimitError(`the message exceeds the limit of ${this.#limit} ${this.#unit} allowed for its size`);
+      const fix = this.#option ? `; to raise it, set the schema's "${this.#option}" option` : "";
+      throw new LimitError(`the message exceeds the limit of ${this.#limit} ${this.#unit} allowed for its size${fix}`);
     }
   }
 
@@ -71,10 +75,13 @@ class ValidationBudget extends Budget {
 /**
  * Creates the budget that limits the number of values decoded from an Avro message. Nulls, records and defaults occupy
  * no bytes, so the message size alone does not limit the number of values. The unit is one number; values that are
- * allocated cost more (see avro/value-cost.ts).
+ * allocated cost more (see avro/value-cost.ts). `maxDecodedValues` is omitted where that option does not apply.
  */
-export function createValueBudget(bytes: number): Budget {
-  return new Budget(Math.min(1_000_000 + 256 * bytes, 32_000_000), "decoded values");
+export function createValueBudget(bytes: number, maxDecodedValues?: number): Budget {
+  const limit = Math.min(1_000_000 + 256 * bytes, 32_000_000);
+  return maxDecodedValues === undefined
+    ? new Budget(limit, "decoded values")
+    : new Budget(Math.max(limit, maxDecodedValues), "decoded values", "maxDecodedValues");
 }
 
 /**

@@ -1,5 +1,5 @@
 import avsc from "avsc";
-import { checkBoolean, checkOneOf } from "../../lib/check.ts";
+import { checkBoolean, checkInteger, checkOneOf } from "../../lib/check.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { schemaRejectedError } from "../encode.ts";
 import { isStackOverflow, LimitError, stackLimitMessage } from "../limits.ts";
@@ -54,6 +54,11 @@ export interface AvroOptions extends SchemaOptions {
    * `send` accepts both forms regardless of this option. Default: `"bytes"`.
    */
   decimals?: "bytes" | "string" | undefined;
+  /**
+   * Raises the limit on the values decoded from one message, which protects the consumer's memory. A number below the
+   * default has no effect. Default: 1,000,000 plus 256 per byte, and at most 32,000,000.
+   */
+  maxDecodedValues?: number | undefined;
 }
 
 /**
@@ -102,16 +107,25 @@ export function avro<T = unknown>(subject: string, avroOptions: AvroOptions): Sc
     encoding,
     strict = false,
     decimals = "bytes",
+    maxDecodedValues = 0,
     ...options
   } = avroOptions ?? {};
-  checkSchemaArguments(subject, options, ["schema", "references", "encoding", "strict", "decimals"]);
+  checkSchemaArguments(subject, options, [
+    "schema",
+    "references",
+    "encoding",
+    "strict",
+    "decimals",
+    "maxDecodedValues",
+  ]);
   checkOneOf("encoding", encoding, ["datum", "container", "json", "plain-json"]);
   checkBoolean("strict", strict);
   checkOneOf("decimals", decimals, ["bytes", "string"]);
+  checkInteger("maxDecodedValues", maxDecodedValues, 0);
   const bundled =
     references && bundleAvro(typeof rootSchema === "string" ? JSON.parse(rootSchema) : rootSchema, () => references);
   const schema = bundled ? JSON.stringify(bundled) : rootSchema;
-  const { writer, reader } = compileSchema(schema, decimals === "string");
+  const { writer, reader } = compileSchema(schema, decimals === "string", maxDecodedValues);
   const definition = typeof schema === "string" ? schema : JSON.stringify(schema);
   const decode = encodings[encoding].createDecoder(reader, definition, writer);
   const { type, scales } = reader;
@@ -232,7 +246,8 @@ function createDatumDecoder(reader: AvroType, definition: string): (data: Uint8A
 function createPlainJsonDecoder(reader: AvroType, definition: string, writer: Writer): (data: Uint8Array) => unknown {
   const decodeDatum = createDatumDecoder(reader, definition);
   return (data) => {
-    const { value } = toAvroValue(writer, new JsonValue(utf8Decoder.decode(data), "plain"), false);
+    const json = new JsonValue(utf8Decoder.decode(data), "plain");
+    const { value } = toAvroValue(writer, json, false, reader.maxDecodedValues);
     return decodeDatum(writer.type.toBuffer(value));
   };
 }
@@ -275,10 +290,14 @@ function asBuffer(data: Uint8Array): Buffer {
   return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
 }
 
-function compileSchema(schema: object | string, hasDecimalStrings: boolean): { writer: Writer; reader: AvroType } {
+function compileSchema(
+  schema: object | string,
+  hasDecimalStrings: boolean,
+  maxDecodedValues: number,
+): { writer: Writer; reader: AvroType } {
   try {
     const json: unknown = typeof schema === "string" ? parseExact(schema) : schema;
-    return { writer: compileWriter(json), reader: compileReader(json, hasDecimalStrings) };
+    return { writer: compileWriter(json), reader: { ...compileReader(json, hasDecimalStrings), maxDecodedValues } };
   } catch (cause) {
     throw withDetails(new TypeError(`"schema" is not a valid Avro schema: ${(cause as Error).message}`, { cause }), {
       options: ["schema"],

@@ -16,9 +16,9 @@ export class AvroCursor {
   #view: DataView | undefined;
 
   /** `size` is the number of bytes that the budget of decoded values is based on. */
-  constructor(data: Buffer, size: number = data.length) {
+  constructor(data: Buffer, size: number = data.length, maxDecodedValues?: number) {
     this.#data = data;
-    this.budget = createValueBudget(size);
+    this.budget = createValueBudget(size, maxDecodedValues);
   }
 
   byte(): number {

@@ -38,7 +38,7 @@ export function createResolvingDecoder(reader: AvroType, writerDefinition: strin
   const writer = compileWithoutDefaults(parseExact(writerDefinition));
   const read = createCompiler(reader, writer.scales)(reader.type, writer.type);
   return (data, size) => {
-    const cursor = new AvroCursor(data, size);
+    const cursor = new AvroCursor(data, size, reader.maxDecodedValues);
     try {
       const value = read(cursor);
       if (cursor.position !== data.length) {

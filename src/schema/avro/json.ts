@@ -85,7 +85,8 @@ function isFloating(type: avsc.Type): boolean {
  */
 export function parseAvroJson(reader: AvroType, text: string): unknown {
   try {
-    return read(reader.type, parseExact(text), { reader, depth: 0, budget: createValueBudget(text.length) });
+    const budget = createValueBudget(text.length, reader.maxDecodedValues);
+    return read(reader.type, parseExact(text), { reader, depth: 0, budget });
   } catch (error) {
     throw toError(error);
   }

@@ -125,6 +125,8 @@ export interface AvroType {
   readonly defaults: Defaults;
   /** Set if decimals are decoded as strings. */
   readonly scales?: DecimalScales | undefined;
+  /** Raises the limit on the values that a reader decodes from one message. */
+  readonly maxDecodedValues?: number;
 }
 
 /** A schema compiled for writing: union values are wrapped with their branch name. */

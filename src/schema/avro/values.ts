@@ -91,9 +91,10 @@ export function toAvroValue(
   { type, defaults }: Writer,
   value: unknown,
   strict: boolean,
+  maxDecodedValues?: number,
 ): { value: unknown; unknownFields: UnknownField[]; ambiguities: Ambiguity[] } {
   const isJson = value instanceof JsonValue;
-  const json = isJson ? { origin: value.origin, budget: createValueBudget(value.length) } : undefined;
+  const json = isJson ? { origin: value.origin, budget: createValueBudget(value.length, maxDecodedValues) } : undefined;
   const context: ConversionContext = {
     defaults,
     strict,

@@ -36,17 +36,18 @@ interface FieldCosts {
 }
 
 /** Creates a function that throws a {@link LimitError} if a message decodes to too many values for its size. */
-export function createValueLimit(descriptor: DescMessage): (data: Uint8Array) => void {
+export function createValueLimit(descriptor: DescMessage, maxDecodedValues: number): (data: Uint8Array) => void {
   const types = new Map<DescMessage, Costs>();
   const costs = costsOf(descriptor, types);
   // Every value has at least two bytes. The most expensive one is a map entry with an empty message.
   const maxEmptyCost = [...types.values()].reduce((max, { empty }) => Math.max(max, empty), bytesCost);
   const maxCostPerByte = (objectCost + maxEmptyCost) / 2;
   return (data) => {
-    const limit = Math.max(minLimit, 3_000_000 + 2 * data.length);
+    const limit = Math.max(minLimit, 3_000_000 + 2 * data.length, maxDecodedValues);
     // Most messages are too small to reach the limit.
     if (data.length * maxCostPerByte > limit) {
-      countMessage(costs, new BinaryReader(data), data.length, new Budget(limit, "decoded values"), 1);
+      const budget = new Budget(limit, "decoded values", "maxDecodedValues");
+      countMessage(costs, new BinaryReader(data), data.length, budget, 1);
     }
   };
 }
