@@ -18,6 +18,8 @@ import {
   isValidKey,
   reject,
   scalarConverter,
+  textOf,
+  toKey,
 } from "./scalars.ts";
 
 // protobuf-es silently skips unknown properties and coerces values. This module validates each value, and reports the
@@ -89,7 +91,7 @@ function convertFields({ descriptor, properties, presetCount }: Layout, input: F
   let output: Fields | undefined = isInstance ? undefined : create(descriptor);
   let presets = 0;
   const isLiteral = isInstance || Object.getPrototypeOf(input) === Object.prototype;
-  const fields = isLiteral ? input : withGetters(input, properties.keys());
+  const fields = isLiteral ? input : withGetters(input, descriptor);
   // Reading properties is several times faster with for...in than with Object.keys.
   for (const name in fields) {
     // biome-ignore lint/suspicious/noPrototypeBuiltins: unlike Object.hasOwn, V8 optimizes this call away in for...in
@@ -105,6 +107,10 @@ function convertFields({ descriptor, properties, presetCount }: Layout, input: F
     }
     const property = properties.get(name);
     if (!property) {
+      if (isInstance) {
+        // Applications annotate the messages that they receive, and then forward them.
+        continue;
+      }
       throw new InvalidValue(
         `has unknown field ${JSON.stringify(name.slice(0, maxKeyLength))} for ${descriptor.typeName}`,
       );
@@ -127,8 +133,26 @@ function convertFields({ descriptor, properties, presetCount }: Layout, input: F
 }
 
 /** Copies an object's own properties, and reads the fields that its class may define as getters. */
-function withGetters(input: Fields, names: Iterable<string>): Fields {
-  return Object.fromEntries([...Object.keys(input), ...names].map((name) => [name, input[name]]));
+function withGetters(input: Fields, { members }: DescMessage): Fields {
+  const fields = { ...input };
+  for (const member of members) {
+    for (const name of member.kind === "oneof" ? oneofProperties(input, member) : [member.localName]) {
+      fields[name] = input[name];
+    }
+  }
+  return fields;
+}
+
+/** Lists the properties from which to read a oneof of a class instance. */
+function oneofProperties(input: Fields, { localName, fields }: DescOneof): string[] {
+  const selected = input[localName];
+  if (typeof selected === "object" && selected !== null) {
+    return [localName];
+  }
+  const names = fields.map((field) => field.localName);
+  // A protobufjs instance inherits a default for every member, and a getter that returns the name of the one that is set.
+  const hasGetter = localName in input && !Object.hasOwn(input, localName);
+  return hasGetter ? names.filter((name) => name === selected) : names;
 }
 
 /** Copies a message and resets its null and missing fields, which protobuf-es would encode as text or numbers. */
@@ -200,7 +224,7 @@ function convertList(convert: Converter, input: unknown): unknown {
     const item = items[i];
     const converted = convertMember(convert, item, i);
     if (converted !== item && !Number.isNaN(item)) {
-      copy ??= items.slice();
+      copy ??= Array.from(items);
       copy[i] = converted;
     }
   }
@@ -208,11 +232,14 @@ function convertList(convert: Converter, input: unknown): unknown {
 }
 
 function convertMap(keyType: ScalarType, convert: Converter, input: unknown): unknown {
-  const map = isFields(input) ? input : mapToObject(keyType, input);
+  if (!isFields(input) && classOf(input) !== "Map") {
+    throw new InvalidValue(`must be an object or a Map, not ${kindOf(input)}`);
+  }
+  const map = isFields(input) ? input : convertKeys(keyType, input as Map<unknown, unknown>);
   let copy: Fields | undefined;
   for (const key of Object.keys(map)) {
     if (!isValidKey(keyType, key)) {
-      throw invalidKey(keyType, key);
+      return convertMap(keyType, convert, convertKeys(keyType, Object.entries(map)));
     }
     const value = map[key];
     const converted = convertMember(convert, value, key);
@@ -224,16 +251,13 @@ function convertMap(keyType: ScalarType, convert: Converter, input: unknown): un
   return copy ?? map;
 }
 
-function mapToObject(keyType: ScalarType, input: unknown): Fields {
-  if (classOf(input) !== "Map") {
-    throw new InvalidValue(`must be an object or a Map, not ${kindOf(input)}`);
-  }
+function convertKeys(keyType: ScalarType, entries: Iterable<[unknown, unknown]>): Fields {
   const object: Fields = Object.create(null);
-  for (const [key, value] of input as Map<unknown, unknown>) {
-    if (keyType === ScalarType.STRING ? typeof key !== "string" : Array.isArray(key) || isPlainObject(key)) {
+  for (const [key, value] of entries) {
+    const name = toKey(keyType, key);
+    if (name === undefined || !isValidKey(keyType, name)) {
       throw invalidKey(keyType, key);
     }
-    const name = String(key);
     if (name in object) {
       throw new InvalidValue(`has duplicate key ${JSON.stringify(name.slice(0, maxKeyLength))}`);
     }
@@ -291,9 +315,9 @@ function isFields(input: unknown): input is Fields {
   );
 }
 
-/** Checks that a Struct holds only JSON values. protobuf-es would turn a Date into `{}`, and `undefined` into null. */
+/** Checks that a Struct holds only JSON values. protobuf-es would turn a Date into `{}`. It sends `undefined` as null. */
 function checkJson(input: unknown): unknown {
-  if (input === null || typeof input === "number" || typeof input === "boolean") {
+  if (input === null || input === undefined || typeof input === "number" || typeof input === "boolean") {
     return input;
   }
   if (typeof input === "string") {
@@ -302,10 +326,15 @@ function checkJson(input: unknown): unknown {
   if (Array.isArray(input)) {
     return convertList(checkJson, input);
   }
-  if (!isPlainObject(input)) {
+  if (!isPlainObject(input) && !isDataInstance(input)) {
     throw new InvalidValue(
       `must be a JSON value, received ${typeof input === "object" ? classOf(input) : typeof input}`,
     );
   }
   return convertMap(ScalarType.STRING, checkJson, input);
+}
+
+/** Whether the content of a class instance is its own properties, unlike that of a `Long` or a decimal. */
+function isDataInstance(input: unknown): boolean {
+  return isFields(input) && !("toJSON" in input) && textOf(input) === undefined && Object.keys(input).length > 0;
 }

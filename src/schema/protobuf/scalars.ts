@@ -1,8 +1,9 @@
 import { type DescEnum, ScalarType } from "@bufbuild/protobuf";
 import { kindOf } from "../../lib/check.ts";
-import { asBytes, isPlainObject } from "../../lib/cross-realm.ts";
+import { asBytes, classOf, isBytes } from "../../lib/cross-realm.ts";
 
-// Rejects the scalar values that protobuf-es would silently coerce. It rejects numbers that are out of range itself.
+// Converts scalar values that keep their meaning, and rejects those that protobuf-es would silently change. It rejects
+// numbers that are out of range itself.
 
 /** Returns a value in the form that protobuf-es encodes, or throws an {@link InvalidValue}. */
 export type Converter = (input: unknown) => unknown;
@@ -18,17 +19,28 @@ export class InvalidValue {
   }
 }
 
+const booleans = new Map<unknown, boolean>([
+  [0, false],
+  [1, true],
+  [0n, false],
+  [1n, true],
+]);
+
 export function scalarConverter(type: ScalarType): Converter {
   switch (type) {
     case ScalarType.STRING:
-      return checkString;
+      return (input) => checkString(typeof input === "string" ? input : (textOf(input) ?? input));
     case ScalarType.BOOL:
-      return (input) => (typeof input === "boolean" ? input : reject("bool", input));
+      return (input) => (typeof input === "boolean" ? input : (booleans.get(input) ?? reject("bool", input)));
     case ScalarType.BYTES:
       return toBytes;
     default: {
       const name = ScalarType[type].toLowerCase();
-      return (input) => (typeof input === "number" || isNumeric(input) ? input : reject(name, input));
+      // A 32-bit type cannot hold the milliseconds of a Date.
+      const convert: Converter = /64|double/.test(name)
+        ? (input) => numberOf(input) ?? reject(name, input)
+        : (input) => reject(name, input);
+      return (input) => (typeof input === "number" || isNumeric(input) ? input : convert(input));
     }
   }
 }
@@ -55,16 +67,52 @@ export function isValidKey(type: ScalarType, key: string): boolean {
   return type === ScalarType.BOOL ? key === "true" || key === "false" : /^(?:0|-?[1-9]\d{0,19})$/.test(key);
 }
 
-/** Whether a value is a number, the text of one, or an instance that prints as one, such as a `Long`. */
+/** Converts a map key to a valid one with the same meaning, such as `"07"` to `"7"` for an integer, if there is one. */
+export function toKey(type: ScalarType, input: unknown): string | undefined {
+  const text =
+    typeof input === "string" ? input : textOf(type === ScalarType.BOOL ? (booleans.get(input) ?? input) : input);
+  if (text === undefined || isValidKey(type, text)) {
+    return text;
+  }
+  return type !== ScalarType.BOOL && /^(?:[+-]?\d{1,40}|0x[\da-f]{1,16})$/i.test(text.trim())
+    ? String(BigInt(text))
+    : undefined;
+}
+
+/** Returns the text of a finite number, a bigint, a boolean, or an object with its own text form, such as a URL. */
+export function textOf(input: unknown): string | undefined {
+  if (typeof input !== "object" || input === null) {
+    return Number.isFinite(input) || typeof input === "bigint" || typeof input === "boolean"
+      ? String(input)
+      : undefined;
+  }
+  // The text of an array loses its structure. That of a Date depends on the time zone, and has no milliseconds.
+  if (typeof input.toString !== "function" || Array.isArray(input) || classOf(input) === "Date") {
+    return undefined;
+  }
+  const text = String(input);
+  if (ArrayBuffer.isView(input)) {
+    // Only a Buffer prints as its content, and it replaces invalid UTF-8.
+    return isBytes(input) && "readUInt8" in input && !text.includes("\ufffd") ? text : undefined;
+  }
+  return text.startsWith("[object ") ? undefined : text;
+}
+
+/** Returns the number that a boolean or an object stands for, such as the milliseconds of a `Date`. */
+function numberOf(input: unknown): number | undefined {
+  const value: unknown = typeof input?.valueOf === "function" ? input.valueOf() : undefined;
+  return typeof value === "boolean" || Number.isFinite(value) ? Number(value) : undefined;
+}
+
+/** Whether a value is a number, the text of one, or an object that prints as one, such as a `Long`. */
 function isNumeric(input: unknown): boolean {
   if (typeof input === "number" || typeof input === "bigint") {
     return true;
   }
-  const isInstance = typeof input === "object" && input !== null && !isPlainObject(input) && !("length" in input);
-  if (typeof input !== "string" && !isInstance) {
+  const text = typeof input === "string" ? input : textOf(input);
+  if (text === undefined || ArrayBuffer.isView(input)) {
     return false;
   }
-  const text = String(input);
   return Number.isFinite(Number(text)) ? text.trim() !== "" : /^(?:[+-]?Infinity|NaN)$/.test(text);
 }
 

@@ -6,6 +6,7 @@ import {
   file_google_protobuf_wrappers,
   ListValueSchema,
 } from "@bufbuild/protobuf/wkt";
+import protobufjs from "protobufjs";
 import { describe, expect, test } from "vitest";
 import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
 import { binaryInputs } from "../../fuzz/costly/binary.ts";
@@ -84,17 +85,22 @@ describe.each<[what: string, wrap: (fields: object) => object]>([
   test.each<[sent: object, path: string]>([
     [{ tags: ["a", undefined] }, "tags.1"],
     [{ tags: Array(1) }, "tags.0"],
-    [{ tags: Int32Array.of(1) }, "tags.0"],
+    [{ tags: Float64Array.of(Number.NaN) }, "tags.0"],
     [{ scores: [1, null] }, "scores.1"],
     [{ scores: new DataView(new ArrayBuffer(8)) }, "scores"],
-    [{ name: 5 }, "name"],
+    ...[Number.NaN, {}, new Parent(), ["a"], new Date(0), Buffer.of(255), Uint8Array.of(1), () => 1].map(
+      (name): [object, string] => [{ name }, "name"],
+    ),
+    [{ count: new Date(0) }, "count"],
+    [{ counts: { "07": 1, 7: 2 } }, "counts"],
+    [{ labels: new Map([[{}, "a"]]) }, "labels"],
     [{ active: 2 }, "active"],
     [{ count: "" }, "count"],
     [{ count: false }, "count"],
     [{ total: " " }, "total"],
-    [{ total: true }, "total"],
+    [{ total: new Date(Number.NaN) }, "total"],
     [{ total: [] }, "total"],
-    [{ score: new Date() }, "score"],
+    [{ score: new Date(Number.NaN) }, "score"],
     [{ score: "1e999" }, "score"],
     [{ data: Array(1) }, "data"],
     [{ level: "" }, "level"],
@@ -112,7 +118,7 @@ describe.each<[what: string, wrap: (fields: object) => object]>([
     [{ flags: { true: null } }, "flags.true"],
     [{ more: "text" }, "more"],
     [{ more: [1] }, "more"],
-    [{ more: { a: undefined } }, "more.a"],
+    [{ more: { a: new Long() } }, "more.a"],
     [{ more: { a: ["\ud800"] } }, "more.a.0"],
   ])("rejects %o with its path", (sent, path) => {
     expect(() => roundTrip(wrap(sent))).toThrow(TypeError);
@@ -133,6 +139,39 @@ describe.each<[what: string, wrap: (fields: object) => object]>([
       { counts: new Map([[-1, 2n]]), flags: new Map([[false, 1]]) },
       { counts: { "-1": 2n }, flags: { false: 1 } },
     ],
+    [
+      { active: 1, name: 1.5 },
+      { active: true, name: "1.5" },
+    ],
+    [
+      { active: 0, total: true },
+      { active: false, total: 1n },
+    ],
+    [
+      { tags: [5n, false, new URL("https://a.example/"), Buffer.from("é")] },
+      { tags: ["5", "false", "https://a.example/", "é"] },
+    ],
+    [{ tags: Int32Array.of(1) }, { tags: ["1"] }],
+    [
+      { total: new Date(2e12), score: new Date(5) },
+      { total: 2_000_000_000_000n, score: 5 },
+    ],
+    [{ labels: new Map<unknown, unknown>().set(1, 2).set(true, "a") }, { labels: { 1: "2", true: "a" } }],
+    [
+      { counts: { "07": 1 }, flags: new Map([[0, 1]]) },
+      { counts: { 7: 1n }, flags: { false: 1 } },
+    ],
+    [{ more: { a: undefined, b: [undefined] } }, { more: { a: null, b: [null] } }],
+    [
+      {
+        more: {
+          a: new (class {
+            b = 1;
+          })(),
+        },
+      },
+      { more: { a: { b: 1 } } },
+    ],
     [{ points: [{ x: 1 }] }, { points: [{ x: 1, y: 0 }] }],
   ])("round-trips %o", (sent, arrives) => {
     expect(roundTrip(wrap(sent))).toMatchObject(arrives);
@@ -143,6 +182,19 @@ describe.each<[what: string, wrap: (fields: object) => object]>([
       expect(roundTrip(wrap({ [localName]: value }))).toEqual(create(Event));
     }
   });
+});
+
+test("ignores the extra properties of a message, but not of a plain object", () => {
+  const annotated = { ...roundTrip({ name: "a" }), attempts: 2 };
+  expect(roundTrip({ ...annotated, parent: annotated })).toEqual(roundTrip({ name: "a", parent: { name: "a" } }));
+  expect(() => roundTrip({ name: "a", attempts: 2 })).toThrow('unknown field "attempts"');
+});
+
+test.each([{}, { id: 0 }, { id: 5 }])("reads the oneof of a protobufjs instance with %o", (fields) => {
+  const type = protobufjs.parse('syntax = "proto3"; message E { oneof key { uint64 id = 1; } }').root.lookupType("E");
+  for (const parent of [type.create(fields), type.decode(type.encode(fields).finish())]) {
+    expect(roundTrip({ parent })).toEqual(roundTrip({ parent: fields }));
+  }
 });
 
 test("rejects a number that a closed enum does not declare", () => {
