@@ -39,9 +39,9 @@ interface FieldCosts {
 export function createValueLimit(descriptor: DescMessage, maxDecodedValues: number): (data: Uint8Array) => void {
   const types = new Map<DescMessage, Costs>();
   const costs = costsOf(descriptor, types);
-  // Every value has at least two bytes. The most expensive one is a map entry with an empty message.
-  const maxEmptyCost = [...types.values()].reduce((max, { empty }) => Math.max(max, empty), bytesCost);
-  const maxCostPerByte = (objectCost + maxEmptyCost) / 2;
+  // Every value has at least two bytes. A sparse array is slow to iterate, so `Object.values` lists the fields.
+  const fields = [...types.values()].flatMap((type) => Object.values(type.fields));
+  const maxCostPerByte = fields.reduce((max, field) => Math.max(max, field?.cost ?? 0), unknownFieldCost) / 2;
   return (data) => {
     const limit = Math.max(minLimit, 3_000_000 + 2 * data.length, maxDecodedValues);
     // Most messages are too small to reach the limit.
@@ -135,10 +135,7 @@ function countMessage({ fields }: Costs, reader: BinaryReader, end: number, budg
     } else if (field.numbers) {
       budget.spend(field.numbers.has(reader.int32()) ? 0 : unknownFieldCost);
     } else if (field.isList && wireType === WireType.LengthDelimited && field.wireType !== wireType) {
-      const packedEnd = reader.uint32() + reader.pos;
-      while (reader.pos < packedEnd) {
-        skipScalar(reader, field.wireType);
-      }
+      skipPacked(reader, field.wireType);
     } else {
       budget.spend(field.cost);
       skipScalar(reader, field.wireType);
@@ -148,6 +145,16 @@ function countMessage({ fields }: Costs, reader: BinaryReader, end: number, budg
 
 /** A group has no length. The reader throws if the data ends before the group does. */
 const groupEnd = Number.POSITIVE_INFINITY;
+
+/** Skips to the last item of a packed list and reads it, because protobuf-es lets that item run past the list's end. */
+function skipPacked(reader: BinaryReader, wireType: WireType): void {
+  const length = reader.uint32();
+  if (length > 0) {
+    const step = wireType === WireType.Varint ? 1 : wireType === WireType.Bit64 ? 8 : 4;
+    reader.pos += length - 1 - ((length - 1) % step);
+    skipScalar(reader, wireType);
+  }
+}
 
 /** Unlike `reader.skip`, this allocates nothing. */
 function skipScalar(reader: BinaryReader, wireType: WireType): void {
