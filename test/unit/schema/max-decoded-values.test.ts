@@ -22,7 +22,8 @@ describe("maxDecodedValues", { timeout: 60_000 }, () => {
     );
     const read = (length: number, maxDecodedValues?: number) => {
       const { decode, decodeWith } = avro<unknown[]>("s", { schema, encoding, maxDecodedValues });
-      return (decodeWith?.(writer.definition as string) ?? decode)?.(writer.encode(Array(length).fill({}))).length;
+      const decoded = (decodeWith?.(writer.definition as string) ?? decode)?.(writer.encode(Array(length).fill({})));
+      return (decoded as unknown[]).length;
     };
     expect(read(10, 1)).toBe(10);
     expect(() => read(700)).toThrow('"maxDecodedValues"');
