@@ -15,7 +15,8 @@ export type DeliveredMessage = Omit<StreamMessage, "publishTime"> & { publishTim
 
 /**
  * The ReceiveMessages method with a hand-written decoder, because the generated decoder would dominate the cost of
- * receiving a message. For unexpected input, such as unknown fields or malformed data, the generated decoder is used.
+ * receiving a message. It skips unknown fields. For unexpected input, such as malformed data,
+ * the generated decoder is used.
  */
 export const receiveMessages: RpcMethod<ReceiveRequest, DeliveredMessage> = {
   ...receiveByTable,
@@ -89,6 +90,43 @@ function readVarint(encoded: Uint8Array, start: number, end: number): number {
   return -1;
 }
 
+/** The highest field numbers that the generated tables know. Newer brokers add fields after them. */
+const lastMessageField = 10;
+const lastIdField = 5;
+
+/** Returns the offset after the field at `start`, or -1 if it is malformed or its number is not above `lastKnown`. */
+function skipUnknownField(encoded: Uint8Array, start: number, end: number, lastKnown: number): number {
+  const tag = readVarint(encoded, start, end);
+  if (tag < 8 * (lastKnown + 1)) {
+    return -1;
+  }
+  const next = endOfValue(encoded, varintEnd, end, tag % 8);
+  return next <= end ? next : -1;
+}
+
+function endOfValue(encoded: Uint8Array, start: number, end: number, wireType: number): number {
+  switch (wireType) {
+    case 0:
+      // Unlike `readVarint`, this accepts all 64 bits.
+      for (let position = start; position < start + 10; position++) {
+        if ((encoded[position] as number) < 0x80) {
+          return position + 1;
+        }
+      }
+      return -1;
+    case 1:
+      return start + 8;
+    case 2: {
+      const length = readVarint(encoded, start, end);
+      return length < 0 ? -1 : varintEnd + length;
+    }
+    case 5:
+      return start + 4;
+    default:
+      return -1;
+  }
+}
+
 function startsWith(encoded: Uint8Array, start: number, end: number, prefix: Uint8Array): boolean {
   if (prefix.length > end - start) {
     return false;
@@ -107,9 +145,16 @@ function readId(encoded: Uint8Array, start: number, end: number): MsgID {
   const origin = originCache[slot];
   if (origin && startsWith(encoded, start, end, origin.bytes)) {
     const { producerId, topicName, brokerAddr } = origin.value;
-    const position = start + origin.bytes.length;
-    const offset = position === end ? 0 : encoded[position] === 0x28 ? readVarint(encoded, position + 1, end) : -1;
-    if (offset >= 0 && (position === end || varintEnd === end)) {
+    let position = start + origin.bytes.length;
+    let offset = 0;
+    if (position < end && encoded[position] === 0x28) {
+      offset = readVarint(encoded, position + 1, end);
+      position = offset < 0 ? -1 : varintEnd;
+    }
+    while (position >= 0 && position < end) {
+      position = skipUnknownField(encoded, position, end, lastIdField);
+    }
+    if (position === end) {
       return { producerId, topicName, brokerAddr, topicOffset: BigInt(offset) };
     }
   }
@@ -141,6 +186,13 @@ function decodeFast(encoded: Uint8Array): DeliveredMessage | undefined {
   const result: DeliveredMessage = { ...empty, attributes: {} };
   for (let position = 0; position < encoded.length; ) {
     const tag = encoded[position] as number;
+    if (tag >> 3 > lastMessageField) {
+      position = skipUnknownField(encoded, position, encoded.length, lastMessageField);
+      if (position < 0) {
+        return undefined;
+      }
+      continue;
+    }
     // A varint value, or the length of a delimited field.
     const value = readVarint(encoded, position + 1, encoded.length);
     const start = varintEnd;
