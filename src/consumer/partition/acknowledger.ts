@@ -16,6 +16,7 @@ import {
 } from "../../transport/broker-transport.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
+import { offsetOf } from "../delivery.ts";
 import type { OnEnd } from "../hooks.ts";
 import { createAckEncoder } from "./ack-encoder.ts";
 import type { Session } from "./session.ts";
@@ -31,6 +32,13 @@ export class Acknowledger {
   readonly #session: Session;
   readonly #encode: (message: DeliveredMessage) => Uint8Array;
   readonly #unsent: AckCall[] = [];
+  /**
+   * The Ack of the newest message, which waits for the responses to all others. Brokers process concurrent calls in any
+   * order; see workarounds/redelivery-waits-for-publish.ts.
+   */
+  #held: AckCall | undefined;
+  #heldOffset = 0;
+  /** Includes the held Ack. */
   #inFlightCount = 0;
   #lastSequence = 0;
   /** Whether an Ack was given up since the last one that got a response. */
@@ -44,18 +52,41 @@ export class Acknowledger {
   }
 
   send(target: Target, message: DeliveredMessage, onEnd: OnEnd | undefined, onConfirmed?: () => void): void {
-    const { brokers, attemptTimeoutMs } = this.#cluster;
+    const { attemptTimeoutMs } = this.#cluster;
     const call = new AckCall(target, attemptTimeoutMs, this.#encode(message), this.#onComplete);
     call.sequence = ++this.#lastSequence;
     call.onEnd = onEnd;
     call.onConfirmed = onConfirmed;
     this.#inFlightCount++;
+    const offset = offsetOf(message);
+    if (offset > this.#heldOffset) {
+      this.#releaseHeld();
+    }
+    const { options, messages } = this.#session;
+    const isNewest = messages?.ledger.unacked.size === 0 && !this.#held;
+    // A key-shared subscription withholds a key's next message until the Ack.
+    if (isNewest && this.#inFlightCount > 1 && options.type !== "key-shared") {
+      this.#held = call;
+      this.#heldOffset = offset;
+    } else {
+      this.#enqueue(call);
+    }
+  }
+
+  #releaseHeld(): void {
+    if (this.#held) {
+      this.#enqueue(this.#held);
+      this.#held = undefined;
+    }
+  }
+
+  #enqueue(call: AckCall): void {
     // Defer sending so that writes are batched. A loop takes several microtasks per message, so each Ack would
     // otherwise be written separately.
     if (this.#unsent.push(call) === 1) {
       endOfTurn(() => {
         for (const ack of this.#unsent.splice(0)) {
-          brokers.call(ack).begin();
+          this.#cluster.brokers.call(ack).begin();
         }
       });
     }
@@ -85,7 +116,9 @@ export class Acknowledger {
     } else if (!failure) {
       this.#hasWarned = false;
     }
-    this.#inFlightCount--;
+    if (--this.#inFlightCount === 1) {
+      this.#releaseHeld();
+    }
     call.onEnd?.(failure);
     for (const flush of this.#flushes) {
       if (call.sequence <= flush.lastSequence && --flush.remaining === 0) {

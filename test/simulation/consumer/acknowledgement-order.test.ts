@@ -1,0 +1,40 @@
+import { expect } from "vitest";
+import { setUp, texts, warningsOf } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+
+const topic = "/default/orders";
+const trials = (["shared", "exclusive", "failover"] as const).flatMap((type) =>
+  [2, 5, 10].map((count) => ({ type, count })),
+);
+
+scenario.each(trials)("a clean restart repeats nothing if the first Ack is slow: %j", async (sim, { type, count }) => {
+  const { app, cluster, danube } = await setUp(sim, { generation: "0.15", faults: ["redelivery-waits-for-publish"] });
+  const billing = { topic, subscription: "billing", type };
+  const { send } = await app.connect().createProducer({ topic, subscriptions: [{ name: "billing", type }] });
+  const first = await danube.subscribe(billing);
+  for (let i = 0; i < count; i++) {
+    await send(`old ${i}`);
+  }
+  await sim.sleep(500);
+  cluster.fault({ rpc: "Ack", delayMs: 700 });
+  await texts(first, count);
+  await danube.close();
+  await sim.sleep(35_000);
+
+  await send("new");
+  const received: string[] = [];
+  const second = await sim.spawn().connect().subscribe(billing);
+  await second.run((message) => void received.push(message.text()), { forMs: 5_000 });
+  expect(received).toEqual(["new"]);
+  expect(warningsOf(danube)).toEqual([]);
+});
+
+scenario("holds back only one Ack of the broker's window of ten", async (sim) => {
+  const { cluster } = await setUp(sim);
+  await cluster.createTopic(topic);
+  const billing = await sim.spawn({ rttMs: 50 }).connect().subscribe({ topic, subscription: "billing" });
+  await Promise.all(Array.from({ length: 450 }, () => cluster.publish(topic, "order")));
+  const startedAt = sim.now();
+  await texts(billing, 450);
+  expect(sim.now() - startedAt).toBeLessThan((450 / 9 + 2) * 50);
+});
