@@ -81,6 +81,19 @@ describe("Zod's validation of a large value", () => {
     expect(visit).toHaveBeenCalledTimes(2);
   });
 
+  test("passes every issue to a catch callback", () => {
+    const schema = z.array(z.number()).catch(({ issues }) => [issues.length]);
+    const { decode } = json("large", { schema, jsonSchema: { type: "array" } });
+    expect(decode?.(bytesOf([null, null, ...numbers]))).toEqual([2]);
+  });
+
+  test("revives a date that a transform depends on", () => {
+    const withTime = (value: { at: unknown }) => ({ ...value, ms: value.at instanceof Date ? +value.at : undefined });
+    const schema = z.preprocess(withTime, z.object({ ms: z.number(), at: z.date() }));
+    const { decode } = json("large", { schema, jsonSchema: { type: "object" } });
+    expect(decode?.(bytesOf({ at: new Date(5), numbers }))).toEqual({ ms: 5, at: new Date(5) });
+  });
+
   test("works with a version that ignores abortEarly", async () => {
     const schema = z.array(z.date().or(z.number()));
     Object.defineProperty(schema, "safeParse", { value: (value: unknown) => z.safeParse(schema, value) });

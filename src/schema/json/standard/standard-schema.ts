@@ -71,15 +71,31 @@ const asyncSchemaMessage = '"schema" must not be asynchronous; run asynchronous 
  * Searches a Zod definition for async functions. A trial validation would miss them, because Zod only returns a promise
  * for values that reach an async check.
  */
-function hasAsyncPart(part: unknown, seen: Set<unknown> = new Set()): boolean {
+function hasAsyncPart(schema: StandardSchema): boolean {
+  return hasPart(schema, (part) => classOf(part) === "AsyncFunction");
+}
+
+/**
+ * Whether stopping at the first issue could change a Zod schema's result. A `catch` callback reads the issues, a
+ * transform may depend on a revived member, and `lazy` may hide either.
+ */
+function needsAllIssues(schema: StandardSchema): boolean {
+  const has = (...types: string[]) => hasPart(schema, (part) => types.includes(Object(part)._zod?.def?.type));
+  return "_zod" in schema && (has("catch", "lazy") || (has("transform") && has("date", "bigint")));
+}
+
+function hasPart(part: unknown, matches: (part: unknown) => boolean, seen: Set<unknown> = new Set()): boolean {
+  if (matches(part)) {
+    return true;
+  }
   if (typeof part !== "object" || part === null || seen.has(part)) {
-    return classOf(part) === "AsyncFunction";
+    return false;
   }
   seen.add(part);
   const definition = (part as { _zod?: { def: object } })._zod?.def ?? part;
   // Skip `defaultValue`, because reading it would call a user-supplied function.
   return Object.keys(definition).some(
-    (key) => key !== "defaultValue" && hasAsyncPart(Reflect.get(definition, key), seen),
+    (key) => key !== "defaultValue" && hasPart(Reflect.get(definition, key), matches, seen),
   );
 }
 
@@ -100,16 +116,16 @@ export function createStandardCheck(schema: StandardSchema, mayBeRecursive: bool
   if (isAsync(schema)) {
     throw new TypeError(asyncSchemaMessage);
   }
-  // Reviving needs all issues, so stopping early would only add a validation for a schema with dates or bigints.
-  let hasRevived = false;
+  let mayStopEarly: boolean | undefined;
 
   return (value, size, budget) => {
     if (mayBeRecursive && isDeeperThan(value, maxUnmeteredDepth)) {
       validate(schema, withMetering(value, budget));
       // Throw if the budget is exhausted, since the library may have caught the `LimitError`.
       budget.spend(0);
-    } else if (size > maxExplainedSize && !hasRevived) {
-      const result = validateUntilFirstIssue(schema, value);
+    } else if (size > maxExplainedSize) {
+      mayStopEarly ??= !needsAllIssues(schema);
+      const result = mayStopEarly && validateUntilFirstIssue(schema, value);
       if (result) {
         return { ...toOutput(result), input: value };
       }
@@ -117,7 +133,8 @@ export function createStandardCheck(schema: StandardSchema, mayBeRecursive: bool
     const root = { value };
     let result = validate(schema, value);
     while (result.issues && reviveExpected(root, result.issues)) {
-      hasRevived = true;
+      // Reviving needs all issues, so stopping early would only add a validation.
+      mayStopEarly = false;
       result = validate(schema, root.value);
     }
     const output = toOutput(result);
