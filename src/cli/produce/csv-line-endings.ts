@@ -61,14 +61,15 @@ function detectEnding(sample: readonly Line[], table: Table): "cr" | { columns: 
   if (lines.length === 2 && !isFull) {
     return undefined;
   }
-  return { columns: widthOf(looksLikeRows([...first, ...second], table) ? first.slice(0, 1) : second, table) };
+  const isMixed = looksLikeRows(second.length > 2 ? second : [...first, ...second], table);
+  return { columns: widthOf(isMixed ? second.slice(0, 1) : second, table) };
 }
 
-/** Whether records have the same width, and none continues the previous one with a separator, as awk's output does. */
+/** Whether records have the same several columns, and none starts with a separator as in awk's output. */
 function looksLikeRows(records: readonly Line[], table: Table): boolean {
   const widths = new Set(records.map((record) => widthOf([record], table)));
   const continues = ({ data }: Line) => decodeLatin1(data).startsWith(separatorOf(table));
-  return widths.size === 1 && !records.slice(1).some(continues);
+  return widths.size === 1 && !widths.has(1) && !records.slice(1).some(continues);
 }
 
 /** Ends a row at a lone CR only if that leaves complete rows on both sides. */
@@ -143,16 +144,18 @@ class RowJoiner {
   #emitJoined(fragments: readonly Line[]): void {
     const from = fragments.findIndex((fragment) => !isEmpty(fragment));
     const to = fragments.findLastIndex((fragment) => !isEmpty(fragment));
-    if (from === to) {
+    const cells = fragments.slice(from, to + 1);
+    const { name, log, table } = this.#options;
+    // Rows that are all shorter than the header do not add up to one row.
+    if (from === to || (widthOf(cells, table) > this.#columns && looksLikeRows(cells, table))) {
       this.#emitAll(fragments);
       return;
     }
     const { number } = fragments[from] as Line;
-    const { name, log } = this.#options;
     if (this.#strayCount === 0) {
       log(`line ${number} of ${name} has a carriage return in an unquoted cell; such characters stay in their cells`);
     }
-    const parts = fragments.slice(from, to + 1).flatMap(({ data }) => [cr, data]);
+    const parts = cells.flatMap(({ data }) => [cr, data]);
     this.#emitAll(fragments.slice(0, from));
     this.#emit({ data: Buffer.concat(parts.slice(1)), number, end: (fragments[to] as Line).end });
     this.#strayCount += to - from;

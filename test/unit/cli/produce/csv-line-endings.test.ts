@@ -28,6 +28,7 @@ test.each([
   ["a middle cell", ["id,note,n", "1,a\rb,5", "2,c\r\rd\re,6", "3,f,7"], 2],
   ["the first cell", ["note,n", "x,4", "a\rb,5"], 3],
   ["the last cell", ["id,note", "1,a\rb\rc", "2,d"], 2],
+  ["the first cell of the file", ["one\rtwo\rthree,1,x", "b,2,y"], 1],
   ["the first row", ["1,a\rb,5", "2,c,6"], 1],
   ["a row with a quoted cell", ["a,b,c", '"x,y,z",a\rb,5'], 2],
   ["a row below a title", ["Report", "id,note,n", "1,a\rb,5"], 3],
@@ -52,6 +53,15 @@ test("splits complete rows at every combination of line endings, without a warni
   for (const text of texts) {
     expect(await read(text, 3), JSON.stringify(text)).toMatchObject({ rows, warnings: [] });
   }
+});
+
+test.each([
+  "id,n\r,a\r2,b\n3,c\r4,d\r5,e\n",
+  "Report\rid,n\r1,a\r2,b\n3,c\r4,d\r5,e\n",
+  "id,n,v,\n1,a,x\r2,b,y\r3,c,z\r4,d,w\r",
+  "a\rb\rc\nd\re\n",
+])("keeps the rows of the mixed file %j apart", async (text) => {
+  expect(await read(text)).toMatchObject({ rows: text.trim().split(/[\r\n]/), warnings: [] });
 });
 
 test.each(["", "\r", "\n", "\n\n"])("splits the uneven rows of a CR file that ends with %j", async (end) => {
