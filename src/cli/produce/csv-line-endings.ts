@@ -61,7 +61,11 @@ function detectEnding(sample: readonly Line[], table: Table): "cr" | { columns: 
   if (lines.length === 2 && !isFull) {
     return undefined;
   }
-  const isMixed = looksLikeRows(second.length > 2 ? second : [...first, ...second], table);
+  if (second.length > 2 && looksLikeRows(second, table)) {
+    // CR files that each end with an LF have been concatenated.
+    return "cr";
+  }
+  const isMixed = looksLikeRows([...first, ...second], table);
   return { columns: widthOf(isMixed ? second.slice(0, 1) : second, table) };
 }
 
