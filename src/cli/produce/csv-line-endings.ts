@@ -48,15 +48,17 @@ function detectEnding(sample: readonly Line[], table: Table): "cr" | { columns: 
     }
   }
   const [first = [], second = []] = lines;
+  const columns = widthOf(first, table);
+  const wholeLines = lines.slice(0, -1).filter((line) => line.length === 1);
+  if (wholeLines.some((line) => widthOf(line, table) === columns)) {
+    return { columns };
+  }
   if (first[1]?.end === "\r" && looksLikeRows(first.slice(0, 2), table)) {
     return "cr";
   }
   const isFull = sample.length === sampleRecords;
   if (lines.length === 1) {
     return isFull ? "cr" : undefined;
-  }
-  if (first.length === 1) {
-    return { columns: widthOf(first, table) };
   }
   if (lines.length === 2 && !isFull) {
     return undefined;
@@ -80,7 +82,8 @@ function looksLikeRows(records: readonly Line[], table: Table): boolean {
 class RowJoiner {
   readonly #options: CsvOptions;
   #columns: number;
-  #sampledRows = 0;
+  /** The widths of the first rows that have no CR. */
+  readonly #widths: number[] = [];
   /** A complete row that ended with a CR. The following fragments may still belong to its last cell. */
   #row: Line[] = [];
   /** The fragments after `#row`, which are not yet a complete row. */
@@ -102,10 +105,7 @@ class RowJoiner {
       } else if (isContinued || record.end === "\r") {
         this.#addFragment(record);
       } else {
-        // The first line may be a title.
-        if (this.#columns === 1 && this.#sampledRows++ < sampleRecords) {
-          this.#columns = widthOf([record], this.#options.table);
-        }
+        this.#sampleWidth(record);
         this.#emit(record);
       }
     }
@@ -115,6 +115,17 @@ class RowJoiner {
   end(): Line[] {
     this.#endLine();
     return this.#output;
+  }
+
+  /** The first lines may be titles, so the most common width counts. A tie goes to the wider, which splits less. */
+  #sampleWidth(row: Line): void {
+    const widths = this.#widths;
+    if (widths.length < sampleRecords && !isEmpty(row)) {
+      widths.push(widthOf([row], this.#options.table));
+      const countOf = (width: number) => widths.filter((other) => other === width).length;
+      const candidates = [this.#columns, ...widths].filter((width) => width > 1);
+      this.#columns = candidates.sort((a, b) => countOf(b) - countOf(a) || b - a)[0] ?? 1;
+    }
   }
 
   #addFragment(fragment: Line): void {

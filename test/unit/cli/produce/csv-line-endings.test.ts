@@ -32,6 +32,8 @@ test.each([
   ["the first row", ["1,a\rb,5", "2,c,6"], 1],
   ["a row with a quoted cell", ["a,b,c", '"x,y,z",a\rb,5'], 2],
   ["a row below a title", ["Report", "id,note,n", "1,a\rb,5"], 3],
+  ["a row below a title with a comma", ["Report, 2026", "id,note,n", "1,a\rb,5"], 3],
+  ["a row below a short row", ["id,note,n", "1,a", "2,a\rb,5"], 3],
   ["every row, before an added column", ["id,note\r,n", "1,a\r,5", "2,b\r,6"], 1],
   ["every row of three pasted files", ["a,b\r,c\r,d", "1,2\r,3\r,4"], 1],
 ])("keeps a CR in %s, and warns once", async (_, rows, line) => {
@@ -45,6 +47,16 @@ test.each([
     }
   }
 });
+
+test.each(["1,x\ry,p\rq\n2,b,c\n", "1,x\ry,z\n2,p\rq,r\n3,a,b\n"])(
+  "takes the width of %j from a later row",
+  async (text) => {
+    expect(await read(text)).toMatchObject({
+      rows: text.trim().split("\n"),
+      warnings: [expect.stringContaining("line 1")],
+    });
+  },
+);
 
 test("splits complete rows at every combination of line endings, without a warning", async () => {
   const rows = ["id,note", '1,"a\rb"', "2,", "3,c"];
@@ -60,6 +72,7 @@ test.each([
   "Report\rid,n\r1,a\r2,b\n3,c\r4,d\r5,e\n",
   "id,n,v,\n1,a,x\r2,b,y\r3,c,z\r4,d,w\r",
   "a\rb\rc\nd\re\n",
+  "# a, b, c, d\nid,n\n0,z\n1,a\r2,b\r3,c\r4,d\n",
 ])("keeps the rows of the mixed file %j apart", async (text) => {
   expect(await read(text)).toMatchObject({ rows: text.trim().split(/[\r\n]/), warnings: [] });
 });
