@@ -17,6 +17,7 @@ export const faultRanges: Readonly<Record<BrokerFault, VersionRange>> = {
   "resumed-subscription-stops": { to: "0.17" },
   "moved-stream-stays-open": {},
   "killed-broker-loses-log": { to: "0.17" },
+  "log-continues-after-upload": { to: "0.17" },
   "restart-redelivers-old-log": { to: "0.17" },
   "standby-never-takes-over": { to: "0.18" },
   "ack-timeout-is-fixed": { to: "0.16" },
@@ -48,6 +49,7 @@ const protocolFaults: readonly BrokerFault[] = [
  */
 const optInFaults: readonly BrokerFault[] = [
   ...protocolFaults,
+  "log-continues-after-upload",
   "restart-redelivers-old-log",
   "key-shared-name-expires",
   "key-shared-loses-messages",

@@ -63,6 +63,7 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
   // If two brokers load the same topic (see ClusterMetadata.findBroker), the second broker starts with an empty log.
   const log: TopicLog = record.log ?? { messages: [], cursors: new Map(), checkpoints: new Map() };
   record.log = undefined;
+  const uploadedCount = dispatch.faults.has("log-continues-after-upload") ? log.messages.length : 0;
   const oldLog = record.oldLog?.broker === brokerIndex ? record.oldLog.messages : [];
   record.oldLog = undefined;
   const getCursors = () => (dispatch.faults.has("cursor-is-stored-late") ? record.storedCursors : log.cursors);
@@ -224,8 +225,14 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
         log.checkpoints.clear();
       }
       if (cause === "killed" && dispatch.faults.has("killed-broker-loses-log")) {
+        const cursors = new Map<string, bigint>();
         for (const name of record.usedSubscriptions) {
-          reportLoss("killed-broker-loses-log", name, Number(log.cursors.get(name) ?? 0), log.messages.length);
+          const cursor = Number(log.cursors.get(name) ?? 0);
+          reportLoss("killed-broker-loses-log", name, Math.max(cursor, uploadedCount), log.messages.length);
+          cursors.set(name, BigInt(Math.min(cursor, uploadedCount)));
+        }
+        if (uploadedCount > 0) {
+          record.log ??= { ...log, messages: log.messages.slice(0, uploadedCount), cursors };
         }
         if (dispatch.faults.has("restart-redelivers-old-log")) {
           record.oldLog = { broker: brokerIndex, messages: log.messages };

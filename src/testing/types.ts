@@ -185,6 +185,8 @@ export interface WebOptions {
  * - `"blocked-subscription-locks-topic"` (0.15 and earlier): an Ack, Nack or Subscribe call that waits for a blocked
  *   subscription delays the calls of the topic's producers and other subscriptions, until its client cancels it. A
  *   consumer that leaves a blocked subscription and reconnects counts as connected from then on.
+ * - `"log-continues-after-upload"` (0.17 and earlier): with `"killed-broker-loses-log"`, the log continues after the
+ *   last offset in shared storage instead of restarting at 0. The embedded broker uploads a log when its topic moves.
  * - `"restart-redelivers-old-log"` (0.17 and earlier): with `"killed-broker-loses-log"`, a restarted broker first
  *   delivers its old log from a subscription's stored cursor, and then skips its new log up to the end of the old one.
  * - `"canceled-creation-orphans-topic"`: if the CreateProducer call that creates a topic is canceled within 10 ms, the
@@ -208,6 +210,7 @@ export type BrokerFault =
   | "resumed-subscription-stops"
   | "moved-stream-stays-open"
   | "killed-broker-loses-log"
+  | "log-continues-after-upload"
   | "restart-redelivers-old-log"
   | "standby-never-takes-over"
   | "ack-timeout-is-fixed"

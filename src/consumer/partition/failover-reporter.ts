@@ -108,7 +108,7 @@ export class FailoverReporter implements Workaround {
     void mayHaveLost.then((isSuspect) => {
       if (isSuspect && this.#incident === incident) {
         const advice = republishAdvice({ from, to: Number.POSITIVE_INFINITY });
-        this.#warn(session, "BACKLOG_SUSPECT", "may be losing messages", advice);
+        this.#warn(session, "may be losing messages", advice);
       }
     });
   }
@@ -140,32 +140,20 @@ export class FailoverReporter implements Workaround {
     return this.#firstOffset === undefined ? !isEmpty : this.#firstOffset > 0;
   }
 
+  /** Reports no count, because the new log starts after the last uploaded offset, which the client does not know. */
   #onResumed(session: SessionView, { from, mayHaveLost }: Incident, message: DeliveredMessage): void {
-    const range = { from, to: Date.now() };
-    const gaps = session.messages?.gaps;
-    // Only a consumer that receives all messages knows that the start of the new log was skipped.
-    const count = gaps?.next !== undefined && this.position.isInNewLog(message) ? offsetOf(message) : 0;
-    if (count > 0) {
-      gaps?.recordSkippedStart(count, range);
-      session.options.listener.onEvent?.({ type: "missed", count });
-      this.#warn(session, "MESSAGES_MISSED", `lost at least ${count} message(s)`, republishAdvice(range));
-    } else {
-      void mayHaveLost.then(
-        (isSuspect) =>
-          isSuspect && this.#warn(session, "BACKLOG_SUSPECT", "may have lost messages", republishAdvice(range)),
-      );
-    }
+    const advice = republishAdvice({ from, to: Date.now() });
+    const reusesOffset = offsetOf(message) > 0 && this.position.isInNewLog(message);
+    const isLogReplaced = session.messages?.gaps?.next !== undefined && reusesOffset;
+    void mayHaveLost.then(
+      (isSuspect) => (isSuspect || isLogReplaced) && this.#warn(session, "may have lost messages", advice),
+    );
   }
 
-  #warn(
-    { options, driver }: SessionView,
-    code: "BACKLOG_SUSPECT" | "MESSAGES_MISSED",
-    effect: string,
-    advice: string,
-  ): void {
+  #warn({ options, driver }: SessionView, effect: string, advice: string): void {
     const cause = "its broker failed or restarted, and the log may have restarted too";
     const message = `subscription ${options.subscription} on ${options.topicName} ${effect}: ${cause}; ${advice}`;
     this.#report = { suspicion: { code: "BACKLOG_SUSPECT", message }, expiresAt: now() + lossReportTtlMs };
-    driver.events.warn(code, message);
+    driver.events.warn("BACKLOG_SUSPECT", message);
   }
 }

@@ -1,7 +1,7 @@
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { offsetOf } from "../delivery.ts";
 
-/** How far a consumer has read a partition, whose log may restart at offset 0 after a failover. */
+/** How far a consumer has read a partition, whose log may continue at an earlier offset after a failover. */
 export class LogPosition {
   /** The highest offset received from the current log, or -1. */
   offset = -1;

@@ -66,11 +66,6 @@ export class OffsetGaps {
     }
   }
 
-  /** Records a reported loss at the start of a new log, so that `onOtherReplica` can withdraw it. */
-  recordSkippedStart(count: number, range: PublishTimeRange): void {
-    this.#gaps.add({ first: 0, last: count - 1, uncertainSince: now(), isReported: true, ...range });
-  }
-
   /** Treats gaps among the next `windowSize` messages as doubtful. */
   onReconnect(): void {
     this.#countSinceReconnect = 0;

@@ -170,10 +170,10 @@ function backlogGap(position: LogPosition, messages: readonly DeliveredMessage[]
   if (position.offset < 0) {
     return { missing: 0, isComplete: false };
   }
-  // The end of an old log is gone with its broker, so only the start of the new log can be counted.
   const isNewLog = messages.some((message) => position.isInNewLog(message));
-  const start = isNewLog ? 0 : position.offset + 1;
   const offsets = new Set(messages.map(offsetOf).filter((offset) => offset <= position.offset === isNewLog));
+  // A new log starts after the last uploaded offset, which is unknown, so only gaps between its messages count.
+  const start = [...offsets].reduce((lowest, offset) => Math.min(lowest, offset), position.offset + 1);
   const end = [...offsets].reduce((highest, offset) => Math.max(highest, offset + 1), start);
   const missing = end - start - offsets.size;
   return { missing, isComplete: !isNewLog && offsets.size > 0 && missing === 0 };

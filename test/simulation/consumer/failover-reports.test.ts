@@ -10,11 +10,11 @@ const topic = "/default/orders";
 const losesLog: BrokerFault[] = ["killed-broker-loses-log", "cursor-is-stored-late"];
 
 /** A consumer that has handled 30 messages from broker 1, with a cursor stored after the 21st. */
-async function start(sim: Simulation, options: BrokerOptions, consumer: Partial<SubscribeOptions> = {}) {
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3, failoverMs: 5_000, ...options });
+async function start(sim: Simulation, options: BrokerOptions, consumer: Partial<SubscribeOptions> = {}, hasAdmin = false) {
+  const { admin, cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3, failoverMs: 5_000, ...options });
   await cluster.createTopic(topic);
   await cluster.moveTopic(topic, 1);
-  const orders = await danube.subscribe({ topic, subscription: "billing", ...consumer });
+  const orders = await danube.subscribe({ topic, subscription: "billing", ...consumer, ...(hasAdmin && { admin }) });
   const unhandled = new Map<string, number>();
   void orders.run(({ text }) => unhandled.delete(text()));
   const { send } = await sim.spawn().connect().createProducer({ topic });
@@ -60,11 +60,8 @@ describe.each([false, true])("proxy: %s", (proxy) => {
     await sim.sleep(600_000);
     await publish(25);
     await sim.sleep(1_000);
-    expect(reports().map(({ code }) => code)).toEqual([
-      "BACKLOG_SUSPECT",
-      type === "exclusive" ? "MESSAGES_MISSED" : "BACKLOG_SUSPECT",
-    ]);
-    expect(orders.status().missed).toBe(type === "exclusive" ? 21 : 0);
+    expect(reports().map(({ code }) => code)).toEqual(["BACKLOG_SUSPECT", "BACKLOG_SUSPECT"]);
+    expect(orders.status().missed).toBe(0);
     expectCovered();
   });
 
@@ -173,3 +170,31 @@ scenario("an acknowledgement that is never confirmed is reported once", async (s
     { code: "SUBSCRIPTION_SUSPECT", message: expect.stringContaining("acknowledgement") },
   ]);
 });
+
+scenario.each([false, true])(
+  "log-continues-after-upload: history is not counted as lost (admin: %s)",
+  async (sim, hasAdmin) => {
+    const faults: BrokerFault[] = [...losesLog, "log-continues-after-upload"];
+    const { cluster, orders, publish, unhandled, expectCovered } = await start(
+      sim,
+      { faults },
+      { type: "exclusive" },
+      hasAdmin,
+    );
+    await cluster.moveTopic(topic, 2);
+    await sim.sleep(20_000);
+    await publish(4);
+    await sim.sleep(11_000);
+    await publish(3);
+    await cluster.kill(2);
+    await sim.sleep(12_000);
+    await publish(3);
+    await sim.sleep(60_000);
+    await publish(7);
+    await sim.sleep(1_000);
+    expect([unhandled.size, orders.status().missed]).toEqual([hasAdmin ? 0 : 5, 0]);
+    if (!hasAdmin) {
+      expectCovered();
+    }
+  },
+);

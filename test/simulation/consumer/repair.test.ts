@@ -225,7 +225,7 @@ scenario("reports what is lost if the broker dies between the deletion and the r
   await sim.eventually(() => expect(texts).toContain("later"), shortWaitMs);
 });
 
-scenario("reports and counts the loss of each failover", async (sim) => {
+scenario("reports the loss of each failover, whose size is unknown", async (sim) => {
   const { cluster, admin } = await start(sim, { faults: "0.15.1", brokers: 3 });
   const app = sim.spawn();
   // The consumer finds the new owner after the first messages have been published.
@@ -247,9 +247,9 @@ scenario("reports and counts the loss of each failover", async (sim) => {
     await sim.sleep(10_000);
     void cluster.publish(topic, "new");
     await sim.eventually(() => expect(lossReports(app)).toHaveLength(round), 20_000);
-    expect(lossReports(app).at(-1)).toContain("lost at least 7 message(s)");
+    expect(lossReports(app).at(-1)).toContain("may have lost messages");
     expectRangeToCover(lossReports(app).at(-1), lostAt);
-    expect([texts.includes("lost"), danube.status().subscriptions[0]?.missed]).toEqual([false, 7 * round]);
+    expect([texts.includes("lost"), danube.status().subscriptions[0]?.missed]).toEqual([false, 0]);
     await cluster.restart(1);
   }
 });
