@@ -50,6 +50,11 @@ export class FailoverReporter implements Workaround {
     return this.#report && now() < this.#report.expiresAt ? this.#report.suspicion : undefined;
   }
 
+  /** Whether every message since the latest failover may have come from the old log. */
+  isAwaitingNewLog(): boolean {
+    return this.#incident !== undefined;
+  }
+
   onRetry(_: SessionView, error: DanubeError): void {
     this.isBrokerLost ||= this.#consumer !== undefined && isBrokerLost(error);
   }

@@ -198,3 +198,12 @@ scenario.each([false, true])(
     }
   },
 );
+
+scenario.each([[10, 1], [40, 0]] as const)("after a redelivery of the old log, %i new messages give %i stall warnings", async (sim, count, warnings) => {
+  const { cluster, app, publish } = await start(sim, { faults: [...losesLog, "restart-redelivers-old-log"] });
+  await cluster.restart(1);
+  await sim.sleep(5_000);
+  await publish(count);
+  await sim.sleep(30_000);
+  expect(app.warnings("SUBSCRIPTION_SUSPECT")).toHaveLength(warnings);
+});

@@ -30,7 +30,7 @@ export class CursorIsStoredLate implements Workaround {
   #mayHaveCursor = false;
   /** Whether the check in `beforeSubscribe` has to wait until the stream is open. */
   #isCheckDeferred = false;
-  /** The latest failover. Set from the first stream on the new owner until the first message arrives. */
+  /** The latest failover. Set from the first stream on the new owner until a message of the new log arrives. */
   #failover: { checkAt: number } | undefined;
 
   constructor(failovers: FailoverReporter, isDisposable: boolean) {
@@ -68,7 +68,8 @@ export class CursorIsStoredLate implements Workaround {
   }
 
   onMessage(): undefined {
-    this.#failover = undefined;
+    // A restarted broker redelivers the end of its old log even if it then skips the new one.
+    this.#failover = this.#failover && this.#failovers.isAwaitingNewLog() ? { checkAt: now() + idleThresholdMs } : undefined;
     this.suspicion = undefined;
     if (this.#isDisposable && !this.#mayHaveCursor) {
       this.#mayHaveCursor = now() - this.#createdAt >= cursorStoredAfterMs;
@@ -119,7 +120,7 @@ function strandedError({ topicName, subscription }: SessionView["options"]): Dan
 }
 
 function strandedSuspicion({ topicName, subscription, hasAdmin }: SessionView["options"]): Suspicion {
-  const problem = `subscription ${subscription} may be stalled: it has received no messages from ${topicName} since a broker failover`;
+  const problem = `subscription ${subscription} may be stalled: it has received no new messages from ${topicName} since a broker failover`;
   const cause = "Danube 0.17 and earlier can leave the cursor past the end of the new log";
   const adminHint = hasAdmin ? "" : ' (on 0.16 and earlier, pass "admin" to subscribe() to automate this)';
   const fix = `if messages are being published, delete the subscription and subscribe again${adminHint}`;
