@@ -75,11 +75,11 @@ export class SubscriptionWatcher {
   async beforeSubscribe({ target }: Owner, signal: AbortSignal): Promise<"no-response" | undefined> {
     const { cluster, options } = this.#context;
     const isStandby = this.#watched.consumer.status().state === "standby";
-    if (this.#policy.isNew || isStandby || !(await needsRepairs(this.#context, signal))) {
+    if (this.#policy.isNew || !(await needsRepairs(this.#context, signal))) {
       return undefined;
     }
-    // Until the admin API has responded, a witness might never be deleted.
-    if (this.#policy.isKnown()) {
+    // Until the admin API has responded, a witness might never be deleted. A standby has no deliveries to compare.
+    if (this.#policy.isKnown() && !isStandby) {
       // During a repair, a change of witness would leave a gap. The watcher repeats a step that fails, and reports it.
       const steps = [!this.#watched.isRepairing() && this.#openWitness(), this.#policy.restore()];
       const limit = timeLimit(prepareTimeoutMs, signal);
