@@ -43,6 +43,10 @@ export class FailoverReporter implements Workaround {
   /** The publish time of the first message, or the time of the first stream until there is a message. */
   #firstPublishTime = 0;
   #firstOffset: number | undefined;
+  /** Whether a standby saw the active consumer leave before the broker was lost, as it does in a planned move. */
+  #mayHaveMoved: boolean | undefined;
+  /** Whether a failover is to be reported only if no other consumer turns out to have followed the topic. */
+  #isDeferred = false;
   #incident: Incident | undefined;
   #report: { suspicion: Suspicion; expiresAt: number } | undefined;
 
@@ -72,10 +76,33 @@ export class FailoverReporter implements Workaround {
     this.#consumer = { owner: stream.owner, consumerId: stream.consumerId };
     this.isBrokerLost = false;
     this.#wasUnloaded = false;
+    const isDue = this.#isDeferred || (this.hasFailedOver && !this.#mayHaveMoved);
+    this.#isDeferred = this.hasFailedOver && !isDue;
+    this.#mayHaveMoved = undefined;
     // A request reports its own lost reply.
-    if (this.hasFailedOver && !session.options.isDisposable) {
+    if (isDue && !session.options.isDisposable) {
       this.#onFailover(session, stream.owner);
     }
+  }
+
+  onAlive(): void {
+    this.#mayHaveMoved = undefined;
+  }
+
+  onStandbyMiss(hasResponse: boolean): void {
+    this.#mayHaveMoved ??= hasResponse;
+  }
+
+  /** Only the active consumer sees delivery resume, so a standby forgets an incident once it has reported it. */
+  onOtherConsumer(): void {
+    const incident = this.#incident;
+    this.#isDeferred = false;
+    void incident?.mayHaveLost.then(() => {
+      if (this.#incident === incident) {
+        this.#incident = undefined;
+        this.#report = undefined;
+      }
+    });
   }
 
   onMessage(session: SessionView, message: DeliveredMessage): undefined {

@@ -256,9 +256,11 @@ export class Session implements PartitionConsumer, SessionView {
     const isAlive = await this.closing
       .withSignal((signal) => this.driver.isAlive(consumer, signal))
       .catch(() => undefined);
-    if (isAlive) {
-      for (const workaround of this.#workarounds) {
+    for (const workaround of this.#workarounds) {
+      if (isAlive) {
         workaround.onAlive?.(requestedAt);
+      } else if (this.#state === "standby") {
+        workaround.onStandbyMiss?.(isAlive === false);
       }
     }
     return isAlive;
@@ -473,6 +475,7 @@ export class Session implements PartitionConsumer, SessionView {
       losses: this.#streamLossCount,
       takeStream: (streamListener) =>
         this.#withNameLock(signal, () => this.driver.receive(consumer, streamListener, signal)).catch(() => undefined),
+      onOtherConsumer: () => this.#workarounds.forEach((workaround) => void workaround.onOtherConsumer?.()),
       concede: (isCertain) => {
         this.#state = "standby";
         this.markLost(isCertain);

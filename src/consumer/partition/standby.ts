@@ -34,6 +34,8 @@ export interface StreamContention {
   takeStream(listener: ConsumerStreamListener): Promise<ConsumerStream | undefined>;
   /** Yields to another consumer that is, or appears to be, active. */
   concede(isCertain: boolean): void;
+  /** Called whenever a standby finds that another consumer is still active. */
+  onOtherConsumer(): void;
 }
 
 const pollMs = 500;
@@ -75,7 +77,7 @@ export async function standBy(driver: Driver, contention: StreamContention): Pro
  * reported closed, and whether the session has conceded with certainty.
  */
 export async function waitWhileConnected(
-  { isStandby, mayBeTaken, concede, signal }: StreamContention,
+  { isStandby, mayBeTaken, concede, onOtherConsumer, signal }: StreamContention,
   isOpen: () => Promise<boolean | undefined>,
   hasReader?: (closedMs: number, isCertain: boolean) => Promise<boolean>,
 ): Promise<void> {
@@ -100,6 +102,10 @@ export async function waitWhileConnected(
       if ((!hasReader || (await hasReader(closedMs, isCertain))) && hasConceded && !isCertain) {
         isCertain = true;
         concede(true);
+      }
+      // An earlier or shorter stream may belong to a standby that is following the topic.
+      if (isCertain && closedMs === 0 && now() - startedAt >= takeoverDelayMs) {
+        onOtherConsumer();
       }
       closedMs = 0;
     } else if (!isStandby || now() - startedAt >= takeoverDelayMs) {
@@ -177,6 +183,9 @@ async function standByWithProbes(
       await waitFor(untilAborted(streamEnded.signal, signal), probeTimeoutMs);
       if (!probeStream.result) {
         return probeStream.end({ kind: "ended" });
+      }
+      if (probeStream.result.kind === "ended") {
+        contention.onOtherConsumer();
       }
     }
     lastProbeAt = now();

@@ -10,8 +10,18 @@ const topic = "/default/orders";
 const losesLog: BrokerFault[] = ["killed-broker-loses-log", "cursor-is-stored-late"];
 
 /** A consumer that has handled 30 messages from broker 1, with a cursor stored after the 21st. */
-async function start(sim: Simulation, options: BrokerOptions, consumer: Partial<SubscribeOptions> = {}, hasAdmin = false) {
-  const { admin, cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3, failoverMs: 5_000, ...options });
+async function start(
+  sim: Simulation,
+  options: BrokerOptions,
+  consumer: Partial<SubscribeOptions> = {},
+  hasAdmin = false,
+) {
+  const { admin, cluster, app, danube } = await setUp(sim, {
+    generation: "0.15",
+    brokers: 3,
+    failoverMs: 5_000,
+    ...options,
+  });
   await cluster.createTopic(topic);
   await cluster.moveTopic(topic, 1);
   const orders = await danube.subscribe({ topic, subscription: "billing", ...consumer, ...(hasAdmin && { admin }) });
@@ -199,11 +209,45 @@ scenario.each([false, true])(
   },
 );
 
-scenario.each([[10, 1], [40, 0]] as const)("after a redelivery of the old log, %i new messages give %i stall warnings", async (sim, count, warnings) => {
-  const { cluster, app, publish } = await start(sim, { faults: [...losesLog, "restart-redelivers-old-log"] });
-  await cluster.restart(1);
-  await sim.sleep(5_000);
-  await publish(count);
-  await sim.sleep(30_000);
-  expect(app.warnings("SUBSCRIPTION_SUSPECT")).toHaveLength(warnings);
-});
+scenario.each([
+  [10, 1],
+  [40, 0],
+] as const)(
+  "after a redelivery of the old log, %i new messages give %i stall warnings",
+  async (sim, count, warnings) => {
+    const { cluster, app, publish } = await start(sim, { faults: [...losesLog, "restart-redelivers-old-log"] });
+    await cluster.restart(1);
+    await sim.sleep(5_000);
+    await publish(count);
+    await sim.sleep(30_000);
+    expect(app.warnings("SUBSCRIPTION_SUSPECT")).toHaveLength(warnings);
+  },
+);
+
+scenario.each([
+  ["a planned restart", 0, 0],
+  ["a crash", 1, 1],
+  ["a crash just after the active consumer's exit", 1, 2],
+] as const)(
+  "after %s, a standby gives %i reports, and %i in total once it receives messages",
+  async (sim, event, first, total) => {
+    const { cluster, orders, publish, reports } = await start(sim, { faults: losesLog }, { type: "exclusive" });
+    const active = await sim.spawn().connect().subscribe({ topic, subscription: "billing", type: "exclusive" });
+    void active.run(() => {});
+    await sim.sleep(30_000);
+    expect(orders.status().partitions[0]?.state).toBe("standby");
+    if (event !== "a crash") {
+      await (event === "a planned restart" ? cluster.moveTopic(topic, 2) : active.close());
+      await sim.sleep(1_500);
+    }
+    await cluster.kill(1);
+    await sim.sleep(40_000);
+    expect(reports()).toHaveLength(first);
+    await publish(40);
+    await active.close();
+    await sim.sleep(30_000);
+    await publish(5);
+    expect(orders.status().partitions[0]?.state).toBe("attached");
+    expect(reports()).toHaveLength(total);
+  },
+);

@@ -69,11 +69,17 @@ export class CursorIsStoredLate implements Workaround {
 
   onMessage(): undefined {
     // A restarted broker redelivers the end of its old log even if it then skips the new one.
-    this.#failover = this.#failover && this.#failovers.isAwaitingNewLog() ? { checkAt: now() + idleThresholdMs } : undefined;
+    this.#failover =
+      this.#failover && this.#failovers.isAwaitingNewLog() ? { checkAt: now() + idleThresholdMs } : undefined;
     this.suspicion = undefined;
     if (this.#isDisposable && !this.#mayHaveCursor) {
       this.#mayHaveCursor = now() - this.#createdAt >= cursorStoredAfterMs;
     }
+  }
+
+  onOtherConsumer(): void {
+    this.#failover = undefined;
+    this.suspicion = undefined;
   }
 
   onTick(session: SessionView): void {

@@ -39,6 +39,10 @@ export interface Workaround {
   onOpen?(session: SessionView): void;
   /** Called with a time at which the consumer is known to have existed on the broker. */
   onAlive?(time: number): void;
+  /** Called when a standby's health check finds no active consumer, or gets no response. */
+  onStandbyMiss?(hasResponse: boolean): void;
+  /** Called whenever a standby finds that another consumer is still active. */
+  onOtherConsumer?(): void;
   /** Called before the ledger receives the message. Returning `"skip"` discards it. */
   onMessage?(session: SessionView, message: DeliveredMessage): "skip" | undefined;
   /** Called periodically. `isExpiring` is set if a message's lease is about to expire and cannot be extended. */
