@@ -26,7 +26,9 @@ export async function setUp(sim: Simulation, options: BrokerOptions = {}): Promi
 
 /** Returns the bugs of a version, including those that the embedded broker emulates only by name. */
 export function allBugsOf(version: Version): BrokerFault[] {
-  return (Object.keys(faultRanges) as BrokerFault[]).filter((bug) => isWithin(version, faultRanges[bug]));
+  // Tests move a topic to store its cursor. An upload during that move would keep the cursor inside the log.
+  const bugs = (Object.keys(faultRanges) as BrokerFault[]).filter((bug) => bug !== "log-continues-after-upload");
+  return bugs.filter((bug) => isWithin(version, faultRanges[bug]));
 }
 
 /** A timeout that expires before a stream renewal (25 s) or a redelivery (30 s) can hide a bug. */
