@@ -1,0 +1,97 @@
+// Follows "Republish lost messages" in docs/known-issues.md.
+
+import { describe, expect } from "vitest";
+import { allBugsOf, failoverMs, setUp } from "../fixture.ts";
+import { epochMs } from "../harness/clock.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+const topic = "/default/orders";
+const subscription = "billing";
+
+/** Kills the broker of a consumer that has a stored cursor and a backlog. */
+async function crash(sim: Simulation, hasAdmin: boolean) {
+  const faults = allBugsOf("0.15");
+  const { admin, cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3, failoverMs, faults });
+  await cluster.createTopic(topic);
+  await cluster.moveTopic(topic, 1);
+  const outbox: { id: string; sentAt: number }[] = [];
+  const handled: string[] = [];
+
+  async function subscribe() {
+    const opened = await danube.subscribe({ topic, subscription, type: "exclusive", ...(hasAdmin && { admin }) });
+    void opened.run(async ({ text }) => {
+      await app.sleep(30);
+      handled.push(text());
+    });
+    return opened;
+  }
+
+  const orders = await subscribe();
+  const { send } = await sim.spawn().connect().createProducer({ topic });
+
+  async function publish(count: number, intervalMs: number): Promise<void> {
+    for (let i = 0; i < count; i++) {
+      const id = `order-${outbox.length}`;
+      outbox.push({ id, sentAt: epochMs + sim.now() });
+      await send(id, { deduplicationId: id });
+      await sim.sleep(intervalMs);
+    }
+  }
+
+  async function recreateIfSuspect(): Promise<void> {
+    await sim.sleep(15_000);
+    if (!hasAdmin && app.warnings().some(({ code }) => code === "SUBSCRIPTION_SUSPECT")) {
+      await orders.close();
+      // Like the CLI, another process: a deletion in the consumer's process would clear its handled IDs.
+      await sim.spawn().connectAdmin().subscriptions.unsubscribe(topic, subscription);
+      await subscribe();
+    }
+    await sim.sleep(30_000);
+  }
+
+  async function republish(perSecond = 20): Promise<void> {
+    const starts = app.warnings().flatMap(({ message }) => /sent from (\S+Z)/.exec(message)?.[1] ?? []);
+    const from = Math.min(...starts.map(Date.parse));
+    for (const { id } of outbox.filter(({ sentAt }) => sentAt >= from)) {
+      await send(id, { deduplicationId: id });
+      await sim.sleep(1000 / perSecond);
+    }
+    await sim.sleep(30_000);
+  }
+
+  await publish(400, 250);
+  await publish(100, 0);
+  await cluster.kill(1);
+  await sim.sleep(failoverMs + 5_000);
+  const outcome = () => ({
+    lost: outbox.filter(({ id }) => !handled.includes(id)).length,
+    repeated: handled.length - new Set(handled).size,
+  });
+  return { app, publish, recreateIfSuspect, republish, outcome };
+}
+
+describe.each([false, true])("admin: %s", (hasAdmin) => {
+  scenario.each(["busy", "quiet"] as const)(
+    "republishing to a %s topic handles every message once",
+    async (sim, load) => {
+      const { publish, recreateIfSuspect, republish, outcome } = await crash(sim, hasAdmin);
+      expect(outcome().lost).toBeGreaterThan(0);
+      const traffic = publish(load === "busy" ? 300 : 0, 200);
+      await recreateIfSuspect();
+      await Promise.all([republish(), traffic]);
+      await sim.sleep(1_000);
+      expect(outcome()).toEqual({ lost: 0, repeated: 0 });
+    },
+  );
+});
+
+scenario("a slower repetition recovers the messages that a fast one loses", async (sim) => {
+  const { app, publish, recreateIfSuspect, republish, outcome } = await crash(sim, false);
+  await recreateIfSuspect();
+  await Promise.all([republish(1_000), publish(400, 0)]);
+  expect(app.warnings().at(-1)?.message).toContain("the broker skipped");
+  expect(outcome().lost).toBeGreaterThan(0);
+  await republish();
+  expect(outcome()).toEqual({ lost: 0, repeated: 0 });
+});
