@@ -81,6 +81,8 @@ function looksLikeRows(records: readonly Line[], table: Table): boolean {
 /** Ends a row at a lone CR only if that leaves complete rows on both sides. */
 class RowJoiner {
   readonly #options: CsvOptions;
+  /** The width of the header, or of a title above it. */
+  readonly #minColumns: number;
   #columns: number;
   /** The widths of the first rows that have no CR. */
   readonly #widths: number[] = [];
@@ -92,6 +94,7 @@ class RowJoiner {
   #output: Line[] = [];
 
   constructor(columns: number, options: CsvOptions) {
+    this.#minColumns = columns;
     this.#columns = columns;
     this.#options = options;
   }
@@ -123,12 +126,16 @@ class RowJoiner {
     if (widths.length < sampleRecords && !isEmpty(row)) {
       widths.push(widthOf([row], this.#options.table));
       const countOf = (width: number) => widths.filter((other) => other === width).length;
-      const candidates = [this.#columns, ...widths].filter((width) => width > 1);
+      const candidates = [this.#columns, ...widths].filter((width) => width >= Math.max(2, this.#minColumns));
       this.#columns = candidates.sort((a, b) => countOf(b) - countOf(a) || b - a)[0] ?? 1;
     }
   }
 
   #addFragment(fragment: Line): void {
+    if (this.#startsCrRows(fragment)) {
+      this.#columns = this.#minColumns;
+      this.#row = this.#takeNext();
+    }
     const next = this.#next;
     next.fragments.push(copyOf(fragment));
     next.columns += widthOf([fragment], this.#options.table) - 1;
@@ -143,6 +150,14 @@ class RowJoiner {
     if (fragment.end !== "\r" || next.bytes > this.#options.maxBytes) {
       this.#endLine();
     }
+  }
+
+  /** Whether a line starts with two CR-terminated rows that match the header, even if earlier rows were wider. */
+  #startsCrRows(fragment: Line): boolean {
+    const { table } = this.#options;
+    const { fragments, columns } = this.#next;
+    const isSecond = this.#row.length === 0 && fragments.length === 1 && fragment.end === "\r";
+    return isSecond && columns === this.#minColumns && looksLikeRows([...fragments, fragment], table);
   }
 
   #takeNext(): Line[] {

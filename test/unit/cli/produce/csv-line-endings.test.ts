@@ -34,6 +34,7 @@ test.each([
   ["a row below a title", ["Report", "id,note,n", "1,a\rb,5"], 3],
   ["a row below a title with a comma", ["Report, 2026", "id,note,n", "1,a\rb,5"], 3],
   ["a row below a short row", ["id,note,n", "1,a", "2,a\rb,5"], 3],
+  ["a row below many short rows", ["id,note,x,y", "1,a", "2,b", "3,c\rd,e,f"], 4],
   ["every row, before an added column", ["id,note\r,n", "1,a\r,5", "2,b\r,6"], 1],
   ["every row of three pasted files", ["a,b\r,c\r,d", "1,2\r,3\r,4"], 1],
 ])("keeps a CR in %s, and warns once", async (_, rows, line) => {
@@ -87,3 +88,10 @@ test.each(["", "\r", "\n", "\n\n"])("splits the uneven rows of a CR file that en
 test.each(["\n", "\r", "\r\r\n"])("does not wait for the end of a pipe whose rows end with %j", async (end) => {
   expect(await read(`id,note${end}1,a${end}2`, 1)).toMatchObject({ rowsBeforeEnd: 2 });
 });
+
+test.each(["id,name\n1,Smith, J\n2,b\r3,c\r4,d\r5,e\r", "id,name\n1,a,\n2,b,\n3,c\r4,d\r5,e\n"])(
+  "splits rows that match the header after wider rows: %j",
+  async (text) => {
+    expect(await read(text, 7)).toMatchObject({ rows: text.trim().split(/[\r\n]/), warnings: [] });
+  },
+);
