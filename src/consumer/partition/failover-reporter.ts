@@ -38,13 +38,15 @@ export class FailoverReporter implements Workaround {
   /** Whether the current stream is the first one after a failover. */
   hasFailedOver = false;
   #consumer: ConsumerRef | undefined;
+  /** When a call first noticed the latest loss of the broker. */
+  #lostAt = 0;
   /** Whether the owner lacked the subscription before the latest Subscribe. Set only for a key-shared consumer. */
   #wasUnloaded = false;
   /** The publish time of the first message, or the time of the first stream until there is a message. */
   #firstPublishTime = 0;
   #firstOffset: number | undefined;
-  /** Whether a standby saw the active consumer leave before the broker was lost, as it does in a planned move. */
-  #mayHaveMoved: boolean | undefined;
+  /** Whether a standby saw the topic leave its broker before that broker was lost. */
+  #hasMoved: boolean | undefined;
   /** Whether a failover is to be reported only if no other consumer turns out to have followed the topic. */
   #isDeferred = false;
   #incident: Incident | undefined;
@@ -54,13 +56,16 @@ export class FailoverReporter implements Workaround {
     return this.#report && now() < this.#report.expiresAt ? this.#report.suspicion : undefined;
   }
 
-  /** Whether every message since the latest failover may have come from the old log. */
-  isAwaitingNewLog(): boolean {
-    return this.#incident !== undefined;
+  /** Whether this message, and every other one since the latest failover, predates that failover. */
+  isAwaitingNewLog({ publishTime }: DeliveredMessage): boolean {
+    return this.#incident !== undefined && publishTime < this.#lostAt;
   }
 
   onRetry(_: SessionView, error: DanubeError): void {
-    this.isBrokerLost ||= this.#consumer !== undefined && isBrokerLost(error);
+    if (!this.isBrokerLost && this.#consumer !== undefined && isBrokerLost(error)) {
+      this.isBrokerLost = true;
+      this.#lostAt = Date.now();
+    }
   }
 
   async beforeSubscribe({ options, driver }: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
@@ -76,9 +81,9 @@ export class FailoverReporter implements Workaround {
     this.#consumer = { owner: stream.owner, consumerId: stream.consumerId };
     this.isBrokerLost = false;
     this.#wasUnloaded = false;
-    const isDue = this.#isDeferred || (this.hasFailedOver && !this.#mayHaveMoved);
+    const isDue = this.#isDeferred || (this.hasFailedOver && !this.#hasMoved);
     this.#isDeferred = this.hasFailedOver && !isDue;
-    this.#mayHaveMoved = undefined;
+    this.#hasMoved = undefined;
     // A request reports its own lost reply.
     if (isDue && !session.options.isDisposable) {
       this.#onFailover(session, stream.owner);
@@ -86,11 +91,24 @@ export class FailoverReporter implements Workaround {
   }
 
   onAlive(): void {
-    this.#mayHaveMoved = undefined;
+    this.#hasMoved = undefined;
   }
 
-  onStandbyMiss(hasResponse: boolean): void {
-    this.#mayHaveMoved ??= hasResponse;
+  onStandbyMiss({ closing, driver }: SessionView, hasResponse: boolean): void {
+    const consumer = this.#consumer;
+    if (!hasResponse) {
+      this.#hasMoved ??= false;
+    } else if (consumer && this.#hasMoved === undefined) {
+      // The active consumer has followed the topic, or has exited and cannot report a crash.
+      void closing
+        .withSignal((signal) => driver.isOwner(consumer.owner, signal))
+        .catch(() => true)
+        .then((isOwner) => {
+          if (!isOwner && this.#consumer === consumer) {
+            this.#hasMoved ??= true;
+          }
+        });
+    }
   }
 
   /** Only the active consumer sees delivery resume, so a standby forgets an incident once it has reported it. */

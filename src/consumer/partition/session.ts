@@ -260,7 +260,7 @@ export class Session implements PartitionConsumer, SessionView {
       if (isAlive) {
         workaround.onAlive?.(requestedAt);
       } else if (this.#state === "standby") {
-        workaround.onStandbyMiss?.(isAlive === false);
+        workaround.onStandbyMiss?.(this, isAlive === false);
       }
     }
     return isAlive;

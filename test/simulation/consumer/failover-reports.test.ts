@@ -251,3 +251,26 @@ scenario.each([
     expect(reports()).toHaveLength(total);
   },
 );
+
+scenario("a standby reports a crash between the active consumer's exit and its replacement", async (sim) => {
+  const { cluster, publish, reports } = await start(sim, { faults: losesLog }, { type: "exclusive" });
+  const subscribe = () => sim.spawn().connect().subscribe({ topic, subscription: "billing", type: "exclusive" });
+  const active = await subscribe();
+  await sim.sleep(30_000);
+  await active.close();
+  await publish(5);
+  await sim.sleep(1_000);
+  await cluster.kill(1);
+  await subscribe();
+  await sim.sleep(60_000);
+  expect(reports()).toHaveLength(1);
+});
+
+scenario("a message that was sent during the outage shows that a quiet subscription is not stalled", async (sim) => {
+  const { cluster, app, publish, unhandled } = await start(sim, {});
+  await cluster.kill(1);
+  await sim.sleep(1_000);
+  await publish(1);
+  await sim.sleep(60_000);
+  expect([unhandled.size, app.warnings("SUBSCRIPTION_SUSPECT")]).toEqual([0, []]);
+});

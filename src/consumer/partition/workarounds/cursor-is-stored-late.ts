@@ -3,6 +3,7 @@ import { DanubeError } from "../../../errors.ts";
 import { withDetails } from "../../../lib/error-details.ts";
 import { now } from "../../../lib/time.ts";
 import { isLoaded } from "../../../protocol/subscription-probe.ts";
+import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import type { FailoverReporter } from "../failover-reporter.ts";
 import type { SessionView, Suspicion } from "../interfaces.ts";
 import type { Workaround } from "./workaround.ts";
@@ -67,10 +68,10 @@ export class CursorIsStoredLate implements Workaround {
     this.#consumerId = stream?.consumerId;
   }
 
-  onMessage(): undefined {
+  onMessage(_: SessionView, message: DeliveredMessage): undefined {
     // A restarted broker redelivers the end of its old log even if it then skips the new one.
     this.#failover =
-      this.#failover && this.#failovers.isAwaitingNewLog() ? { checkAt: now() + idleThresholdMs } : undefined;
+      this.#failover && this.#failovers.isAwaitingNewLog(message) ? { checkAt: now() + idleThresholdMs } : undefined;
     this.suspicion = undefined;
     if (this.#isDisposable && !this.#mayHaveCursor) {
       this.#mayHaveCursor = now() - this.#createdAt >= cursorStoredAfterMs;

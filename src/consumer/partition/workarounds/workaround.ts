@@ -40,7 +40,7 @@ export interface Workaround {
   /** Called with a time at which the consumer is known to have existed on the broker. */
   onAlive?(time: number): void;
   /** Called when a standby's health check finds no active consumer, or gets no response. */
-  onStandbyMiss?(hasResponse: boolean): void;
+  onStandbyMiss?(session: SessionView, hasResponse: boolean): void;
   /** Called whenever a standby finds that another consumer is still active. */
   onOtherConsumer?(): void;
   /** Called before the ledger receives the message. Returning `"skip"` discards it. */
