@@ -1,7 +1,7 @@
 // For editors and `npx vitest`. The npm scripts select from the same projects with scripts/test.ts.
 import type { ViteUserConfig } from "vitest/config";
-import { configFor } from "./test/runner/config.ts";
-import { selectRuns } from "./test/runner/select.ts";
+import { configFor } from "./test/support/runner/config.ts";
+import { selectRuns } from "./test/support/runner/select.ts";
 
 const config: ViteUserConfig = configFor(selectRuns("quick"));
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { idleProducers, idleSubscriptions } from "../test/unit/support/memory-use.ts";
+import { idleProducers, idleSubscriptions } from "../test/support/memory-use.ts";
 
 const count = 10_000;
 const topics = 1_000;

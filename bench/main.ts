@@ -1,5 +1,5 @@
 // npm run bench: measures the speed and memory use of the client. Not part of npm test, which runs a shorter memory
-// check in test/load/memory.test.ts.
+// check in test/stress/load/memory.test.ts.
 //
 //   npm run bench                 rates: messages per second, and client CPU time per message
 //   npm run bench -- rust         send rates compared with the Rust client, round by round

@@ -1,4 +1,4 @@
-import { growth, heldByTenths, heldByTenthsReceived } from "../test/unit/support/memory-use.ts";
+import { growth, heldByTenths, heldByTenthsReceived } from "../test/support/memory-use.ts";
 
 /**
  * Prints the retained memory after each tenth of `messages` sent, and of `messages` received. Returns whether it stays

@@ -1,5 +1,5 @@
 import { findProgram } from "../scripts/programs.ts";
-import { freePort, startGrpcWebEnvoy } from "../test/interop/programs.ts";
+import { freePort, startGrpcWebEnvoy } from "../test/support/external-programs.ts";
 import { type Connect, loadConnect, toOtherCheckoutRow } from "./checkout.ts";
 import { clientRows } from "./client-rows.ts";
 import { h2loadRows } from "./h2load.ts";

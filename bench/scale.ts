@@ -1,4 +1,4 @@
-import { cpuMicros, large, scaledClients, small } from "../test/unit/support/scale-use.ts";
+import { cpuMicros, large, scaledClients, small } from "../test/support/scale-use.ts";
 import { formatRunInfo, getRunInfo } from "./rounds.ts";
 import { median } from "./table.ts";
 

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import { bundle } from "../test/bundle.ts";
-import { serveWorkerd } from "../test/contract-edge/workerd-process.ts";
+import { serveWorkerd } from "../test/runtimes/contract-edge/workerd-process.ts";
+import { bundle } from "../test/support/bundle.ts";
 import { type Row, warmUpMs } from "./row.ts";
 import type { ServerName } from "./servers.ts";
 import type { WorkerRequest, WorkerResponse } from "./worker.ts";

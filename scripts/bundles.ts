@@ -1,6 +1,6 @@
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
-import { type Condition, optionsFor } from "../test/bundle.ts";
+import { type Condition, optionsFor } from "../test/support/bundle.ts";
 
 /** A typical application and its bundle size limit. */
 export interface Bundle {

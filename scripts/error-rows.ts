@@ -1,10 +1,10 @@
-// Runs the error cases (rows) of test/errors against brokers, and prints the results as tables.
+// Runs the error cases (rows) of test/contract/errors against brokers, and prints the results as tables.
 //
-//   npm run error-rows -- run SETUP          runs a setup's rows and writes test/errors/results/SETUP.json
+//   npm run error-rows -- run SETUP          runs a setup's rows and writes test/contract/errors/results/SETUP.json
 //   npm run error-rows -- run SETUP ROW...   runs only the rows with these ID prefixes, and keeps the other results
 //   npm run error-rows -- table              prints the tables; fails if a row has no result
 //
-// SETUP is "embedded", which needs no preparation, or one of the setups in test/errors/row.ts. For those, start and
+// SETUP is "embedded", which needs no preparation, or one of the setups in test/contract/errors/row.ts. For those, start and
 // configure the brokers manually, and set these environment variables:
 //
 //   DANUBE_TEST_URL         comma-separated broker URLs
@@ -15,15 +15,15 @@
 //   DANUBE_TEST_TOPIC, DANUBE_TEST_SUBJECT
 //                           a topic and a subject created before quorum was lost (no-quorum)
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { runEmbedded } from "../test/errors/embedded.ts";
-import { runRow } from "../test/errors/fixture.ts";
-import { createRealFixture } from "../test/errors/real.ts";
-import { type ErrorRow, type Setup, setups } from "../test/errors/row.ts";
-import { errorRows } from "../test/errors/rows.ts";
+import { runEmbedded } from "../test/contract/errors/embedded.ts";
+import { runRow } from "../test/contract/errors/fixture.ts";
+import { createRealFixture } from "../test/contract/errors/real.ts";
+import { type ErrorRow, type Setup, setups } from "../test/contract/errors/row.ts";
+import { errorRows } from "../test/contract/errors/rows.ts";
 import { type Results, type RowResult, renderTables } from "./error-table.ts";
 import { run as runCommand } from "./run.ts";
 
-const folder = "test/errors/results";
+const folder = "test/contract/errors/results";
 
 const [command, setup, ...idPrefixes] = process.argv.slice(2);
 if (command === "run" && setup !== undefined && (setup === "embedded" || setup in setups)) {

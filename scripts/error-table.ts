@@ -1,5 +1,5 @@
-import { allRpcs, type ErrorRow, type Setup } from "../test/errors/row.ts";
-import { statusName } from "../test/errors/wire.ts";
+import { allRpcs, type ErrorRow, type Setup } from "../test/contract/errors/row.ts";
+import { statusName } from "../test/contract/errors/wire.ts";
 import { renderMarkdownTable } from "./generated-table.ts";
 
 /** The result of running a row against one broker setup or the embedded broker. */
@@ -31,7 +31,7 @@ const legend = `| Column | |
 | Response | Observed on a real broker if possible, otherwise taken from its source code. \`…\` stands for names and numbers. The client matches substrings and ignores case. |
 | DanubeError | The error that the caller receives if the response persists, with the \`outcome\` for sends. A rejected Ack is not reported to the caller; the message is redelivered. |
 | Retried | "6 times" repeats the same call within about 1.5 s. "Until the timeout" (\`sendTimeoutMs\`, \`createTimeoutMs\`) fails with \`TIMEOUT\`, with this error as its \`cause\`; \`subscribe\` fails with \`TOPIC_NOT_FOUND\` directly. |
-| Seen on a real broker | The setups (\`test/errors/row.ts\`) in which Danube 0.15.1 returned the response, or why it could not be reproduced. |
+| Seen on a real broker | The setups (\`test/contract/errors/row.ts\`) in which Danube 0.15.1 returned the response, or why it could not be reproduced. |
 | Embedded broker | Whether the embedded broker returns the response natively or requires fault injection (\`broker.fault\`), and why. |`;
 
 /** Renders the rows as Markdown tables. Throws if a row has no result or an unexpected result. */

@@ -6,8 +6,8 @@
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { parseCLI, startVitest } from "vitest/node";
-import { configFor } from "../test/runner/config.ts";
-import { type Selection, selectors, selectRuns } from "../test/runner/select.ts";
+import { configFor } from "../test/support/runner/config.ts";
+import { type Selection, selectors, selectRuns } from "../test/support/runner/select.ts";
 
 /** Separates our options from those for vitest. */
 function parse(args: string[]): { selection: Selection; vitestArgs: string[] } {
@@ -26,7 +26,9 @@ const [suite = "quick", ...args] = process.argv.slice(2);
 const { selection, vitestArgs } = parse(args);
 const runs = selectRuns(suite, selection);
 if (runs.length === 0) {
-  console.error(`no tests match "${[suite, ...args].join(" ")}"; test/runner/suites.ts lists the suites and options`);
+  console.error(
+    `no tests match "${[suite, ...args].join(" ")}"; test/support/runner/suites.ts lists the suites and options`,
+  );
   process.exit(2);
 }
 const { filter, options } = parseCLI(["vitest", "run", ...vitestArgs]);

@@ -36,8 +36,8 @@ import {
   timer,
 } from "rxjs";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { freePort } from "../../test/interop/programs.ts";
-import { createFixture } from "../../test/unit/support/fixture.ts";
+import { freePort } from "../../test/support/external-programs.ts";
+import { createFixture } from "../../test/support/fixture.ts";
 import { DanubeClient, type DanubeContext, DanubeRecord, DanubeServer } from "./src/index.ts";
 
 type Context = { getPattern(): string; getMetadata(): unknown };

@@ -2,7 +2,7 @@
 import "reflect-metadata";
 import { concat, lastValueFrom, of, throwError } from "rxjs";
 import { expect, onTestFinished, test } from "vitest";
-import { createFixture } from "../../test/unit/support/fixture.ts";
+import { createFixture } from "../../test/support/fixture.ts";
 import {
   respond,
   restore,
@@ -10,7 +10,7 @@ import {
   type StoredMessage,
   setTime,
   stored,
-} from "../../test/unit/support/released.ts";
+} from "../../test/support/released.ts";
 import { DanubeClient, type DanubeContext, DanubeRecord, DanubeServer } from "./src/index.ts";
 
 type Stored = {

@@ -2,7 +2,7 @@ import { Logger } from "@nestjs/common";
 import "reflect-metadata";
 import { concat, delay, lastValueFrom, of, throwError } from "rxjs";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { createFixture, pollOptions } from "../../test/unit/support/fixture.ts";
+import { createFixture, pollOptions } from "../../test/support/fixture.ts";
 import { DanubeClient, DanubeRecord, DanubeServer } from "./src/index.ts";
 
 async function service(add: (server: DanubeServer) => void) {

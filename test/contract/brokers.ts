@@ -1,10 +1,10 @@
 import { afterAll } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
-import { freePort, startEnvoy, startGrpcWebEnvoy } from "../interop/programs.ts";
-import { documentedProxies, type StartProxy } from "../proxies/documented-proxies.ts";
-import { realBrokers } from "../real-brokers.ts";
-import { refusingPort } from "../refusing-port.ts";
-import type { Parameters } from "../runner/suites.ts";
+import { documentedProxies, type StartProxy } from "../support/documented-proxies.ts";
+import { freePort, startEnvoy, startGrpcWebEnvoy } from "../support/external-programs.ts";
+import { realBrokers } from "../support/real-brokers.ts";
+import { refusingPort } from "../support/refusing-port.ts";
+import type { Parameters } from "../support/runner/suites.ts";
 import type { Fixture } from "./fixture.ts";
 
 const proxies: Readonly<Record<NonNullable<Parameters["proxy"]>, StartProxy>> = {

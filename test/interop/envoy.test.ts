@@ -2,7 +2,7 @@ import { type AddressInfo, createConnection, createServer } from "node:net";
 import { connect, type DanubeError, type TransportName } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { afterEach, describe, expect, test } from "vitest";
-import { freePort, type Program, startEnvoy } from "./programs.ts";
+import { freePort, type Program, startEnvoy } from "../support/external-programs.ts";
 
 // Covers failures of Envoy and of the brokers behind it. Envoy itself responds if it cannot reach a broker.
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { sleep } from "../../src/lib/timers.ts";
-import { freePort, type Program, startProgram } from "./programs.ts";
+import { freePort, type Program, startProgram } from "../support/external-programs.ts";
 import { digestOf, type OpenSession, openSession } from "./session.ts";
 
 // Tests against grpc-go, whose servers close connections that reach a maximum age or whose clients ping too often.

@@ -3,7 +3,7 @@ import type { AddressInfo } from "node:net";
 import { connect, type DanubeError } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { afterEach, describe, expect, test } from "vitest";
-import { freePort, type GrpcWebOptions, startEnvoy, startGrpcWebEnvoy } from "./programs.ts";
+import { freePort, type GrpcWebOptions, startEnvoy, startGrpcWebEnvoy } from "../support/external-programs.ts";
 
 // Tests the "fetch" transport through Envoy, configured with examples/edge/envoy.yaml, including its allowlists.
 

@@ -5,12 +5,12 @@ import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import type { CallFailure } from "../../src/transport/call-failure.ts";
 import type { TlsOptions } from "../../src/transport/transport-options.ts";
-import { freePort, type Program, startProgram } from "./programs.ts";
+import { freePort, type Program, startProgram } from "../support/external-programs.ts";
 import { digestOf, openSession, type ResponseSummary } from "./session.ts";
 
 // Tests against nghttpd, the nghttp2 server, with HTTP/2 settings that brokers do not use.
 
-const certificates = fileURLToPath(new URL("../certs", import.meta.url));
+const certificates = fileURLToPath(new URL("../support/certs", import.meta.url));
 const read = (name: string) => readFileSync(join(certificates, name), "utf8");
 const big = Buffer.alloc(3_000_000, "0123456789abc");
 let documents: string;

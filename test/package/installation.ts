@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { environment, expectOutput, run, runOrThrow } from "../../scripts/run.ts";
-import { installRuntime } from "../versions/install.ts";
+import { installRuntime } from "./versions/install.ts";
 
 export const programs: string = resolve("test/package");
 /** The folder of the third-party tools. */

@@ -8,7 +8,6 @@ import { afterAll, beforeAll, describe, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
 import { pack } from "../../scripts/pack.ts";
 import { expectOutput, run, runOrThrow } from "../../scripts/run.ts";
-import { installRuntime } from "../versions/install.ts";
 import {
   checkPackageManagers,
   checkWithPeerVersions,
@@ -17,6 +16,7 @@ import {
   programs,
   tools,
 } from "./installation.ts";
+import { installRuntime } from "./versions/install.ts";
 
 const toolbox = dirname(tools);
 const command = "node_modules/@danube-messaging/client/dist/src/cli/main.js";

@@ -3,7 +3,7 @@ import { pathToFileURL } from "node:url";
 import { expect, inject, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
 import { runOn } from "../../scripts/runtimes.ts";
-import { refusingPort } from "../refusing-port.ts";
+import { refusingPort } from "../support/refusing-port.ts";
 
 const { runtime = "node" } = inject("run");
 

@@ -3,11 +3,11 @@ import type { Danube } from "../../src/entries/main.ts";
 import type { BrokerFault, BrokerOptions } from "../../src/entries/testing.ts";
 import { isWithin, type Version } from "../../src/protocol/features.ts";
 import { faultRanges } from "../../src/testing/broker-faults.ts";
-import { type Connection, createConnection } from "../unit/support/grpc-consumers.ts";
+import { type Connection, createConnection } from "../support/grpc-consumers.ts";
 import type { Application } from "./harness/process.ts";
 import type { SimulatedCluster, Simulation } from "./harness/simulation.ts";
 
-export { denied, failure, texts, warningsOf } from "../unit/support/helpers.ts";
+export { denied, failure, texts, warningsOf } from "../support/helpers.ts";
 
 export interface Fixture {
   cluster: SimulatedCluster;

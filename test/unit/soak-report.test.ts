@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Message } from "../../src/entries/main.ts";
-import { type BugTrigger, BugWindows } from "../soak/bug-windows.ts";
-import { HandledLedger } from "../soak/handled-ledger.ts";
-import { acceptedBy } from "../soak/violations.ts";
+import { type BugTrigger, BugWindows } from "../stress/soak/bug-windows.ts";
+import { HandledLedger } from "../stress/soak/handled-ledger.ts";
+import { acceptedBy } from "../stress/soak/violations.ts";
 
 // The soak test must still detect failures on brokers with known bugs.
 

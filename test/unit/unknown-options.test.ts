@@ -17,7 +17,7 @@ import { createTestContext, createTestMessage, openReader, startBroker } from ".
 import * as web from "../../src/entries/web.ts";
 import * as webFull from "../../src/entries/web-full.ts";
 import { nodeTransports } from "../../src/transport/tables/node.ts";
-import { createFixture } from "./support/fixture.ts";
+import { createFixture } from "../support/fixture.ts";
 
 vi.mock("cloudflare:sockets", () => ({ connect: undefined }));
 

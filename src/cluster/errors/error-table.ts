@@ -70,7 +70,7 @@ export interface ErrorRule<C extends string = CallName> {
   action?: Action;
   /** The outcome of a failed SendMessage call. Default: `"rejected"` for a gRPC status, otherwise `"unknown"`. */
   outcome?: SendOutcome;
-  /** Advice to append to the broker's error message. Examples of broker messages are in test/errors/rows. */
+  /** Advice to append to the broker's error message. Examples of broker messages are in test/contract/errors/rows. */
   hint?: string;
   /** The options that `hint` mentions. */
   options?: readonly string[];

@@ -1,6 +1,6 @@
+import { numberedTexts, take, takeUnacked, textsOf } from "../../support/collect.ts";
 import { equal, ok } from "../assert.ts";
 import type { Case } from "../fixture.ts";
-import { numberedTexts, take, takeUnacked, textsOf } from "./collect.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 const types = ["exclusive", "shared"] as const;

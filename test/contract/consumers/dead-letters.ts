@@ -1,6 +1,6 @@
+import { numberedTexts, take, textsOf } from "../../support/collect.ts";
 import { equal } from "../assert.ts";
 import type { Case } from "../fixture.ts";
-import { numberedTexts, take, textsOf } from "./collect.ts";
 
 export const deadLetterCases: Case[] = [
   {

@@ -1,7 +1,7 @@
 import type { Message, SubscribeOptions, Subscription } from "@danube-messaging/client";
+import { collect, numberedTexts, take, textsOf } from "../../support/collect.ts";
 import { codeOf, equal, ok } from "../assert.ts";
 import { type Case, type CaseContext, withRequiredFeatures } from "../fixture.ts";
-import { collect, numberedTexts, take, textsOf } from "./collect.ts";
 
 type Dispatch = "reliable" | "non-reliable";
 

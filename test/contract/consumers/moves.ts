@@ -1,6 +1,6 @@
+import { numberedTexts, take, takeUnacked, textsOf } from "../../support/collect.ts";
 import { equal } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
-import { numberedTexts, take, takeUnacked, textsOf } from "./collect.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

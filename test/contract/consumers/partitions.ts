@@ -1,7 +1,7 @@
 import type { SubscribeOptions } from "@danube-messaging/client";
+import { collect, numberedTexts, take } from "../../support/collect.ts";
 import { codeOf, equal } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
-import { collect, numberedTexts, take } from "./collect.ts";
 
 const partitions = 3;
 

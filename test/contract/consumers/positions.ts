@@ -1,6 +1,6 @@
+import { collect, numberedTexts, take, textsOf } from "../../support/collect.ts";
 import { equal } from "../assert.ts";
 import { type Case, withRequiredFeatures } from "../fixture.ts";
-import { collect, numberedTexts, take, textsOf } from "./collect.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

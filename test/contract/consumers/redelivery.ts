@@ -1,6 +1,6 @@
+import { collect, numberedTexts, take, textsOf } from "../../support/collect.ts";
 import { equal, ok } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
-import { collect, numberedTexts, take, textsOf } from "./collect.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 /** Creates a reliable topic whose subscription has an ack timeout of 500 ms instead of 30 s. */

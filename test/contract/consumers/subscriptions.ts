@@ -1,7 +1,7 @@
 import { int64, json, type Schema, type SubscribeOptions, text } from "@danube-messaging/client";
+import { collect, numberedTexts, take, textsOf } from "../../support/collect.ts";
 import { codeOf, equal, ok } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
-import { collect, numberedTexts, take, textsOf } from "./collect.ts";
 
 const types = ["shared", "exclusive"] as const;
 

@@ -1,6 +1,6 @@
+import { take, textsOf } from "../../support/collect.ts";
 import { equal } from "../assert.ts";
 import type { Case } from "../fixture.ts";
-import { take, textsOf } from "./collect.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 const create = { dispatch: "reliable" } as const;

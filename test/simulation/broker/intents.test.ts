@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import type { BrokerOptions, NewTopicOptions } from "../../../src/entries/testing.ts";
-import { type Subscriber, subscriber } from "../../unit/support/grpc-consumers.ts";
+import { type Subscriber, subscriber } from "../../support/grpc-consumers.ts";
 import { connectGrpc, ownerOf, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";

@@ -8,7 +8,7 @@ import {
 } from "../../../gen/danube/danube_api_pb.ts";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { subscriber } from "../../unit/support/grpc-consumers.ts";
+import { subscriber } from "../../support/grpc-consumers.ts";
 import { connectGrpc, ownerOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";

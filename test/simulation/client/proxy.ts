@@ -10,7 +10,7 @@ import {
   rst,
   SETTINGS,
   u32,
-} from "../../unit/transport/http2/frames.ts";
+} from "../../support/http2-frames.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
 export interface Http2ProxyOptions {

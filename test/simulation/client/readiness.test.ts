@@ -1,7 +1,7 @@
 import { describe, expect } from "vitest";
 import type { Danube } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../support/collect.ts";
 import { ownerOf, setUp } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";

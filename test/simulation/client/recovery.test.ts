@@ -1,8 +1,8 @@
 import { describe, expect } from "vitest";
 import type { DanubeError } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numberedTexts } from "../../contract/consumers/collect.ts";
-import { trackPromise } from "../../unit/support/outcomes.ts";
+import { numberedTexts } from "../../support/collect.ts";
+import { trackPromise } from "../../support/outcomes.ts";
 import { failoverMs, ownerOf, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";

@@ -1,7 +1,7 @@
 import { describe, expect } from "vitest";
 import type { DanubeError, Producer, ProducerOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { subscriber } from "../../unit/support/grpc-consumers.ts";
+import { subscriber } from "../../support/grpc-consumers.ts";
 import { connectGrpc } from "../fixture.ts";
 import type { LinkShape } from "../harness/link.ts";
 import type { Application, ClientOptions, TimedEvent } from "../harness/process.ts";

@@ -1,8 +1,8 @@
 import { describe, expect } from "vitest";
 import type { ConnectOptions, Danube } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numberedTexts } from "../../contract/consumers/collect.ts";
-import { rejection, trackPromise } from "../../unit/support/outcomes.ts";
+import { numberedTexts } from "../../support/collect.ts";
+import { rejection, trackPromise } from "../../support/outcomes.ts";
 import { allBugsOf } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import type { RunOptions, Subscription } from "../../../src/entries/main.ts";
-import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../support/collect.ts";
 import { denied, setUp, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";

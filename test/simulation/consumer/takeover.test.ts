@@ -1,6 +1,6 @@
 import { describe, expect } from "vitest";
 import type { BrokerGeneration } from "../../../src/entries/testing.ts";
-import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../support/collect.ts";
 import { denied } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";

@@ -1,6 +1,6 @@
 import process from "node:process";
 import { format } from "node:util";
-import type { Random } from "../../unit/support/random.ts";
+import type { Random } from "../../support/random.ts";
 import { epochMs } from "./clock.ts";
 import { type EventLoop, Timer } from "./event-loop.ts";
 

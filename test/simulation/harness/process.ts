@@ -1,6 +1,6 @@
 import type { Admin, AdminOptions } from "../../../src/entries/admin.ts";
 import type { Danube, DanubeEvent } from "../../../src/entries/main.ts";
-import type { Random } from "../../unit/support/random.ts";
+import type { Random } from "../../support/random.ts";
 import type { Clock } from "./clock.ts";
 import { EventLoop, Timer } from "./event-loop.ts";
 import { createGlobals } from "./globals.ts";

@@ -1,7 +1,7 @@
 import process from "node:process";
 import type { BrokerOptions, SuspendableBroker } from "../../../src/entries/testing.ts";
 import type { BugStall, MessageLoss } from "../../../src/testing/fault-effects.ts";
-import { type Random, seeded } from "../../unit/support/random.ts";
+import { type Random, seeded } from "../../support/random.ts";
 import { Clock, epochMs } from "./clock.ts";
 import type { LinkShape } from "./link.ts";
 import { Network } from "./network.ts";

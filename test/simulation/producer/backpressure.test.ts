@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import type { Order } from "../../../src/entries/main.ts";
-import { seeded } from "../../unit/support/random.ts";
+import { seeded } from "../../support/random.ts";
 import { scenario } from "../harness/scenario.ts";
 
 // With a broker that is slower than the senders, ready() applies backpressure and keeps the queue within its limits.

@@ -1,6 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import type { FailureKind } from "../../../src/entries/main.ts";
-import type { Random } from "../../unit/support/random.ts";
+import type { Random } from "../../support/random.ts";
 
 // Call failures, defined independently of the error table so that each checks the other.
 

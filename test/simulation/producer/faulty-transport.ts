@@ -1,5 +1,5 @@
 import type { Transport } from "@connectrpc/connect";
-import type { Random } from "../../unit/support/random.ts";
+import type { Random } from "../../support/random.ts";
 import type { Application } from "../harness/process.ts";
 import type { Simulation } from "../harness/simulation.ts";
 import { Sidecar } from "../sidecar.ts";

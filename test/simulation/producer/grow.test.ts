@@ -1,5 +1,5 @@
 import { describe, expect } from "vitest";
-import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../support/collect.ts";
 import { denied, setUp, texts, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster } from "../harness/simulation.ts";

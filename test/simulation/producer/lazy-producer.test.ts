@@ -1,8 +1,8 @@
 import { describe, expect } from "vitest";
 import type { Danube, DanubeError, ProducerOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { numberedTexts } from "../../contract/consumers/collect.ts";
-import { rejection } from "../../unit/support/outcomes.ts";
+import { numberedTexts } from "../../support/collect.ts";
+import { rejection } from "../../support/outcomes.ts";
 import { ownerOf, setUp } from "../fixture.ts";
 import { epochMs } from "../harness/clock.ts";
 import { scenario } from "../harness/scenario.ts";

@@ -1,7 +1,7 @@
 import { expect } from "vitest";
 import type { CloseOptions, Danube, DanubeError, MessageId, Order, Producer } from "../../../src/entries/main.ts";
 import type { AcceptedMessage } from "../../../src/entries/testing.ts";
-import type { Random } from "../../unit/support/random.ts";
+import type { Random } from "../../support/random.ts";
 import type { Application } from "../harness/process.ts";
 import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 import { FaultyTransport } from "./faulty-transport.ts";

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../support/collect.ts";
 import { failure, setUp, shortWaitMs, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 

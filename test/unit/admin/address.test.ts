@@ -8,7 +8,7 @@ import { type AdminOptions, connectAdmin } from "../../../src/entries/admin.ts";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { selectTransport } from "../../../src/transport/select-transport.ts";
 import { nodeTransports } from "../../../src/transport/tables/node.ts";
-import { refusingPort } from "../../refusing-port.ts";
+import { refusingPort } from "../../support/refusing-port.ts";
 
 const orders = "/default/orders";
 const denied = { code: 7, message: "no binding grants ManageBroker on Cluster" };

@@ -9,7 +9,7 @@ import { connect, type Danube, type SubscribeOptions } from "../../../src/entrie
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { selectTransport } from "../../../src/transport/select-transport.ts";
 import { nodeTransports } from "../../../src/transport/tables/node.ts";
-import { realBrokers } from "../../real-brokers.ts";
+import { realBrokers } from "../../support/real-brokers.ts";
 
 const realAdmin = realBrokers?.adminUrl;
 const deployments = realAdmin ? ["real"] : ["a standalone broker", "a cluster of three", "a cluster of Danube 0.17"];

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { resolveAdminOptions } from "../../../src/admin/options.ts";
 import { type AdminOptions, connectAdmin } from "../../../src/entries/admin.ts";
-import { thrown } from "../support/outcomes.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 const url = "http://127.0.0.1:50051";
 

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { json } from "../../../src/entries/main.ts";
-import { createFixture, denied, failure } from "../support/fixture.ts";
-import { restore, restoreSchemas, type StoredTopic, stored, take } from "../support/released.ts";
+import { createFixture, denied, failure } from "../../support/fixture.ts";
+import { restore, restoreSchemas, type StoredTopic, stored, take } from "../../support/released.ts";
 
 const [orders, refunds, deadLetterTopic] = ["/default/orders", "/default/refunds", "/default/failed"];
 const origin = (topic: string, subscription = "billing") => ({

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { numberedTexts } from "../../contract/consumers/collect.ts";
-import { createFixture, denied, failure, pollOptions, texts } from "../support/fixture.ts";
+import { numberedTexts } from "../../support/collect.ts";
+import { createFixture, denied, failure, pollOptions, texts } from "../../support/fixture.ts";
 
 const topic = "/default/jobs";
 const workers = { topic, subscription: "workers" };

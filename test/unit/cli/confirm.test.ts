@@ -2,7 +2,7 @@ import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
 import { confirmAction } from "../../../src/cli/confirm.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
-import { rejection } from "../support/outcomes.ts";
+import { rejection } from "../../support/outcomes.ts";
 
 function terminal(typed: string, isTTY: boolean = true) {
   const input = Object.assign(new PassThrough(), { isTTY });

@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { resolveConnectOptions } from "../../../src/cli/connection.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
-import { thrown } from "../support/outcomes.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 beforeEach(() => {
   vi.stubEnv("DANUBE_URL", undefined);
@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 afterEach(() => void vi.unstubAllEnvs());
 
-const certificate = fileURLToPath(new URL("../../certs/ca.pem", import.meta.url));
+const certificate = fileURLToPath(new URL("../../support/certs/ca.pem", import.meta.url));
 
 describe("connectOptions", () => {
   test("defaults to the local broker and sets no other options", () => {

@@ -3,7 +3,7 @@ import { createJsonFormatter, createTemplateFormatter, escapeForTerminal } from 
 import type { Payload } from "../../../src/cli/consume/payload.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
 import type { Message } from "../../../src/consumer/message.ts";
-import { thrown } from "../support/outcomes.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 const bytes = Uint8Array.of(0x61, 0xff);
 const message = {

@@ -4,7 +4,7 @@ import { checkTopic } from "../../../src/cluster/names/topic-name.ts";
 import { type ConnectOptions, connect, DanubeError, type WarningEvent } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 import { optionError, withDetails } from "../../../src/lib/error-details.ts";
-import { rejection, thrown } from "../support/outcomes.ts";
+import { rejection, thrown } from "../../support/outcomes.ts";
 
 const errorMessageFor = (options: Parameters<typeof connect>[0]) =>
   toCliMessage(thrown(() => connect(options)) as Error);

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { defineCommand } from "../../../src/cli/command.ts";
 import { wrap } from "../../../src/cli/help.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
-import { rejection } from "../support/outcomes.ts";
+import { rejection } from "../../support/outcomes.ts";
 
 const calls: unknown[] = [];
 const example = defineCommand({

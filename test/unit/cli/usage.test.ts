@@ -9,7 +9,7 @@ import {
 } from "../../../src/cli/usage.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { optionError } from "../../../src/lib/error-details.ts";
-import { rejection, thrown } from "../support/outcomes.ts";
+import { rejection, thrown } from "../../support/outcomes.ts";
 
 describe("parse", () => {
   const options = { name: { type: "string", short: "n" }, quiet: { type: "boolean" } } as const;

@@ -1,6 +1,6 @@
 import { Code, ConnectError, type Interceptor } from "@connectrpc/connect";
 import { expect, test } from "vitest";
-import { createFixture } from "../support/fixture.ts";
+import { createFixture } from "../../support/fixture.ts";
 
 /** Sends a message through an interceptor that throws `thrown`, and returns the error with its chain of causes. */
 async function chainOf(thrown: Error): Promise<Error[]> {

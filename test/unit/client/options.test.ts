@@ -2,7 +2,7 @@ import type { Interceptor } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
 import { brokerMessageLimit, type ConnectOptions, resolveOptions } from "../../../src/client/options.ts";
 import { connect } from "../../../src/entries/main.ts";
-import { thrown } from "../support/outcomes.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 const brokers = "http://127.0.0.1:6650";
 

@@ -12,8 +12,8 @@ import type { Target } from "../../../src/cluster/connections/connection-pool.ts
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { createSweeper } from "../../../src/lib/timers.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
-import { rejection, settled, trackPromise } from "../support/outcomes.ts";
-import { type FakeCall, fakeTransports } from "../support/scripted-brokers.ts";
+import { rejection, settled, trackPromise } from "../../support/outcomes.ts";
+import { type FakeCall, fakeTransports } from "../../support/scripted-brokers.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -10,7 +10,7 @@ import type { StreamListener, StreamRequest } from "../../../src/transport/broke
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
 import { frameMessage } from "../../../src/transport/grpc/messages.ts";
 import { receiveMessages } from "../../../src/wire/delivered-message.ts";
-import { settled } from "../support/outcomes.ts";
+import { settled } from "../../support/outcomes.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { resolveSeeds, splitAddresses } from "../../../src/cluster/routing/brokers-option.ts";
-import { thrown } from "../support/outcomes.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 const [a, b] = ["http://a:1", "http://b:6650"];
 

@@ -6,7 +6,7 @@ import {
   toTokenProvider,
 } from "../../../src/cluster/auth/credentials.ts";
 import { DanubeError } from "../../../src/errors.ts";
-import { rejection } from "../support/outcomes.ts";
+import { rejection } from "../../support/outcomes.ts";
 
 const url = "https://broker:6650";
 const start = 1_700_000_000_000;

@@ -6,11 +6,11 @@ import { DanubeError, type DanubeErrorCode, type SendOutcome } from "../../../sr
 import { type ErrorDetails, withDetails } from "../../../src/lib/error-details.ts";
 import { classifyRegistryError } from "../../../src/registry/errors.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
-import { allRpcs, type Rpc } from "../../errors/row.ts";
-import { errorRows } from "../../errors/rows.ts";
-import { filled, spellings } from "../../errors/wordings.ts";
+import { allRpcs, type Rpc } from "../../contract/errors/row.ts";
+import { errorRows } from "../../contract/errors/rows.ts";
+import { filled, spellings } from "../../contract/errors/wordings.ts";
 
-// Tests error classification in isolation. test/errors covers the same responses from brokers.
+// Tests error classification in isolation. test/contract/errors covers the same responses from brokers.
 
 type AnyCall = Parameters<typeof classifyRegistryError>[0] | ConsumerCall;
 

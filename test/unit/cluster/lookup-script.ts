@@ -2,7 +2,7 @@ import { Code } from "@connectrpc/connect";
 import { TopicLookupResponse_LookupType as LookupType } from "../../../gen/danube/danube_api_pb.ts";
 import type { BrokerClient } from "../../../src/cluster/connections/broker-client.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
-import { brokerClient } from "../support/scripted-brokers.ts";
+import { brokerClient } from "../../support/scripted-brokers.ts";
 
 /** A TopicLookup response. */
 export interface FoundTopic {

@@ -1,7 +1,7 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../src/entries/main.ts";
-import { trackPromise } from "../support/outcomes.ts";
+import { trackPromise } from "../../support/outcomes.ts";
 import { connectTo, type FakeBroker, type FoundTopic, notFound, redirectTo } from "./lookup-script.ts";
 import { a, b, c, fails, lookupAmong, respondWith, topic } from "./lookups.ts";
 

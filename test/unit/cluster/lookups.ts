@@ -8,7 +8,7 @@ import { createTopicWaits } from "../../../src/cluster/routing/topic-waits.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import * as Code from "../../../src/wire/code.ts";
-import { trackPromise } from "../support/outcomes.ts";
+import { trackPromise } from "../../support/outcomes.ts";
 import { type FakeBroker, type FakeBrokers, type FoundTopic, fakeBrokers } from "./lookup-script.ts";
 
 export const a = "http://a:1";

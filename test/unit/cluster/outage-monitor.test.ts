@@ -7,7 +7,7 @@ import { createSeeds } from "../../../src/cluster/routing/seed-selector.ts";
 import { createEventLog, type WarningEvent } from "../../../src/events.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import * as Code from "../../../src/wire/code.ts";
-import { brokerClient } from "../support/scripted-brokers.ts";
+import { brokerClient } from "../../support/scripted-brokers.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {

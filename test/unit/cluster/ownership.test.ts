@@ -3,7 +3,7 @@ import { createOwnership, type Owner } from "../../../src/cluster/routing/owners
 import { DanubeError } from "../../../src/errors.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { createSweeper } from "../../../src/lib/timers.ts";
-import { rejection, settled, trackPromise } from "../support/outcomes.ts";
+import { rejection, settled, trackPromise } from "../../support/outcomes.ts";
 
 const topic = "/default/t";
 const cause = new DanubeError("UNAVAILABLE", "gone");

@@ -3,8 +3,8 @@ import { describe, expect, test } from "vitest";
 import { waitForAnySeed } from "../../../src/cluster/health/ready.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
-import { rejection } from "../support/outcomes.ts";
-import { brokerClient } from "../support/scripted-brokers.ts";
+import { rejection } from "../../support/outcomes.ts";
+import { brokerClient } from "../../support/scripted-brokers.ts";
 
 /** Fake brokers that fail with the given error, or succeed if it is `undefined`. */
 function fakeBrokers(responses: Record<string, Error | undefined>) {

@@ -3,7 +3,7 @@ import type { Action } from "../../../src/cluster/errors/error-table.ts";
 import { type RecoveryOptions, recover } from "../../../src/cluster/errors/recovery.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { createEventLog } from "../../../src/events.ts";
-import { settled, trackPromise } from "../support/outcomes.ts";
+import { settled, trackPromise } from "../../support/outcomes.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

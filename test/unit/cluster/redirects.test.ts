@@ -1,7 +1,7 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../src/entries/main.ts";
-import { settled, trackPromise } from "../support/outcomes.ts";
+import { settled, trackPromise } from "../../support/outcomes.ts";
 import { connectTo, redirectTo } from "./lookup-script.ts";
 import { a, b, c, fails, laterListing, listing, lookupAmong, respondWith, topic } from "./lookups.ts";
 

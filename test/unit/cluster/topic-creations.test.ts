@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from "vitest";
 import { NewTopics } from "../../../src/cluster/routing/new-topics.ts";
 import { createCreationState, createTopicCreations } from "../../../src/cluster/topics/topic-creations.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
-import { rejection, settled, trackPromise } from "../support/outcomes.ts";
+import { rejection, settled, trackPromise } from "../../support/outcomes.ts";
 
 const topic = "/default/t";
 const neverAborted = () => new AbortController().signal;

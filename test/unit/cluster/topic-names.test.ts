@@ -4,7 +4,7 @@ import { connect } from "../../../src/entries/main.ts";
 import { hasFeature } from "../../../src/protocol/features.ts";
 import { generations, versionOf } from "../../../src/testing/generations.ts";
 import { startBroker } from "../../../src/testing/start.ts";
-import { rejection } from "../support/outcomes.ts";
+import { rejection } from "../../support/outcomes.ts";
 
 // These names require Danube 0.17 or later. test/contract/names.ts covers those versions.
 

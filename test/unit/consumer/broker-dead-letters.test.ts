@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
-import { run } from "../support/command.ts";
+import { run } from "../../support/command.ts";
 
 // Danube 0.17 or later writes the dead letters of each partition to a separate topic.
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Message } from "../../../src/entries/main.ts";
-import { createFixture, texts } from "../support/fixture.ts";
+import { createFixture, texts } from "../../support/fixture.ts";
 
 const topic = "/default/orders";
 const billing = { topic, subscription: "billing" };

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { seek } from "../../../src/admin/seek.ts";
-import { numberedTexts } from "../../contract/consumers/collect.ts";
-import { createFixture, denied, failure, pollOptions, texts, warningsOf } from "../support/fixture.ts";
+import { numberedTexts } from "../../support/collect.ts";
+import { createFixture, denied, failure, pollOptions, texts, warningsOf } from "../../support/fixture.ts";
 
 const topic = "/default/orders";
 const late = { topic, subscription: "late", from: "beginning" } as const;

@@ -3,7 +3,7 @@ import * as api from "@opentelemetry/api";
 import { expect, test } from "vitest";
 import type { HandlerContext, Message } from "../../../src/entries/main.ts";
 import { openTelemetry } from "../../../src/entries/otel.ts";
-import { createFixture, failure } from "../support/fixture.ts";
+import { createFixture, failure } from "../../support/fixture.ts";
 
 const topic = "/default/orders";
 const dead = "/default/failed";

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { connect, type DanubeEvent } from "../../../src/entries/main.ts";
 import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
-import { rejection } from "../support/outcomes.ts";
+import { rejection } from "../../support/outcomes.ts";
 
 // Subscription tests for the embedded broker only. The cases in test/contract/consumers also run on real brokers.
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createFixture, denied, failure, texts } from "../support/fixture.ts";
+import { createFixture, denied, failure, texts } from "../../support/fixture.ts";
 
 const topic = "/default/news";
 const page = { topic, subscription: "page", temporary: true, create: { dispatch: "reliable", partitions: 3 } } as const;

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { bundle } from "../../bundle.ts";
+import { bundle } from "../../support/bundle.ts";
 
-// Checks how bundlers resolve the package's export conditions. For Workers, see test/workers/entry.test.ts.
+// Checks how bundlers resolve the package's export conditions. For Workers, see test/runtimes/workers/entry.test.ts.
 
-const page = new URL("../../browser/failures-page.ts", import.meta.url);
+const page = new URL("../../runtimes/browser/failures-page.ts", import.meta.url);
 
 test.each(["browser", "edge-light"] as const)(
   "the %s export condition resolves to the runtime-independent web entry point",

@@ -15,7 +15,7 @@ import type { EmbeddedBroker } from "../../../src/testing/types.ts";
 import { dialNode } from "../../../src/transport/dial/node.ts";
 import type { BuiltInTransport, TransportTable } from "../../../src/transport/select-transport.ts";
 import { socketTransport } from "../../../src/transport/socket/transport.ts";
-import { rejection } from "../support/outcomes.ts";
+import { rejection } from "../../support/outcomes.ts";
 
 // Checks which features the publish-only build includes. It runs over Node sockets here.
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { createBufferPool, type PooledBuffer } from "../../../src/lib/buffer-pool.ts";
-import { seeded } from "../support/random.ts";
+import { seeded } from "../../support/random.ts";
 
 interface Allocation {
   buffer: PooledBuffer;

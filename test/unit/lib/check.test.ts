@@ -9,7 +9,7 @@ import {
   checkSignal,
   checkString,
 } from "../../../src/lib/check.ts";
-import { thrown } from "../support/outcomes.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 type Check = (value: unknown) => void;
 

@@ -3,7 +3,7 @@ import { type ConnectOptions, connect, int64, json, type ProducerOptions, text }
 import { startBroker } from "../../../src/entries/testing.ts";
 import { classOf, isBytes, isError, isPlainObject, isTypeError } from "../../../src/lib/cross-realm.ts";
 import { avro } from "../../../src/schema/avro/avro.ts";
-import { foreign, polyfilledSignal } from "../support/foreign.ts";
+import { foreign, polyfilledSignal } from "../../support/foreign.ts";
 
 describe("type guards", () => {
   test("recognize values from another realm", () => {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { createDeadlines, type DeadlineItem } from "../../../src/lib/deadlines.ts";
-import { settled } from "../support/outcomes.ts";
+import { settled } from "../../support/outcomes.ts";
 
 interface Item extends DeadlineItem<Item> {
   name: string;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { createEventLoopRef } from "../../../src/lib/event-loop.ts";
-import { settled } from "../support/outcomes.ts";
+import { settled } from "../../support/outcomes.ts";
 
 function setUp() {
   const applied: boolean[] = [];

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { hedge } from "../../../src/lib/hedge.ts";
-import { settled, trackPromise } from "../support/outcomes.ts";
+import { settled, trackPromise } from "../../support/outcomes.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { createInFlightWindow, type InFlightItem, type InFlightOrder } from "../../../src/lib/in-flight.ts";
-import { seeded } from "../support/random.ts";
+import { seeded } from "../../support/random.ts";
 
 interface Item extends InFlightItem {
   number: number;

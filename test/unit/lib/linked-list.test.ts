@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { createLinkedList, type LinkedItem } from "../../../src/lib/linked-list.ts";
-import { seeded } from "../support/random.ts";
+import { seeded } from "../../support/random.ts";
 
 interface Item extends LinkedItem<Item> {
   n: number;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { createQueue } from "../../../src/lib/queue.ts";
-import { seeded } from "../support/random.ts";
+import { seeded } from "../../support/random.ts";
 
 describe("createQueue", () => {
   test("returns items in FIFO order", () => {

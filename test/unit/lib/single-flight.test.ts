@@ -2,7 +2,7 @@ import { getEventListeners } from "node:events";
 import { describe, expect, test, vi } from "vitest";
 import { unlessAborted } from "../../../src/lib/abort.ts";
 import { singleFlight } from "../../../src/lib/single-flight.ts";
-import { rejection, settled, trackPromise } from "../support/outcomes.ts";
+import { rejection, settled, trackPromise } from "../../support/outcomes.ts";
 
 /** A work function whose runs the test settles manually. */
 function createManualOperation<V>() {

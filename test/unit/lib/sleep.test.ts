@@ -1,7 +1,7 @@
 import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { sleep } from "../../../src/lib/timers.ts";
-import { settled, trackPromise } from "../support/outcomes.ts";
+import { settled, trackPromise } from "../../support/outcomes.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

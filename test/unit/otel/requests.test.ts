@@ -1,7 +1,7 @@
 import * as api from "@opentelemetry/api";
 import { expect, test } from "vitest";
 import { openTelemetry } from "../../../src/entries/otel.ts";
-import { createFixture } from "../support/fixture.ts";
+import { createFixture } from "../../support/fixture.ts";
 import { startSdk } from "./sdk.ts";
 
 const [topic, replies] = ["/default/prices", "/default/_replies"];

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { CallFailure, type ProducerOptions } from "../../../src/entries/main.ts";
-import { rejection, settled, trackPromise } from "../support/outcomes.ts";
-import { type Handler, scriptedClient } from "../support/scripted-cluster.ts";
+import { rejection, settled, trackPromise } from "../../support/outcomes.ts";
+import { type Handler, scriptedClient } from "../../support/scripted-cluster.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

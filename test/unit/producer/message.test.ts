@@ -13,8 +13,8 @@ import {
 import { encodedSize, type MessageAddress, type MessageFields } from "../../../src/producer/message-encoder.ts";
 import { defaultSchema, int64 } from "../../../src/schema/primitives.ts";
 import { utf8Length } from "../../../src/wire/bytes.ts";
-import { check, choices } from "../support/property.ts";
-import type { Random } from "../support/random.ts";
+import { check, choices } from "../../support/property.ts";
+import type { Random } from "../../support/random.ts";
 
 const maxUint64 = 2n ** 64n - 1n;
 // The first and last code point of each UTF-8 length, and those adjacent to the surrogates.

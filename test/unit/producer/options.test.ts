@@ -8,7 +8,7 @@ import {
 } from "../../../src/producer/options.ts";
 import { reliable } from "../../../src/protocol/dispatch.ts";
 import { defaultSchema, text } from "../../../src/schema/primitives.ts";
-import { thrown } from "../support/outcomes.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 const topic = "/default/topic";
 const defaults = { createTimeoutMs: 111, sendTimeoutMs: 222 };

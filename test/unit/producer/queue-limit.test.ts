@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { createQueueLimit } from "../../../src/producer/pipeline/queue-limit.ts";
-import { settled, trackPromise } from "../support/outcomes.ts";
-import { seeded } from "../support/random.ts";
+import { settled, trackPromise } from "../../support/outcomes.ts";
+import { seeded } from "../../support/random.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

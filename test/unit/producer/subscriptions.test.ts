@@ -2,7 +2,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { type ConnectOptions, connect, type DanubeEvent, type ProducerOptions } from "../../../src/entries/main.ts";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
-import { createFixture, texts as nextTexts } from "../support/fixture.ts";
+import { createFixture, texts as nextTexts } from "../../support/fixture.ts";
 
 // Covers producers that start before the consumers of a reliable topic.
 

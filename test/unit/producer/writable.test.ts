@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { createWritable } from "../../../src/producer/writable.ts";
-import { rejection, settled, trackPromise } from "../support/outcomes.ts";
+import { rejection, settled, trackPromise } from "../../support/outcomes.ts";
 
 const id = { topic: "/default/t", producer: "p", session: "s", sequence: 1n };
 

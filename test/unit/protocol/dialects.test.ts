@@ -16,8 +16,8 @@ import type { Schema, SchemaVersion } from "../../../src/schema/schema.ts";
 import { decode } from "../../../src/testing/prost.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import type { Generation } from "../../../src/wire/generation.ts";
-import { rejection } from "../support/outcomes.ts";
-import { type Handler, protocolOf, scriptedCluster } from "../support/scripted-cluster.ts";
+import { rejection } from "../../support/outcomes.ts";
+import { type Handler, protocolOf, scriptedCluster } from "../../support/scripted-cluster.ts";
 
 const target = { url: "http://a:1", behindProxy: undefined };
 const limits = { timeoutMs: 1_000, signal: new AbortController().signal };

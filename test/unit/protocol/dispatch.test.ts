@@ -5,7 +5,7 @@ import { hasFeature } from "../../../src/protocol/features.ts";
 import { generations, versionOf } from "../../../src/testing/generations.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../src/testing/types.ts";
-import { rejection } from "../support/outcomes.ts";
+import { rejection } from "../../support/outcomes.ts";
 
 // Brokers reveal a topic's dispatch strategy only by rejecting a mismatch. Covers all versions that check it.
 

@@ -6,8 +6,8 @@ import type { Dialect } from "../../../src/protocol/dialect.ts";
 import { createFixedProtocol } from "../../../src/protocol/fixed-protocol.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import type { Generation } from "../../../src/wire/generation.ts";
-import { rejection } from "../support/outcomes.ts";
-import { scriptedCluster } from "../support/scripted-cluster.ts";
+import { rejection } from "../../support/outcomes.ts";
+import { scriptedCluster } from "../../support/scripted-cluster.ts";
 
 const target = { url: "http://a:1", behindProxy: undefined };
 const other = { url: "http://b:1", behindProxy: undefined };

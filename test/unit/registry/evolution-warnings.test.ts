@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { json } from "../../../src/entries/main.ts";
-import { createFixture } from "../support/fixture.ts";
+import { createFixture } from "../../support/fixture.ts";
 
 const schemaFor = (type: string) => ({ type: "object", properties: { a: { type: "array", items: { type } } } });
 

@@ -5,8 +5,8 @@ import { createSchemaResolver } from "../../../src/registry/resolve.ts";
 import type { Schema } from "../../../src/schema/schema.ts";
 import { sha256, toCanonicalJson } from "../../../src/testing/schema/json.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
-import { rejection, settled, trackPromise } from "../support/outcomes.ts";
-import { type Handler, scriptedCluster } from "../support/scripted-cluster.ts";
+import { rejection, settled, trackPromise } from "../../support/outcomes.ts";
+import { type Handler, scriptedCluster } from "../../support/scripted-cluster.ts";
 
 beforeEach(() => void vi.useRealTimers());
 

@@ -6,8 +6,8 @@ import { createSchemas } from "../../../src/registry/create-schemas.ts";
 import { createRegistryClient } from "../../../src/registry/registry-client.ts";
 import type { Schemas } from "../../../src/registry/schemas.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
-import { rejection, trackPromise } from "../support/outcomes.ts";
-import { type Handler, protocolOf, scriptedCluster } from "../support/scripted-cluster.ts";
+import { rejection, trackPromise } from "../../support/outcomes.ts";
+import { type Handler, protocolOf, scriptedCluster } from "../../support/scripted-cluster.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

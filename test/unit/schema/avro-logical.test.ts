@@ -3,8 +3,8 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { createAvroTextDecoder } from "../../../src/cli/consume/avro-text.ts";
 import { createAvroJsonEncoder } from "../../../src/cli/produce/avro-lines.ts";
 import { avro } from "../../../src/entries/avro.ts";
-import { createFixture, warningsOf } from "../support/fixture.ts";
-import { check } from "../support/property.ts";
+import { createFixture, warningsOf } from "../../support/fixture.ts";
+import { check } from "../../support/property.ts";
 
 const record = (fields: object, name = "R") => ({
   type: "record",

@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type AvroEncoding, avro } from "../../../src/schema/avro/avro.ts";
-import { check, choices } from "../support/property.ts";
-import type { Random } from "../support/random.ts";
+import { check, choices } from "../../support/property.ts";
+import type { Random } from "../../support/random.ts";
 
 // Property test: any value that encode() accepts decodes to an equal value, in every encoding.
 

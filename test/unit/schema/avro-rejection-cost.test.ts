@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { avro } from "../../../src/schema/avro/avro.ts";
 import { compileWriter } from "../../../src/schema/avro/types.ts";
 import { JsonValue, toAvroValue } from "../../../src/schema/avro/values.ts";
-import { binaryInputs, deflatedContainer } from "../../fuzz/costly/binary.ts";
+import { binaryInputs, deflatedContainer } from "../../stress/fuzz/costly/binary.ts";
 
 const array = (items: unknown): object => ({ type: "array", items });
 const record = (fields: object): object => ({

@@ -1,7 +1,7 @@
 import avsc from "avsc";
 import { describe, expect, test } from "vitest";
 import { type AvroEncoding, avro } from "../../../src/schema/avro/avro.ts";
-import { thrown } from "../support/outcomes.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 const user = {
   type: "record",

@@ -2,7 +2,7 @@ import { BytesValueSchema } from "@bufbuild/protobuf/wkt";
 import { expect, test } from "vitest";
 import { bytes, json } from "../../../src/entries/main.ts";
 import { protobuf } from "../../../src/entries/protobuf.ts";
-import { createFixture } from "../support/fixture.ts";
+import { createFixture } from "../../support/fixture.ts";
 
 const topic = "/default/t";
 const buffer = () => new TextEncoder().encode("abcd").buffer;

@@ -6,8 +6,8 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { avro } from "../../../src/schema/avro/avro.ts";
 import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
-import { check } from "../support/property.ts";
-import { type Random, seeded } from "../support/random.ts";
+import { check } from "../../support/property.ts";
+import { type Random, seeded } from "../../support/random.ts";
 
 // Property tests with the bare libraries as oracles: the client sends what they carry unchanged, and reads it as they
 // do, even with an older schema that has only the first column.

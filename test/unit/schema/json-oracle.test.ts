@@ -11,7 +11,7 @@ import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { json } from "../../../src/schema/json/json.ts";
 import type { Result, StandardSchema } from "../../../src/schema/json/standard/standard-schema.ts";
-import { check } from "../support/property.ts";
+import { check } from "../../support/property.ts";
 
 interface Library<S = unknown> {
   readonly number: S;

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { json } from "../../../src/schema/json/json.ts";
 import { createJsonSchemaValidator } from "../../../src/schema/json/validator.ts";
 import { createValidationBudget } from "../../../src/schema/limits.ts";
-import { rejection, thrown } from "../support/outcomes.ts";
+import { rejection, thrown } from "../../support/outcomes.ts";
 
 const order = {
   type: "object",

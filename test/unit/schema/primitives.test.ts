@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { bytes, defaultSchema, double, int64, text } from "../../../src/schema/primitives.ts";
 import type { Schema } from "../../../src/schema/schema.ts";
-import { thrown } from "../support/outcomes.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 const typeError = (fn: () => unknown) => {
   const error = thrown(fn);

@@ -12,7 +12,7 @@ import {
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
-import { check, unicode } from "../support/property.ts";
+import { check, unicode } from "../../support/property.ts";
 
 const imports = {
   "google/protobuf/timestamp.proto": file_google_protobuf_timestamp,

@@ -9,7 +9,7 @@ import {
 import protobufjs from "protobufjs";
 import { describe, expect, test } from "vitest";
 import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
-import { binaryInputs } from "../../fuzz/costly/binary.ts";
+import { binaryInputs } from "../../stress/fuzz/costly/binary.ts";
 
 const imports = {
   "google/protobuf/wrappers.proto": file_google_protobuf_wrappers,

@@ -4,7 +4,7 @@ import { DurationSchema, FileDescriptorSetSchema, TimestampSchema } from "@bufbu
 import { describe, expect, test } from "vitest";
 import { StreamMessageSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
-import { thrown } from "../support/outcomes.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 describe("protobuf", () => {
   test("encodes both Protobuf messages and plain objects", () => {

@@ -2,9 +2,9 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { json } from "../../../src/entries/main.ts";
 import { avro } from "../../../src/schema/avro/avro.ts";
-import { run } from "../support/command.ts";
-import { createFixture } from "../support/fixture.ts";
-import { folderWith } from "../support/folder.ts";
+import { run } from "../../support/command.ts";
+import { createFixture } from "../../support/fixture.ts";
+import { folderWith } from "../../support/folder.ts";
 
 const record = (name: string, fields: object) => ({
   type: "record",

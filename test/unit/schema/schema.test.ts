@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { connect, ownSchema } from "../../../src/entries/main.ts";
 import { connect as connectSmall } from "../../../src/entries/web.ts";
-import { refusingPort } from "../../refusing-port.ts";
+import { refusingPort } from "../../support/refusing-port.ts";
 
 const encode = () => new Uint8Array(0);
 

@@ -5,7 +5,7 @@ import { json } from "../../../src/entries/main.ts";
 import { toPortablePattern } from "../../../src/schema/json/standard/portable-pattern.ts";
 import { createJsonSchemaValidator } from "../../../src/schema/json/validator.ts";
 import { createValidationBudget } from "../../../src/schema/limits.ts";
-import { check } from "../support/property.ts";
+import { check } from "../../support/property.ts";
 import { build, grammars, schemasOf } from "./standard-arbitraries.ts";
 
 const at = (parent: unknown, key: string) => Object(parent)[key];

@@ -5,7 +5,7 @@ import * as v from "valibot";
 import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import { json } from "../../../src/entries/main.ts";
-import { createFixture, warningsOf } from "../support/fixture.ts";
+import { createFixture, warningsOf } from "../../support/fixture.ts";
 
 const topic = "/default/orders";
 const billing = { topic, subscription: "billing", create: { dispatch: "reliable" } } as const;

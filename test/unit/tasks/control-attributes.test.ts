@@ -3,8 +3,8 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { avro } from "../../../src/entries/avro.ts";
 import type { Message, SendOptions } from "../../../src/entries/main.ts";
 import { type ControlKind, type ControlOperation, preservedKinds } from "../../../src/wire/control-attributes.ts";
-import { run } from "../support/command.ts";
-import { createFixture, denied, failure, pollOptions, warningsOf } from "../support/fixture.ts";
+import { run } from "../../support/command.ts";
+import { createFixture, denied, failure, pollOptions, warningsOf } from "../../support/fixture.ts";
 
 const topic = "/default/orders";
 const [events, replies, dead] = ["/default/events", "/default/answers", "/default/dead"];

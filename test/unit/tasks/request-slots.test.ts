@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { RequestSlots } from "../../../src/requester/request-slots.ts";
-import { numberedTexts } from "../../contract/consumers/collect.ts";
+import { numberedTexts } from "../../support/collect.ts";
 
 test("assigns a free request slot to the topic with the fewest requests in flight", async () => {
   const slots = new RequestSlots();

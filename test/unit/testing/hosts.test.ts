@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { resolveBrokerOptions } from "../../../src/testing/options.ts";
-import { thrown } from "../support/outcomes.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 describe("the embedded broker's host", () => {
   test.each([

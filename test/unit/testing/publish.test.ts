@@ -3,7 +3,7 @@ import type { DanubeError } from "../../../src/errors.ts";
 import { hashModulo } from "../../../src/producer/routing.ts";
 import { openReader } from "../../../src/testing/open-reader.ts";
 import { startBroker } from "../../../src/testing/start.ts";
-import { rejection } from "../support/outcomes.ts";
+import { rejection } from "../../support/outcomes.ts";
 
 const topic = "/default/orders";
 

@@ -15,7 +15,7 @@ import type { CallFailure } from "../../../src/transport/call-failure.ts";
 import type { ConnectTransport } from "../../../src/transport/connect/adapter.ts";
 import { createFetchConnectTransport } from "../../../src/transport/fetch/intercepted.ts";
 import { fetchTransport } from "../../../src/transport/fetch/transport.ts";
-import { unaryBytes } from "../support/unary-bytes.ts";
+import { unaryBytes } from "../../support/unary-bytes.ts";
 
 // Tests proxy responses with both the native call path and Connect.
 

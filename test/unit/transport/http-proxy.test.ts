@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { expect, test } from "vitest";
 import { parseProxy } from "../../../src/transport/dial/http-proxy.ts";
-import { thrown } from "../support/outcomes.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 test.each([
   ["http://proxy:3128", { name: "http://proxy:3128", host: "proxy", port: 3128 }],

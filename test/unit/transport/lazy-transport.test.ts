@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Cancelable, StreamingTransport, UnaryRequest } from "../../../src/transport/broker-transport.ts";
 import { lazyTransport } from "../../../src/transport/lazy-transport.ts";
-import { anyRpc } from "../support/unary-bytes.ts";
+import { anyRpc } from "../../support/unary-bytes.ts";
 
 function setUp(failure?: Error) {
   const events: string[] = [];

@@ -11,7 +11,7 @@ import { type ConnectOptions, connect } from "../../../src/entries/main.ts";
 // Covers responses that gRPC allows from proxies and other servers.
 
 const empty = Buffer.alloc(5);
-const pem = (name: string) => readFileSync(new URL(`../../certs/${name}`, import.meta.url), "utf8");
+const pem = (name: string) => readFileSync(new URL(`../../support/certs/${name}`, import.meta.url), "utf8");
 
 function respond(stream: ServerHttp2Stream, header = {}, status = "0"): void {
   stream.respond({ "content-type": "application/grpc", ...header }, { waitForTrailers: true });

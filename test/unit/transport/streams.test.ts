@@ -14,7 +14,7 @@ import { createNodeTransport } from "../../../src/transport/node/transport.ts";
 import { interceptedSocket } from "../../../src/transport/socket/intercepted.ts";
 import { streamingSocketTransport } from "../../../src/transport/socket/stream.ts";
 import { receiveMessages } from "../../../src/wire/delivered-message.ts";
-import { read } from "../support/stream-reader.ts";
+import { read } from "../../support/stream-reader.ts";
 
 // Server streams must behave the same over every transport.
 

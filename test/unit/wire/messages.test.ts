@@ -25,7 +25,7 @@ import * as Code from "../../../src/wire/code.ts";
 import { receiveMessages } from "../../../src/wire/delivered-message.ts";
 import type { MessageType } from "../../../src/wire/message.ts";
 import type { RpcMethod } from "../../../src/wire/rpc.ts";
-import { check, uint64, unicode } from "../support/property.ts";
+import { check, uint64, unicode } from "../../support/property.ts";
 
 // The generated field tables and the hand-written decoder agree with protobuf-es, for everything in proto/.
 

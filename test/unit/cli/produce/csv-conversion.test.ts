@@ -10,7 +10,7 @@ import { jsonSchemaColumnTypes } from "../../../../src/cli/produce/json-schema-c
 import { splitMessages } from "../../../../src/cli/produce/messages.ts";
 import { createRecordConverter } from "../../../../src/cli/produce/record-objects.ts";
 import { json } from "../../../../src/entries/main.ts";
-import { check } from "../../support/property.ts";
+import { check } from "../../../support/property.ts";
 
 interface Options {
   decimal?: DecimalConvention | undefined;

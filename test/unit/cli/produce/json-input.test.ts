@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { memberText, withoutMember } from "../../../../src/cli/produce/json-member.ts";
 import { describeSyntaxError, parseOrExplain } from "../../../../src/cli/produce/json-syntax.ts";
 import { splitJsonValues } from "../../../../src/cli/produce/json-values.ts";
-import { check } from "../../support/property.ts";
+import { check } from "../../../support/property.ts";
 
 function parsed(text: string): unknown {
   try {

@@ -3,7 +3,7 @@ import type { Table } from "../../../../src/cli/produce/columns.ts";
 import { parseKeyFrom } from "../../../../src/cli/produce/key-from.ts";
 import { createKeyExtractor } from "../../../../src/cli/produce/keys.ts";
 import { UsageError } from "../../../../src/cli/usage.ts";
-import { thrown } from "../../support/outcomes.ts";
+import { thrown } from "../../../support/outcomes.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const key = (spec: string, line: string) => parseKeyFrom(spec)(bytes(line)).key;

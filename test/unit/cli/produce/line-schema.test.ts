@@ -10,7 +10,7 @@ import { DanubeError } from "../../../../src/errors.ts";
 import type { RegisteredSchema, SubjectSummary } from "../../../../src/registry/schemas.ts";
 import { protobuf } from "../../../../src/schema/protobuf/protobuf.ts";
 import type { Schema } from "../../../../src/schema/schema.ts";
-import { rejection, thrown } from "../../support/outcomes.ts";
+import { rejection, thrown } from "../../../support/outcomes.ts";
 
 let folder: string;
 

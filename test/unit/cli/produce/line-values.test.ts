@@ -10,7 +10,7 @@ import {
 import { DanubeError } from "../../../../src/errors.ts";
 import { schemaRejectedError } from "../../../../src/schema/encode.ts";
 import { int64 } from "../../../../src/schema/primitives.ts";
-import { thrown } from "../../support/outcomes.ts";
+import { thrown } from "../../../support/outcomes.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const broken = Uint8Array.of(0x61, 0xff);

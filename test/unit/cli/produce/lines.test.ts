@@ -2,7 +2,7 @@ import { Readable } from "node:stream";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type Line, type LineOptions, splitLines } from "../../../../src/cli/produce/lines.ts";
-import { check } from "../../support/property.ts";
+import { check } from "../../../support/property.ts";
 
 async function* stream(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
   yield* chunks;

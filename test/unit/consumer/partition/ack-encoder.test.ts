@@ -6,7 +6,7 @@ import { ack } from "../../../../gen/danube/danube_api_wire.ts";
 import { createAckEncoder } from "../../../../src/consumer/partition/ack-encoder.ts";
 import { frameMessage } from "../../../../src/transport/grpc/messages.ts";
 import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts";
-import { check, uint64, unicode } from "../../support/property.ts";
+import { check, uint64, unicode } from "../../../support/property.ts";
 import { delivered } from "../messages.ts";
 
 test("encodes an acknowledgement identically to the generated encoder", async () => {

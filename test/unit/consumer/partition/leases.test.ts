@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { Delivery } from "../../../../src/consumer/delivery.ts";
 import { createLeases, type LeasesOptions } from "../../../../src/consumer/partition/leases.ts";
-import { type VirtualTime, virtualTime } from "../../support/virtual-time.ts";
+import { type VirtualTime, virtualTime } from "../../../support/virtual-time.ts";
 import { fakePartition } from "../messages.ts";
 
 let time: VirtualTime;

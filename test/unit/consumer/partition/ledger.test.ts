@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import type { Delivery } from "../../../../src/consumer/delivery.ts";
-import { check } from "../../support/property.ts";
-import { virtualTime } from "../../support/virtual-time.ts";
+import { check } from "../../../support/property.ts";
+import { virtualTime } from "../../../support/virtual-time.ts";
 import { openSession } from "./sessions.ts";
 
 afterEach(() => void vi.useRealTimers());

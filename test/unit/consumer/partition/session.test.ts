@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { Driver } from "../../../../src/consumer/partition/interfaces.ts";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
-import { type VirtualTime, virtualTime } from "../../support/virtual-time.ts";
+import { type VirtualTime, virtualTime } from "../../../support/virtual-time.ts";
 import { openSession } from "./sessions.ts";
 
 let time: VirtualTime;

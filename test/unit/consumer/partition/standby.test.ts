@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts";
-import { type Random, seeded } from "../../support/random.ts";
-import { type VirtualTime, virtualTime } from "../../support/virtual-time.ts";
+import { type Random, seeded } from "../../../support/random.ts";
+import { type VirtualTime, virtualTime } from "../../../support/virtual-time.ts";
 import { delivered } from "../messages.ts";
 import { newSession, type SessionFixture, streamOf } from "./sessions.ts";
 

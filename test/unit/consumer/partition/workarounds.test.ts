@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../../src/entries/main.ts";
-import { type VirtualTime, virtualTime } from "../../support/virtual-time.ts";
+import { type VirtualTime, virtualTime } from "../../../support/virtual-time.ts";
 import { newSession, openSession } from "./sessions.ts";
 
 let time: VirtualTime;

@@ -3,7 +3,7 @@ import { connectAdmin } from "../../../../src/entries/admin.ts";
 import { connect } from "../../../../src/entries/main.ts";
 import { startBroker } from "../../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../../src/testing/types.ts";
-import { denied } from "../../support/fixture.ts";
+import { denied } from "../../../support/fixture.ts";
 import { connection, eventually, numbered, publisher, sleep, subscriber, useBroker } from "./fixture.ts";
 
 useBroker();

@@ -8,10 +8,10 @@ import { afterAll, beforeAll, expect, vi } from "vitest";
 import { DispatchStrategy } from "../../../../gen/danube/danube_api_pb.ts";
 import { startBroker } from "../../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../../src/testing/types.ts";
-import { realBrokers } from "../../../real-brokers.ts";
-import * as grpc from "../../support/grpc-consumers.ts";
+import * as grpc from "../../../support/grpc-consumers.ts";
+import { realBrokers } from "../../../support/real-brokers.ts";
 
-export { failure, numbered, type Stream, type Subscriber } from "../../support/grpc-consumers.ts";
+export { failure, numbered, type Stream, type Subscriber } from "../../../support/grpc-consumers.ts";
 
 export const realUrl: string | undefined = realBrokers?.urls[0];
 

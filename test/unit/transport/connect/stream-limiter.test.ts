@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { MessageStream, StreamListener, UnaryListener } from "../../../../src/transport/broker-transport.ts";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
 import { withStreamLimit } from "../../../../src/transport/connect/stream-limiter.ts";
-import { anyRpc } from "../../support/unary-bytes.ts";
+import { anyRpc } from "../../../support/unary-bytes.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { HpackError } from "../../../../src/transport/http2/hpack/hpack-error.ts";
 import { huffmanDecode, huffmanEncode, huffmanLength } from "../../../../src/transport/http2/hpack/huffman.ts";
 import { buildHuffmanCode, endOfString } from "../../../../src/transport/http2/hpack/huffman-code.ts";
-import { check } from "../../support/property.ts";
+import { check } from "../../../support/property.ts";
 import { hex, toHex } from "./hex.ts";
 
 function encoded(text: string): Uint8Array {

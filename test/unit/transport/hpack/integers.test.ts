@@ -7,7 +7,7 @@ import {
   readInteger,
   writeInteger,
 } from "../../../../src/transport/http2/hpack/integers.ts";
-import { check } from "../../support/property.ts";
+import { check } from "../../../support/property.ts";
 import { hex } from "./hex.ts";
 
 const read = (dump: string, prefixBits: number) =>

@@ -1,4 +1,4 @@
-import type { Random } from "../../support/random.ts";
+import type { Random } from "../../../support/random.ts";
 
 /** Header names that the tests configure the encoder to index. */
 export const indexedNames: ReadonlySet<string> = new Set([":path", "te", "x-repeats", "x-also", "content-type"]);

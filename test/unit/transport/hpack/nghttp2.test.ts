@@ -9,7 +9,7 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
 import { createDecoder } from "../../../../src/transport/http2/hpack/decoder.ts";
 import { createEncoder, prepareFields } from "../../../../src/transport/http2/hpack/encoder.ts";
-import { type Random, seeded } from "../../support/random.ts";
+import { type Random, seeded } from "../../../support/random.ts";
 import { createHttp2Peer, endFlags, frame, preface } from "./http2-peer.ts";
 import { indexedNames, randomValue } from "./lists.ts";
 

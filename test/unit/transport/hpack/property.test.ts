@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { createDecoder } from "../../../../src/transport/http2/hpack/decoder.ts";
 import type { DynamicTableView } from "../../../../src/transport/http2/hpack/dynamic-table.ts";
 import { createEncoder, prepareFields } from "../../../../src/transport/http2/hpack/encoder.ts";
-import { check, choices } from "../../support/property.ts";
+import { check, choices } from "../../../support/property.ts";
 import { indexedNames, randomList } from "./lists.ts";
 
 const entries = (table: DynamicTableView) => Array.from({ length: table.length }, (_, i) => table.get(i));

@@ -1,4 +1,4 @@
-import { headers, ok, responseFrames, rst } from "./frames.ts";
+import { headers, ok, responseFrames, rst } from "../../../support/http2-frames.ts";
 import { type Call, type Harness, harness } from "./harness.ts";
 
 // Error codes of RFC 9113 §7.

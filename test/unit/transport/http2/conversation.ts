@@ -1,4 +1,3 @@
-import type { Random } from "../../support/random.ts";
 import {
   block,
   CONTINUATION,
@@ -17,7 +16,8 @@ import {
   settings,
   settingsAck,
   windowUpdate,
-} from "./frames.ts";
+} from "../../../support/http2-frames.ts";
+import type { Random } from "../../../support/random.ts";
 
 /** Generates valid server frames for calls on streams 1, 3, …, with the streams interleaved randomly. */
 export function conversation(random: Random, calls: number): Uint8Array[] {

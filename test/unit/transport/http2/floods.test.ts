@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { busy, ENHANCE_YOUR_CALM } from "./conditions.ts";
 import {
   DATA,
   data,
@@ -15,7 +14,8 @@ import {
   settingsAck,
   u32,
   windowUpdate,
-} from "./frames.ts";
+} from "../../../support/http2-frames.ts";
+import { busy, ENHANCE_YOUR_CALM } from "./conditions.ts";
 import { harness } from "./harness.ts";
 
 describe("flood protection", () => {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createFrameWriter } from "../../../../src/transport/http2/frame-writer.ts";
-import { seeded } from "../../support/random.ts";
-import { join, parse } from "./frames.ts";
+import { join, parse } from "../../../support/http2-frames.ts";
+import { seeded } from "../../../support/random.ts";
 
 test("does not reuse a buffer that the socket has not consumed", () => {
   const random = seeded(11);

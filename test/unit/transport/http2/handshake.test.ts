@@ -1,5 +1,15 @@
 import { describe, expect, test } from "vitest";
-import { data, goaway, headers, ok, ping, responseFrames, settings, settingsAck, summarizeFrame } from "./frames.ts";
+import {
+  data,
+  goaway,
+  headers,
+  ok,
+  ping,
+  responseFrames,
+  settings,
+  settingsAck,
+  summarizeFrame,
+} from "../../../support/http2-frames.ts";
 import { harness } from "./harness.ts";
 
 test("sends the connection preface without waiting for the peer", () => {

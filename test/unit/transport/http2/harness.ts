@@ -7,7 +7,16 @@ import { ConnectionError, StreamError, type StreamFailure } from "../../../../sr
 import { createDecoder } from "../../../../src/transport/http2/hpack/decoder.ts";
 import type { HpackError } from "../../../../src/transport/http2/hpack/hpack-error.ts";
 import type { Stream } from "../../../../src/transport/http2/stream.ts";
-import { type Frame, join, latin1, parse, prefaceText, settings, settingsAck, summarizeFrame } from "./frames.ts";
+import {
+  type Frame,
+  join,
+  latin1,
+  parse,
+  prefaceText,
+  settings,
+  settingsAck,
+  summarizeFrame,
+} from "../../../support/http2-frames.ts";
 
 /** A request under test. Its header block is arbitrary bytes, not HPACK. */
 export interface Call {

@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { busy, CLOSED, COMPRESSION, ENHANCE_YOUR_CALM, FLOW_CONTROL, FRAME_SIZE, PROTOCOL } from "./conditions.ts";
 import {
   block,
   CONTINUATION,
@@ -19,7 +18,8 @@ import {
   settings,
   settingsAck,
   windowUpdate,
-} from "./frames.ts";
+} from "../../../support/http2-frames.ts";
+import { busy, CLOSED, COMPRESSION, ENHANCE_YOUR_CALM, FLOW_CONTROL, FRAME_SIZE, PROTOCOL } from "./conditions.ts";
 import { harness } from "./harness.ts";
 
 const big = 2 ** 31 - 1;

@@ -1,6 +1,15 @@
 import { expect, test } from "vitest";
+import {
+  data,
+  frame,
+  good,
+  HEADERS,
+  headers,
+  ok,
+  responseFrames,
+  windowUpdate,
+} from "../../../support/http2-frames.ts";
 import { ENHANCE_YOUR_CALM, FLOW_CONTROL, PROTOCOL } from "./conditions.ts";
-import { data, frame, good, HEADERS, headers, ok, responseFrames, windowUpdate } from "./frames.ts";
 import { harness } from "./harness.ts";
 
 const big = 2 ** 31 - 1;

@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import { createCanceledStreams } from "../../../../src/transport/http2/canceled-streams.ts";
-import { heldBytes } from "../../support/held-bytes.ts";
-import { seeded } from "../../support/random.ts";
+import { heldBytes } from "../../../support/held-bytes.ts";
 import {
   data,
   good,
@@ -14,7 +13,8 @@ import {
   settings,
   settingsAck,
   windowUpdate,
-} from "./frames.ts";
+} from "../../../support/http2-frames.ts";
+import { seeded } from "../../../support/random.ts";
 import { type Harness, harness } from "./harness.ts";
 
 /** Makes 1,000 calls that end in every possible way while the connection stays open. */

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { createOpenStreams } from "../../../../src/transport/http2/open-streams.ts";
-import { seeded } from "../../support/random.ts";
+import { seeded } from "../../../support/random.ts";
 
 test("the table of open streams behaves like a Map over 200,000 random operations", () => {
   const random = seeded(9);

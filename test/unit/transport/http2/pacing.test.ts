@@ -1,5 +1,14 @@
 import { expect, test } from "vitest";
-import { DATA, goaway, HEADERS, responseFrames, SETTINGS, settings, settingsAck, windowUpdate } from "./frames.ts";
+import {
+  DATA,
+  goaway,
+  HEADERS,
+  responseFrames,
+  SETTINGS,
+  settings,
+  settingsAck,
+  windowUpdate,
+} from "../../../support/http2-frames.ts";
 import { type Harness, harness } from "./harness.ts";
 
 const KiB = 1_024;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { DATA, data, frame, good, headers, ok } from "./frames.ts";
+import { DATA, data, frame, good, headers, ok } from "../../../support/http2-frames.ts";
 import { harness } from "./harness.ts";
 
 describe("inbound flow control", () => {

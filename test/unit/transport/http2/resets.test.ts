@@ -1,5 +1,13 @@
 import { describe, expect, test } from "vitest";
-import { goaway, RST_STREAM, responseFrames, rst, SETTINGS, settings, settingsAck } from "./frames.ts";
+import {
+  goaway,
+  RST_STREAM,
+  responseFrames,
+  rst,
+  SETTINGS,
+  settings,
+  settingsAck,
+} from "../../../support/http2-frames.ts";
 import { type Call, type Harness, harness } from "./harness.ts";
 
 /**

@@ -13,7 +13,7 @@ import {
   settings,
   summarizeFrame,
   windowUpdate,
-} from "./frames.ts";
+} from "../../../support/http2-frames.ts";
 import { body, harness } from "./harness.ts";
 
 describe("responses", () => {

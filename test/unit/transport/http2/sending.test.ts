@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { DATA, type Frame, join, settings, summarizeFrame, windowUpdate } from "./frames.ts";
+import { DATA, type Frame, join, settings, summarizeFrame, windowUpdate } from "../../../support/http2-frames.ts";
 import { type Harness, harness } from "./harness.ts";
 
 /** Returns the number of DATA bytes sent on each stream. */

@@ -1,5 +1,15 @@
 import { describe, expect, test } from "vitest";
-import { data, goaway, good, headers, ok, responseFrames, rst, settings, windowUpdate } from "./frames.ts";
+import {
+  data,
+  goaway,
+  good,
+  headers,
+  ok,
+  responseFrames,
+  rst,
+  settings,
+  windowUpdate,
+} from "../../../support/http2-frames.ts";
 import { harness } from "./harness.ts";
 
 describe("MAX_CONCURRENT_STREAMS", () => {

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { connect } from "../../../../src/entries/main.ts";
 import { startBroker } from "../../../../src/entries/testing.ts";
 
-const pem = (name: string) => readFileSync(`test/certs/${name}`, "utf8");
+const pem = (name: string) => readFileSync(`test/support/certs/${name}`, "utf8");
 
 test("concurrent sends over TLS do not cause reconnects or duplicates", async () => {
   const topic = "/default/orders";

@@ -3,7 +3,7 @@ import { createServer, type ServerHttp2Stream } from "node:http2";
 import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { createNodeTransport } from "../../../../src/transport/node/transport.ts";
-import { read } from "../../support/stream-reader.ts";
+import { read } from "../../../support/stream-reader.ts";
 
 // After "reset" the client retries the call a few times. After "lost" it looks for another broker.
 test.each<[what: string, kind: string, end: (stream: ServerHttp2Stream) => void]>([

@@ -1,6 +1,6 @@
 import type { CallFailure } from "../../../../src/transport/call-failure.ts";
 import type { ByteStreamListener, Dial } from "../../../../src/transport/dial/byte-stream.ts";
-import { type Frame, join, parse, prefaceText, settings, summarizeFrame } from "../http2/frames.ts";
+import { type Frame, join, parse, prefaceText, settings, summarizeFrame } from "../../../support/http2-frames.ts";
 
 /** A dialled connection that the test controls. */
 export interface FakeLine {

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
 import { createPeerLimits } from "../../../../src/transport/socket/peer-limits.ts";
-import { goaway, PING, ping, responseFrames, settings, windowUpdate } from "../http2/frames.ts";
+import { goaway, PING, ping, responseFrames, settings, windowUpdate } from "../../../support/http2-frames.ts";
 import { type FakeLine, turn } from "./fake-peer.ts";
 import { completeEvents, start, type TestSession } from "./test-session.ts";
 

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { ProducerService } from "../../../../gen/danube/danube_api_pb.ts";
 import type { BrokerTransport } from "../../../../src/transport/broker-transport.ts";
 import type { ConnectTransport } from "../../../../src/transport/connect/adapter.ts";
-import { data, good, headers, join, ok, rst } from "../http2/frames.ts";
+import { data, good, headers, join, ok, rst } from "../../../support/http2-frames.ts";
 import { type FakePeer, turn } from "./fake-peer.ts";
 import { message, outcome, short, start, startConnect } from "./test-unary.ts";
 

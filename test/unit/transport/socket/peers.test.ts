@@ -5,7 +5,7 @@ import type { BrokerTransport } from "../../../../src/transport/broker-transport
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
 import { dialNode } from "../../../../src/transport/dial/node.ts";
 import { socketTransport } from "../../../../src/transport/socket/transport.ts";
-import { anyRpc, unaryBytes } from "../../support/unary-bytes.ts";
+import { anyRpc, unaryBytes } from "../../../support/unary-bytes.ts";
 
 // Tests the transport against nghttp2, via node:http2, over a real socket.
 

@@ -1,6 +1,17 @@
 import { describe, expect, test } from "vitest";
 import { CallFailure } from "../../../../src/entries/main.ts";
-import { data, frame, goaway, good, HEADERS, headers, ok, responseFrames, rst, settings } from "../http2/frames.ts";
+import {
+  data,
+  frame,
+  goaway,
+  good,
+  HEADERS,
+  headers,
+  ok,
+  responseFrames,
+  rst,
+  settings,
+} from "../../../support/http2-frames.ts";
 import type { FakeLine } from "./fake-peer.ts";
 import { completeEvents, start } from "./test-session.ts";
 

@@ -1,7 +1,18 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
 import { createEncoder } from "../../../../src/transport/http2/hpack/encoder.ts";
-import { data, frame, goaway, good, HEADERS, headers, ok, responseFrames, rst, settings } from "../http2/frames.ts";
+import {
+  data,
+  frame,
+  goaway,
+  good,
+  HEADERS,
+  headers,
+  ok,
+  responseFrames,
+  rst,
+  settings,
+} from "../../../support/http2-frames.ts";
 import { turn } from "./fake-peer.ts";
 import { completeEvents, requests, start } from "./test-session.ts";
 

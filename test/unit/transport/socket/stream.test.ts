@@ -3,8 +3,8 @@ import { CallFailure } from "../../../../src/transport/call-failure.ts";
 import { toHeaders } from "../../../../src/transport/grpc/header-fields.ts";
 import { createDecoder } from "../../../../src/transport/http2/hpack/decoder.ts";
 import { streamingSocketTransport } from "../../../../src/transport/socket/stream.ts";
-import { messageOf, read, type StreamReader } from "../../support/stream-reader.ts";
-import { data, goaway, good, HEADERS, headers, join, ok, PING, ping, rst } from "../http2/frames.ts";
+import { data, goaway, good, HEADERS, headers, join, ok, PING, ping, rst } from "../../../support/http2-frames.ts";
+import { messageOf, read, type StreamReader } from "../../../support/stream-reader.ts";
 import { type FakeLine, fakePeer, turn } from "./fake-peer.ts";
 import { message, response, short } from "./test-unary.ts";
 

@@ -3,7 +3,7 @@ import { prepareFields } from "../../../../src/transport/http2/hpack/encoder.ts"
 import { createPeerLimits } from "../../../../src/transport/socket/peer-limits.ts";
 import { type SocketRequest, startRequest } from "../../../../src/transport/socket/request.ts";
 import { createSocketSession, type SocketSession } from "../../../../src/transport/socket/session.ts";
-import { HEADERS } from "../http2/frames.ts";
+import { HEADERS } from "../../../support/http2-frames.ts";
 import { type FakeLine, type FakePeer, fakePeer, turn } from "./fake-peer.ts";
 
 /** A call and its recorded events. */

@@ -6,8 +6,8 @@ import type { CallFailure } from "../../../../src/transport/call-failure.ts";
 import type { ConnectTransport } from "../../../../src/transport/connect/adapter.ts";
 import { socketConnect } from "../../../../src/transport/socket/intercepted.ts";
 import { socketTransport } from "../../../../src/transport/socket/transport.ts";
-import { unaryBytes } from "../../support/unary-bytes.ts";
-import { join } from "../http2/frames.ts";
+import { join } from "../../../support/http2-frames.ts";
+import { unaryBytes } from "../../../support/unary-bytes.ts";
 import { type FakePeer, fakePeer } from "./fake-peer.ts";
 
 export const response: Uint8Array = toBinary(MessageResponseSchema, create(MessageResponseSchema, { requestId: 7n }));

@@ -13,7 +13,7 @@ import {
   rst,
   settings,
   u32,
-} from "../http2/frames.ts";
+} from "../../../support/http2-frames.ts";
 import { turn } from "./fake-peer.ts";
 import { listened, message, outcome, request, response, short, start } from "./test-unary.ts";
 

@@ -1,0 +1,257 @@
+import { Code } from "@connectrpc/connect";
+import { text } from "@danube-messaging/client";
+import {
+  type DispatchStrategy,
+  TopicLookupResponse_LookupType as LookupType,
+  type ProducerRequest,
+  type TopicLookupRequest,
+  type TopicLookupResponse,
+  type TopicPartitionsResponse,
+} from "../../../../gen/danube/danube_api_pb.ts";
+import { prepareCall } from "../calls.ts";
+import type { Attempt, ErrorRow } from "../row.ts";
+import { changed, once, tamperResponse } from "../wire.ts";
+import { badName } from "./lookup.ts";
+
+// CreateProducer. Errors from `createProducer` have no outcome.
+
+/** Sends a message to verify that the producer was created on the topic's owner. */
+export function creating(result: Promise<{ send(payload: string): Promise<unknown> }>): Attempt {
+  return { result: result.then(({ send }) => send("x")), passes: true };
+}
+
+export const createRows: ErrorRow[] = [
+  {
+    id: "create-name",
+    rpcs: ["CreateProducer"],
+    when: "the topic name is invalid (`createProducer` normally throws a TypeError first)",
+    status: Code.InvalidArgument,
+    message: badName,
+    error: { code: "INVALID_TOPIC" },
+    recovery: "none",
+    provoke: (context, rpc) =>
+      prepareCall(context, rpc, [changed<ProducerRequest>(rpc, (request) => (request.topicName = "/default/no name"))]),
+  },
+  {
+    id: "create-dispatch-unknown",
+    rpcs: ["CreateProducer"],
+    when: "the dispatch strategy of a new topic is unknown",
+    status: Code.InvalidArgument,
+    message: "Dispatch strategy is missing",
+    error: { code: "PROTOCOL" },
+    recovery: "none",
+    async provoke(context, rpc) {
+      const tamper = changed<ProducerRequest>(rpc, (request) => (request.dispatchStrategy = 7 as DispatchStrategy));
+      return { result: context.connect([tamper]).createProducer({ topic: context.topic() }), passes: false };
+    },
+  },
+  {
+    id: "create-elsewhere",
+    rpcs: ["CreateProducer"],
+    when: "another broker serves the topic, or the owner has not loaded it yet",
+    status: Code.Unavailable,
+    message: "The topic exists but is served by another broker, redo the Lookup request",
+    error: { code: "UNAVAILABLE" },
+    recovery: "time",
+    setups: ["cluster"],
+    async provoke(context) {
+      const topic = context.topic();
+      const other = context.other();
+      await other.createProducer({ topic });
+      const owner = other.status().owners[0]?.url;
+      // Make the first queried broker claim ownership.
+      const tamper = tamperResponse<TopicLookupResponse>(
+        "TopicLookup",
+        (response) => (response.responseType = LookupType.Connect),
+      );
+      const seed = context.urls.find((url) => url !== owner) as string;
+      const danube = context.connect([once(tamper)], { brokers: [seed, ...context.urls] });
+      return creating(danube.createProducer({ topic }));
+    },
+  },
+  {
+    id: "create-pending",
+    rpcs: ["CreateProducer"],
+    when: "a newly created topic is still being assigned to a broker",
+    status: Code.Unavailable,
+    message: "The topic metadata was created, need to redo the lookup to find the correct broker",
+    error: { code: "UNAVAILABLE" },
+    recovery: "time",
+    setups: ["cluster"],
+    provoke: async (context) => creating(context.connect().createProducer({ topic: context.topic() })),
+  },
+  {
+    id: "create-namespace",
+    rpcs: ["CreateProducer"],
+    when: "the namespace does not exist",
+    status: Code.Unavailable,
+    message: "Unable to find the namespace …, the topic can be created only for an exisiting namespace",
+    error: { code: "NAMESPACE_NOT_FOUND" },
+    recovery: "none",
+    provoke: async (context) => ({
+      result: context.connect().createProducer({ topic: `/${context.subject("ns")}/topic` }),
+      passes: false,
+    }),
+  },
+  {
+    id: "create-none",
+    rpcs: ["CreateProducer"],
+    when: "the topic does not exist, and `auto_create_topics` is false",
+    status: Code.NotFound,
+    message: "Unable to find the topic: …",
+    error: { code: "TOPIC_NOT_FOUND" },
+    recovery: "none",
+    setups: ["no-auto-create"],
+    provoke: async (context) => ({
+      result: context.connect().createProducer({ topic: context.topic() }),
+      passes: false,
+    }),
+  },
+  {
+    id: "create-beside-longer",
+    rpcs: ["CreateProducer"],
+    when: "the name of a new non-partitioned topic is a prefix of an existing topic's name",
+    status: Code.AlreadyExists,
+    message:
+      "Cannot create topic '…': partitioned topics with this base name already exist (found … partitions). Delete the partitioned topics first.",
+    error: { code: "TOPIC_CONFLICT" },
+    recovery: "none",
+    async provoke(context) {
+      const topic = context.topic();
+      await context.other().createProducer({ topic: `${topic}-longer` });
+      return { result: context.connect().createProducer({ topic }), passes: false };
+    },
+  },
+  {
+    id: "create-beside-partitions",
+    rpcs: ["CreateProducer"],
+    when: "a non-partitioned topic is requested, but the topic is partitioned; the client uses the existing partitions",
+    status: Code.AlreadyExists,
+    message:
+      "Cannot create topic '…': partitioned topics with this base name already exist (found 2 partitions). Delete the partitioned topics first.",
+    recovery: "few",
+    async provoke(context) {
+      const topic = context.topic();
+      await context.other().createProducer({ topic, partitions: 2 });
+      // The client queries this exact name twice before creating the topic. Hide the partitions from both queries.
+      let lookupCount = 0;
+      const count = changed<TopicLookupRequest>(
+        "TopicPartitions",
+        (request) => (lookupCount += request.topic === topic ? 1 : 0),
+      );
+      const noPartitions = tamperResponse<TopicPartitionsResponse>("TopicPartitions", (response) => {
+        response.partitions = lookupCount <= 2 ? [] : response.partitions;
+      });
+      return creating(context.connect([{ ...count, ...noPartitions }]).createProducer({ topic }));
+    },
+  },
+  {
+    id: "create-beside-plain",
+    rpcs: ["CreateProducer"],
+    when: "a partition is requested, but the topic is not partitioned (`createProducer` normally detects this first)",
+    status: Code.AlreadyExists,
+    message:
+      "Cannot create partitioned topic '…': a non-partitioned topic '…' already exists. Delete the non-partitioned topic first.",
+    error: { code: "TOPIC_CONFLICT" },
+    recovery: "none",
+    async provoke(context) {
+      const topic = context.topic();
+      await context.other().createProducer({ topic });
+      const noPartitions = tamperResponse<TopicPartitionsResponse>(
+        "TopicPartitions",
+        (response) => (response.partitions = []),
+      );
+      return { result: context.connect([noPartitions]).createProducer({ topic, partitions: 1 }), passes: false };
+    },
+  },
+  {
+    id: "create-dispatch",
+    rpcs: ["CreateProducer"],
+    when: "the `dispatch` option does not match the topic's dispatch mode",
+    status: Code.FailedPrecondition,
+    message: "Producer requested dispatch strategy does not match topic strategy",
+    error: { code: "DISPATCH_MISMATCH" },
+    recovery: "none",
+    async provoke(context) {
+      const topic = context.topic();
+      await context.other().createProducer({ topic, dispatch: "reliable" });
+      return { result: context.connect().createProducer({ topic, dispatch: "non-reliable" }), passes: false };
+    },
+  },
+  {
+    id: "create-dispatch-adopted",
+    rpcs: ["CreateProducer"],
+    when: "the topic has a different dispatch mode and `dispatch` is not set; the client uses the topic's mode",
+    status: Code.FailedPrecondition,
+    message: "Producer requested dispatch strategy does not match topic strategy",
+    recovery: "none",
+    async provoke(context) {
+      const topic = context.topic();
+      await context.other().createProducer({ topic, dispatch: "reliable" });
+      return creating(context.connect().createProducer({ topic }));
+    },
+  },
+  {
+    id: "create-subject",
+    rpcs: ["CreateProducer"],
+    when: "the topic uses a different schema subject",
+    status: Code.FailedPrecondition,
+    message: "Topic '…' uses schema subject '…', cannot use '…'. Only admin can change topic schema.",
+    error: { code: "SCHEMA_MISMATCH" },
+    recovery: "none",
+    async provoke(context) {
+      const topic = context.topic();
+      await context.other().createProducer({ topic, schema: text(context.subject("first")) });
+      const schema = text(context.subject("second"));
+      return { result: context.connect().createProducer({ topic, schema }), passes: false };
+    },
+  },
+  {
+    id: "create-subject-missing",
+    rpcs: ["CreateProducer"],
+    when: "the subject is not registered, or has not reached this broker yet",
+    status: Code.FailedPrecondition,
+    message:
+      "Failed to assign schema '…' to topic '…': Schema subject '…' not found in registry. Please register schema first.. Ensure schema is registered first.",
+    error: { code: "SCHEMA_NOT_FOUND" },
+    recovery: "few",
+    async provoke(context) {
+      const topic = context.topic();
+      await context.other().createProducer({ topic });
+      const unknown = context.subject("unknown");
+      const tamper = changed<ProducerRequest>("CreateProducer", ({ schemaRef }) => {
+        Object.assign(schemaRef ?? {}, { subject: unknown });
+      });
+      return {
+        result: context.connect([tamper]).createProducer({ topic, schema: text(context.subject()) }),
+        passes: false,
+      };
+    },
+  },
+  {
+    id: "create-limit",
+    rpcs: ["CreateProducer"],
+    when: "the namespace's `max_producers_per_topic` is reached; closed producers count toward the limit",
+    status: Code.ResourceExhausted,
+    message: "Producer limit reached for topic …. Current: 1, Limit: 1",
+    error: { code: "PRODUCER_LIMIT" },
+    recovery: "none",
+    setups: ["policies"],
+    async provoke(context) {
+      const topic = context.topic();
+      await context.other().createProducer({ topic, name: "first" });
+      return { result: context.connect().createProducer({ topic, name: "second" }), passes: false };
+    },
+  },
+  {
+    id: "create-exclusive",
+    rpcs: ["CreateProducer"],
+    when: "another producer has exclusive access",
+    status: Code.PermissionDenied,
+    message: "Not able to create the Producer: the topic … has an exclusive producer",
+    error: { code: "EXCLUSIVE_PRODUCER" },
+    recovery: "none",
+    embeddedOnlyReason: "Danube 0.15.1 and earlier do not enforce it; the message is the embedded broker's",
+    onDemand: "returned natively only with `enforceExclusive`",
+  },
+];

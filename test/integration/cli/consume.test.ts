@@ -1,0 +1,97 @@
+import { describe, expect, test } from "vitest";
+import { broker, consuming, environment, newTopic, subscriptionsOf } from "../../support/cli-broker.ts";
+import { run } from "../../support/command.ts";
+import { refusingPort } from "../../support/refusing-port.ts";
+
+// Each test starts processes, which is slow on a busy machine.
+const testOptions = { timeout: 120_000 };
+
+describe("consume output", () => {
+  test("prints --count messages and then deletes the temporary subscription", testOptions, async () => {
+    const topic = await newTopic();
+    const { ended } = await consuming(topic, "--count", "2");
+    expect(await subscriptionsOf(topic)).toEqual([expect.stringMatching(/^danube-consume-/)]);
+    for (const text of ["one", "two é", "three"]) {
+      await broker.publish(topic, text);
+    }
+    expect(await ended).toEqual({
+      code: 0,
+      stdout: "one\ntwo é\n",
+      stderr: `subscribed to ${topic} from the next message; press Ctrl-C to stop\n2 messages from ${topic}\n`,
+    });
+    expect(await subscriptionsOf(topic)).toEqual([]);
+  });
+
+  test("--json prints all message fields, with binary payloads as base64", testOptions, async () => {
+    const topic = await newTopic();
+    const { ended } = await consuming(topic, "--json", "--count", "2", "--quiet");
+    await broker.publish(topic, 'a "b"\n', { key: "k", attributes: { source: "test" } });
+    await broker.publish(topic, Uint8Array.of(0xff, 0));
+    const { code, stdout, stderr } = await ended;
+    expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+    const shared = { topic, producer: expect.any(String), time: expect.stringMatching(/^\d{4}-.*Z$/) };
+    expect(
+      stdout
+        .trimEnd()
+        .split("\n")
+        .map((line) => JSON.parse(line)),
+    ).toEqual([
+      { ...shared, offset: 0, key: "k", attributes: { source: "test" }, payload: 'a "b"\n' },
+      { ...shared, offset: 1, attributes: {}, payloadBase64: "/wA=" },
+    ]);
+  });
+
+  test("--schema exits without acknowledging a message that cannot be decoded", testOptions, async () => {
+    const topic = await newTopic();
+    const { ended } = await consuming(topic, "--schema", "int64", "--subscription", "numbers");
+    await broker.publish(topic, Uint8Array.of(0, 0x20, 0, 0, 0, 0, 0, 1));
+    await broker.publish(topic, "none");
+    const { code, stdout, stderr } = await ended;
+    expect({ code, stdout }).toEqual({ code: 1, stdout: "9007199254740993\n" });
+    expect(stderr).toMatch(/^danube: SCHEMA_REJECTED: /m);
+    const others = await run(["consume", topic, "-s", "numbers", "--count", "1"], "", environment());
+    expect(others.stdout).toBe("none\n");
+  });
+});
+
+describe("consume exit conditions", () => {
+  test("exits 0 after the --for duration if no message arrives", testOptions, async () => {
+    const topic = await newTopic();
+    const { code, stdout, stderr } = await run(["consume", topic, "--for", "200ms"], "", environment());
+    expect({ code, stdout }).toEqual({ code: 0, stdout: "" });
+    expect(stderr).toContain(`0 messages from ${topic}`);
+  });
+
+  test("exits 1 with --for when the topic does not exist", testOptions, async () => {
+    const { code, stderr } = await run(["consume", "/default/not-there", "--for", "200ms"], "", environment());
+    expect(code).toBe(1);
+    expect(stderr).toContain("waiting up to 5 s for it");
+    expect(stderr).toContain("danube: TOPIC_NOT_FOUND: /default/not-there does not exist");
+  });
+
+  test("warns if the temporary subscription cannot be deleted", testOptions, async () => {
+    const topic = await newTopic();
+    const unreachableUrl = `http://127.0.0.1:${await refusingPort()}`;
+    const { code, stderr } = await run(
+      ["consume", topic, "--for", "1ms", "--admin", unreachableUrl],
+      "",
+      environment(),
+    );
+    expect(code).toBe(0);
+    expect(stderr).toMatch(
+      /^danube: cannot delete the temporary subscription: UNAVAILABLE.*\n.* unsubscribe \S+ danube-consume-\w+ --admin/m,
+    );
+  });
+});
+
+test.each<[string[], string]>([
+  [["--json", "--format", "%s"], "--json cannot be used with"],
+  [["--format", "%x"], "unknown --format field %x"],
+  [["--schema", "xml"], "--schema must be one of topic"],
+  [["--for", "soon"], "--for must be a duration"],
+  [["--keys", "a", "--subscription", "work", "--type", "shared"], "key-shared"],
+])("consume reports a usage error for %j", testOptions, async (args, text) => {
+  const { code, stderr } = await run(["consume", "/default/any", ...args], "", environment());
+  expect(code).toBe(2);
+  expect(stderr).toContain(text);
+});

@@ -1,0 +1,144 @@
+import { gzipSync } from "node:zlib";
+import { expect, test, vi } from "vitest";
+import { run } from "../../../support/command.ts";
+import { createFixture } from "../../../support/fixture.ts";
+import { folderWith } from "../../../support/folder.ts";
+
+vi.setConfig({ testTimeout: 60_000 });
+const at = "2026-12-01T10:00:00Z";
+const files = {
+  "a.csv": `id,total,paid,at,tags\n007,12.5,TRUE,${at},"[""x""]"\n`,
+  "b.csv.gz": gzipSync(`paid;id;total;at;tags;\r\n1;"a\nb";-,5;${at};;\r\n`),
+  json: {
+    properties: {
+      id: { type: "string" },
+      total: { $ref: "#/$defs/n" },
+      paid: { type: "boolean" },
+      tags: { type: "array" },
+    },
+    $defs: { n: { type: "number" } },
+  },
+  avro: {
+    type: "record",
+    name: "Order",
+    fields: Object.entries({
+      id: "string",
+      total: "double",
+      paid: "boolean",
+      at: { type: "long", logicalType: "timestamp-millis" },
+      tags: ["null", { type: "array", items: "string" }],
+    }).map(([name, type]) => ({ name, type })),
+  },
+  protobuf: `syntax = "proto3"; import "google/protobuf/timestamp.proto";
+    message Order { string id = 1; double total = 2; bool paid = 3; google.protobuf.Timestamp at = 4; repeated string tags = 5; }`,
+};
+
+async function produce(line: string, extraFiles = {}) {
+  const { broker } = await createFixture();
+  const folder = folderWith({ ...files, ...extraFiles });
+  const danube = (commandLine: string) => run(commandLine.split(" "), "", { DANUBE_URL: broker.adminUrl }, folder);
+  const consume = (options = "") => danube(`consume /default/t --from beginning --until-end ${options}`.trim());
+  return { broker, consume, ...(await danube(`produce /default/t -r ${line}`)) };
+}
+
+test.each(["json", "avro", "protobuf"])("converts multiple CSV files with headers to %s messages", async (kind) => {
+  const produced = await produce(`a.csv b.csv.gz --header --schema ${kind}:s --schema-file ${kind}`);
+  expect(produced.code, produced.stderr).toBe(0);
+  const { stdout, stderr, code } = await produced.consume(`--schema ${kind}:s`);
+  expect(code, stderr).toBe(0);
+  const received = stdout
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  expect(received).toMatchObject([
+    { id: "007", total: 12.5, paid: true },
+    { id: "a\nb", total: -0.5, paid: true },
+  ]);
+  expect([new Date(received[0].at), JSON.stringify(received[0].tags)]).toEqual([
+    new Date(at),
+    expect.stringContaining('["x"]'),
+  ]);
+});
+
+test.each([
+  ["id;total\n1;1,250", 'column "total": the comma may be a decimal or a thousands separator'],
+  ["id,total\n1,12,5", "column 3 has no name"],
+  ["id,total\n1", "too few columns: the header has 2, the record has 1"],
+  ["id,id\n1,2", 'duplicate column "id"'],
+])("stops at the invalid CSV file %j without reading the next file", async (text, reason) => {
+  const { broker, code, stderr } = await produce("c.csv a.csv --header --schema json:s --schema-file json", {
+    "c.csv": text,
+  });
+  expect([code, broker.messages("/default/t"), stderr]).toEqual([
+    1,
+    [],
+    expect.stringMatching(new RegExp(`${reason}.*files not sent: a.csv`, "s")),
+  ]);
+});
+
+test("fails on a truncated gzip file", async () => {
+  expect(await produce("c.gz", { "c.gz": gzipSync("a\nb\n").subarray(0, -6) })).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("truncated"),
+  });
+});
+
+test("ignores header case and spaces after separators", async () => {
+  const { consume } = await produce("c.csv --header --schema json:s --schema-file json", {
+    "c.csv": "Total, ID\n1, a",
+  });
+  const { stdout } = await consume();
+  expect(JSON.parse(stdout)).toEqual({ total: 1, id: "a" });
+});
+
+test("rejects a spreadsheet serial day number as an Avro date", async () => {
+  const { broker, code, stderr } = await produce("c.csv --header --schema avro:s --schema-file day", {
+    "c.csv": "id,day\na,2026-03-04\nb,46085",
+    day: {
+      type: "record",
+      name: "Day",
+      fields: [
+        { name: "id", type: "string" },
+        { name: "day", type: { type: "int", logicalType: "date" } },
+      ],
+    },
+  });
+  expect([code, broker.messages("/default/t").length, stderr]).toEqual([1, 1, expect.stringContaining("line 3")]);
+});
+
+test("publishes a Protobuf message whose JSON exceeds the message size limit", async () => {
+  const { broker, code, stderr } = await produce("c.jsonl --schema protobuf:s --schema-file blob", {
+    "c.jsonl": { data: Buffer.alloc(3_500_000).toString("base64") },
+    blob: 'syntax = "proto3"; message Blob { bytes data = 1; }',
+  });
+  expect([code, broker.messages("/default/t")[0]?.payload.length], stderr).toEqual([0, 3_500_005]);
+});
+
+test.each(["json", "avro", "protobuf"])("--decimal sets the number format for a %s schema", async (kind) => {
+  const { consume } = await produce(`c.csv --header --decimal comma --schema ${kind}:s --schema-file ${kind}`, {
+    "c.csv": `id;total;paid;at\na;2.000;1;${at}`,
+  });
+  expect(JSON.parse((await consume(`--schema ${kind}:s`)).stdout).total).toBe(2000);
+});
+
+test("rejects --decimal if records are sent unchanged", async () => {
+  expect(await produce("a.csv --header --decimal comma")).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("--decimal requires"),
+  });
+});
+
+test("--avro-decimals string prints every decimal as an amount", async () => {
+  const { consume } = await produce("c.csv --header --schema avro:s --schema-file money", {
+    "c.csv": "Total\n125.94\n167.06",
+    money: {
+      type: "record",
+      name: "R",
+      fields: [{ name: "total", type: { type: "bytes", logicalType: "decimal", precision: 9, scale: 2 } }],
+    },
+  });
+  expect((await consume("--schema topic --avro-decimals string")).stdout).toBe(
+    '{"total":"125.94"}\n{"total":"167.06"}\n',
+  );
+  expect((await consume("--schema topic")).stdout).toBe('{"total":"125.94"}\n{"total":"AB"}\n');
+});

@@ -1,0 +1,51 @@
+// Static checks of the repository. `npm run checks -- -t FILTER` selects by title.
+
+import { test } from "vitest";
+import { bundles, checkSize, titleOf } from "../../../scripts/bundles.ts";
+import { checkCodesDocumented } from "../../../scripts/checks/codes.ts";
+import { checkDependenciesDocumented, checkDocComments } from "../../../scripts/checks/docs.ts";
+import { checkEagerImports, checkEntryPoints, checkLayers, checkNoCycles } from "../../../scripts/checks/imports.ts";
+import { checkManifests } from "../../../scripts/checks/manifests.ts";
+import {
+  checkCommentWording,
+  checkLinkTargets,
+  checkSmallFilesShared,
+  checkUniqueTypeNames,
+} from "../../../scripts/checks/names.ts";
+import { checkPathsExist } from "../../../scripts/checks/paths.ts";
+import { checkGeneratedCode, lintProtoFiles } from "../../../scripts/checks/proto.ts";
+import { runCommand } from "../../../scripts/checks/support.ts";
+import { checkWorkarounds } from "../../../scripts/checks/workarounds.ts";
+import { checkVersion } from "../../../scripts/release.ts";
+
+/** Each check throws if it finds a problem. */
+const checks: Record<string, () => Promise<void> | void> = {
+  "types compile without errors (tsc)": () => runCommand("tsc", ["-p", "tsconfig.json"]),
+  "files pass format and lint checks (biome)": () => runCommand("biome", ["check", "--error-on-warnings", "."]),
+  "every file, export and dependency is used (knip)": () => runCommand("knip", ["--no-progress"]),
+  "the proto files of every protocol version are valid (buf lint)": lintProtoFiles,
+  "gen/ is up to date with proto/": checkGeneratedCode,
+  "package.json and deno.json agree": checkManifests,
+  "the package version is consistent across files": checkVersion,
+  "every dependency has a documented reason": checkDependenciesDocumented,
+  "docs/errors.md lists every error code": checkCodesDocumented,
+  "paths referenced in the docs and in source files exist": checkPathsExist,
+  "the recorded broker errors match the error table": () => runCommand("node", ["scripts/error-rows.ts", "table"]),
+  "the tables of broker versions are up to date": () => runCommand("node", ["scripts/broker-table.ts", "check"]),
+  "broker bug workarounds are named consistently in the code, tests and docs": checkWorkarounds,
+  "JSDoc links resolve to symbols": checkLinkTargets,
+  "exported type names are unique": checkUniqueTypeNames,
+  "comments avoid indefinite pronouns": checkCommentWording,
+  "very small modules are imported by more than one file": checkSmallFilesShared,
+  "imports respect the order of the architecture layers": checkLayers,
+  "src/ has no import cycles": checkNoCycles,
+  "the main entry point does not load heavy codecs eagerly": checkEagerImports,
+  "the Workers and browser entry points export the same names as the main entry point": checkEntryPoints,
+  ...Object.fromEntries(bundles.map((bundle) => [titleOf(bundle), () => checkSize(bundle)])),
+  "the reports in api/ match the public types": () => runCommand("node", ["scripts/api-report.ts", "check"]),
+  "every public name is documented (deno doc --lint)": checkDocComments,
+};
+
+for (const [title, check] of Object.entries(checks)) {
+  test(title, check);
+}

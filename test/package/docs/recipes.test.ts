@@ -1,0 +1,112 @@
+// Runs the recipes in docs/functions.md against the embedded broker. The handlers for Next.js, SvelteKit and Lambda
+// are called directly, because installing those frameworks takes minutes.
+
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { build } from "esbuild";
+import { Miniflare } from "miniflare";
+import { expect, onTestFinished, test } from "vitest";
+import { commandOf, type Runtime, runOn } from "../../../scripts/runtimes.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
+import { recipesPage } from "../../support/doc-blocks.ts";
+import { freePort, startProgram } from "../../support/external-programs.ts";
+
+/** Inside the package, so that the recipes can import it by name. */
+const folder = resolve(".test-results/recipes");
+const bodies = ["first", "second"];
+
+/** Serves a recipe, posts each of `bodies`, and returns the HTTP status codes. */
+type Recipe = (brokerUrl: string) => Promise<number[]>;
+
+/** Saves each code block whose first line is a file name. */
+function copyRecipes(): void {
+  rmSync(folder, { recursive: true, force: true });
+  for (const [, file = "", code = ""] of readFileSync(recipesPage, "utf8").matchAll(
+    /^```\w+\n\/\/ (\S+)\n(.*?)^```$/gms,
+  )) {
+    mkdirSync(dirname(join(folder, file)), { recursive: true });
+    writeFileSync(join(folder, file), code);
+  }
+}
+
+async function postAll(url: string | URL): Promise<number[]> {
+  const statuses: number[] = [];
+  for (const body of bodies) {
+    statuses.push((await fetch(url, { method: "POST", body })).status);
+  }
+  return statuses;
+}
+
+/** Evaluates `status` for each body, with the exports of `file` as `route`. The process must exit by itself. */
+function requestRecipe(file: string, status: string): Recipe {
+  return async (brokerUrl) => {
+    const contents = `import * as route from "./${file}";
+      for (const body of ${JSON.stringify(bodies)}) {
+        const request = new Request("http://localhost/orders", { method: "POST", body });
+        console.log(${status});
+      }`;
+    const outfile = join(folder, `${file}.bundle.mjs`);
+    await build({
+      stdin: { contents, resolveDir: folder },
+      bundle: true,
+      format: "esm",
+      packages: "external",
+      outfile,
+    });
+    const { code, output } = await runOn("node", [outfile], { env: { DANUBE_URL: brokerUrl }, timeoutMs: 20_000 });
+    expect(code, output).toBe(0);
+    return output.trim().split("\n").map(Number);
+  };
+}
+
+function serving(runtime: Runtime, file: string): Recipe {
+  return async (brokerUrl) => {
+    const port = await freePort();
+    const settings = [`DANUBE_URL=${brokerUrl}`, `PORT=${port}`, `DENO_SERVE_ADDRESS=tcp:127.0.0.1:${port}`];
+    const server = await startProgram("env", [...settings, ...commandOf(runtime), join(folder, file)], port);
+    onTestFinished(() => server.end());
+    return postAll(`http://127.0.0.1:${port}`);
+  };
+}
+
+async function worker(brokerUrl: string): Promise<number[]> {
+  const { outputFiles } = await build({
+    entryPoints: [join(folder, "src/index.ts")],
+    bundle: true,
+    format: "esm",
+    conditions: ["workerd"],
+    external: ["cloudflare:*"],
+    write: false,
+  });
+  const miniflare = new Miniflare({
+    modules: true,
+    script: outputFiles[0]?.text ?? "",
+    compatibilityDate: "2026-07-01",
+    bindings: { DANUBE_URL: brokerUrl },
+    cf: false,
+  });
+  onTestFinished(() => miniflare.dispose());
+  return postAll(await miniflare.ready);
+}
+
+const lambdaContext = "{ getRemainingTimeInMillis: () => 15_000 }";
+
+const recipes: Record<string, Recipe> = {
+  "Next.js": requestRecipe("app/orders/route.ts", "(await route.POST(request)).status"),
+  SvelteKit: requestRecipe("src/routes/orders/+server.ts", "(await route.POST({ request })).status"),
+  "Cloudflare Workers": worker,
+  "Deno.serve": serving("deno", "main.ts"),
+  Bun: serving("bun", "server.ts"),
+  "AWS Lambda": requestRecipe("index.mjs", `(await route.handler({ body }, ${lambdaContext})).statusCode`),
+};
+
+copyRecipes();
+
+for (const [name, recipe] of Object.entries(recipes)) {
+  test(`the ${name} recipe publishes each request body with one producer`, async () => {
+    await using broker = await startBroker({ generation: "0.19" });
+    expect(await recipe(broker.urls[0] as string)).toEqual([202, 202]);
+    expect(broker.messages("/default/orders").map(({ text }) => text)).toEqual(bodies);
+    expect(broker.calls("CreateProducer")).toBe(1);
+  });
+}

@@ -1,0 +1,59 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { run } from "../../../scripts/run.ts";
+import { refusingPort } from "../../support/refusing-port.ts";
+import { type Brokers, readFrom, startBrokers } from "./brokers.ts";
+
+// Tests examples/deno with only the permissions that it documents.
+
+const lines = ["first", "", "drei ✓", ...Array.from({ length: 200 }, (_, i) => `line ${i}`), "without an end"];
+const folder = mkdtempSync(join(tmpdir(), "danube-lines-"));
+const file = join(folder, "app.log");
+let brokers: Brokers;
+
+beforeAll(async () => {
+  writeFileSync(file, lines.join("\n"));
+  brokers = await startBrokers();
+});
+
+afterAll(async () => {
+  rmSync(folder, { recursive: true });
+  await brokers.close();
+});
+
+function publish(
+  topic: string,
+  inputMode: "file" | "standard input",
+  net = brokers.urls.map((url) => new URL(url).host),
+) {
+  const permissions = [
+    `--allow-net=${net}`,
+    "--allow-env=DANUBE_URL",
+    ...(inputMode === "file" ? [`--allow-read=${file}`] : []),
+  ];
+  const deno = ["deno", "run", "--no-prompt", ...permissions, "examples/deno/publish.ts", topic];
+  const shell = inputMode === "file" ? '"$@"' : `"$@" < ${file}`;
+  const args = ["-c", shell, "sh", ...deno, ...(inputMode === "file" ? [file] : [])];
+  return run("sh", args, { env: { DANUBE_URL: brokers.urls.join(",") }, timeoutMs: 60_000 });
+}
+
+test.each(["file", "standard input"] as const)(
+  "publishes each line from %s as one message, in order",
+  async (inputMode) => {
+    const topic = `/default/lines-of-${inputMode.replace(" ", "-")}`;
+    await using reader = await readFrom(brokers, topic);
+    const finished = await publish(topic, inputMode);
+    expect(finished).toEqual({ code: 0, output: `${lines.length} lines in ${topic}\n` });
+    expect((await reader.take(lines.length)).map(({ text }) => text)).toEqual(lines);
+  },
+);
+
+test("reports the missing permission when network access is denied", async () => {
+  const { code, output } = await publish("/default/not-allowed", "standard input", [
+    `127.0.0.1:${await refusingPort()}`,
+  ]);
+  expect(code).toBe(1);
+  expect(output).toMatch(/Requires net access to "127\.0\.0\.1:\d+", run again with the --allow-net flag/);
+}, 20_000);

@@ -1,0 +1,64 @@
+import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { pack } from "../../../scripts/pack.ts";
+import { runOrThrow } from "../../../scripts/run.ts";
+
+/** The optional packages that the programs import. */
+const packages = ["zod", "avsc", "@cfworker/json-schema"];
+const { devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
+
+/**
+ * Creates a user's project with the packed package, `programs/`, and the released programs. Those are type-checked
+ * against the package's declarations, and compiled for the runtimes that do not strip types.
+ */
+export async function createNpmProject(folder: string): Promise<string> {
+  const project = join(folder, "npm");
+  cpSync("test/package/versions/programs", project, { recursive: true });
+  cpSync("test/released", join(project, "released"), { recursive: true });
+  writeFileSync(join(project, "package.json"), JSON.stringify({ private: true, type: "module" }));
+  const versions = packages.map((name) => `${name}@${devDependencies[name]}`);
+  await runOrThrow("npm", ["install", "--prefer-offline", await pack(folder), ...versions], { cwd: project });
+
+  const compilerOptions = {
+    strict: true,
+    exactOptionalPropertyTypes: true,
+    module: "nodenext",
+    target: "es2022",
+    lib: ["es2023", "dom"],
+    types: ["node"],
+    typeRoots: [resolve("node_modules/@types")],
+    skipLibCheck: true,
+  };
+  writeFileSync(join(project, "released/tsconfig.json"), JSON.stringify({ compilerOptions }));
+  await runOrThrow("tsc", ["-p", join(project, "released")]);
+  return project;
+}
+
+/** Copies the package files of a fresh clone to `danube-client` in `folder`. */
+export function createClone(folder: string): string {
+  const clone = join(folder, "danube-client");
+  const files = globSync(["{src,gen}/**/*.ts", "data/*", "scripts/build.js", "*.{json,js,md}", "LICENSE"]);
+  for (const file of files) {
+    cpSync(file, join(clone, file));
+  }
+  return clone;
+}
+
+/** Creates a Deno project next to the clone, with the `deno.json` of the README and the programs of `npmProject`. */
+export function createDenoProject(folder: string, npmProject: string, version: string): string {
+  const project = join(folder, `deno-${version}`);
+  mkdirSync(project);
+  for (const file of globSync(["*.mjs", "released/*/*.js"], { cwd: npmProject })) {
+    cpSync(join(npmProject, file), join(project, file));
+  }
+  const [, text = ""] = /```json\n(.*?)```/s.exec(readFileSync("README.md", "utf8")) ?? [];
+  const config = JSON.parse(isBefore(version, "2.3.6") ? text.replace('"links"', '"patch"') : text);
+  // Pinned, whereas the README allows any release of Zod 4.
+  config.imports.zod = `npm:zod@${devDependencies.zod}`;
+  writeFileSync(join(project, "deno.json"), JSON.stringify(config));
+  return project;
+}
+
+export function isBefore(version: string, other: string): boolean {
+  return version.localeCompare(other, "en", { numeric: true }) < 0;
+}

@@ -1,0 +1,347 @@
+// Tests the installed package on the oldest and newest version of each runtime, and on versions that need workarounds.
+
+import { once } from "node:events";
+import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join, posix } from "node:path";
+import process from "node:process";
+import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
+import { MsgIDSchema } from "../../../gen/danube/danube_api_pb.ts";
+import { readJsrManifest } from "../../../scripts/checks/manifests.ts";
+import { type RunResult, run } from "../../../scripts/run.ts";
+import { executableOf, type Runtime } from "../../../scripts/runtimes.ts";
+import { avro } from "../../../src/entries/avro.ts";
+import { protobuf } from "../../../src/entries/protobuf.ts";
+import { type BrokerOptions, startBroker } from "../../../src/entries/testing.ts";
+import { connectProxy } from "../../support/connect-proxy.ts";
+import { blocksOf, docsBroker } from "../../support/doc-blocks.ts";
+import { freePort, startProgram } from "../../support/external-programs.ts";
+import { installRuntime } from "./install.ts";
+import { createClone, createDenoProject, createNpmProject, isBefore } from "./project.ts";
+
+const { runtime = "node" } = inject("run");
+const current: string = JSON.parse(readFileSync("package.json", "utf8")).devDependencies[runtime];
+const others: Record<Runtime, string[]> = {
+  deno: ["2.0.0", "2.1.4", "2.7.14"],
+  bun: ["1.2.0", "1.3.14", "1.5.0"],
+  node: ["20.0.0", "26.10.0"],
+};
+const versions = [...others[runtime], current].sort((a, b) => (isBefore(a, b) ? -1 : 1));
+
+const cli = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
+const pem = (name: string) => readFileSync(`test/support/certs/${name}`, "utf8");
+const ca = pem("ca.pem");
+const serverTls = { cert: pem("server.pem"), key: pem("server.key") };
+const clientTls = { ca, cert: pem("client.pem"), key: pem("client.key") };
+// Deno downloads the package's dependencies, possibly through a company's TLS proxy.
+const env = { DENO_TLS_CA_STORE: "system,mozilla", DENO_NO_UPDATE_CHECK: "1" };
+
+const folder = mkdtempSync(join(tmpdir(), "danube-versions-"));
+let npmProject: string;
+
+beforeAll(async () => {
+  npmProject = await createNpmProject(folder);
+  createClone(folder);
+});
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+test("docs/compatibility.md lists the tested runtime versions", () => {
+  expect(readFileSync("docs/compatibility.md", "utf8")).toContain(`| ${versions.join(", ")} |`);
+});
+
+describe.each(versions)(`${runtime} %s`, (version) => {
+  let executable: string;
+  let project: string;
+
+  beforeAll(async () => {
+    executable = version === current ? executableOf(runtime) : await installRuntime(runtime, version);
+    project = runtime === "deno" ? createDenoProject(folder, npmProject, version) : npmProject;
+    if (runtime === "deno") {
+      await succeeds(exec(["cache", ...globSync(["*.mjs", "released/*/*.js"], { cwd: project })]));
+    }
+  });
+
+  function exec(args: string[], cwd = project, timeoutMs = 120_000): Promise<RunResult> {
+    return run(executable, args, { cwd, env, timeoutMs });
+  }
+
+  /** Runs a program with the options of `connect`. The time limit is below that of the client's longest timers. */
+  function start(file: string, options: object = {}, permissions = ["--allow-net"], cwd = project): Promise<RunResult> {
+    const flags = runtime === "deno" ? ["run", "--no-prompt", ...permissions] : [];
+    return exec([...flags, file, JSON.stringify(options)], cwd, 40_000);
+  }
+
+  async function succeeds(running: Promise<RunResult>): Promise<string> {
+    const { code, output } = await running;
+    expect(code, output).toBe(0);
+    return output;
+  }
+
+  test.concurrent("the README's consumer example receives the publisher example's messages", async () => {
+    await using broker = await startBroker({ generation: "0.19" });
+    const [publisher = "", consumer = ""] = blocksOf("README.md").map(({ code }) =>
+      code.replace(docsBroker, broker.urls.join()),
+    );
+    writeFileSync(join(project, "publish.mjs"), publisher);
+    writeFileSync(
+      join(project, "consume.mjs"),
+      `${consumer.replace(/console\.log.*/, "$& orders.stop();")}await danube.close();`,
+    );
+    expect(await succeeds(start("publish.mjs"))).toMatch(/stored in partition [0-2]/);
+    expect(await succeeds(start("consume.mjs"))).toMatch(/id: .o-1.,\s+total: .*12/s);
+  });
+
+  test.concurrent.each<[string, BrokerOptions, object]>([
+    ["without TLS", {}, {}],
+    ["over TLS", { tls: serverTls }, { tls: { ca } }],
+    ["over TLS with a server name", { tls: serverTls }, { tls: { ca, serverName: "broker.test" } }],
+    ["over mTLS", { tls: { ...serverTls, ca } }, { tls: clientTls }],
+  ])("publishes and consumes 1 MB messages %s", async (_, brokerOptions, options) => {
+    await using broker = await startBroker(brokerOptions);
+    await succeeds(start("round-trip.mjs", { brokers: broker.urls, ...options }));
+  });
+
+  if (runtime === "node") {
+    test.concurrent("the CLI preserves the precision of 64-bit integers", async () => {
+      await using broker = await startBroker();
+      const id = 1_234_567_890_123_456_789n;
+      const record = { type: "record", name: "Id", fields: [{ name: "producerId", type: "long" }] };
+      const schemas = {
+        avro: avro("avro", { schema: record, encoding: "container" }),
+        protobuf: protobuf("protobuf", MsgIDSchema),
+      };
+      writeFileSync(join(project, "ids.jsonl"), `{"producerId":${id}}`);
+      writeFileSync(join(project, "ids.csv"), `producerId\n${id}`);
+      for (const [kind, { definition = "", decode }] of Object.entries(schemas)) {
+        const topic = `/default/${kind}`;
+        await broker.createTopic(topic);
+        writeFileSync(join(project, kind), definition);
+        const message = kind === "protobuf" ? ["--protobuf-message", "MsgID"] : [];
+        const produce = [
+          cli,
+          "produce",
+          topic,
+          "-b",
+          broker.urls.join(),
+          "--schema",
+          `${kind}:${kind}`,
+          "--schema-file",
+          kind,
+          ...message,
+        ];
+        await succeeds(exec([...produce, "ids.jsonl", "--key-from", "json:producerId"]));
+        await succeeds(exec([...produce, "ids.csv", "--header", "--key-from", "csv:producerId"]));
+        const expected = { key: String(id), value: { producerId: id } };
+        expect(broker.messages(topic).map(({ key, payload }) => ({ key, value: decode?.(payload) }))).toMatchObject([
+          expected,
+          expected,
+        ]);
+      }
+    });
+  }
+
+  test.concurrent("publishes and consumes over TLS through an HTTP proxy", async () => {
+    await using broker = await startBroker({ tls: serverTls });
+    const proxy = await connectProxy(() => Number(new URL(String(broker.urls[0])).port));
+    const options = { brokers: broker.urls, tls: { ca }, proxy: `http://127.0.0.1:${proxy.port}` };
+    await succeeds(start("round-trip.mjs", options).finally(proxy.close));
+    expect(proxy.requests).not.toEqual([]);
+  });
+
+  test.concurrent("reconnects a producer and a consumer after a broker restart", async () => {
+    await using broker = await startBroker({ generation: "0.19", tls: serverTls });
+    await Promise.all(["/default/in", "/default/out"].map((topic) => broker.createTopic(topic)));
+    const published = () => broker.messages("/default/out").map(({ text }) => text);
+    const running = start("reconnect.mjs", { brokers: broker.urls, tls: { ca } });
+    await expect.poll(published).toEqual(["before"]);
+    await broker.restart(0);
+    await broker.publish("/default/in", "after");
+    await succeeds(running);
+    // The restart may have cut off the acknowledgement of the first message.
+    expect([...new Set(published())]).toEqual(["before", "after"]);
+  });
+
+  test.concurrent("an idle, unclosed client does not prevent the process from exiting", async () => {
+    await using broker = await startBroker({ tls: serverTls });
+    expect(await succeeds(start("never-closes.mjs", { brokers: broker.urls, tls: { ca } }))).toContain("sent");
+  });
+
+  test.concurrent.each([
+    ["an unknown CA", { ca: pem("other-ca.pem") }],
+    ["a wrong server name", { ca, serverName: "other.test" }],
+  ])("rejects a certificate with %s", async (_, tls) => {
+    await using broker = await startBroker({ tls: serverTls });
+    expect(await succeeds(start("never-closes.mjs", { brokers: broker.urls, tls }))).toMatch(/^PROTOCOL: .*TLS/m);
+  });
+
+  if (runtime === "bun" && isBefore(version, "1.2.23")) {
+    test.concurrent('rejects the embedded broker\'s "web" option on older Bun versions', async () => {
+      expect((await start("web-gateway.mjs")).output).toContain('TypeError: "web" requires Bun 1.2.23');
+    });
+  } else {
+    test.concurrent("serves gRPC-Web from the embedded broker", async () => {
+      await succeeds(start("web-gateway.mjs"));
+    });
+  }
+
+  const firstWithHttp2 = { deno: "2.7.14", bun: "1.2.6", node: "20.0.0" }[runtime];
+  const lacksHttp2 = isBefore(version, firstWithHttp2);
+
+  test.concurrent.each(lacksHttp2 ? ["socket"] : ["socket", "node"])(
+    "exits after a stalled TLS handshake with the %s transport",
+    async (transport) => {
+      await using silent = createServer((socket) => socket.on("error", () => {}).resume()).listen(0, "127.0.0.1");
+      await once(silent, "listening");
+      const brokers = `https://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+      const output = await succeeds(start("never-closes.mjs", { brokers, transport, createTimeoutMs: 1_000 }));
+      expect(output).toMatch(/^TIMEOUT: /m);
+    },
+  );
+
+  test.concurrent(`${lacksHttp2 ? "rejects" : "publishes with"} the node transport`, async () => {
+    await using broker = await startBroker();
+    const output = await succeeds(start("never-closes.mjs", { brokers: broker.urls, transport: "node" }));
+    expect(output).toMatch(
+      lacksHttp2 ? new RegExp(`^TypeError: .*requires ${runtime} ${firstWithHttp2}`, "im") : /^sent/m,
+    );
+  });
+
+  test.concurrent.each(globSync("*/*.ts", { cwd: "test/released" }))(
+    "runs %s from an earlier release unchanged",
+    async (file) => {
+      await succeeds(start(join("released", file.replace(/\.ts$/, ".js")), {}, ["-A"]));
+    },
+  );
+
+  if (runtime !== "node") {
+    test.concurrent("runs the quickstart from a git clone with no other runtime on the PATH", async () => {
+      const bin = mkdtempSync(join(folder, "bin-"));
+      symlinkSync(executable, join(bin, runtime));
+      symlinkSync("/bin/sh", join(bin, "sh"));
+      const minimalEnv = { ...env, PATH: bin };
+      const commands = readFileSync("README.md", "utf8").match(/^.* quickstart$/gm);
+      const command = String(commands?.find((line) => line.startsWith(runtime)));
+      const running = run("sh", ["-c", command], { cwd: createClone(bin), env: minimalEnv });
+      expect(await succeeds(running)).toContain("every line arrived, once and in order");
+    });
+  }
+
+  if (runtime === "deno") {
+    test.concurrent("the Deno.serve example publishes the request body", async () => {
+      await using broker = await startBroker();
+      const port = await freePort();
+      cpSync("examples/deno/function.ts", join(project, "function.ts"));
+      const settings = Object.entries({ ...env, PORT: port, DANUBE_URL: broker.urls[0] }).map((pair) => pair.join("="));
+      const command = [executable, "run", "--allow-net", "--allow-env=DANUBE_URL,PORT", "function.ts"];
+      const server = await startProgram("env", ["-C", project, ...settings, ...command], port);
+      try {
+        const response = await fetch(`http://127.0.0.1:${port}`, { method: "POST", body: "drei ✓" });
+        expect([response.status, await response.json()]).toEqual([201, { sequence: "1" }]);
+        expect(broker.messages("/default/clicks")).toMatchObject([{ text: "drei ✓" }]);
+      } finally {
+        await server.end();
+      }
+    });
+
+    test.concurrent("publishes and consumes with the package from npm", async () => {
+      await using broker = await startBroker({ tls: serverTls });
+      await succeeds(start("round-trip.mjs", { brokers: broker.urls, tls: { ca } }, ["--allow-net"], npmProject));
+    });
+
+    test.concurrent.each([
+      ["an IP address", "127.0.0.1", "127.0.0.1", undefined],
+      ["the host name of a seed", "localhost", "localhost", "127.0.0.1"],
+      ["the host name of an advertised owner", "127.0.0.1", "localhost", "127.0.0.1"],
+    ])("reports a missing permission for %s", async (_, seed, missing, allowed) => {
+      await using broker = await startBroker({ brokers: 2, advertisedHost: missing });
+      await broker.createTopic("/default/orders");
+      await broker.moveTopic("/default/orders", 1);
+      const brokers = String(broker.urls[0]).replace("127.0.0.1", seed);
+      const output = await succeeds(start("never-closes.mjs", { brokers }, allowed ? [`--allow-net=${allowed}`] : []));
+      expect(output).toMatch(new RegExp(`^PERMISSION_DENIED: .*"${missing}:\\d+".*--allow-net`, "m"));
+    });
+
+    test.concurrent("requires network permission only for the broker's host and port", async () => {
+      await using broker = await startBroker({ advertisedHost: "localhost" });
+      const host = `localhost:${new URL(String(broker.urls[0])).port}`;
+      expect(await succeeds(start("never-closes.mjs", { brokers: host }, [`--allow-net=${host}`]))).toContain("sent");
+    });
+
+    test.concurrent("the examples in docs/testing.md pass with Deno's test sanitizers enabled", async () => {
+      const files = writeDocsTests(project);
+      const output = await succeeds(exec(["test", "--no-check", "--allow-net", "--trace-leaks", ...files]));
+      expect(output).toContain(`${files.length} passed | 0 failed`);
+    });
+  }
+
+  if (runtime === "deno" && (version === versions[0] || version === versions.at(-1))) {
+    // Deno type-checks the sources of a linked package, with its own TypeScript and Node types and the user's options.
+    test('every entry point and the examples in docs/testing.md pass "deno check"', async () => {
+      const { name, exports } = readJsrManifest();
+      const entryPoints = Object.keys(exports).map((path) => posix.join(name, path));
+      const examples = writeDocsTests(project).map((file) => `./${file}`);
+      const imports = [...entryPoints, ...examples].map((specifier) => `import "${specifier}";`);
+      writeFileSync(join(project, "everything.ts"), imports.join("\n"));
+      await succeeds(exec(["check", "everything.ts"]));
+    });
+
+    test("the README's task runs the CLI, with the admin API and the optional Avro package", async () => {
+      await using broker = await startBroker({ generation: "0.19" });
+      // The task must find this version of Deno.
+      const PATH = [dirname(executable), process.env["PATH"]].join(delimiter);
+      const taskEnv = { ...env, PATH, DANUBE_URL: broker.urls.join() };
+      const danube = (command: string) =>
+        succeeds(run(executable, ["task", "danube", ...command.split(" ")], { cwd: project, env: taskEnv }));
+      const schema = { type: "record", name: "Order", fields: [{ name: "id", type: "int" }] };
+      writeFileSync(join(project, "order.avsc"), JSON.stringify(schema));
+      writeFileSync(join(project, "orders.jsonl"), '{"id":7}');
+      await broker.createTopic("/default/orders");
+
+      await danube("subscriptions create /default/orders billing");
+      await danube("produce /default/orders orders.jsonl --schema avro:orders --schema-file order.avsc");
+      expect(await danube("consume /default/orders -s billing --schema topic --count 1")).toContain('{"id":7}');
+    });
+  }
+
+  if (runtime === "deno" && version === current) {
+    test('the documented use of a payload with web APIs passes "deno check"', async () => {
+      const block = blocksOf("docs/consuming.md").find(({ code }) => code.includes("new Response(payload)"));
+      const imports = 'import { connect } from "@danube-messaging/client";\nconst danube = connect("localhost");';
+      expect(block).toBeDefined();
+      writeFileSync(join(project, "web-api.ts"), `${imports}\n${block?.code}`);
+      await succeeds(exec(["check", "web-api.ts"]));
+    });
+  }
+
+  if (runtime === "bun") {
+    test.concurrent("suggests --target=bun if a bundle was built without that flag", async () => {
+      await using broker = await startBroker();
+      const publisher = blocksOf("README.md")[0]?.code.replace(docsBroker, broker.urls.join());
+      writeFileSync(join(project, "to-bundle.mjs"), String(publisher));
+      await succeeds(exec(["build", "to-bundle.mjs", "--outfile=bundle.mjs"]));
+      expect(await start("bundle.mjs")).toMatchObject({
+        code: 1,
+        output: expect.stringMatching(/DanubeError.*--target=bun/),
+      });
+    });
+  }
+});
+
+/** Writes the examples of docs/testing.md to `project` as Deno tests. Returns their file names. */
+function writeDocsTests(project: string): string[] {
+  const blocks = blocksOf("docs/testing.md").filter(({ code }) => code.includes("client/testing"));
+  return blocks.map(({ name, code }, i) => {
+    const file = `docs_${i}_test.ts`;
+    writeFileSync(join(project, file), asDenoTest(name, code));
+    return file;
+  });
+}
+
+/** Wraps a code block from the docs in a Deno test. The block's own `test` call runs inline. */
+function asDenoTest(name: string, code: string): string {
+  const imports = code.match(/^import .*/gm)?.filter((line) => !line.includes("node:test")) ?? [];
+  const body = code.replace(/^import .*/gm, "").replace(/^test\(/m, "await ((_, run) => run())(");
+  const options = JSON.stringify({ name, sanitizeOps: true, sanitizeResources: true });
+  return `${imports.join("\n")}\nDeno.test(${options}, async () => {${body}});`;
+}

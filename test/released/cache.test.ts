@@ -1,0 +1,37 @@
+import type { Interceptor } from "@connectrpc/connect";
+import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
+import { expect, test } from "vitest";
+import { cacheIn, type ProducerOptions, type TransportFactory } from "../../src/entries/main.ts";
+import { createFixture } from "../support/fixture.ts";
+import { stored } from "../support/released.ts";
+
+type StoredCache = { brokers: string[]; producers: ProducerOptions[]; entries: Record<string, string> };
+const { brokers, producers, entries } = stored<StoredCache>("a3eb78c", "cache.json");
+
+test.each(producers)("creates a producer of $topic from the cache entry of a3eb78c without a call", async (options) => {
+  const { broker, client } = await createFixture({ generation: "0.15" });
+  const calls: { name: string; message: unknown }[] = [];
+  const record: Interceptor = (next) => (request) => {
+    calls.push({ name: request.method.name, message: request.message });
+    return next(request);
+  };
+  // The entry contains the address of the original broker. Route every address to this test's broker instead.
+  const transport: TransportFactory = () => {
+    const baseUrl = String(broker.urls[0]);
+    const sessionManager = new Http2SessionManager(baseUrl);
+    const grpc = createGrpcTransport({ baseUrl, sessionManager, interceptors: [record] });
+    return { ...grpc, close: () => sessionManager.abort() };
+  };
+  const danube = client({ brokers, transport, cache: cacheIn({ get: (key) => entries[key], put() {} }) });
+
+  const producer = await danube.createProducer(options);
+  expect(calls).toEqual([]);
+  expect(producer).toMatchObject({ partitions: options.partitions ?? 0, dispatch: options.dispatch ?? "non-reliable" });
+
+  // This broker does not know the stored producer ID, so the client recreates the producer after the first attempt.
+  const { partition = 0 } = await producer.send("hello");
+  const [, entry = ""] = Object.entries(entries).find(([key]) => key.endsWith(options.topic)) ?? [];
+  const [, , , brokerAddr, producerId] = JSON.parse(entry)[4][partition];
+  const msgId = { brokerAddr, producerId: BigInt(producerId) };
+  expect(calls[0]).toMatchObject({ name: "SendMessage", message: { msgId } });
+});

@@ -1,0 +1,52 @@
+import type { BrokerFault } from "../../../src/testing/types.ts";
+
+/** An action on a topic or partition that a known broker bug can turn into message loss or reordering. */
+export interface BugTrigger {
+  readonly bug: BrokerFault | "stopped-broker-skips-messages";
+  /** `undefined` means every topic. */
+  readonly topic: string | undefined;
+  /** Milliseconds since the Unix epoch. */
+  readonly at: number;
+}
+
+/** Messages up to this age may still be in the backlog of a disrupted consumer. */
+const backlogMs = 10_000;
+
+/** The periods in which broker bugs excuse a subscription's losses: from just before a trigger until it resumes. */
+export class BugWindows {
+  readonly #brokerTriggers: readonly BugTrigger[];
+  readonly #localTriggers: BugTrigger[] = [];
+  readonly #resumedAt: number[] = [];
+
+  /** `brokerTriggers` is a live list that grows as faults are injected. */
+  constructor(brokerTriggers: readonly BugTrigger[]) {
+    this.#brokerTriggers = brokerTriggers;
+  }
+
+  /** Adds a trigger that concerns only this subscription. */
+  trigger(bug: BugTrigger["bug"], topic?: string): void {
+    this.#localTriggers.push({ bug, topic, at: Date.now() });
+  }
+
+  /** Records that a bug stalled the subscription on this topic, so that it had to be recreated. */
+  renewed(topic: string): void {
+    const triggers = [...this.#brokerTriggers, ...this.#localTriggers.filter((trigger) => trigger.topic === topic)];
+    const cause = triggers.findLast((trigger) => (trigger.topic ?? topic) === topic);
+    if (cause) {
+      this.#localTriggers.push({ bug: cause.bug, topic, at: Date.now() });
+    }
+  }
+
+  /** Closes all open windows. */
+  resumed(): void {
+    this.#resumedAt.push(Date.now());
+  }
+
+  /** Returns the bug whose window includes `time`. */
+  bugAt(topic: string, time: number): BugTrigger["bug"] | undefined {
+    return [...this.#brokerTriggers, ...this.#localTriggers].find((trigger) => {
+      const end = this.#resumedAt.find((at) => at >= trigger.at) ?? Number.POSITIVE_INFINITY;
+      return (trigger.topic ?? topic) === topic && time >= trigger.at - backlogMs && time <= end;
+    })?.bug;
+  }
+}

@@ -1,0 +1,15 @@
+import { expect, test } from "vitest";
+import { runOn } from "../../../scripts/runtimes.ts";
+
+// Covers what the simulation cannot: real sockets, TLS and the other transports. For a longer run:
+// npm run soak -- --seconds 1800
+test.concurrent.each([
+  "--transport socket --tls --generation 0.15",
+  "--transport node --tls --generation 0.19",
+  "--transport fetch --generation 0.19",
+])("accounts for every message during random failures with %s", async (options) => {
+  const args = ["test/stress/soak/main.ts", "--seconds", "20", ...options.split(" ")];
+  const { code, output } = await runOn("node", args, { timeoutMs: 300_000 });
+  expect(code, output).toBe(0);
+  expect(output).toMatch(/^[1-9]\d* passed, 0 failed$/m);
+});

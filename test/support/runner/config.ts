@@ -1,0 +1,60 @@
+import { fileURLToPath } from "node:url";
+import type { TestProjectInlineConfiguration, ViteUserConfig } from "vitest/config";
+import { buildOnDemand } from "./build.ts";
+import { runtimePool } from "./pool.ts";
+import { summaryReporter } from "./reporter.ts";
+import type { SelectedRun } from "./select.ts";
+import { workersByStage } from "./suites.ts";
+
+/** The vitest configuration for these runs. With `coverage`, every test imports the sources. */
+export function configFor(runs: readonly SelectedRun[], coverage = false): ViteUserConfig {
+  const isOnDemand = runs.every(({ suite }) => suite.buildsOnDemand);
+  return {
+    plugins: isOnDemand ? [buildOnDemand()] : [],
+    resolve: { alias: packageAlias(coverage) },
+    test: {
+      projects: runs.map((run) => projectOf(run)),
+      globalSetup: ["test/support/runner/global-setup.ts", ...(isOnDemand ? [] : ["test/support/runner/build.ts"])],
+      reporters: ["minimal", summaryReporter()],
+      coverage: { include: ["src/**/*.ts"], reporter: ["text-summary", "html"] },
+    },
+  };
+}
+
+function projectOf({ name, suite, run, include, exclude }: SelectedRun): TestProjectInlineConfiguration {
+  const runtime = (suite.executesOnRuntime && run.runtime) || "node";
+  return {
+    // Node and Bun get the built package from npm. Deno gets the sources from JSR. Projects without Vite options of
+    // their own share one server, which transforms each module only once.
+    ...(runtime === "deno" && { resolve: { alias: packageAlias(true) } }),
+    test: {
+      name,
+      pool: runtime === "node" ? "forks" : runtimePool(runtime),
+      provide: { run },
+      // The runtime itself loads the built package, as it does for users.
+      server: { deps: { external: [/\/dist\/src\//] } },
+      sequence: { groupOrder: suite.stage + 1 },
+      maxWorkers: workersByStage[suite.stage] as number,
+      // Generous, for slow and busy machines: no passing test waits for them.
+      testTimeout: 180_000,
+      hookTimeout: 300_000,
+      expect: { poll: { timeout: 20_000 } },
+      ...suite.test,
+      ...(include && { include, exclude: [] }),
+      ...(exclude && { exclude: [...(suite.test.exclude ?? []), ...exclude] }),
+      // A variable, so that child processes inherit it.
+      env: { ...suite.test.env, ...(run.transport && { DANUBE_TEST_TRANSPORT: run.transport }) },
+    },
+  };
+}
+
+function packageAlias(toSources: boolean): { find: RegExp; replacement: string }[] {
+  const entry = (name: string) =>
+    fileURLToPath(
+      new URL(toSources ? `../../../src/entries/${name}.ts` : `../../../dist/src/entries/${name}.js`, import.meta.url),
+    );
+  return [
+    { find: /^@danube-messaging\/client\/(admin|avro|otel|protobuf|testing)$/, replacement: entry("$1") },
+    { find: /^@danube-messaging\/client$/, replacement: entry("main") },
+  ];
+}

@@ -1,0 +1,239 @@
+import { availableParallelism } from "node:os";
+import type { ProvidedContext } from "vitest";
+import type { TestUserConfig } from "vitest/node";
+import { type Runtime, runtimes } from "../../../scripts/runtimes.ts";
+import { type BrokerGeneration, generations } from "../../../src/testing/generations.ts";
+import type { Entry, HostName } from "../../runtimes/contract-edge/hosts.ts";
+import { realBrokers } from "../real-brokers.ts";
+
+/** The parameters of one run of a suite. Its tests read them with `inject("run")`. */
+export interface Parameters {
+  runtime?: Runtime;
+  transport?: "socket" | "node" | "fetch";
+  generation?: BrokerGeneration;
+  /** The number of embedded brokers. */
+  brokers?: number;
+  proxy?: "envoy" | "envoy-grpc-web" | "nghttpx" | "caddy" | "nginx" | "haproxy";
+  host?: HostName;
+  entry?: Entry;
+}
+
+declare module "vitest" {
+  interface ProvidedContext {
+    run: Parameters;
+  }
+}
+
+/** One run of a suite, which becomes a vitest project. */
+export interface Run extends ProvidedContext {
+  /** Default `"extended"`: part of `npm run test:all` only. `"quick"`: part of `npm test` too. */
+  tier?: "quick" | "extended";
+  /** The run is skipped unless this command-line option selects it. */
+  onlyWith?: keyof Parameters;
+  /** Overrides the suite's test files. */
+  include?: string[];
+  /** Test files to leave to another run. */
+  exclude?: string[];
+  /** Distinguishes runs that have the same parameters. */
+  label?: string;
+}
+
+export interface Suite {
+  /** Suites of one stage run concurrently, and stages one after another. */
+  stage: number;
+  /** Whether the tests themselves execute on `runtime`. Otherwise they execute on Node, and start it. */
+  executesOnRuntime?: true;
+  /** Whether `dist/` is built only when a selected test refers to it. Otherwise it is built before the first test. */
+  buildsOnDemand?: true;
+  /** Options of its vitest projects. */
+  test: TestUserConfig & { include: string[] };
+  runs: Run[];
+}
+
+const cores = Math.min(availableParallelism(), 6);
+
+/** How many test files of each stage run at a time. Most tests spend more time waiting than computing. */
+export const workersByStage: readonly number[] = [3 * cores, cores + 1, 1, 4 * cores];
+
+const onEachRuntime = (run: Parameters = {}, rest: Omit<Run, "run"> = {}): Run[] =>
+  runtimes.map((runtime) => ({ run: { runtime, ...run }, ...rest }));
+
+/** For runs whose results do not depend on the runtime. */
+const onNodeByDefault = (run: Parameters = {}): Run[] =>
+  runtimes.map((runtime) => ({ run: { runtime, ...run }, ...(runtime !== "node" && { onlyWith: "runtime" }) }));
+
+const singleRun: Run[] = [{ run: {} }];
+
+/** Two runs of a folder, so that `npm test` omits the files that fuzz, repeat many seeds or simulate long runs. */
+const quickAndSlowRuns = (folder: string): Run[] => [
+  { run: {}, tier: "quick", exclude: ["**/*.slow.test.ts"] },
+  { run: {}, label: "slow", include: [`${folder}/**/*.slow.test.ts`] },
+];
+
+/** On real brokers, `--generation` states which version they are. */
+function onRealBrokers(runs: Run[]): Run[] {
+  return generations.flatMap((generation) =>
+    runs.map(({ run }) => ({
+      run: { ...run, generation },
+      ...(generation === "0.15" ? { tier: "quick" } : { onlyWith: "generation" }),
+    })),
+  );
+}
+
+/** One run per runtime. A runtime without a tier runs only if `--generation` selects it. */
+const tieredRuns = (run: Parameters, tiers: { [runtime in Runtime]?: Run["tier"] }): Run[] =>
+  runtimes.map((runtime) => {
+    const tier = tiers[runtime];
+    return { run: { runtime, ...run }, ...(tier ? { tier } : { onlyWith: "generation" }) };
+  });
+
+// The runtime affects the transport, not the protocol. The default runs therefore cover every pair of runtime,
+// transport and version (0.15 or 0.19), but not every triple. The other configurations run on Node.
+const contractRuns: Run[] = [
+  ...tieredRuns({ generation: "0.19", brokers: 3 }, { node: "quick", bun: "extended" }),
+  ...tieredRuns({ generation: "0.15", brokers: 3 }, { node: "extended", deno: "extended" }),
+  ...tieredRuns({ generation: "0.19", brokers: 3, transport: "node" }, { deno: "extended" }),
+  ...tieredRuns({ generation: "0.15", brokers: 3, transport: "node" }, { node: "extended", bun: "extended" }),
+  ...(["0.17", "0.15"] as const).flatMap((generation) => tieredRuns({ generation, brokers: 1 }, { node: "extended" })),
+  ...(["0.7", "0.6", "0.5", "0.4"] as const).flatMap((generation) =>
+    tieredRuns({ generation, brokers: 3 }, { node: "extended" }),
+  ),
+];
+
+const cluster = { generation: "0.15", brokers: 3 } as const;
+const overGrpcWeb = { ...cluster, transport: "fetch", proxy: "envoy-grpc-web" } as const;
+
+const edgeRuns: Run[] = [
+  { run: { host: "edge-runtime", entry: "full", ...overGrpcWeb, generation: "0.19" } },
+  { run: { host: "edge-runtime", entry: "small", ...overGrpcWeb } },
+  { run: { host: "workerd", entry: "full", ...overGrpcWeb } },
+  { run: { host: "workerd", entry: "full", ...cluster } },
+  { run: { host: "workerd", entry: "small", ...cluster } },
+  { run: { host: "miniflare", entry: "full", generation: "0.19", brokers: 1 } },
+];
+const edgeHosts: Run[] = (["edge-runtime", "workerd", "miniflare"] as const).map((host) => ({
+  run: { host, entry: "full" },
+}));
+
+const fakeTime = ["test/support/fake-time.ts"];
+/** Simulations allocate many short-lived objects. */
+const largeYoungGeneration = ["--min-semi-space-size=64"];
+
+export const suites: Readonly<Record<string, Suite>> = {
+  checks: { stage: 0, test: { include: ["test/package/checks/*.test.ts"] }, runs: [{ run: {}, tier: "quick" }] },
+  contract: {
+    stage: 0,
+    executesOnRuntime: true,
+    test: { include: ["test/contract/*.test.ts"] },
+    runs: realBrokers ? onRealBrokers(onEachRuntime()) : contractRuns,
+  },
+  unit: {
+    stage: 0,
+    buildsOnDemand: true,
+    test: { include: ["test/unit/**/*.test.ts"], setupFiles: fakeTime },
+    runs: quickAndSlowRuns("test/unit"),
+  },
+  simulation: {
+    stage: 0,
+    buildsOnDemand: true,
+    // Simulated processes have their own module state, so test files can share a worker and its bundles.
+    test: {
+      include: ["test/simulation/**/*.test.ts"],
+      exclude: ["**/lifetime/**"],
+      isolate: false,
+      execArgv: largeYoungGeneration,
+    },
+    runs: quickAndSlowRuns("test/simulation"),
+  },
+  lifetime: {
+    stage: 0,
+    buildsOnDemand: true,
+    test: { include: ["test/simulation/lifetime/*.test.ts"], isolate: false, execArgv: largeYoungGeneration },
+    runs: singleRun,
+  },
+  load: { stage: 0, test: { include: ["test/stress/load/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
+  released: { stage: 0, test: { include: ["test/released/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
+  cli: { stage: 0, test: { include: ["test/integration/cli/**/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
+  shell: { stage: 0, test: { include: ["test/integration/shell/*.test.ts"] }, runs: singleRun },
+  package: {
+    stage: 1,
+    test: { include: ["test/package/*.test.ts"], testTimeout: 600_000, maxConcurrency: 2 },
+    runs: singleRun,
+  },
+  workers: { stage: 1, test: { include: ["test/runtimes/workers/*.test.ts"] }, runs: singleRun },
+  versions: {
+    stage: 1,
+    test: { include: ["test/package/versions/*.test.ts"], maxConcurrency: 4 },
+    runs: onEachRuntime(),
+  },
+  runtimes: { stage: 1, test: { include: ["test/runtimes/*.test.ts"] }, runs: onEachRuntime() },
+  examples: {
+    stage: 1,
+    test: {
+      include: ["test/package/examples/*.test.ts", "packages/*/*.test.ts"],
+      exclude: ["**/producer-page.test.ts"],
+    },
+    runs: [...singleRun, ...onEachRuntime({}, { include: ["test/package/examples/producer-page.test.ts"] })],
+  },
+  doctest: { stage: 1, test: { include: ["test/package/docs/*.test.ts"], maxConcurrency: 2 }, runs: singleRun },
+  proxies: {
+    stage: 0,
+    executesOnRuntime: true,
+    test: { include: ["test/contract/*.test.ts"] },
+    runs: [
+      // The built-in HTTP/2 implementation is the same on every runtime, and the contract suite covers their sockets.
+      ...onNodeByDefault({ ...cluster, proxy: "envoy" }),
+      ...(["nghttpx", "caddy", "nginx", "haproxy"] as const).flatMap((proxy) =>
+        onNodeByDefault({ generation: "0.15", brokers: 1, proxy }),
+      ),
+      ...onEachRuntime({}, { include: ["test/interop/proxies/*.test.ts"] }),
+      { run: { runtime: "node", ...cluster, transport: "node", proxy: "envoy" } },
+      ...onEachRuntime(overGrpcWeb),
+    ],
+  },
+  browser: { stage: 1, test: { include: ["test/runtimes/browser/*.test.ts"] }, runs: singleRun },
+  "contract-edge": {
+    stage: 1,
+    test: { include: ["test/runtimes/contract-edge/*.test.ts"] },
+    runs: realBrokers ? onRealBrokers(edgeHosts).map(({ tier: _, ...run }) => run) : edgeRuns,
+  },
+  interop: {
+    stage: 1,
+    executesOnRuntime: true,
+    test: {
+      include: ["test/interop/*.test.ts"],
+      setupFiles: fakeTime,
+      // A runtime reads the CAs for `fetch` when it starts.
+      env: { NODE_EXTRA_CA_CERTS: "test/support/certs/ca.pem", DENO_CERT: "test/support/certs/ca.pem" },
+    },
+    runs: onNodeByDefault(),
+  },
+  conformance: {
+    stage: 2,
+    test: { include: ["test/interop/conformance/*.test.ts"], testTimeout: 240_000 },
+    runs: [
+      ...onEachRuntime({ transport: "socket" }),
+      ...onEachRuntime({ transport: "node" }, { onlyWith: "transport" }),
+    ],
+  },
+  faults: {
+    stage: 3,
+    executesOnRuntime: true,
+    test: { include: ["test/integration/faults/*.test.ts"], testTimeout: 60_000 },
+    runs: [
+      ...onEachRuntime({ transport: "socket" }),
+      // The other files do not depend on the transport. The contract suite covers this transport on Deno and Bun.
+      ...onNodeByDefault({ transport: "node" }).map((run) => ({
+        ...run,
+        include: ["test/integration/faults/{accounting,payloads,recovery,silence,streams}.test.ts"],
+      })),
+    ],
+  },
+  errors: {
+    stage: 3,
+    executesOnRuntime: true,
+    test: { include: ["test/contract/errors/*.test.ts"], maxConcurrency: 16 },
+    runs: [...onNodeByDefault(), { run: { runtime: "node", transport: "node" } }],
+  },
+  soak: { stage: 0, test: { include: ["test/stress/soak/*.test.ts"], testTimeout: 330_000 }, runs: singleRun },
+};
