@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
-import type { TlsOptions } from "../../../src/transport/transport-options.ts";
 import type {
   ClientCompatRequest,
   ClientResponseResult,
-} from "../../.conformance/gen/connectrpc/conformance/v1/client_compat_pb.ts";
-import { type Header, HeaderSchema } from "../../.conformance/gen/connectrpc/conformance/v1/service_pb.ts";
+} from "../../../.conformance/gen/connectrpc/conformance/v1/client_compat_pb.ts";
+import { type Header, HeaderSchema } from "../../../.conformance/gen/connectrpc/conformance/v1/service_pb.ts";
+import type { TlsOptions } from "../../../src/transport/transport-options.ts";
 
 /** Executes the calls that the runner requests. */
 export interface Calls {

@@ -2,13 +2,13 @@
 // their results to stdout. Arguments: the transport, then "connect" to call through Connect or "own" to use the native
 // call path. As in the Danube client, all calls to a server run concurrently on one connection.
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { joinCauseMessages } from "../../../src/transport/error-causes.ts";
 import {
   type ClientCompatRequest,
   ClientCompatRequestSchema,
   ClientCompatResponseSchema,
   ClientErrorResultSchema,
-} from "../../.conformance/gen/connectrpc/conformance/v1/client_compat_pb.ts";
+} from "../../../.conformance/gen/connectrpc/conformance/v1/client_compat_pb.ts";
+import { joinCauseMessages } from "../../../src/transport/error-causes.ts";
 import { byConnect } from "./connect-calls.ts";
 import { createNativeCalls } from "./native-calls.ts";
 

@@ -1,11 +1,6 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import { type CallOptions, Code, ConnectError, createClient } from "@connectrpc/connect";
-import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
-import { dialNode } from "../../../src/transport/dial/node.ts";
-import { findCause } from "../../../src/transport/error-causes.ts";
-import { createNodeConnectTransport } from "../../../src/transport/node/transport.ts";
-import { socketConnect } from "../../../src/transport/socket/intercepted.ts";
-import { ClientResponseResultSchema } from "../../.conformance/gen/connectrpc/conformance/v1/client_compat_pb.ts";
+import { ClientResponseResultSchema } from "../../../.conformance/gen/connectrpc/conformance/v1/client_compat_pb.ts";
 import {
   type ConformancePayload,
   ConformancePayloadSchema,
@@ -15,7 +10,12 @@ import {
   IdempotentUnaryRequestSchema,
   ServerStreamRequestSchema,
   UnaryRequestSchema,
-} from "../../.conformance/gen/connectrpc/conformance/v1/service_pb.ts";
+} from "../../../.conformance/gen/connectrpc/conformance/v1/service_pb.ts";
+import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
+import { dialNode } from "../../../src/transport/dial/node.ts";
+import { findCause } from "../../../src/transport/error-causes.ts";
+import { createNodeConnectTransport } from "../../../src/transport/node/transport.ts";
+import { socketConnect } from "../../../src/transport/socket/intercepted.ts";
 import { type Calls, forEachServer, requestHeader, toHeaderList } from "./calls.ts";
 
 /** Makes calls with a Connect client over a built-in transport, as interceptors see them. */

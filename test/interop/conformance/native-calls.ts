@@ -1,6 +1,17 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import { Code } from "@connectrpc/connect";
 import { findTrailerError } from "@connectrpc/connect/protocol-grpc";
+import {
+  type ClientCompatRequest,
+  type ClientResponseResult,
+  ClientResponseResultSchema,
+} from "../../../.conformance/gen/connectrpc/conformance/v1/client_compat_pb.ts";
+import {
+  ConformancePayloadSchema,
+  ConformanceService,
+  ErrorSchema,
+  UnaryResponseSchema,
+} from "../../../.conformance/gen/connectrpc/conformance/v1/service_pb.ts";
 import { now } from "../../../src/lib/time.ts";
 import {
   type Cancelable,
@@ -20,17 +31,6 @@ import { createSessionFactory } from "../../../src/transport/socket/transport.ts
 import { createSocketUnary } from "../../../src/transport/socket/unary.ts";
 import { messageType } from "../../../src/wire/message.ts";
 import { rpcMethod } from "../../../src/wire/rpc.ts";
-import {
-  type ClientCompatRequest,
-  type ClientResponseResult,
-  ClientResponseResultSchema,
-} from "../../.conformance/gen/connectrpc/conformance/v1/client_compat_pb.ts";
-import {
-  ConformancePayloadSchema,
-  ConformanceService,
-  ErrorSchema,
-  UnaryResponseSchema,
-} from "../../.conformance/gen/connectrpc/conformance/v1/service_pb.ts";
 import { type Calls, forEachServer, requestHeader, toHeaderList } from "./calls.ts";
 import { detailsOf } from "./connect-calls.ts";
 

@@ -14,7 +14,7 @@ const { devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 export async function createNpmProject(folder: string): Promise<string> {
   const project = join(folder, "npm");
   cpSync("test/package/versions/programs", project, { recursive: true });
-  cpSync("test/released", join(project, "released"), { recursive: true });
+  cpSync("test/released", join(project, "released"), { recursive: true, filter: (file) => !file.endsWith(".test.ts") });
   writeFileSync(join(project, "package.json"), JSON.stringify({ private: true, type: "module" }));
   const versions = packages.map((name) => `${name}@${devDependencies[name]}`);
   await runOrThrow("npm", ["install", "--prefer-offline", await pack(folder), ...versions], { cwd: project });
