@@ -19,6 +19,8 @@ export interface Relay {
   slow(bytesPerSecond: number | undefined): void;
   /** Number of open connections. */
   connections(): number;
+  /** Number of connections since the relay started. */
+  opened(): number;
   close(): Promise<void>;
 }
 
@@ -36,11 +38,13 @@ export async function startRelay(broker: string): Promise<Relay> {
   const { protocol, hostname, port: brokerPort } = new URL(broker);
   const state: State = { frozen: false, bytesPerSecond: undefined, remainingBytes: new Map() };
   const pipes = new Set<Pipe>();
+  let opened = 0;
   let server = await listenOnFreePort(listen);
   const { port } = server.address() as AddressInfo;
 
   function listen(listenPort: number): Promise<Server> {
     const listening = createServer((client) => {
+      opened++;
       const upstream = connect(Number(brokerPort), hostname);
       const both = [new Pipe("request", client, upstream, state), new Pipe("response", upstream, client, state)];
       for (const pipe of both) {
@@ -97,6 +101,7 @@ export async function startRelay(broker: string): Promise<Relay> {
       state.bytesPerSecond = bytesPerSecond;
     },
     connections: () => pipes.size / 2,
+    opened: () => opened,
     close: stop,
   };
 }

@@ -1,7 +1,7 @@
 import type { Danube, DanubeError, ProducerOptions, ProducerStatus } from "@danube-messaging/client";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { type Relay, relay } from "../../runtimes/workers/relay.ts";
+import { type Relay, startRelay } from "../../support/relay.ts";
 import { connect } from "./connect.ts";
 
 // Many topics, many producers, and a broker that is slower than its producers.
@@ -24,20 +24,20 @@ describe("1,000 topics on 3 brokers", () => {
   afterEach(async () => {
     await danube.close({ timeoutMs: 0 });
     for (const { close } of relays.values()) {
-      close();
+      await close();
     }
   });
 
   /** Creates a client that connects through relays, which count its connections. */
   async function client(): Promise<Danube> {
-    relays = new Map(await Promise.all(broker.urls.map(async (url) => [url, await relay(url)] as const)));
+    relays = new Map(await Promise.all(broker.urls.map(async (url) => [url, await startRelay(url)] as const)));
     const mapBrokerUrl = (url: string) => (relays.get(url) as Relay).url;
     danube = connect({ ...longTimeouts, brokers: broker.urls.map(mapBrokerUrl), mapBrokerUrl, onEvent() {} });
     return danube;
   }
 
   /** Open connections per broker. On a busy machine, a temporary second connection may probe a silent broker. */
-  const connections = () => [...relays.values()].map((relay) => relay.open());
+  const connections = () => [...relays.values()].map((relay) => relay.connections());
 
   /** Maximum number of attempts per call: on a busy machine, a silent broker can cause a disconnect and retries. */
   const times = () => 1 + danube.status().counters.disconnected;

@@ -2,8 +2,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectOptions } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, openReader, startBroker } from "@danube-messaging/client/testing";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { startRelay } from "../../support/relay.ts";
 import type { Order, PublishResult } from "./publisher.ts";
-import { relay } from "./relay.ts";
 import { pem, startWorker, type Worker } from "./workerd.ts";
 
 // A Worker that creates a client per request, against a cluster of three brokers.
@@ -111,7 +111,7 @@ describe.each<[string, BrokerOptions]>([
 describe("connections", () => {
   test("close() closes the connection before the request ends", async () => {
     const broker = await cluster({ brokers: 1 });
-    const proxy = await relay(broker.urls[0] as string);
+    const proxy = await startRelay(broker.urls[0] as string);
     closing.push(proxy.close);
     const response = request({ options: { brokers: proxy.url }, messages: ["one"], lingerMs: 1_000 });
     let hasResponded = false;
@@ -120,17 +120,17 @@ describe("connections", () => {
       await sleep(10);
     }
     await sleep(200);
-    expect([hasResponded, proxy.opened(), proxy.open()]).toEqual([false, 1, 0]);
+    expect([hasResponded, proxy.opened(), proxy.connections()]).toEqual([false, 1, 0]);
     expect(sequences(await response)).toEqual(["1"]);
   });
 
   test("the connection of an unclosed client is closed when the request ends", async () => {
     const broker = await cluster({ brokers: 1 });
-    const proxy = await relay(broker.urls[0] as string);
+    const proxy = await startRelay(broker.urls[0] as string);
     closing.push(proxy.close);
     const response = await request({ options: { brokers: proxy.url }, messages: ["one"], leavesOpen: true });
     await sleep(200);
-    expect([sequences(response), proxy.opened(), proxy.open()]).toEqual([["1"], 1, 0]);
+    expect([sequences(response), proxy.opened(), proxy.connections()]).toEqual([["1"], 1, 0]);
   });
 });
 
