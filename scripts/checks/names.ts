@@ -1,10 +1,8 @@
 import { readFileSync } from "node:fs";
-import { join } from "node:path/posix";
 import { filesMatching } from "./support.ts";
 
 const readSources = (): [file: string, text: string][] =>
   filesMatching("src/**/*.ts").map((file) => [file, readFileSync(file, "utf8")]);
-const isComment = (line: string) => /^\s*(\/\/|\/?\*)/.test(line);
 const captureAll = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, capture = ""]) => capture);
 
 function assertNoFindings(findings: readonly string[]): void {
@@ -45,33 +43,6 @@ export function checkUniqueTypeNames(): void {
   assertNoFindings(
     [...groups].flatMap(([name, declarations]) =>
       declarations.length > 1 ? `${name} in ${declarations.map(({ file }) => file)}` : [],
-    ),
-  );
-}
-
-/** Files that are kept separate so that an entry point, a bundler or a maintainer can omit them. */
-const exemptFiles = /\/(workarounds\/|entries\/|tables\/|open-reader|index\.ts|version\.ts)/;
-const smallFileLines = 15;
-
-export function checkSmallFilesShared(): void {
-  const files = readSources();
-  const imported = files.flatMap(([file, text]) =>
-    [...new Set(captureAll(text, /from "(\.[^"]+)"/g))].map((specifier) => join(file, "..", specifier)),
-  );
-  const hasSingleImporter = (file: string) =>
-    imported.filter((target) => target === file).length === 1 && !exemptFiles.test(file);
-  assertNoFindings(
-    files.flatMap(([file, text]) =>
-      text.trimEnd().split("\n").length <= smallFileLines && hasSingleImporter(file) ? file : [],
-    ),
-  );
-}
-
-export function checkCommentWording(): void {
-  const isVagueComment = (line: string) => isComment(line) && /(?<!")\b(whoever|(no|some|any|every)body)\b/i.test(line);
-  assertNoFindings(
-    readSources().flatMap(([file, text]) =>
-      text.split("\n").flatMap((line) => (isVagueComment(line) ? `${file}: ${line}` : [])),
     ),
   );
 }

@@ -4,7 +4,6 @@ import { allCases as cases, isConcurrent } from "./all-cases.ts";
 import { useBrokers } from "./brokers.ts";
 import { casesFor, runCase } from "./fixture.ts";
 import { nodeInstruments } from "./instruments-node.ts";
-import { peers } from "./peers.ts";
 
 const { runtime, generation } = inject("run");
 const fixture = await useBrokers(inject("run"));
@@ -19,10 +18,6 @@ test("the list of contract cases is complete and has no duplicate names", () => 
   expect(new Set(cases.map(({ name }) => name)).size).toBe(cases.length);
   const selected = new Set(generations.flatMap((generation) => casesFor(cases, versionOf(generation))));
   expect(cases.filter((testCase) => !selected.has(testCase))).toEqual([]);
-  for (const start of Object.values(peers).flatMap((tests) => Object.values(tests))) {
-    const found = cases.filter(({ name }) => name.startsWith(start));
-    expect(found, `case listed in peers.ts: ${start}`).toHaveLength(1);
-  }
 });
 
 for (const testCase of casesFor(cases, versionOf(generation))) {

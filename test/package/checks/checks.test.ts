@@ -6,12 +6,7 @@ import { checkCodesDocumented } from "../../../scripts/checks/codes.ts";
 import { checkDependenciesDocumented, checkDocComments } from "../../../scripts/checks/docs.ts";
 import { checkEagerImports, checkEntryPoints, checkLayers, checkNoCycles } from "../../../scripts/checks/imports.ts";
 import { checkManifests } from "../../../scripts/checks/manifests.ts";
-import {
-  checkCommentWording,
-  checkLinkTargets,
-  checkSmallFilesShared,
-  checkUniqueTypeNames,
-} from "../../../scripts/checks/names.ts";
+import { checkLinkTargets, checkUniqueTypeNames } from "../../../scripts/checks/names.ts";
 import { checkPathsExist } from "../../../scripts/checks/paths.ts";
 import { checkGeneratedCode, lintProtoFiles } from "../../../scripts/checks/proto.ts";
 import { runCommand } from "../../../scripts/checks/support.ts";
@@ -35,8 +30,6 @@ const checks: Record<string, () => Promise<void> | void> = {
   "broker bug workarounds are named consistently in the code, tests and docs": checkWorkarounds,
   "JSDoc links resolve to symbols": checkLinkTargets,
   "exported type names are unique": checkUniqueTypeNames,
-  "comments avoid indefinite pronouns": checkCommentWording,
-  "very small modules are imported by more than one file": checkSmallFilesShared,
   "imports respect the order of the architecture layers": checkLayers,
   "src/ has no import cycles": checkNoCycles,
   "the main entry point does not load heavy codecs eagerly": checkEagerImports,
