@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import process from "node:process";
 import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from "@microsoft/api-extractor";
 
-/** The entry points for Workers and browsers export the same names as the main one, which `npm run checks` verifies. */
+/** The entry points for Workers and browsers export the same names as the main one, which `npm run check` verifies. */
 const entryPoints: Readonly<Record<string, string>> = {
   client: "dist/src/entries/main.d.ts",
   admin: "dist/src/entries/admin.d.ts",

@@ -12,7 +12,7 @@ process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 const { name, exports, devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 
 rmSync("dist", { recursive: true, force: true });
-// `npm run types` does the type checking. Declarations do not need it, because every export has an explicit type.
+// `npm run check` does the type checking. Declarations do not need it, because every export has an explicit type.
 run("typescript", "bin/tsc", ["-p", "tsconfig.build.json", "--noCheck"]);
 run("rollup", "dist/bin/rollup", ["--config", "--silent"]);
 rmSync("dist/modules", { recursive: true });

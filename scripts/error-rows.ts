@@ -1,8 +1,8 @@
 // Runs the error cases (rows) of test/contract/errors against brokers, and prints the results as tables.
 //
-//   npm run error-rows -- run SETUP          runs a setup's rows and writes test/contract/errors/results/SETUP.json
-//   npm run error-rows -- run SETUP ROW...   runs only the rows with these ID prefixes, and keeps the other results
-//   npm run error-rows -- table              prints the tables; fails if a row has no result
+//   npx node scripts/error-rows.ts run SETUP          runs a setup's rows and writes test/contract/errors/results/SETUP.json
+//   npx node scripts/error-rows.ts run SETUP ROW...   runs only the rows with these ID prefixes, and keeps the other results
+//   npx node scripts/error-rows.ts table              prints the tables; fails if a row has no result
 //
 // SETUP is "embedded", which needs no preparation, or one of the setups in test/contract/errors/row.ts. For those, start and
 // configure the brokers manually, and set these environment variables:

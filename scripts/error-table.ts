@@ -73,7 +73,7 @@ function realSetups({ provoke, setups = ["standalone", "cluster"] }: ErrorRow): 
 function requireResult({ id }: ErrorRow, results: Results | undefined, setup: string): RowResult {
   const result = results?.[id];
   if (!result) {
-    throw new Error(`no result found for row ${id}; run npm run error-rows -- run ${setup}`);
+    throw new Error(`no result found for row ${id}; run npx node scripts/error-rows.ts run ${setup}`);
   }
   if (result.differs !== undefined) {
     throw new Error(`unexpected result for row ${id} in setup ${setup}: ${result.differs}`);

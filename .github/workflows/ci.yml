@@ -41,6 +41,7 @@ jobs:
       - *node
       - run: npm ci
       - run: npm run quickstart
+      - run: npm run check
       - run: npm test
 
   real-broker:

@@ -1,5 +1,4 @@
 // Programs that a runtime executes directly, without vitest. Each must exit by itself, with code 0 and in time.
-import { pathToFileURL } from "node:url";
 import { expect, inject, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
 import { runOn } from "../../scripts/runtimes.ts";
@@ -12,15 +11,6 @@ async function outputOf(args: string[], timeoutMs: number): Promise<string> {
   expect(code, output).toBe(0);
   return output;
 }
-
-test("recovers from a broker crash when imported by package name", async () => {
-  const output = await outputOf(["test/runtimes/smoke.ts"], 30_000);
-  const entry = { node: "dist/src/entries/main.js", deno: "src/entries/main.ts", bun: "src/entries/main.js" }[runtime];
-  expect(JSON.parse(output.trim().split("\n").at(-1) ?? "")).toMatchObject({
-    resolved: pathToFileURL(entry).href,
-    texts: ["one", "two"],
-  });
-});
 
 test("an idle client does not keep the process alive", async () => {
   await using broker = await startBrokerProcess();

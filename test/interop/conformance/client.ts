@@ -1,4 +1,4 @@
-// The client under test for the gRPC conformance runner (`npm run conformance`). It reads calls from stdin and writes
+// The client under test for the gRPC conformance runner (the `conformance` suite). It reads calls from stdin and writes
 // their results to stdout. Arguments: the transport, then "connect" to call through Connect or "own" to use the native
 // call path. As in the Danube client, all calls to a server run concurrently on one connection.
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";

@@ -1,4 +1,4 @@
-// Static checks of the repository. `npm run checks -- -t FILTER` selects by title.
+// Static checks of the repository. `npm run check -- -t FILTER` selects by title.
 
 import { test } from "vitest";
 import { bundles, checkSize, titleOf } from "../../../scripts/bundles.ts";
@@ -10,6 +10,7 @@ import { checkLinkTargets, checkUniqueTypeNames } from "../../../scripts/checks/
 import { checkPathsExist } from "../../../scripts/checks/paths.ts";
 import { checkGeneratedCode, lintProtoFiles } from "../../../scripts/checks/proto.ts";
 import { runCommand } from "../../../scripts/checks/support.ts";
+import { checkTestFilesRun } from "../../../scripts/checks/test-files.ts";
 import { checkWorkarounds } from "../../../scripts/checks/workarounds.ts";
 import { checkVersion } from "../../../scripts/release.ts";
 
@@ -28,6 +29,7 @@ const checks: Record<string, () => Promise<void> | void> = {
   "the recorded broker errors match the error table": () => runCommand("node", ["scripts/error-rows.ts", "table"]),
   "the tables of broker versions are up to date": () => runCommand("node", ["scripts/broker-table.ts", "check"]),
   "broker bug workarounds are named consistently in the code, tests and docs": checkWorkarounds,
+  "every test file belongs to one suite": checkTestFilesRun,
   "JSDoc links resolve to symbols": checkLinkTargets,
   "exported type names are unique": checkUniqueTypeNames,
   "imports respect the order of the architecture layers": checkLayers,

@@ -1,4 +1,4 @@
-// Type tests for mocking and subclassing errors. This file is only compiled, by `npm run types`.
+// Type tests for mocking and subclassing errors. This file is only compiled, by `npm run check`.
 import { DanubeError, type RetryingEvent } from "@danube-messaging/client";
 
 export const error: DanubeError = {

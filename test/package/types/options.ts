@@ -1,4 +1,4 @@
-// Type tests for stored options. This file is only compiled, by `npm run types`.
+// Type tests for stored options. This file is only compiled, by `npm run check`.
 import {
   type ConnectOptions,
   connect,

@@ -1,4 +1,4 @@
-// Type tests for the values that `send` accepts with each schema. This file is only compiled, by `npm run types`.
+// Type tests for the values that `send` accepts with each schema. This file is only compiled, by `npm run check`.
 import type { BinaryData } from "@danube-messaging/client";
 import {
   bytes,

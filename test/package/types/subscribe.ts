@@ -1,4 +1,4 @@
-// Type tests for the payloads of a subscription with each schema. This file is only compiled, by `npm run types`.
+// Type tests for the payloads of a subscription with each schema. This file is only compiled, by `npm run check`.
 import {
   bytes,
   type Danube,

@@ -40,7 +40,10 @@ export async function fuzz(job: FuzzJob): Promise<FuzzResult> {
   try {
     return await promise;
   } catch (cause) {
-    throw new Error(`failed: npm run fuzz -- ${job.target} --seed ${Atomics.load(current, 0)} --inputs 1`, { cause });
+    throw new Error(
+      `failed: npx node test/stress/fuzz/main.ts ${job.target} --seed ${Atomics.load(current, 0)} --inputs 1`,
+      { cause },
+    );
   } finally {
     clearInterval(watchdog);
     await worker.terminate();

@@ -2,20 +2,17 @@ import { fileURLToPath } from "node:url";
 import type { TestProjectInlineConfiguration, ViteUserConfig } from "vitest/config";
 import { buildOnDemand } from "./build.ts";
 import { runtimePool } from "./pool.ts";
-import { summaryReporter } from "./reporter.ts";
 import type { SelectedRun } from "./select.ts";
 import { workersByStage } from "./suites.ts";
 
 /** The vitest configuration for these runs. With `coverage`, every test imports the sources. */
 export function configFor(runs: readonly SelectedRun[], coverage = false): ViteUserConfig {
-  const isOnDemand = runs.every(({ suite }) => suite.buildsOnDemand);
   return {
-    plugins: isOnDemand ? [buildOnDemand()] : [],
+    plugins: [buildOnDemand()],
     resolve: { alias: packageAlias(coverage) },
     test: {
       projects: runs.map((run) => projectOf(run)),
-      globalSetup: ["test/support/runner/global-setup.ts", ...(isOnDemand ? [] : ["test/support/runner/build.ts"])],
-      reporters: ["minimal", summaryReporter()],
+      globalSetup: ["test/support/runner/global-setup.ts"],
       coverage: { include: ["src/**/*.ts"], reporter: ["text-summary", "html"] },
     },
   };
@@ -31,6 +28,9 @@ function projectOf({ name, suite, run, include, exclude }: SelectedRun): TestPro
       name,
       pool: runtime === "node" ? "forks" : runtimePool(runtime),
       provide: { run },
+      globalSetup: suite.buildsOnDemand ? [] : ["test/support/runner/build.ts"],
+      // For FILE:LINE filters.
+      includeTaskLocation: true,
       // The runtime itself loads the built package, as it does for users.
       server: { deps: { external: [/\/dist\/src\//] } },
       sequence: { groupOrder: suite.stage + 1 },

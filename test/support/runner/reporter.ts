@@ -8,19 +8,20 @@ interface Counts {
 
 /**
  * Prints a line for each project when it finishes, and `N passed, N failed` at the end. Skipped tests, errors outside
- * of tests and an empty run all count as failures.
+ * of tests and an empty run all count as failures, except for tests that a title or line filter excludes.
  */
 export function summaryReporter(): Reporter {
   const projects = new Map<string, { remaining: number; finished: TestModule[] }>();
   const startedAt = performance.now();
   let vitest: Vitest;
+  let isFiltered = false;
 
   function count(modules: readonly TestModule[]): Counts {
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
     const states = tests.map((test) => test.result().state);
     const passed = states.filter((state) => state === "passed").length;
-    // With `-t`, vitest reports the tests that do not match as skipped.
-    const filtered = vitest.config.testNamePattern ? states.filter((state) => state === "skipped").length : 0;
+    // Vitest reports the tests that a filter excludes as skipped.
+    const filtered = isFiltered ? states.filter((state) => state === "skipped").length : 0;
     const broken = modules.filter(failedOutsideOfTests).length;
     return { passed, failed: tests.length - passed - filtered + broken };
   }
@@ -30,12 +31,13 @@ export function summaryReporter(): Reporter {
       vitest = instance;
     },
     onTestRunStart(specifications) {
+      isFiltered = Boolean(vitest.config.testNamePattern) || specifications.some(({ testLines }) => testLines?.length);
       for (const [name, files] of Map.groupBy(specifications, ({ project }) => project.name)) {
         projects.set(name, { remaining: files.length, finished: [] });
       }
     },
     onTestCaseResult(test) {
-      if (test.options.mode !== "run" && !vitest.config.testNamePattern) {
+      if (test.options.mode !== "run" && !isFiltered) {
         console.log(`skipped: ${test.module.relativeModuleId} > ${test.fullName}`);
       }
     },

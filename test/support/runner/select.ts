@@ -11,7 +11,7 @@ export interface SelectedRun extends Run {
   suite: Suite;
 }
 
-/** The runs of a suite that match the options. `filter` can also be `"quick"`, `"extended"`, `"all"`, or a list. */
+/** The runs of a suite that match the options. `filter` can also be a tier, `"all"`, or a list. */
 export function selectRuns(filter: string, selection: Selection = {}): SelectedRun[] {
   const selectors = filter.split(",");
   return Object.entries(suites).flatMap(([suiteName, suite]) =>
@@ -20,6 +20,15 @@ export function selectRuns(filter: string, selection: Selection = {}): SelectedR
       .filter((run) => matches(run, selection))
       .map((run) => ({ ...run, name: nameOf(suiteName, run), suite })),
   );
+}
+
+/** One run per suite, named after it. Together they contain each test file once. */
+export function defaultRuns(): SelectedRun[] {
+  return Object.entries(suites).map(([name, suite]) => ({
+    name,
+    suite,
+    run: suite.runs.find((run) => matches(run, {}))?.run ?? {},
+  }));
 }
 
 function matches({ run, onlyWith }: Run, selection: Selection): boolean {

@@ -26,8 +26,8 @@ declare module "vitest" {
 
 /** One run of a suite, which becomes a vitest project. */
 export interface Run extends ProvidedContext {
-  /** Default `"extended"`: part of `npm run test:all` only. `"quick"`: part of `npm test` too. */
-  tier?: "quick" | "extended";
+  /** `npm test` runs `"quick"`, and `npm run check` runs `"static"`. Default: `"extended"`. */
+  tier?: "quick" | "static" | "extended";
   /** The run is skipped unless this command-line option selects it. */
   onlyWith?: keyof Parameters;
   /** Overrides the suite's test files. */
@@ -47,6 +47,7 @@ export interface Suite {
   buildsOnDemand?: true;
   /** Options of its vitest projects. */
   test: TestUserConfig & { include: string[] };
+  /** `npx vitest` runs all files of the suite with the parameters of the first run. */
   runs: Run[];
 }
 
@@ -103,6 +104,16 @@ const contractRuns: Run[] = [
 const cluster = { generation: "0.15", brokers: 3 } as const;
 const overGrpcWeb = { ...cluster, transport: "fetch", proxy: "envoy-grpc-web" } as const;
 
+const proxiedContractRuns: Run[] = [
+  // The built-in HTTP/2 implementation is the same on every runtime, and the contract suite covers their sockets.
+  ...onNodeByDefault({ ...cluster, proxy: "envoy" }),
+  ...(["nghttpx", "caddy", "nginx", "haproxy"] as const).flatMap((proxy) =>
+    onNodeByDefault({ generation: "0.15", brokers: 1, proxy }),
+  ),
+  { run: { runtime: "node", ...cluster, transport: "node", proxy: "envoy" } } satisfies Run,
+  ...onEachRuntime(overGrpcWeb),
+].map((run) => ({ ...run, include: ["test/contract/*.test.ts"] }));
+
 const edgeRuns: Run[] = [
   { run: { host: "edge-runtime", entry: "full", ...overGrpcWeb, generation: "0.19" } },
   { run: { host: "edge-runtime", entry: "small", ...overGrpcWeb } },
@@ -115,12 +126,13 @@ const edgeHosts: Run[] = (["edge-runtime", "workerd", "miniflare"] as const).map
   run: { host, entry: "full" },
 }));
 
+const producerPage = "test/package/examples/producer-page.test.ts";
 const fakeTime = ["test/support/fake-time.ts"];
 /** Simulations allocate many short-lived objects. */
 const largeYoungGeneration = ["--min-semi-space-size=64"];
 
 export const suites: Readonly<Record<string, Suite>> = {
-  checks: { stage: 0, test: { include: ["test/package/checks/*.test.ts"] }, runs: [{ run: {}, tier: "quick" }] },
+  checks: { stage: 0, test: { include: ["test/package/checks/*.test.ts"] }, runs: [{ run: {}, tier: "static" }] },
   contract: {
     stage: 0,
     executesOnRuntime: true,
@@ -166,30 +178,23 @@ export const suites: Readonly<Record<string, Suite>> = {
     test: { include: ["test/package/versions/*.test.ts"], maxConcurrency: 4 },
     runs: onEachRuntime(),
   },
-  runtimes: { stage: 1, test: { include: ["test/runtimes/*.test.ts"] }, runs: onEachRuntime() },
+  smoke: { stage: 0, test: { include: ["test/runtimes/smoke.test.ts"] }, runs: onEachRuntime({}, { tier: "quick" }) },
+  runtimes: {
+    stage: 1,
+    test: { include: ["test/runtimes/*.test.ts"], exclude: ["**/smoke.test.ts"] },
+    runs: onEachRuntime(),
+  },
   examples: {
     stage: 1,
-    test: {
-      include: ["test/package/examples/*.test.ts", "packages/*/*.test.ts"],
-      exclude: ["**/producer-page.test.ts"],
-    },
-    runs: [...singleRun, ...onEachRuntime({}, { include: ["test/package/examples/producer-page.test.ts"] })],
+    test: { include: ["test/package/examples/*.test.ts", "packages/*/*.test.ts"] },
+    runs: [{ run: {}, exclude: [producerPage] }, ...onEachRuntime({}, { include: [producerPage] })],
   },
-  doctest: { stage: 1, test: { include: ["test/package/docs/*.test.ts"], maxConcurrency: 2 }, runs: singleRun },
+  docs: { stage: 1, test: { include: ["test/package/docs/*.test.ts"], maxConcurrency: 2 }, runs: singleRun },
   proxies: {
     stage: 0,
     executesOnRuntime: true,
-    test: { include: ["test/contract/*.test.ts"] },
-    runs: [
-      // The built-in HTTP/2 implementation is the same on every runtime, and the contract suite covers their sockets.
-      ...onNodeByDefault({ ...cluster, proxy: "envoy" }),
-      ...(["nghttpx", "caddy", "nginx", "haproxy"] as const).flatMap((proxy) =>
-        onNodeByDefault({ generation: "0.15", brokers: 1, proxy }),
-      ),
-      ...onEachRuntime({}, { include: ["test/interop/proxies/*.test.ts"] }),
-      { run: { runtime: "node", ...cluster, transport: "node", proxy: "envoy" } },
-      ...onEachRuntime(overGrpcWeb),
-    ],
+    test: { include: ["test/interop/proxies/*.test.ts"] },
+    runs: [...onEachRuntime(), ...proxiedContractRuns],
   },
   browser: { stage: 1, test: { include: ["test/runtimes/browser/*.test.ts"] }, runs: singleRun },
   "contract-edge": {

@@ -2,7 +2,7 @@
 // real one, with shorter timeouts. Set DANUBE_TEST_URL to a standalone broker to run the same tests against it; some
 // then take minutes:
 //
-//   DANUBE_TEST_URL=http://127.0.0.1:6650 npm run unit -- testing/consumers
+//   DANUBE_TEST_URL=http://127.0.0.1:6650 npm test -- testing/consumers
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { afterAll, beforeAll, expect, vi } from "vitest";
 import { DispatchStrategy } from "../../../../gen/danube/danube_api_pb.ts";

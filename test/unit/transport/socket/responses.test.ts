@@ -1,4 +1,4 @@
-// Reproduces responses of the gRPC conformance runner (npm run conformance), which is not always available.
+// Reproduces responses of the gRPC conformance runner (the conformance suite), which is not always available.
 import { createServer, type Http2Server, type OutgoingHttpHeaders } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { create, toBinary } from "@bufbuild/protobuf";
