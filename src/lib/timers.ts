@@ -7,6 +7,7 @@ export const maxTimerMs = 0x7fff_ffff;
 /** Resolves after `ms` milliseconds, or as soon as `signal` is aborted; never rejects. */
 export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
+    // deno-lint-ignore prefer-const -- if the signal is already aborted, `done` runs before the assignment
     let stopListening: (() => void) | undefined;
     const done = () => {
       clearTimeout(timer);

@@ -63,9 +63,8 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
       return cached;
     }
     // Types may be recursive.
-    let read: ReadFn | undefined;
-    byReaderType.set(type, (cursor) => (read as ReadFn)(cursor));
-    read = compileUncached(type, writer);
+    byReaderType.set(type, (cursor) => read(cursor));
+    const read = compileUncached(type, writer);
     byReaderType.set(type, read);
     return read;
   }

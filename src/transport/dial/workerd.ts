@@ -141,5 +141,7 @@ function dialFailure(url: string, reason: unknown): CallFailure {
 async function ignoreErrors(operation: () => Promise<unknown>): Promise<void> {
   try {
     await operation();
-  } catch {}
+  } catch {
+    // The socket is already closed or broken.
+  }
 }

@@ -18,6 +18,8 @@ import { checkVersion } from "../../../scripts/release.ts";
 const checks: Record<string, () => Promise<void> | void> = {
   "types compile without errors (tsc)": () => runCommand("tsc", ["-p", "tsconfig.json"]),
   "files pass format and lint checks (biome)": () => runCommand("biome", ["check", "--error-on-warnings", "."]),
+  "the sources compile on Deno (deno check)": () => runCommand("deno", ["check"]),
+  "the sources pass Deno's lint rules (deno lint)": () => runCommand("deno", ["lint"]),
   "every file, export and dependency is used (knip)": () => runCommand("knip", ["--no-progress"]),
   "the proto files of every protocol version are valid (buf lint)": lintProtoFiles,
   "gen/ is up to date with proto/": checkGeneratedCode,
