@@ -26,7 +26,7 @@ await subscription.close();
 
 const producer = await danube.createProducer({ topic, dispatch: "reliable" });
 await producer.send("one");
-await broker.kill(broker.topics().find(({ name }) => name === topic)?.owner ?? 0);
+await broker.kill(broker.topics().find((state) => state.topic === topic)?.owner ?? 0);
 await producer.send("two");
 const texts = broker.messages(topic).map(({ text }) => text);
 await producer.close();

@@ -13,6 +13,8 @@ export function configFor(runs: readonly SelectedRun[], coverage = false): ViteU
     test: {
       projects: runs.map((run) => projectOf(run)),
       globalSetup: ["test/support/runner/global-setup.ts"],
+      // For FILE:LINE filters.
+      includeTaskLocation: true,
       coverage: { include: ["src/**/*.ts"], reporter: ["text-summary", "html"] },
     },
   };
@@ -29,8 +31,6 @@ function projectOf({ name, suite, run, include, exclude }: SelectedRun): TestPro
       pool: runtime === "node" ? "forks" : runtimePool(runtime),
       provide: { run },
       globalSetup: suite.buildsOnDemand ? [] : ["test/support/runner/build.ts"],
-      // For FILE:LINE filters.
-      includeTaskLocation: true,
       // The runtime itself loads the built package, as it does for users.
       server: { deps: { external: [/\/dist\/src\//] } },
       sequence: { groupOrder: suite.stage + 1 },
