@@ -10,6 +10,11 @@ export function parseJson(text: string): unknown {
   }
 }
 
+/** Checks whether a JSON value is an object, as opposed to an array, a scalar or `null`. */
+export function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
 /** Serializes `value` as JSON, writing bigints as decimal strings. */
 export function stringifyWithBigints(value: unknown): string | undefined {
   return JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? String(inner) : inner));

@@ -1,4 +1,5 @@
-import { isObject, type Json, type JsonObject } from "./json.ts";
+import { isObject } from "../../lib/json.ts";
+import type { Json, JsonObject } from "./json.ts";
 
 // biome-ignore format: a list of words
 const logicalTypes: readonly unknown[] = [
@@ -71,5 +72,5 @@ function nameOf({ name, namespace = "" }: JsonObject): string {
 }
 
 function fieldsOf({ fields }: JsonObject): JsonObject[] {
-  return Array.isArray(fields) ? fields.filter(isObject) : [];
+  return Array.isArray(fields) ? fields.filter((field) => isObject(field)) : [];
 }

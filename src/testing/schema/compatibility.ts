@@ -1,6 +1,7 @@
+import { isObject } from "../../lib/json.ts";
 import { canRead } from "./avro-compatibility.ts";
 import type { ParsedSchema } from "./definitions.ts";
-import { isObject, type Json, type JsonObject } from "./json.ts";
+import type { Json, JsonObject } from "./json.ts";
 
 export type CompatibilityMode = "none" | "backward" | "forward" | "full";
 

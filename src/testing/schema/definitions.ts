@@ -1,4 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
+import { isObject } from "../../lib/json.ts";
 import { toCanonicalText } from "../../schema/fingerprint.ts";
 import {
   createJsonSchemaValidator,
@@ -8,7 +9,7 @@ import {
 import { createValidationBudget } from "../../schema/limits.ts";
 import { panic } from "../panic.ts";
 import { createAvroValidator, loadAvroLibrary } from "./avro.ts";
-import { fromUtf8, isObject, type Json, sha256, withErrorPrefix } from "./json.ts";
+import { fromUtf8, type Json, sha256, withErrorPrefix } from "./json.ts";
 import { findSchemaProblem } from "./meta-schema.ts";
 
 type StoredSchemaType = "bytes" | "string" | "number" | "avro" | "json_schema" | "protobuf";

@@ -1,12 +1,9 @@
 import { createHash } from "node:crypto";
+import { isObject } from "../../lib/json.ts";
 
 export type Json = null | boolean | number | string | Json[] | JsonObject;
 export interface JsonObject {
   [key: string]: Json;
-}
-
-export function isObject(value: Json | undefined): value is JsonObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /** Serializes a value canonically, with sorted keys and no whitespace. */

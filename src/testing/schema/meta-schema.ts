@@ -1,6 +1,7 @@
+import { isObject } from "../../lib/json.ts";
 import { toJsPattern } from "../../schema/json/patterns.ts";
 import type { JsonSchemaLibrary } from "../../schema/json/validator.ts";
-import { isObject, type Json, type JsonObject, toCanonicalJson } from "./json.ts";
+import { type Json, type JsonObject, toCanonicalJson } from "./json.ts";
 
 // The validator library does not check that a schema is itself valid, so this module implements a subset of the JSON
 // Schema meta-schemas.
