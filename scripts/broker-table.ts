@@ -1,6 +1,6 @@
-// Writes the feature table in docs/compatibility.md from src/protocol/features.ts. With `check`, fails if the table is out of
+// Writes the feature table in docs/compatibility.md from src/testing/versions/features.ts. With `check`, fails if the table is out of
 // date. With `hiddenRows`, prints the differences between broker versions that the client hides.
-import { type Feature, features, type VersionRange } from "../src/protocol/features.ts";
+import { type Feature, features, type VersionRange } from "../src/testing/versions/features.ts";
 import { openGeneratedTable, renderMarkdownTable } from "./generated-table.ts";
 
 interface Row {
@@ -262,5 +262,7 @@ if (process.argv[2] === "hidden") {
 } else if (process.argv[2] !== "check") {
   table.write(expected);
 } else if (table.read() !== expected) {
-  throw new Error("the broker version table does not match src/protocol/features.ts; run node scripts/broker-table.ts");
+  throw new Error(
+    "the broker version table does not match src/testing/versions/features.ts; run node scripts/broker-table.ts",
+  );
 }

@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
-import { faultyVersions } from "../src/testing/broker-faults.ts";
-import type { BrokerGeneration } from "../src/testing/generations.ts";
+import { faultyVersions } from "../src/testing/state/broker-faults.ts";
+import type { BrokerGeneration } from "../src/testing/versions/generations.ts";
 import { environment } from "./run.ts";
 import { executableOf } from "./runtimes.ts";
 

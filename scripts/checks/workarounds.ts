@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
-import { faultRanges } from "../../src/testing/broker-faults.ts";
+import { faultRanges } from "../../src/testing/state/broker-faults.ts";
 import type { BrokerFault } from "../../src/testing/types.ts";
 import { filesMatching } from "./support.ts";
 

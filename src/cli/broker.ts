@@ -1,8 +1,8 @@
 import process from "node:process";
-import { faultyVersions } from "../testing/broker-faults.ts";
-import { generations, hasAdminPort } from "../testing/generations.ts";
 import { startBroker } from "../testing/start.ts";
+import { faultyVersions } from "../testing/state/broker-faults.ts";
 import type { BrokerFault, BrokerOptions } from "../testing/types.ts";
+import { generations, hasAdminPort } from "../testing/versions/generations.ts";
 import { type Command, defineCommand } from "./command.ts";
 import { print } from "./output.ts";
 import { parseInteger, withUsageErrors } from "./usage.ts";

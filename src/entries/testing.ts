@@ -5,13 +5,8 @@
  * @module @danube-messaging/client/testing
  */
 
-export type { AdminRpc } from "../testing/admin/rpc.ts";
-export type { BrokerGeneration } from "../testing/generations.ts";
-export { openReader } from "../testing/open-reader.ts";
-export type { Reader, Reading, ReadMessage } from "../testing/reader.ts";
+export type { AdminRpc } from "../testing/admin-rpc.ts";
 export { startBroker } from "../testing/start.ts";
-export type { TestContext, TestMessage } from "../testing/test-message.ts";
-export { createTestContext, createTestMessage } from "../testing/test-message.ts";
 export type {
   AcceptedMessage,
   BrokerFault,
@@ -26,3 +21,8 @@ export type {
   TopicState,
   WebOptions,
 } from "../testing/types.ts";
+export { openReader } from "../testing/utilities/open-reader.ts";
+export type { Reader, Reading, ReadMessage } from "../testing/utilities/reader.ts";
+export type { TestContext, TestMessage } from "../testing/utilities/test-message.ts";
+export { createTestContext, createTestMessage } from "../testing/utilities/test-message.ts";
+export type { BrokerGeneration } from "../testing/versions/generations.ts";

@@ -1,17 +1,17 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { StreamMessage } from "../../gen/danube/danube_api_pb.ts";
 import { ErrorType } from "../../gen/danube_0_4/danube_api_pb.ts";
-import { hasFeature } from "../protocol/features.ts";
-import type { ClusterContext } from "./cluster-context.ts";
 import type { ConsumerEntry } from "./consumers/subscription.ts";
-import { canCreationRace, createWithoutLock } from "./creation-race.ts";
-import { isAssignedTo, type TopicRecord } from "./metadata.ts";
-import { panic } from "./panic.ts";
-import type { RequestedProducer } from "./producer-request.ts";
-import { randomId } from "./random-id.ts";
-import { rewindLog } from "./rewind-log.ts";
-import { loadTopic, type ProducerEntry, type Topic } from "./topic.ts";
-import { createTopicRecord } from "./topic-record.ts";
+import { panic } from "./lib/panic.ts";
+import { randomId } from "./lib/random-id.ts";
+import type { ClusterContext } from "./state/cluster-context.ts";
+import { isAssignedTo, type TopicRecord } from "./state/metadata.ts";
+import { canCreationRace, createWithoutLock } from "./topics/creation-race.ts";
+import type { RequestedProducer } from "./topics/producer-request.ts";
+import { rewindLog } from "./topics/rewind-log.ts";
+import { loadTopic, type ProducerEntry, type Topic } from "./topics/topic.ts";
+import { createTopicRecord } from "./topics/topic-record.ts";
+import { hasFeature } from "./versions/features.ts";
 
 /**
  * A broker and its loaded topics. Its responses match those of a real broker, including the exact text of the error

@@ -1,42 +1,42 @@
 import type { ConnectRouter } from "@connectrpc/connect";
 import { withoutPartition } from "../cluster/names/topic-name.ts";
-import { createAckWaiter } from "./ack-waiter.ts";
 import type { AccessRecords } from "./admin/access.ts";
 import type { AdminCluster } from "./admin/cluster.ts";
 import { type Broker, createBroker } from "./broker.ts";
-import type { ClusterContext } from "./cluster-context.ts";
-import { createClusterTopics } from "./cluster-topics.ts";
-import { createConnectHandler } from "./connect-handler.ts";
-import { registerConsumerService } from "./consumers/service.ts";
-import { createTopic } from "./create-topic.ts";
-import { createAuthenticator } from "./credentials.ts";
-import { createBrokerErrors } from "./errors.ts";
-import { createFastPathHandlers } from "./fast-path.ts";
-import type { BugStall, ClusterObserver } from "./fault-effects.ts";
-import { createFaultInjector } from "./fault-injector.ts";
+import { createAckWaiter } from "./cluster/ack-waiter.ts";
+import { createClusterTopics } from "./cluster/cluster-topics.ts";
+import { type BrokerNode, BrokerNodes } from "./cluster/nodes.ts";
+import { createProxy } from "./cluster/proxy.ts";
+import { createPublish } from "./cluster/publish.ts";
 import type { RequestHandler } from "./http2/exchange.ts";
-import { toSchemaState } from "./inline-schema.ts";
-import { withMessageToJson } from "./message-json.ts";
-import { createMetadata, type TopicRecord } from "./metadata.ts";
-import { createRpcInterceptor } from "./middleware.ts";
-import { type BrokerNode, BrokerNodes } from "./nodes.ts";
-import { resolveBrokerOptions } from "./options.ts";
-import { retainPorts } from "./ports.ts";
-import { createProxy } from "./proxy.ts";
-import { createPublish } from "./publish.ts";
-import { registerSchemaService } from "./schema/service.ts";
-import { createHttp2Server } from "./server.ts";
+import { withMessageToJson } from "./lib/message-json.ts";
+import { watchTimers } from "./lib/timers.ts";
+import { toSchemaState } from "./schema/inline-schema.ts";
+import { createConnectHandler } from "./server/connect-handler.ts";
+import { createAuthenticator } from "./server/credentials.ts";
+import { createFaultInjector } from "./server/fault-injector.ts";
+import { createRpcInterceptor } from "./server/middleware.ts";
+import { retainPorts } from "./server/ports.ts";
+import { createHttp2Server } from "./server/server.ts";
+import { registerConsumerService } from "./services/consumer-service.ts";
+import { createFastPathHandlers } from "./services/fast-path.ts";
+import { registerSchemaService } from "./services/schema-service.ts";
 import {
   type AdvertisedAddresses,
   registerAdminServices,
   registerLegacyServices,
   registerServices,
   removeUnsupportedRpcs,
-} from "./services.ts";
-import { watchTimers } from "./timers.ts";
-import { maxAcceptedMessages } from "./topic.ts";
-import { createTopicNameResolver } from "./topic-names.ts";
+} from "./services/services.ts";
+import type { ClusterContext } from "./state/cluster-context.ts";
+import type { BugStall, ClusterObserver } from "./state/fault-effects.ts";
+import { createMetadata, type TopicRecord } from "./state/metadata.ts";
+import { resolveBrokerOptions } from "./state/options.ts";
+import { createTopic } from "./topics/create-topic.ts";
+import { maxAcceptedMessages } from "./topics/topic.ts";
 import type { BrokerOptions, SuspendableBroker, TopicState } from "./types.ts";
+import { createBrokerErrors } from "./versions/errors.ts";
+import { createTopicNameResolver } from "./versions/topic-names.ts";
 import type { WebServer } from "./web/server.ts";
 
 /**

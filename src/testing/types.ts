@@ -1,6 +1,6 @@
 import type { BinaryData } from "../schema/primitives.ts";
-import type { AdminRpc } from "./admin/rpc.ts";
-import type { BrokerGeneration } from "./generations.ts";
+import type { AdminRpc } from "./admin-rpc.ts";
+import type { BrokerGeneration } from "./versions/generations.ts";
 
 /** Options for {@link startBroker}. By default, the broker emulates Danube 0.15.1. */
 export interface BrokerOptions {

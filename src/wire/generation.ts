@@ -1,4 +1,4 @@
-// Broker differences that do not affect the protocol version are listed in protocol/features.ts.
+// Broker differences that do not affect the protocol version are listed in testing/versions/features.ts.
 
 /**
  * A version of the Danube protocol. Each version is named after the Danube release that introduced it. The versions use

@@ -1,5 +1,5 @@
 import { expect, inject, test } from "vitest";
-import { generations, versionOf } from "../../src/testing/generations.ts";
+import { generations, versionOf } from "../../src/testing/versions/generations.ts";
 import { allCases as cases, isConcurrent } from "./all-cases.ts";
 import { useBrokers } from "./brokers.ts";
 import { casesFor, runCase } from "./fixture.ts";

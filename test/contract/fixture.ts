@@ -1,7 +1,7 @@
 import { type ConnectOptions, connect, type Danube, type TransportName } from "@danube-messaging/client";
 import type { Admin, connectAdmin } from "@danube-messaging/client/admin";
 import type { openReader, Reader } from "@danube-messaging/client/testing";
-import { type Feature, hasFeature, type Version } from "../../src/protocol/features.ts";
+import { type Feature, hasFeature, type Version } from "../../src/testing/versions/features.ts";
 import { findOwners, type OpenTransport } from "./lookups.ts";
 
 /** The brokers that the suite runs against. */

@@ -1,4 +1,4 @@
-import { openReaderWithTransports } from "../../src/testing/reader.ts";
+import { openReaderWithTransports } from "../../src/testing/utilities/reader.ts";
 import { createFetchConnectTransport } from "../../src/transport/fetch/intercepted.ts";
 import { fullWebTransports } from "../../src/transport/tables/web-full.ts";
 import type { Instruments } from "./fixture.ts";

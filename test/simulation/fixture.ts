@@ -1,8 +1,8 @@
 import type { Admin } from "../../src/entries/admin.ts";
 import type { Danube } from "../../src/entries/main.ts";
 import type { BrokerFault, BrokerOptions } from "../../src/entries/testing.ts";
-import { isWithin, type Version } from "../../src/protocol/features.ts";
-import { faultRanges } from "../../src/testing/broker-faults.ts";
+import { faultRanges } from "../../src/testing/state/broker-faults.ts";
+import { isWithin, type Version } from "../../src/testing/versions/features.ts";
 import { type Connection, createConnection } from "../support/grpc-consumers.ts";
 import type { Application } from "./harness/process.ts";
 import type { SimulatedCluster, Simulation } from "./harness/simulation.ts";

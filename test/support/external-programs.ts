@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import { nextPort } from "../../src/testing/ports.ts";
+import { nextPort } from "../../src/testing/server/ports.ts";
 
 // Starts third-party servers and proxies, each as a child process that listens on a loopback port.
 

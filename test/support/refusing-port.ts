@@ -1,5 +1,5 @@
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { nextPort } from "../../src/testing/ports.ts";
+import { nextPort } from "../../src/testing/server/ports.ts";
 
 /**
  * Returns a local port that refuses connections. The port is reserved as the client end of a loopback connection, so no

@@ -1,5 +1,5 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import { listenOnFreePort, listenWithRetry } from "../../src/testing/ports.ts";
+import { listenOnFreePort, listenWithRetry } from "../../src/testing/server/ports.ts";
 
 /** A TCP relay that injects network faults in front of an embedded or real broker. */
 export interface Relay {

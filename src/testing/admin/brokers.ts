@@ -1,6 +1,6 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { BrokerAdmin, NamespaceAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import { namespaceOf } from "../metadata.ts";
+import { namespaceOf } from "../state/metadata.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 
 export function registerBrokerAdmin(

@@ -1,7 +1,7 @@
 import type { Broker } from "../broker.ts";
-import type { ClusterContext } from "../cluster-context.ts";
-import type { TopicRecord } from "../metadata.ts";
-import type { RpcInterceptor } from "../middleware.ts";
+import type { RpcInterceptor } from "../server/middleware.ts";
+import type { ClusterContext } from "../state/cluster-context.ts";
+import type { TopicRecord } from "../state/metadata.ts";
 
 /** The cluster operations that the admin API needs. */
 export interface AdminCluster {

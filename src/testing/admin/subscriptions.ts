@@ -2,11 +2,11 @@ import { create } from "@bufbuild/protobuf";
 import { WireType } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { SubscriptionPoisonPolicy as Poison, TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import { hasFeature } from "../../protocol/features.ts";
-import { publishDeadLetter } from "../dead-letters.ts";
-import type { Topic } from "../topic.ts";
+import { resolvePolicy } from "../consumers/failure-policy.ts";
+import { publishDeadLetter } from "../topics/dead-letters.ts";
+import type { Topic } from "../topics/topic.ts";
+import { hasFeature } from "../versions/features.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
-import { resolvePolicy } from "./failure-policy.ts";
 
 export function registerSubscriptions(
   router: ConnectRouter,

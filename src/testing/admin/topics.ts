@@ -1,11 +1,11 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { DispatchStrategy, TopicAdmin, type TopicInfo } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import { hasFeature } from "../../protocol/features.ts";
 import type { Plain } from "../../wire/message.ts";
-import { addTopic, checkFullName, partitionsOf } from "../create-topic.ts";
-import { canCreationRace, createWithoutLock } from "../creation-race.ts";
-import { resolveIntent } from "../intents.ts";
-import { isAssignedTo, type TopicRecord } from "../metadata.ts";
+import { resolveIntent } from "../state/intents.ts";
+import { isAssignedTo, type TopicRecord } from "../state/metadata.ts";
+import { addTopic, checkFullName, partitionsOf } from "../topics/create-topic.ts";
+import { canCreationRace, createWithoutLock } from "../topics/creation-race.ts";
+import { hasFeature } from "../versions/features.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 import { registerStoredMessages } from "./stored-messages.ts";
 import { registerSubscriptions } from "./subscriptions.ts";

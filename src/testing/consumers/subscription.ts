@@ -1,5 +1,5 @@
 import type { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
-import type { Timers } from "../timers.ts";
+import type { Timers } from "../lib/timers.ts";
 import type { BrokerFault } from "../types.ts";
 import type { Consumer } from "./consumer.ts";
 import type { RedeliverySettings } from "./redelivery.ts";

@@ -7,7 +7,7 @@ import {
   loadJsonSchemaLibrary,
 } from "../../schema/json/validator.ts";
 import { createValidationBudget } from "../../schema/limits.ts";
-import { panic } from "../panic.ts";
+import { panic } from "../lib/panic.ts";
 import { createAvroValidator, loadAvroLibrary } from "./avro.ts";
 import { fromUtf8, type Json, sha256, withErrorPrefix } from "./json.ts";
 import { findSchemaProblem } from "./meta-schema.ts";

@@ -1,5 +1,5 @@
 import type { StreamMessage } from "../../../gen/danube/danube_api_pb.ts";
-import { isPanic } from "../panic.ts";
+import { isPanic } from "../lib/panic.ts";
 import type { SchemaStore, StoredValidationPolicy } from "./store.ts";
 
 /** A loaded topic's schema settings. Only explicitly configured settings survive an unload. */

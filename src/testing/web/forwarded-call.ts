@@ -4,8 +4,8 @@ import { prefixBytes } from "../../transport/broker-transport.ts";
 import { toFields, toHeaders } from "../../transport/grpc/header-fields.ts";
 import { createMessageSplitter, frameMessage } from "../../transport/grpc/messages.ts";
 import type { HeaderFields } from "../../transport/http2/fields.ts";
+import { brokerUnreachable } from "../cluster/proxy.ts";
 import type { Exchange, RequestHandler } from "../http2/exchange.ts";
-import { brokerUnreachable } from "../proxy.ts";
 
 /** A running broker that the gateway can forward calls to. */
 export interface Upstream {

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
-import { listenOnFreePort } from "../ports.ts";
+import { listenOnFreePort } from "../server/ports.ts";
 import type { BrokerOptions, WebOptions } from "../types.ts";
 import { applyCors } from "./cors.ts";
 import { createGrpcWebHandler, type Route } from "./handler.ts";

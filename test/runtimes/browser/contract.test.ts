@@ -1,7 +1,7 @@
 import { startBroker } from "@danube-messaging/client/testing";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { versionOf } from "../../../src/testing/generations.ts";
+import { versionOf } from "../../../src/testing/versions/generations.ts";
 import { isConcurrent, portableCases } from "../../contract/all-cases.ts";
 import { casesFor, type Fixture } from "../../contract/fixture.ts";
 import { bundle, withEntry } from "../../support/bundle.ts";

@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
-import { versionOf } from "../../../src/testing/generations.ts";
+import { versionOf } from "../../../src/testing/versions/generations.ts";
 import { isConcurrent, portableCases } from "../../contract/all-cases.ts";
 import { useBrokers } from "../../contract/brokers.ts";
 import { casesFor } from "../../contract/fixture.ts";

@@ -1,6 +1,6 @@
 // A Worker that runs one contract case per request, because a client belongs to its request.
 
-import { openReaderWithTransports } from "../../../src/testing/reader.ts";
+import { openReaderWithTransports } from "../../../src/testing/utilities/reader.ts";
 import { dialWorkerd } from "../../../src/transport/dial/workerd.ts";
 import { socketConnect } from "../../../src/transport/socket/intercepted.ts";
 import { fullWorkerdTransports } from "../../../src/transport/tables/workerd-full.ts";

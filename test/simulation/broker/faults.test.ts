@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../gen/danube/danube_api_pb.ts";
 import type { BrokerFault, BrokerOptions } from "../../../src/entries/testing.ts";
-import { resolveFaults } from "../../../src/testing/broker-faults.ts";
+import { resolveFaults } from "../../../src/testing/state/broker-faults.ts";
 import { numbered, type Stream, type Subscriber, subscriber } from "../../support/grpc-consumers.ts";
 import { connectGrpc, failoverMs, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";

@@ -1,6 +1,6 @@
 import process from "node:process";
 import type { BrokerOptions, SuspendableBroker } from "../../../src/entries/testing.ts";
-import type { BugStall, MessageLoss } from "../../../src/testing/fault-effects.ts";
+import type { BugStall, MessageLoss } from "../../../src/testing/state/fault-effects.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { Clock, epochMs } from "./clock.ts";
 import type { LinkShape } from "./link.ts";

@@ -1,6 +1,6 @@
 // Everything that the applications of a scenario observed. Times are virtual milliseconds.
 import type { DanubeError, Health } from "../../../src/entries/main.ts";
-import type { BugStall, MessageLoss } from "../../../src/testing/fault-effects.ts";
+import type { BugStall, MessageLoss } from "../../../src/testing/state/fault-effects.ts";
 import type { TimedEvent } from "../harness/process.ts";
 import type { PublisherSpec, Scenario } from "./scenario.ts";
 

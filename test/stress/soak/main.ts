@@ -25,7 +25,7 @@ import process from "node:process";
 import { parseArgs } from "node:util";
 import { connect, type DanubeEvent } from "@danube-messaging/client";
 import { sleep } from "../../../src/lib/timers.ts";
-import type { BrokerGeneration } from "../../../src/testing/generations.ts";
+import type { BrokerGeneration } from "../../../src/testing/versions/generations.ts";
 import { seeded } from "../../support/random.ts";
 import { realBrokers } from "../../support/real-brokers.ts";
 import { randomFaults } from "./faults.ts";

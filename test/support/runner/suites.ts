@@ -2,7 +2,7 @@ import { availableParallelism } from "node:os";
 import type { ProvidedContext } from "vitest";
 import type { TestUserConfig } from "vitest/node";
 import { type Runtime, runtimes } from "../../../scripts/runtimes.ts";
-import { type BrokerGeneration, generations } from "../../../src/testing/generations.ts";
+import { type BrokerGeneration, generations } from "../../../src/testing/versions/generations.ts";
 import type { Entry, HostName } from "../../runtimes/contract-edge/hosts.ts";
 import { realBrokers } from "../real-brokers.ts";
 

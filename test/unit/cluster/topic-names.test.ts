@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { connect } from "../../../src/entries/main.ts";
-import { hasFeature } from "../../../src/protocol/features.ts";
-import { generations, versionOf } from "../../../src/testing/generations.ts";
 import { startBroker } from "../../../src/testing/start.ts";
+import { hasFeature } from "../../../src/testing/versions/features.ts";
+import { generations, versionOf } from "../../../src/testing/versions/generations.ts";
 import { rejection } from "../../support/outcomes.ts";
 
 // These names require Danube 0.17 or later. test/contract/names.ts covers those versions.

@@ -5,9 +5,9 @@ import { detectStalls } from "../../../src/consumer/diagnostics/stalls.ts";
 import type { ResolvedSubscribeOptions } from "../../../src/consumer/options.ts";
 import { connect, type Message, type RunOptions, type SubscribeOptions } from "../../../src/entries/main.ts";
 import { createEventLog } from "../../../src/events.ts";
-import { generations } from "../../../src/testing/generations.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../src/testing/types.ts";
+import { generations } from "../../../src/testing/versions/generations.ts";
 import { createDispatcherFixture, fakePartition } from "./messages.ts";
 
 // Warnings for common subscription mistakes, and the cases that must not trigger them.

@@ -13,7 +13,7 @@ import { createRegistryClient } from "../../../src/registry/registry-client.ts";
 import { json } from "../../../src/schema/json/json.ts";
 import { bytes, defaultSchema, double, int64, text } from "../../../src/schema/primitives.ts";
 import type { Schema, SchemaVersion } from "../../../src/schema/schema.ts";
-import { decode } from "../../../src/testing/prost.ts";
+import { decode } from "../../../src/testing/server/prost.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import type { Generation } from "../../../src/wire/generation.ts";
 import { rejection } from "../../support/outcomes.ts";

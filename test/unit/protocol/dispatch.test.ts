@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { connect } from "../../../src/entries/main.ts";
-import { hasFeature } from "../../../src/protocol/features.ts";
-import { generations, versionOf } from "../../../src/testing/generations.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../src/testing/types.ts";
+import { hasFeature } from "../../../src/testing/versions/features.ts";
+import { generations, versionOf } from "../../../src/testing/versions/generations.ts";
 import { rejection } from "../../support/outcomes.ts";
 
 // Brokers reveal a topic's dispatch strategy only by rejecting a mismatch. Covers all versions that check it.

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { resolveBrokerOptions } from "../../../src/testing/options.ts";
+import { resolveBrokerOptions } from "../../../src/testing/state/options.ts";
 import { thrown } from "../../support/outcomes.ts";
 
 describe("the embedded broker's host", () => {

@@ -5,7 +5,7 @@ import { buffer } from "node:stream/consumers";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { scheduleNextTick } from "../../../src/testing/http2/connection.ts";
 import { headerOf, type RequestHandler } from "../../../src/testing/http2/exchange.ts";
-import { createHttp2Server } from "../../../src/testing/server.ts";
+import { createHttp2Server } from "../../../src/testing/server/server.ts";
 import { createFrameWriter } from "../../../src/transport/http2/frame-writer.ts";
 import { createEncoder } from "../../../src/transport/http2/hpack/encoder.ts";
 

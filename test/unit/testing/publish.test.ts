@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import type { DanubeError } from "../../../src/errors.ts";
 import { hashModulo } from "../../../src/producer/routing.ts";
-import { openReader } from "../../../src/testing/open-reader.ts";
 import { startBroker } from "../../../src/testing/start.ts";
+import { openReader } from "../../../src/testing/utilities/open-reader.ts";
 import { rejection } from "../../support/outcomes.ts";
 
 const topic = "/default/orders";

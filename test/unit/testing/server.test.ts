@@ -1,6 +1,6 @@
 import { createServer } from "node:net";
 import { expect, test } from "vitest";
-import { createHttp2Server } from "../../../src/testing/server.ts";
+import { createHttp2Server } from "../../../src/testing/server/server.ts";
 import { settled, trackPromise } from "../../support/outcomes.ts";
 
 const options = { host: "127.0.0.1", tls: undefined, handler() {} };

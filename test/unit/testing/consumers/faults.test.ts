@@ -6,8 +6,8 @@ import {
   ReceiveRequestSchema,
   ConsumerRequest_SubscriptionType as Type,
 } from "../../../../gen/danube/danube_api_pb.ts";
-import { resolveFaults } from "../../../../src/testing/broker-faults.ts";
 import { startBroker } from "../../../../src/testing/start.ts";
+import { resolveFaults } from "../../../../src/testing/state/broker-faults.ts";
 import type { BrokerOptions } from "../../../../src/testing/types.ts";
 import { connection, numbered, sleep, subscriber } from "./fixture.ts";
 

@@ -1,0 +1,26 @@
+import type { DispatchSettings } from "../consumers/subscription.ts";
+import type { Authenticator } from "../server/credentials.ts";
+import type { BrokerOptions, PublishOptions } from "../types.ts";
+import type { BrokerErrors } from "../versions/errors.ts";
+import type { Version } from "../versions/features.ts";
+import type { TopicNameResolver } from "../versions/topic-names.ts";
+import type { ClusterObserver } from "./fault-effects.ts";
+import type { ClusterMetadata, TopicRecord } from "./metadata.ts";
+
+/** The state and services shared by the brokers of a cluster. */
+export interface ClusterContext {
+  readonly metadata: ClusterMetadata;
+  readonly options: BrokerOptions;
+  readonly standalone: boolean;
+  /** The Danube version to emulate. */
+  readonly version: Version;
+  readonly errors: BrokerErrors;
+  readonly resolveTopicName: TopicNameResolver;
+  readonly authenticator: Authenticator;
+  readonly dispatch: DispatchSettings;
+  /** Assigns a new topic to the standalone broker, or to the broker that the cluster leader would choose. */
+  assignTopic(record: TopicRecord): void;
+  readonly observer: ClusterObserver | undefined;
+  /** Publishes a message without a producer. Resolves when the message is accepted. */
+  publish(topic: string, payload: Uint8Array, options: PublishOptions): Promise<void>;
+}

@@ -1,0 +1,311 @@
+import type {
+  StreamMessage,
+  ConsumerRequest_SubscriptionType as SubscriptionType,
+} from "../../../gen/danube/danube_api_pb.ts";
+import { createNonReliableSubscription } from "../consumers/non-reliable.ts";
+import { createReliableSubscription } from "../consumers/reliable.ts";
+import { createSkipFilter } from "../consumers/skipped-messages.ts";
+import type { LogEntry } from "../consumers/stored-message.ts";
+import type { ConsumerEntry, Subscription } from "../consumers/subscription.ts";
+import { createTopicSchema, type StoredTopicSchema } from "../schema/topic-schema.ts";
+import type { ClusterContext } from "../state/cluster-context.ts";
+import type { BugStall, MessageLoss } from "../state/fault-effects.ts";
+import type { TopicLog, TopicRecord } from "../state/metadata.ts";
+import type { AcceptedMessage } from "../types.ts";
+import { defaultPolicyForTopic } from "./dead-letters.ts";
+
+/** A registered producer. It stays registered until the topic is unloaded. */
+export interface ProducerEntry {
+  readonly id: bigint;
+  readonly name: string;
+  readonly exclusive: boolean;
+}
+
+/** The runtime state of a topic that a broker has loaded. */
+export interface Topic {
+  readonly record: TopicRecord;
+  readonly producers: Map<bigint, ProducerEntry>;
+  readonly subscriptions: Map<string, Subscription>;
+  readonly lock: SubscriptionsLock;
+  readonly schema: StoredTopicSchema;
+  /** Whether the topic is about to be unloaded and rejects messages. */
+  draining: boolean;
+  /**
+   * Publishes a message, and resolves when every subscription has accepted it. A consumer that does not read its stream
+   * can block the publish.
+   */
+  publish(message: StreamMessage, broker: number): Promise<unknown> | undefined;
+  /** Creates a subscription. */
+  subscribe(name: string, type: SubscriptionType): Subscription;
+  /** Deletes a subscription. */
+  unsubscribe(name: string): void;
+  /** The messages of a reliable topic, by offset. */
+  readonly log: readonly LogEntry[];
+  /** Sets a subscription's cursor and removes its consumers. */
+  seek(name: string, offset: bigint): void;
+  /** Cancels a task in all subscriptions. Returns the number of in-flight messages that were evicted. */
+  cancelTask(id: string): Promise<number>;
+  /** Returns a subscription's unacknowledged messages, even if no consumer has joined it since the topic was loaded. */
+  unackedMessages(subscription: string): LogEntry[] | undefined;
+  findConsumer(id: bigint): ConsumerEntry | undefined;
+  stalls(): BugStall[];
+  /** Closes the subscriptions and saves the log in the topic's record. A killed broker does not persist its cursors. */
+  unload(cause?: "killed"): void;
+}
+
+/** Maximum number of messages that `messages()` returns per topic. Up to twice as many messages are kept in memory. */
+export const maxAcceptedMessages = 100_000;
+const decoder = new TextDecoder();
+let acceptedCount = 0;
+
+export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, brokerIndex: number): Topic {
+  const { metadata, dispatch, observer } = clusterContext;
+  // If two brokers load the same topic (see ClusterMetadata.findBroker), the second broker starts with an empty log.
+  const log: TopicLog = record.log ?? { messages: [], cursors: new Map(), checkpoints: new Map() };
+  record.log = undefined;
+  const uploadedCount = dispatch.faults.has("log-continues-after-upload") ? log.messages.length : 0;
+  const oldLog = record.oldLog?.broker === brokerIndex ? record.oldLog.messages : [];
+  record.oldLog = undefined;
+  const getCursors = () => (dispatch.faults.has("cursor-is-stored-late") ? record.storedCursors : log.cursors);
+  const subscriptions = new Map<string, Subscription>();
+  const lock = new SubscriptionsLock();
+  const skipFilter = dispatch.hasTasks ? createSkipFilter() : undefined;
+
+  function checkpointsOf(subscription: string): Map<bigint, string> {
+    const checkpoints = log.checkpoints.get(subscription) ?? new Map();
+    log.checkpoints.set(subscription, checkpoints);
+    return checkpoints;
+  }
+
+  function unackedMessages(name: string): LogEntry[] | undefined {
+    const cursor = getCursors().get(name);
+    return (
+      subscriptions.get(name)?.unackedMessages() ??
+      (cursor === undefined ? undefined : log.messages.slice(Number(cursor)))
+    );
+  }
+
+  function reportLoss(cause: MessageLoss["cause"], subscription: string, from: number, to: number): void {
+    if (from < to) {
+      observer?.onLoss({
+        cause,
+        topic: record.name,
+        subscription,
+        messages: () => log.messages.slice(from, to),
+      });
+    }
+  }
+
+  return {
+    record,
+    producers: new Map(),
+    subscriptions,
+    lock,
+    schema: createTopicSchema(record.name, metadata.schemas),
+    draining: false,
+    publish(message, broker) {
+      const entry: LogEntry = { offset: record.reliable ? BigInt(log.messages.length) : 0n, message };
+      if (record.reliable) {
+        log.messages.push(entry);
+      }
+      recordAccepted(record, message, broker);
+      const dispatches = [...subscriptions.values()].map((subscription) => subscription.publish(entry));
+      return dispatches.length > 0 ? Promise.all([...dispatches, lock.waitForExclusiveRelease()]) : undefined;
+    },
+    subscribe(name, type) {
+      const storedCursor = getCursors().get(name);
+      // A new subscription starts at the next message. An existing one resumes at its cursor.
+      const start = storedCursor ?? BigInt(log.messages.length);
+      const replayed = storedCursor === undefined ? [] : oldLog;
+      if (record.usedSubscriptions.has(name)) {
+        const end = Math.max(Number(start), replayed.length);
+        reportLoss("cursor-is-stored-late", name, Number(log.cursors.get(name) ?? 0), end);
+      }
+      const policy = record.policies.get(name) ?? defaultPolicyForTopic(clusterContext, record, name);
+      if (record.reliable) {
+        record.policies.set(name, policy);
+      }
+      record.usedSubscriptions.add(name);
+      record.subscriptionTypes.set(name, type);
+      const onConsumed = (entry: LogEntry) => observer?.onConsumed(record.name, name, entry);
+      const subscription = record.reliable
+        ? createReliableSubscription({
+            name,
+            type,
+            log: log.messages,
+            oldLog: replayed,
+            start,
+            isResumed: storedCursor !== undefined,
+            ...dispatch,
+            redelivery: policy.redelivery,
+            checkpoints: checkpointsOf(name),
+            skipFilter,
+            storeCursor: (cursor) => record.storedCursors.set(name, cursor),
+            onLoss: (bug, from, to) => reportLoss(bug, name, from, to),
+            onConsumed,
+          })
+        : createNonReliableSubscription(name, type, dispatch, onConsumed);
+      subscriptions.set(name, subscription);
+      return subscription;
+    },
+    unsubscribe(name) {
+      const backlog = unackedMessages(name) ?? [];
+      const stalledBy = subscriptions.get(name)?.stalledBy();
+      observer?.onLoss({
+        cause: "deletion",
+        stalledBy,
+        topic: record.name,
+        subscription: name,
+        messages: () => backlog,
+      });
+      subscriptions.get(name)?.close();
+      subscriptions.delete(name);
+      log.cursors.delete(name);
+      record.storedCursors.delete(name);
+      log.checkpoints.delete(name);
+      record.policies.delete(name);
+      record.usedSubscriptions.delete(name);
+      record.subscriptionTypes.delete(name);
+    },
+    log: log.messages,
+    seek(name, offset) {
+      subscriptions.get(name)?.close();
+      subscriptions.delete(name);
+      log.cursors.set(name, offset);
+      record.storedCursors.set(name, offset);
+      log.checkpoints.delete(name);
+      record.usedSubscriptions.add(name);
+    },
+    async cancelTask(id) {
+      skipFilter?.cancel(id);
+      // Subscriptions are processed sequentially, so a subscription that is stalled until the next publish delays the
+      // others.
+      let count = 0;
+      for (const subscription of [...subscriptions.values()]) {
+        count += await subscription.evictSkipped();
+      }
+      return count;
+    },
+    unackedMessages,
+    stalls() {
+      const stalls: BugStall[] = [];
+      for (const subscription of subscriptions.values()) {
+        const bug = subscription.stalledBy();
+        if (bug) {
+          stalls.push({ bug, topic: record.name, subscription: subscription.name });
+        }
+        if (bug && subscription.isFull() && dispatch.faults.has("unread-stream-blocks-topic")) {
+          stalls.push({ bug, topic: record.name, subscription: undefined });
+        }
+      }
+      return stalls;
+    },
+    findConsumer(id) {
+      for (const subscription of subscriptions.values()) {
+        const consumer = subscription.consumers.find((candidate) => candidate.id === id);
+        if (consumer) {
+          return { consumer, subscription };
+        }
+      }
+      return undefined;
+    },
+    unload(cause) {
+      for (const { name, cursor, close } of subscriptions.values()) {
+        log.cursors.set(name, cursor());
+        if (cause !== "killed") {
+          record.storedCursors.set(name, cursor());
+          if (log.checkpoints.get(name)?.size) {
+            record.storedCheckpoints.add(name);
+          }
+        }
+        close();
+      }
+      if (cause === "killed") {
+        // Real brokers persist checkpoints only on a clean unload.
+        log.checkpoints.clear();
+      }
+      if (cause === "killed" && dispatch.faults.has("killed-broker-loses-log")) {
+        const cursors = new Map<string, bigint>();
+        for (const name of record.usedSubscriptions) {
+          const cursor = Number(log.cursors.get(name) ?? 0);
+          reportLoss("killed-broker-loses-log", name, Math.max(cursor, uploadedCount), log.messages.length);
+          cursors.set(name, BigInt(Math.min(cursor, uploadedCount)));
+        }
+        if (uploadedCount > 0) {
+          record.log ??= { ...log, messages: log.messages.slice(0, uploadedCount), cursors };
+        }
+        if (dispatch.faults.has("restart-redelivers-old-log")) {
+          record.oldLog = { broker: brokerIndex, messages: log.messages };
+        }
+      } else {
+        record.log ??= log;
+      }
+      record.storedLength = record.log?.messages.length ?? 0;
+    },
+  };
+}
+
+function recordAccepted(record: TopicRecord, message: StreamMessage, broker: number): void {
+  const { payload, attributes, routingKey, producerName, requestId, publishTime, schemaId, schemaVersion } = message;
+  const accepted: AcceptedMessage = {
+    topic: record.name,
+    payload,
+    // Decoded lazily, because most messages are never inspected.
+    get text() {
+      return decoder.decode(payload);
+    },
+    attributes,
+    key: routingKey,
+    producer: producerName,
+    requestId,
+    publishTime,
+    schemaId,
+    schemaVersion,
+    broker,
+  };
+  record.acceptedMessages.push({ order: acceptedCount++, message: accepted });
+  // Trim in bulk, because removing one element from the front of the array costs as much as removing half of its
+  // elements.
+  if (record.acceptedMessages.length >= 2 * maxAcceptedMessages) {
+    record.acceptedMessages.splice(0, maxAcceptedMessages);
+  }
+}
+
+/** Emulates the lock that real brokers keep on the subscriptions of a topic. */
+class SubscriptionsLock {
+  readonly #readers = new Set<Promise<unknown>>();
+  readonly #writers = new Set<Promise<unknown>>();
+
+  /** Delays Subscribe calls until `call` has settled. */
+  holdShared<T>(call: Promise<T>): Promise<T> {
+    return holdUntilSettled(this.#readers, call);
+  }
+
+  /**
+   * Delays all calls that involve the topic's subscriptions until `call` has settled or its client has canceled it.
+   */
+  holdExclusive<T>(call: Promise<T>, canceled: Promise<unknown>): Promise<T> {
+    void holdUntilSettled(this.#writers, Promise.race([Promise.allSettled([call]), canceled]));
+    return call;
+  }
+
+  isHeldExclusively(): boolean {
+    return this.#writers.size > 0;
+  }
+
+  /** Resolves when the current shared holders have released the lock. */
+  waitForSharedRelease(): Promise<unknown> {
+    return Promise.allSettled(this.#readers);
+  }
+
+  /** Resolves when the lock has no exclusive holder. Returns `undefined` if it has none now, to save a microtask. */
+  waitForExclusiveRelease(): Promise<unknown> | undefined {
+    return this.isHeldExclusively() ? Promise.all(this.#writers).then(() => this.waitForExclusiveRelease()) : undefined;
+  }
+}
+
+function holdUntilSettled<T>(holders: Set<Promise<unknown>>, call: Promise<T>): Promise<T> {
+  const held = call.finally(() => holders.delete(held));
+  holders.add(held);
+  return held;
+}
