@@ -1,5 +1,5 @@
-// Writes the feature table in docs/compatibility.md from src/testing/versions/features.ts. With `check`, fails if the table is out of
-// date. With `hiddenRows`, prints the differences between broker versions that the client hides.
+// Writes the feature table in docs/compatibility.md from src/testing/versions/features.ts. With `check`, fails if the
+// table is out of date. With `hiddenRows`, prints the differences between broker versions that the client hides.
 import { type Feature, features, type VersionRange } from "../src/testing/versions/features.ts";
 import { openGeneratedTable, renderMarkdownTable } from "./generated-table.ts";
 
