@@ -1,11 +1,13 @@
 // Runs the error cases (rows) of test/contract/errors against brokers, and prints the results as tables.
 //
-//   npx node scripts/error-rows.ts run SETUP          runs a setup's rows and writes test/contract/errors/results/SETUP.json
-//   npx node scripts/error-rows.ts run SETUP ROW...   runs only the rows with these ID prefixes, and keeps the other results
-//   npx node scripts/error-rows.ts table              prints the tables; fails if a row has no result
+// Usage: npx node scripts/error-rows.ts COMMAND
 //
-// SETUP is "embedded", which needs no preparation, or one of the setups in test/contract/errors/row.ts. For those, start and
-// configure the brokers manually, and set these environment variables:
+//   run SETUP          runs a setup's rows and writes test/contract/errors/results/SETUP.json
+//   run SETUP ROW...   runs only the rows with these ID prefixes, and keeps the other results
+//   table              prints the tables; fails if a row has no result
+//
+// SETUP is "embedded", which needs no preparation, or one of the setups in test/contract/errors/row.ts. For those,
+// start and configure the brokers manually, and set these environment variables:
 //
 //   DANUBE_TEST_URL         comma-separated broker URLs
 //   DANUBE_TEST_ADMIN       the danube-admin command, which reads its endpoint from DANUBE_ADMIN_ENDPOINT

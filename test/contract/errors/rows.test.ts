@@ -2,8 +2,8 @@ import { describe, expect, test } from "vitest";
 import { embeddedCases } from "./embedded.ts";
 import { errorRows } from "./rows.ts";
 
-// Runs each row of `npx node scripts/error-rows.ts table` on the embedded broker. scripts/error-rows.ts runs the same rows on
-// real brokers.
+// Runs each row of `npx node scripts/error-rows.ts table` on the embedded broker. scripts/error-rows.ts runs the same
+// rows on real brokers.
 
 test("every row of the error table is complete and has a unique ID", () => {
   expect(new Set(errorRows.map(({ id }) => id)).size).toBe(errorRows.length);

@@ -8,7 +8,8 @@ import type { DanubeEvent } from "../../../src/events.ts";
 import { int64, text } from "../../../src/schema/primitives.ts";
 import { nodeTransports } from "../../../src/transport/tables/node.ts";
 
-// Tests which state the requests of a Worker share. test/runtimes/workers verifies in workerd that they share no I/O objects.
+// Tests which state the requests of a Worker share. test/runtimes/workers verifies in workerd that they share no I/O
+// objects.
 
 const topic = "/default/kept";
 const closing: (() => unknown)[] = [];

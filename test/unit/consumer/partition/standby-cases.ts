@@ -158,8 +158,8 @@ export function testStandby(seeds: readonly number[]): void {
   ])("%s", (_, notification) => {
     const isNeverNotified = notification === "nothing";
 
-    // Without broker information, each standby probes once a minute, or every five minutes during a long-running message.
-    // Each probe counts as two deliveries.
+    // Without broker information, each standby probes once a minute, or every five minutes during a long-running
+    // message. Each probe counts as two deliveries.
     test.each([
       [600_000, isNeverNotified ? { perHour: 30, deliveries: 1 + 2 * 4 } : { perHour: 0, deliveries: 1 }],
       [120_000, isNeverNotified ? { perHour: 60, deliveries: 1 + 2 * 2 } : { perHour: 0, deliveries: 1 }],
