@@ -19,7 +19,7 @@ import {
   type TopicProducers,
 } from "./partition-set.ts";
 import { prefetchOwners } from "./prefetch.ts";
-import { reliableTopicAdvice, type TopicProducer } from "./registration.ts";
+import { reliableTopicAdvice } from "./registration.ts";
 
 export interface SetupContext extends ClientContext {
   /** The `cache` option of `connect`. */
@@ -82,11 +82,15 @@ async function setUpWithSubscriptions(
   const checks = await subscriber
     .createMissing(options, { partitions, created, prefetched: await prefetching }, signal)
     .catch(releaseAndRethrow(topicProducers));
-  // The checks may have found the topic new, and then another owner.
   for (const producer of all) {
+    // The checks may have found the topic new, and then another owner.
     producer.followOwner();
+    const check = checks.get(producer.topic);
+    if (check) {
+      producer.checkBeforeFirstSend(check);
+    }
   }
-  return { ...topicProducers, all: all.map((producer) => withFirstSendCheck(producer, checks.get(producer.topic))) };
+  return topicProducers;
 }
 
 /** Creates the producers, and the topic or partitions that are missing. */
@@ -188,36 +192,4 @@ function explainMismatch(error: unknown, topic: string): unknown {
     return new DanubeError(error.code, message, { cause: error });
   }
   return error;
-}
-
-/** Runs `check` once, when the first message is sent, and holds messages back until it has finished. */
-function withFirstSendCheck(topicProducer: TopicProducer, check: (() => Promise<void>) | undefined): TopicProducer {
-  if (!check) {
-    return topicProducer;
-  }
-  let pendingCheck: Promise<unknown> | undefined;
-  let isChecked = false;
-  return {
-    topic: topicProducer.topic,
-    state: topicProducer.state,
-    invalidate: (producer, cause) => topicProducer.invalidate(producer, cause),
-    isRegistered: (producer, signal) => topicProducer.isRegistered(producer, signal),
-    followOwner: () => topicProducer.followOwner(),
-    latest: () => topicProducer.latest(),
-    currentError: () => topicProducer.currentError(),
-    unavailableSince: () => topicProducer.unavailableSince(),
-    failover: () => topicProducer.failover(),
-    dispatch: () => topicProducer.dispatch(),
-    release: topicProducer.release,
-    current: () => (isChecked ? topicProducer.current() : undefined),
-    async get(signal) {
-      // The check outlives a message that times out, so that short timeouts cannot restart it forever.
-      pendingCheck ??= check().then(() => {
-        topicProducer.followOwner();
-        isChecked = true;
-      });
-      await unlessAborted(pendingCheck, signal);
-      return topicProducer.get(signal);
-    },
-  };
 }

@@ -13,7 +13,7 @@ import { withDetails } from "../../lib/error-details.ts";
 import type { TopicProducersState } from "../cache/snapshot.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import { prefetchLayout, prefetchOwners, resolveLayout } from "./prefetch.ts";
-import { createTopicProducer, type TopicProducer, type TopicProducerOptions } from "./registration.ts";
+import { TopicProducer, type TopicProducerOptions } from "./registration.ts";
 import { createProducerCall } from "./registration-call.ts";
 
 /** The producers of a topic: one per partition, or a single one if the topic is not partitioned. */
@@ -97,7 +97,7 @@ function topicProducerFactory(
     const names = isNonPartitioned
       ? { topic, name }
       : { topic: partitionName(topic, partition), name: `${name}-${partition}` };
-    const topicProducer = createTopicProducer(cluster, createOnBroker, {
+    const topicProducer = new TopicProducer(cluster, createOnBroker, {
       ...names,
       dispatch,
       access,

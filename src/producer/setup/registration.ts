@@ -16,6 +16,7 @@ import {
 } from "../../cluster/routing/failovers.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { DanubeError, topicNotFound } from "../../errors.ts";
+import { unlessAborted } from "../../lib/abort.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { type SingleFlight, singleFlight } from "../../lib/single-flight.ts";
 import { now } from "../../lib/time.ts";
@@ -72,46 +73,14 @@ export interface TopicProducerOptions {
 /**
  * Manages the producer of one topic or partition on its owner. The producer is created on first use and recreated when
  * it is lost. Concurrent callers share one attempt.
+ *
+ * A class rather than closures, because applications may have thousands of producers.
  */
-export interface TopicProducer {
-  /** Returns the producer on the owner, if one is believed to exist. */
-  current(): BrokerProducer | undefined;
-  /** Returns the producer, creating it if needed. Retries until it succeeds, fails permanently, or `signal` aborts. */
-  get(signal: AbortSignal): Promise<BrokerProducer>;
-  /** Invalidates `producer`, because it no longer exists or the topic has moved. */
-  invalidate(producer: BrokerProducer, cause: DanubeError): void;
-  /** Makes `get` register again if a lookup has since found another owner, even though the former one still works. */
-  followOwner(): void;
-  /** Whether the broker still knows the producer. Used to classify unrecognized errors. */
-  isRegistered(producer: BrokerProducer, signal: AbortSignal): Promise<boolean>;
+export class TopicProducer {
   /** Topic or partition name. */
   readonly topic: string;
-  /** Returns the current or most recent producer. Must not be called before the first producer has been created. */
-  latest(): BrokerProducer;
-  /** Returns the latest error while the producer is unavailable, and `undefined` otherwise. */
-  currentError(): DanubeError | undefined;
-  /** When the producer was lost, as Unix time in milliseconds. Valid only while `currentError` returns an error. */
-  unavailableSince(): number;
-  /** Returns the latest failover of the producer, however long ago it was. */
-  failover(): Failover | undefined;
-  dispatch(): Dispatch;
   readonly state: TopicProducerState;
   /** Releases the reference to the topic's owner when the producer closes. */
-  release(): void;
-}
-
-export function createTopicProducer(
-  cluster: Cluster,
-  createOnBroker: CreateProducerCall,
-  options: TopicProducerOptions,
-): TopicProducer {
-  return new OwnerProducer(cluster, createOnBroker, options);
-}
-
-/** A class rather than closures, because applications may have thousands of producers. */
-class OwnerProducer implements TopicProducer {
-  readonly topic: string;
-  readonly state: TopicProducerState;
   readonly release: () => void;
   readonly #cluster: Cluster;
   readonly #createOnBroker: CreateProducerCall;
@@ -121,6 +90,8 @@ class OwnerProducer implements TopicProducer {
   #singleFlight: SingleFlight<"attach", BrokerProducer> | undefined;
   #currentError: DanubeError | undefined;
   #failedAt = 0;
+  /** Starts or joins the check that precedes the first message. Unset once the check has finished. */
+  #firstSendCheck: (() => Promise<void>) | undefined;
 
   constructor(cluster: Cluster, createOnBroker: CreateProducerCall, options: TopicProducerOptions) {
     const { topic, name, defaultDispatch } = options;
@@ -138,11 +109,16 @@ class OwnerProducer implements TopicProducer {
     this.release = cluster.ownership.retain(topic);
   }
 
+  /** Returns the producer on the owner, if one is believed to exist and messages may be sent to it. */
   current(): BrokerProducer | undefined {
-    return this.state.current;
+    return this.#firstSendCheck ? undefined : this.state.current;
   }
 
+  /** Returns the producer, creating it if needed. Retries until it succeeds, fails permanently, or `signal` aborts. */
   async get(signal: AbortSignal): Promise<BrokerProducer> {
+    if (this.#firstSendCheck) {
+      await unlessAborted(this.#firstSendCheck(), signal);
+    }
     try {
       if (this.state.current) {
         return this.state.current;
@@ -154,6 +130,20 @@ class OwnerProducer implements TopicProducer {
     }
   }
 
+  /** Runs `check` once, when the first message is sent, and holds messages back until it has finished. */
+  checkBeforeFirstSend(check: () => Promise<void>): void {
+    let pending: Promise<void> | undefined;
+    this.#firstSendCheck = () => {
+      // The check outlives a message that times out, so that short timeouts cannot restart it forever.
+      pending ??= check().then(() => {
+        this.followOwner();
+        this.#firstSendCheck = undefined;
+      });
+      return pending;
+    };
+  }
+
+  /** Invalidates `producer`, because it no longer exists or the topic has moved. */
   invalidate(producer: BrokerProducer, cause: DanubeError): void {
     if (this.state.current === producer) {
       this.state.current = undefined;
@@ -162,6 +152,7 @@ class OwnerProducer implements TopicProducer {
     }
   }
 
+  /** Makes `get` register again if a lookup has since found another owner, even though the former one still works. */
   followOwner(): void {
     const latest = this.#cluster.ownership.latest(this.topic);
     const owner = this.state.current?.owner;
@@ -171,6 +162,7 @@ class OwnerProducer implements TopicProducer {
     }
   }
 
+  /** Whether the broker still knows the producer. Used to classify unrecognized errors. */
   async isRegistered({ owner, producerId }: BrokerProducer, signal: AbortSignal): Promise<boolean> {
     const { brokers, attemptTimeoutMs: timeoutMs } = this.#cluster;
     const request = { client: ClientType.Producer, id: producerId };
@@ -178,18 +170,22 @@ class OwnerProducer implements TopicProducer {
     return response.status === ClientStatus.OK;
   }
 
+  /** Returns the current or most recent producer. Must not be called before the first producer has been created. */
   latest(): BrokerProducer {
     return this.state.last as BrokerProducer;
   }
 
+  /** Returns the latest error while the producer is unavailable, and `undefined` otherwise. */
   currentError(): DanubeError | undefined {
     return this.#currentError;
   }
 
+  /** When the producer was lost, as Unix time in milliseconds. Valid only while `currentError` returns an error. */
   unavailableSince(): number {
     return Date.now() - this.#outageMs();
   }
 
+  /** Returns the latest failover of the producer, however long ago it was. */
   failover(): Failover | undefined {
     return this.#record.latest;
   }
