@@ -1,12 +1,21 @@
 import { tokenTimeoutError } from "../../cluster/auth/token-failure.ts";
 import { DanubeError, isDanubeError, withOutcome } from "../../errors.ts";
 import { onAbort } from "../../lib/abort.ts";
+import { expireAfter } from "../../lib/timeout.ts";
 import { watchRetries } from "../diagnostics/retry-watcher.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
+import { sendAbortedError } from "../pipeline/queue-entry.ts";
 import { cancelWithoutBroker } from "../setup/unattended-setup.ts";
 import type { Producer, ProducerStatus } from "../types.ts";
 import type { ClientScope } from "./client-scope.ts";
-import { createWaitingCalls, type WaitLimits } from "./waiting-calls.ts";
+
+interface WaitLimits {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** How a wait ends. `error` is a function, so that each call gets its own error. */
+type WaitResult<T> = { producer: Producer<T> } | { error(): unknown };
 
 /**
  * One attempt to create a producer, shared by the calls that need it. It continues when they stop waiting, for as long
@@ -36,7 +45,8 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
   const latestFailure = watchRetries(cluster.events, topic, schema.subject);
   const controller = new AbortController();
   const stopListening = onAbort(signal, () => controller.abort(signal?.reason));
-  const calls = createWaitingCalls<Producer<T>>({ timeoutError, onEmpty: onAbandoned });
+  /** The waiting calls, which resume in the order in which they were made. */
+  const waiting = new Set<(result: WaitResult<T>) => void>();
   let hasEnded = false;
   let stopChecking: (() => void) | undefined;
 
@@ -52,11 +62,38 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
   function abort(error: () => unknown): void {
     end();
     controller.abort();
-    calls.rejectAll(error);
+    resumeAll({ error });
   }
 
-  function onAbandoned(): void {
-    if (!hasEnded) {
+  function wait({ timeoutMs, signal }: WaitLimits): Promise<Producer<T>> {
+    stopChecking?.();
+    return new Promise((resolve, reject) => {
+      waiting.add(resume);
+      const cancelTimer = expireAfter(() => resume({ error: () => timeoutError(timeoutMs) }), timeoutMs);
+      const removeListener = signal && onAbort(signal, () => resume({ error: () => sendAbortedError(signal) }));
+
+      function resume(result: WaitResult<T>): void {
+        if ("producer" in result) {
+          resolve(result.producer);
+        } else {
+          reject(result.error());
+        }
+        cancelTimer();
+        removeListener?.();
+        waiting.delete(resume);
+        checkIfAbandoned();
+      }
+    });
+  }
+
+  function resumeAll(result: WaitResult<T>): void {
+    for (const resume of [...waiting]) {
+      resume(result);
+    }
+  }
+
+  function checkIfAbandoned(): void {
+    if (waiting.size === 0 && !hasEnded) {
       stopChecking = cancelWithoutBroker(cluster.brokers, latestFailure, () => {
         end();
         controller.abort();
@@ -69,7 +106,7 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
       await producer.close();
     } else {
       end(producer);
-      calls.resolveAll(producer);
+      resumeAll({ producer });
     }
   }
 
@@ -90,10 +127,7 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
 
   return {
     settled,
-    wait(limits) {
-      stopChecking?.();
-      return calls.wait(limits);
-    },
+    wait,
     abort,
     recovering() {
       const error = latestFailure();
