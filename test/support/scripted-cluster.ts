@@ -10,7 +10,7 @@ import { createSeeds } from "../../src/cluster/routing/seed-selector.ts";
 import { createTopicWaits } from "../../src/cluster/routing/topic-waits.ts";
 import { createTopicCreations } from "../../src/cluster/topics/topic-creations.ts";
 import { createEventLog, type DanubeEvent } from "../../src/events.ts";
-import { createMultiVersionProtocol } from "../../src/protocol/all-dialects.ts";
+import { createMultiVersionProtocol } from "../../src/protocol/detecting-protocol.ts";
 import type { Protocol } from "../../src/protocol/protocol.ts";
 import { CallFailure } from "../../src/transport/call-failure.ts";
 import { builtInFetch } from "../../src/transport/fetch/transport.ts";

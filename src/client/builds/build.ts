@@ -1,6 +1,6 @@
 import type { Consumers, ConsumersOptions } from "../../consumer/subscribe.ts";
 import type { ClientContext } from "../../context.ts";
-import type { CreateProtocol } from "../../protocol/all-dialects.ts";
+import type { CreateProtocol } from "../../protocol/detecting-protocol.ts";
 import type { createSchemas } from "../../registry/create-schemas.ts";
 import type { cancel } from "../../requester/cancel.ts";
 import type { createRequesters } from "../../requester/create-requester.ts";

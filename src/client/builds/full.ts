@@ -1,5 +1,5 @@
 import { type ConsumersOptions, createConsumers } from "../../consumer/subscribe.ts";
-import { createMultiVersionProtocol } from "../../protocol/all-dialects.ts";
+import { createMultiVersionProtocol } from "../../protocol/detecting-protocol.ts";
 import { createSchemas } from "../../registry/create-schemas.ts";
 import { cancel } from "../../requester/cancel.ts";
 import { createRequesters } from "../../requester/create-requester.ts";

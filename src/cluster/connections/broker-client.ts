@@ -3,8 +3,7 @@ import { CallFailure } from "../../transport/call-failure.ts";
 import { frameMessage } from "../../transport/grpc/messages.ts";
 import type { RpcMethod } from "../../wire/rpc.ts";
 import type { Credentials } from "../auth/credentials.ts";
-import { runAbortable } from "./abortable-call.ts";
-import { BrokerCall, type BrokerCallRequest, type CallContext } from "./broker-call.ts";
+import { BrokerCall, type BrokerCallRequest, type CallContext, runAbortable } from "./broker-call.ts";
 import {
   type ConnectionPoolOptions,
   type ConnectionStatus,

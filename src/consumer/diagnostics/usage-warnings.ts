@@ -2,7 +2,7 @@
 
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { EventLog } from "../../events.ts";
-import { isNonReliable } from "../../protocol/dispatch-probe.ts";
+import { isNonReliable } from "../../protocol/feature-probes.ts";
 import { createKeyMatcher } from "../../protocol/key-filters.ts";
 import type { Delivery } from "../delivery.ts";
 import type { InFlightMessage } from "../dispatch/in-flight-message.ts";

@@ -1,5 +1,5 @@
 import type { Cluster } from "../../cluster/cluster.ts";
-import { runAbortable } from "../../cluster/connections/abortable-call.ts";
+import { runAbortable } from "../../cluster/connections/broker-call.ts";
 import {
   type BrokerStream,
   type BrokerStreamListener,

@@ -4,7 +4,7 @@ import type { Target } from "../../cluster/connections/connection-pool.ts";
 import { type FeatureRequirement, isUnavailableFeature, queryOwner } from "../../cluster/operations/admin-query.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
-import { isNonReliable } from "../../protocol/dispatch-probe.ts";
+import { isNonReliable } from "../../protocol/feature-probes.ts";
 import { forgetSubscription } from "../../protocol/subscription-epochs.ts";
 import { fetchSubscriptionRecord, hasStoredCursor } from "../../protocol/topic-admin.ts";
 import type { RpcInvoker } from "../../wire/rpc.ts";

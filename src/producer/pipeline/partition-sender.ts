@@ -1,6 +1,5 @@
 import type { Cluster } from "../../cluster/cluster.ts";
-import { runAbortable } from "../../cluster/connections/abortable-call.ts";
-import type { BrokerCall } from "../../cluster/connections/broker-call.ts";
+import { type BrokerCall, runAbortable } from "../../cluster/connections/broker-call.ts";
 import { brokerUrlOf } from "../../cluster/connections/connection-pool.ts";
 import { type Classification, classify } from "../../cluster/errors/error-table.ts";
 import { recover } from "../../cluster/errors/recovery.ts";

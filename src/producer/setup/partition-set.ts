@@ -13,8 +13,7 @@ import { withDetails } from "../../lib/error-details.ts";
 import type { TopicProducersState } from "../cache/snapshot.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import { prefetchLayout, prefetchOwners, resolveLayout } from "./prefetch.ts";
-import { TopicProducer, type TopicProducerOptions } from "./registration.ts";
-import { createProducerCall } from "./registration-call.ts";
+import { createProducerCall, TopicProducer, type TopicProducerOptions } from "./registration.ts";
 
 /** The producers of a topic: one per partition, or a single one if the topic is not partitioned. */
 export interface TopicProducers {

@@ -2,8 +2,10 @@ import {
   HealthCheckResponse_ClientStatus as ClientStatus,
   HealthCheckRequest_ClientType as ClientType,
   healthCheck,
+  type SchemaReference,
 } from "../../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import type { Target } from "../../cluster/connections/connection-pool.ts";
 import { type Classification, classify } from "../../cluster/errors/error-table.ts";
 import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import { retryOnOwner } from "../../cluster/operations/owner-retry.ts";
@@ -20,13 +22,18 @@ import { unlessAborted } from "../../lib/abort.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { type SingleFlight, singleFlight } from "../../lib/single-flight.ts";
 import { now } from "../../lib/time.ts";
+import type { AbortableCallOptions, CreatedProducer, ProducerSettings } from "../../protocol/dialect.ts";
 import type { Dispatch, ReliableDispatch } from "../../protocol/dispatch.ts";
+import type { Protocol } from "../../protocol/protocol.ts";
+import type { RegistryClient } from "../../registry/registry-client.ts";
+import type { ResolvedSchema } from "../../registry/resolve.ts";
 import type { Codec } from "../../schema/encode.ts";
-import { CallFailure } from "../../transport/call-failure.ts";
+import type { Schema } from "../../schema/schema.ts";
+import { CallFailure, isStatusFailure } from "../../transport/call-failure.ts";
+import { latestGeneration } from "../../wire/generation.ts";
 import type { MessageAddress } from "../message-encoder.ts";
 import type { Access } from "./access.ts";
 import { type PrefetchedLayout, resolveLayout } from "./prefetch.ts";
-import type { CreateProducerCall } from "./registration-call.ts";
 
 /** A producer that is registered on the broker that owns the topic. */
 export interface BrokerProducer {
@@ -337,4 +344,55 @@ function clarifyError(
       ? withDetails(new DanubeError(error.code, message, { cause: error }), { options: ["dispatch"] })
       : error,
   };
+}
+
+import * as Code from "../../wire/code.ts";
+
+/** Calls CreateProducer for a topic or partition, in the protocol version that the broker supports. */
+export type CreateProducerCall = (
+  target: Target,
+  settings: ProducerSettings,
+  limits: AbortableCallOptions,
+) => Promise<CreatedProducer>;
+
+/**
+ * Returns a function that calls CreateProducer. If the brokers have a schema registry, the function resolves the schema
+ * on first use and caches the result. Pass `registry` only if the schema has a subject.
+ */
+export function createProducerCall(
+  protocol: Protocol,
+  schema: Schema<never, unknown>,
+  registry?: RegistryClient,
+): CreateProducerCall {
+  let cachedSchema: ResolvedSchema | undefined;
+  return (target, settings, limits) =>
+    protocol.withDialect(
+      target,
+      async ({ generation, createProducer }) => {
+        const create = (schemaRef?: SchemaReference) =>
+          createProducer(target, { ...settings, schema, schemaRef }, limits);
+        // The resolver merges concurrent lookups from several partitions into one registry request.
+        cachedSchema =
+          generation === latestGeneration
+            ? (cachedSchema ?? (await registry?.resolver.resolve(schema, limits.signal)))
+            : undefined;
+        const schemaTag = cachedSchema;
+        if (!schemaTag || !registry) {
+          return create();
+        }
+        try {
+          return {
+            ...(await registry.createProducer(schemaTag.reference, settings.topic, settings.isNew, create)),
+            schemaTag,
+          };
+        } catch (reason) {
+          // The registry may have been reset, in which case the schema must be registered again.
+          if (isStatusFailure(reason) && reason.status === Code.FailedPrecondition) {
+            cachedSchema = undefined;
+          }
+          throw reason;
+        }
+      },
+      limits.signal,
+    );
 }

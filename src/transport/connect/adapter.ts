@@ -12,13 +12,14 @@ import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import type { Transport } from "@connectrpc/connect";
 import { createAsyncIterable } from "@connectrpc/connect/protocol";
 import { type ProducerRequest, SchemaReferenceSchema } from "../../../gen/danube/danube_api_pb.ts";
+import { now } from "../../lib/time.ts";
+import { expireAfter } from "../../lib/timeout.ts";
 import { errorText, syncResult } from "../../lib/user-callbacks.ts";
 import { maxTimeoutMs, prefixBytes, type StreamingTransport } from "../broker-transport.ts";
 import { CallFailure, isStatusFailure } from "../call-failure.ts";
 import { createAsyncStream } from "../grpc/async-stream.ts";
 import { frameMessage } from "../grpc/messages.ts";
 import { methodOf } from "./methods.ts";
-import { createResponseTimers } from "./response-timer.ts";
 
 /** A closable Connect transport whose calls reject with {@link CallFailure}. */
 export interface ConnectTransport extends Transport {
@@ -138,4 +139,47 @@ function restoreVersionField<M extends Message>(message: M): M {
     { no: field.number, wireType: WireType.Varint, data: new BinaryWriter().uint32(value).finish() },
   ];
   return { ...message, schemaRef: restoredRef };
+}
+
+/**
+ * Times the responses of a transport that cannot observe its connection. A response may be queued behind the messages
+ * of subscriptions. A call therefore keeps waiting while those arrive, unless a later call has been answered.
+ */
+interface ResponseTimers {
+  /** Runs `expire` when the call times out. The returned function stops the timer. */
+  start(timeoutMs: number, expire: () => void): (hasResponded: boolean) => void;
+  /** Records a message on a stream. */
+  onMessage(): void;
+}
+
+function createResponseTimers(): ResponseTimers {
+  let lastStartedId = 0;
+  let lastRespondedId = 0;
+  let lastMessageAt = Number.NEGATIVE_INFINITY;
+
+  return {
+    start(timeoutMs, expire) {
+      const callId = ++lastStartedId;
+      let stop = expireAfter(check, timeoutMs);
+
+      function check(): void {
+        const remainingMs = lastMessageAt + timeoutMs - now();
+        if (lastRespondedId < callId && remainingMs > 0) {
+          stop = expireAfter(check, remainingMs);
+        } else {
+          expire();
+        }
+      }
+
+      return (hasResponded) => {
+        stop();
+        if (hasResponded) {
+          lastRespondedId = Math.max(lastRespondedId, callId);
+        }
+      };
+    },
+    onMessage() {
+      lastMessageAt = now();
+    },
+  };
 }

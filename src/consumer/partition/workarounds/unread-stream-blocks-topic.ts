@@ -1,4 +1,4 @@
-import { runAbortable } from "../../../cluster/connections/abortable-call.ts";
+import { runAbortable } from "../../../cluster/connections/broker-call.ts";
 import { targetKey } from "../../../cluster/connections/connection-pool.ts";
 import type { Owner } from "../../../cluster/routing/ownership.ts";
 import { timeLimit } from "../../../lib/timeout.ts";
