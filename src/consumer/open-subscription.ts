@@ -7,7 +7,6 @@ import { closedError, type DanubeError, isDanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
 import { checkInteger, checkOptions } from "../lib/check.ts";
 import { isPlainObject } from "../lib/cross-realm.ts";
-import { lockstepStream } from "../lib/lockstep-stream.ts";
 import { now } from "../lib/time.ts";
 import { expireAfter, waitFor } from "../lib/timeout.ts";
 import { delay } from "../lib/timers.ts";
@@ -45,6 +44,7 @@ import { createPartitionConsumer } from "./partition/partition-consumer.ts";
 import { PartitionSet } from "./partition-set.ts";
 import { TemporarySubscription } from "./provisioning/temporary-subscription.ts";
 import type { createRepairedConsumer } from "./repair/repaired-consumer.ts";
+import { lockstepStream } from "./streams/lockstep-stream.ts";
 import type { StopSubscriptionOptions, Subscribe, Subscription, SubscriptionStatus } from "./subscription.ts";
 
 /** The state and services shared by all subscriptions of a client. */

@@ -1,8 +1,8 @@
 import type { Message } from "../consumer/message.ts";
+import { type LockstepSource, lockstepStream } from "../consumer/streams/lockstep-stream.ts";
 import type { Handler, Subscription } from "../consumer/subscription.ts";
 import { isDanubeError } from "../errors.ts";
 import { onAbort } from "../lib/abort.ts";
-import { type LockstepSource, lockstepStream } from "../lib/lockstep-stream.ts";
 import { now } from "../lib/time.ts";
 import type { OpenTelemetryApi } from "./api.ts";
 import { enterContext } from "./enter-context.ts";

@@ -1,9 +1,9 @@
-import type { LockstepSource } from "../../lib/lockstep-stream.ts";
-import { inspectedCalls, isCalledByStream } from "../../lib/stream-callers.ts";
 import { now } from "../../lib/time.ts";
 import { waitFor } from "../../lib/timeout.ts";
 import type { Delivery } from "../delivery.ts";
 import type { Message } from "../message.ts";
+import type { LockstepSource } from "../streams/lockstep-stream.ts";
+import { inspectedCalls, isCalledByStream } from "../streams/stream-callers.ts";
 import type { BatchOptions, ReadOptions } from "../subscription.ts";
 import { LoopResult } from "./caller-context.ts";
 import type { Dispatcher } from "./dispatcher.ts";

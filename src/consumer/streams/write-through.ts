@@ -2,7 +2,7 @@
 // that made it, so this file uses private stream state to find and observe the later stages. Delete it when Node has a
 // public way to wait until a chain of streams is idle.
 
-import { unlessAborted } from "./abort.ts";
+import { unlessAborted } from "../../lib/abort.ts";
 
 /** The subset of Node's `Writable` and `Duplex` used here. */
 export interface NodeWritable {

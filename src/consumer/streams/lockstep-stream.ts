@@ -2,8 +2,8 @@
 // tell their source what was written. This file therefore replaces the methods that consume a stream. Delete it when
 // web and Node streams report completed writes to their source.
 
-import { unlessAborted } from "./abort.ts";
-import { endOfTurn } from "./event-loop.ts";
+import { unlessAborted } from "../../lib/abort.ts";
+import { endOfTurn } from "../../lib/event-loop.ts";
 import { inspectedCalls, isCalledByLastStage, isCalledByStream } from "./stream-callers.ts";
 import { type NodeWritable, writeThrough } from "./write-through.ts";
 
