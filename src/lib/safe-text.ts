@@ -25,3 +25,12 @@ export function redactSecrets(text: string): string {
 export function sanitizeText(text: string): string {
   return redactSecrets(text).replace(controlCharacters, " ");
 }
+
+/** Parses a URL, or returns `undefined`. The error is dropped because it may echo a password in the input. */
+export function tryParseUrl(text: string): URL | undefined {
+  try {
+    return new URL(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,3 +1,5 @@
+import { tryParseUrl } from "../../lib/safe-text.ts";
+
 /** Danube's default client port, used for addresses that consist of only a host name. */
 const defaultPort = 6650;
 /** Maximum length of a broker URL. A host name has at most 253 characters. */
@@ -39,15 +41,6 @@ export function normalizeUserUrl(address: string, secure: boolean): string {
     throw new TypeError(`the host would be parsed as ${ip}`);
   }
   return url;
-}
-
-/** Parses a URL, or returns `undefined`. The error is dropped because it may echo a password in the input. */
-function tryParseUrl(text: string): URL | undefined {
-  try {
-    return new URL(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function isIpv6(text: string): boolean {

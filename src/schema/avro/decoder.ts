@@ -11,6 +11,7 @@ import {
   defaultOf,
   Mismatch,
   maxNameLength,
+  namesMatch,
   prependPath,
   setEntry,
   toError,
@@ -300,17 +301,8 @@ function canResolve(type: avsc.Type, writer: avsc.Type): boolean {
   const writerKind = writer.typeName;
   const sizesMatch = !(type instanceof FixedType && writer instanceof FixedType) || type.size === writer.size;
   return readerKind === writerKind
-    ? sizesMatch && namesMatch(type, writer)
+    ? sizesMatch && (writer.name === undefined || namesMatch(type, writer))
     : promotions[writerKind]?.includes(readerKind) === true;
-}
-
-/** Compares names and aliases, ignoring namespaces. */
-function namesMatch(reader: avsc.Type, { name: writerName }: avsc.Type): boolean {
-  const stripNamespace = (name: string | undefined) => name?.replace(/^.*\./, "");
-  return (
-    writerName === undefined ||
-    [reader.name, ...(reader.aliases ?? [])].some((name) => stripNamespace(name) === stripNamespace(writerName))
-  );
 }
 
 function compileScalar(type: avsc.Type, writer: avsc.Type): ReadFn {

@@ -1,7 +1,7 @@
 import type avsc from "avsc";
 import { parseExact } from "../long-numbers.ts";
 import { joinPath, prefixWithPath } from "../value-path.ts";
-import { compileWriter, NamedLogicalType, type Writer } from "./types.ts";
+import { compileWriter, NamedLogicalType, namesMatch, type Writer } from "./types.ts";
 
 // Finds violations of Avro's schema resolution rules. avsc reports only the first violation, and omits its path.
 
@@ -105,15 +105,6 @@ function branchesOf(type: avsc.Type): readonly avsc.Type[] {
 const isLogical = (type: avsc.Type): type is NamedLogicalType => type instanceof NamedLogicalType;
 const unwrapLogical = (type: avsc.Type): avsc.Type => (isLogical(type) ? type.underlyingType : type);
 const isRecord = (type: avsc.Type): type is avsc.types.RecordType => type.typeName === "record";
-
-function namesMatch(reader: avsc.Type, writer: avsc.Type): boolean {
-  const [name, ...aliases] = [reader.name, ...(reader.aliases ?? [])].map(stripNamespace);
-  return stripNamespace(writer.name) === name || aliases.includes(stripNamespace(writer.name));
-}
-
-function stripNamespace(name: string | undefined): string {
-  return name?.slice(name.lastIndexOf(".") + 1) ?? "";
-}
 
 /** Describes a type for error messages. */
 function describeType(type: avsc.Type): string {

@@ -1,5 +1,6 @@
 import avsc from "avsc";
 import { kindOf } from "../../lib/check.ts";
+import { isObject } from "../../lib/json.ts";
 import { type Budget, createValueBudget, depthLimitError, maxDepth } from "../limits.ts";
 import { parseExact } from "../long-numbers.ts";
 import { Buffer } from "./buffer.ts";
@@ -159,10 +160,6 @@ function readMember(type: avsc.Type, json: unknown, key: string | number, contex
   } catch (error) {
     throw prependPath(error, key);
   }
-}
-
-function isObject(json: unknown): json is Record<string, unknown> {
-  return typeof json === "object" && json !== null && !Array.isArray(json);
 }
 
 function mismatchError(type: avsc.Type, json: unknown, hint: string): Mismatch {

@@ -175,3 +175,13 @@ export function defaultOf({ defaults }: AvroType, field: avsc.types.Field): unkn
   }
   return value;
 }
+
+/** Compares names and aliases, ignoring namespaces. */
+export function namesMatch(reader: avsc.Type, writer: avsc.Type): boolean {
+  const [name, ...aliases] = [reader.name, ...(reader.aliases ?? [])].map(stripNamespace);
+  return stripNamespace(writer.name) === name || aliases.includes(stripNamespace(writer.name));
+}
+
+function stripNamespace(name: string | undefined): string {
+  return name?.slice(name.lastIndexOf(".") + 1) ?? "";
+}

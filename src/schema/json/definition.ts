@@ -1,4 +1,5 @@
 import type { Schema as Definition, SchemaDraft } from "@cfworker/json-schema";
+import { isObject } from "../../lib/json.ts";
 import { toJsPattern } from "./patterns.ts";
 import { uniqueItemsRule } from "./unique-items.ts";
 
@@ -137,10 +138,6 @@ export function mapSubschemas(
   return schemaMapKeywords.includes(keyword) && isObject(value)
     ? Object.fromEntries(Object.entries(value).map(([name, subschema]) => [name, transform(subschema, keyword, name)]))
     : transform(value, keyword);
-}
-
-export function isObject(value: unknown): value is JsonSchemaNode {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /** A `$dynamicAnchor`: its name, its enclosing schema resource (`$id`) and its location. */

@@ -1,4 +1,5 @@
-import { isObject, toValidatorInput } from "./definition.ts";
+import { isObject } from "../../lib/json.ts";
+import { toValidatorInput } from "./definition.ts";
 import { JsonReferences } from "./references.ts";
 
 type Dictionary<T = unknown> = Readonly<Record<string, T>>;

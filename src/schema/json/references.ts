@@ -1,4 +1,5 @@
-import { isObject, mapSubschemas } from "./definition.ts";
+import { isObject } from "../../lib/json.ts";
+import { mapSubschemas } from "./definition.ts";
 
 type Node = Record<string, unknown>;
 

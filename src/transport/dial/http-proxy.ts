@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
 import { kindOf } from "../../lib/check.ts";
 import { optionError, withDetails } from "../../lib/error-details.ts";
+import { tryParseUrl } from "../../lib/safe-text.ts";
 import { CallFailure } from "../call-failure.ts";
 import { formatCauses } from "../error-causes.ts";
 import { describePermissionDenial } from "./failure.ts";
@@ -42,15 +43,6 @@ export function parseProxy(value: unknown): HttpProxy {
         ? undefined
         : `Basic ${Buffer.from(`${percentDecode(username)}:${percentDecode(password)}`).toString("base64")}`,
   };
-}
-
-function tryParseUrl(text: string): URL | undefined {
-  try {
-    return new URL(text);
-  } catch {
-    // Discard the error, because some runtimes include the URL and its password in the message.
-    return undefined;
-  }
 }
 
 /** Percent-decodes a string. A percent sign that does not start an escape is kept literally. */

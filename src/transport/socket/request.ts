@@ -1,6 +1,6 @@
 import type { CallFailure } from "../call-failure.ts";
 import type { HeaderFields } from "../http2/fields.ts";
-import { type Peer, type RequestHead, SocketCall, type SocketSession } from "./call.ts";
+import { type RequestHead, SocketCall, type SocketSession } from "./call.ts";
 
 /** A request, and the listener for its response. */
 export interface SocketRequestOptions {
@@ -31,14 +31,6 @@ export class SocketRequest extends SocketCall {
     if (this.stream) {
       this.peer?.connection.write(this.stream, bytes, end);
     }
-  }
-
-  /**
-   * Adjusts the number of streams that are open but not waiting for a response. Pass 1 when this call stops waiting,
-   * and -1 when it waits again.
-   */
-  adjustIdleStreams(delta: number): void {
-    (this.peer as Peer).idleStreams += delta;
   }
 
   onDrain(): void {

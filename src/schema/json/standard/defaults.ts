@@ -1,6 +1,6 @@
 import { classOf, isPlainObject } from "../../../lib/cross-realm.ts";
-import { stringifyWithBigints } from "../../../lib/json.ts";
-import { isObject, mapSubschemas } from "../definition.ts";
+import { isObject, stringifyWithBigints } from "../../../lib/json.ts";
+import { mapSubschemas } from "../definition.ts";
 import { type Container, memberOf } from "./values.ts";
 
 // Handles the default values of Standard Schemas. A generated default, such as a random ID or the current time, would

@@ -1,7 +1,8 @@
 // Generates the definition to register for a Standard Schema. A topic may enforce it, so it has to accept every message
 // that the schema accepts. The libraries' converters do not guarantee that.
 
-import { isObject, mapSubschemas } from "../definition.ts";
+import { isObject } from "../../../lib/json.ts";
+import { mapSubschemas } from "../definition.ts";
 import { allowAstralLength, type SchemaNode, stopEnforcing } from "./constraints.ts";
 import { withoutGeneratedDefaults } from "./defaults.ts";
 import { toPortablePattern } from "./portable-pattern.ts";
