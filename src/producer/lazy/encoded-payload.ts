@@ -4,8 +4,9 @@ import type { SendOptions } from "../options.ts";
 const encodedKey: unique symbol = Symbol.for("@danube-messaging/client/encoded");
 
 /**
- * Returns the property that makes `send` publish `bytes` instead of encoding its payload. Spread it into the options,
- * where it survives telemetry wrappers.
+ * Returns the property that makes `send` publish `bytes` instead of encoding its payload. Spread it into the options.
+ * It cannot be a parameter: a lazy producer calls the public `send` of what may be an application's wrapper or fake,
+ * which expects the original payload and forwards no extra argument.
  */
 export function withEncodedPayload(bytes: Uint8Array | undefined): object {
   return bytes ? { [encodedKey]: bytes } : {};

@@ -1,7 +1,10 @@
 /** What a producer sends, if the client created it for itself. The application cannot recreate such a producer. */
 export type Purpose = "requests" | "replies" | "dead letters";
 
-/** A symbol is not a public option, and survives the telemetry wrappers that these options pass through. */
+/**
+ * The purpose travels in the options, because the producers of requests and replies are created through the wrapper
+ * that `Telemetry.instrument` returns. An application's wrapper forwards the options, but would drop an extra argument.
+ */
 const purposeKey: unique symbol = Symbol("purpose");
 
 /** Returns the property that marks the options of an internal producer. Spread it into the options. */
