@@ -16,6 +16,8 @@ async function feed(socket: Socket, line: string): Promise<void> {
   const producer = await danube.createProducer({
     topic,
     dispatch: "reliable",
+    // The consumer subscribes from another process, before it requests the first message.
+    subscriptions: [],
     order: "none",
     maxInFlight: 64,
     ...partitionOptions,
