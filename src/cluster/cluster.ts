@@ -6,6 +6,7 @@ import { createApiKeyTokenProvider } from "./api-key.ts";
 import { type Credentials, createCredentials, type TokenProvider, toTokenProvider } from "./auth/credentials.ts";
 import { type ClientState, createClientState } from "./client-state.ts";
 import { type BrokerClient, createBrokerClient } from "./connections/broker-client.ts";
+import { RetryWatches } from "./errors/retry-watches.ts";
 import { createOutageMonitor, type OutageMonitor } from "./health/outage-monitor.ts";
 import { createStallMonitor, type StallMonitor } from "./health/stall-monitor.ts";
 import type { ClusterOptions } from "./options.ts";
@@ -36,6 +37,7 @@ export interface Cluster {
   readonly failovers: FailoverRecords;
   readonly brokers: BrokerClient;
   readonly events: EventLog;
+  readonly retries: RetryWatches;
   /** Periodically releases unused resources. */
   readonly sweeper: Sweeper;
   readonly backoff: Backoff;
@@ -60,7 +62,17 @@ export function createCluster(
   onConnect?: () => void,
 ): Cluster {
   const { tls, proxy, interceptors, backoff, attemptTimeoutMs, createTimeoutMs, sendTimeoutMs } = options;
-  const { seeds, events, lastResponses, tokenState, addressing, tokenFormat: format, creationState } = clientState;
+  const { seeds, lastResponses, tokenState, addressing, tokenFormat: format, creationState } = clientState;
+  const retries = new RetryWatches();
+  const events: EventLog = {
+    ...clientState.events,
+    emit(event) {
+      if (event.type === "retrying") {
+        retries.record(event.topic, event.error);
+      }
+      clientState.events.emit(event);
+    },
+  };
   const sweeper = createSweeper(sweepIntervalMs);
   const closed = new AbortController();
   const credentials = createCredentials(createTokenProvider(), {
@@ -131,6 +143,7 @@ export function createCluster(
     failovers: clientState.failovers,
     brokers,
     events,
+    retries,
     sweeper,
     backoff,
     attemptTimeoutMs,

@@ -1,4 +1,5 @@
 import { isBrokerLost } from "../cluster/errors/disruption.ts";
+import type { RetryWatch } from "../cluster/errors/retry-watches.ts";
 import {
   type Condition,
   type ConditionSource,
@@ -10,7 +11,6 @@ import { closedError } from "../errors.ts";
 import { createKeyedLock } from "../lib/keyed-lock.ts";
 import { countdown, waitFor } from "../lib/timeout.ts";
 import type { Producers } from "../producer/create-producer.ts";
-import { watchRetries } from "../producer/diagnostics/retry-watcher.ts";
 import type { SubscriptionHooks } from "../producer/hooks.ts";
 import type { CloseOptions } from "../producer/options.ts";
 import type { CreateProducer } from "../producer/types.ts";
@@ -97,7 +97,8 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
       throw closedError("the client");
     }
     const subscribing = openSubscription<T>(resolved);
-    const pending = createPendingCondition(client.cluster, resolved, isInternal);
+    const watch = client.cluster.retries.watch(resolved.topic);
+    const pending = createPendingCondition(client.cluster, resolved, watch, isInternal);
     client.cluster.stalls.watch(pending);
     keepOpenUntil(subscribing);
     opening.add(resolved);
@@ -108,6 +109,7 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     } finally {
       opening.delete(resolved);
       client.cluster.stalls.unwatch(pending);
+      watch.stop();
     }
   }
 
@@ -175,16 +177,16 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
  * long.
  */
 function createPendingCondition(
-  { brokers, events }: ClientContext["cluster"],
+  { brokers }: ClientContext["cluster"],
   { topic, subscription, temporary }: ResolvedSubscribeOptions,
+  watch: RetryWatch,
   isInternal: boolean,
 ): ConditionSource {
-  const latestFailure = watchRetries(events, topic, undefined);
   let waitedMs = 0;
   return {
     sample() {
       // Each round trip may queue behind the client's messages on a slow link.
-      waitedMs += brokers.isTransferring() && !isBrokerLost(latestFailure()) ? 0 : sampleIntervalMs;
+      waitedMs += brokers.isTransferring() && !isBrokerLost(watch.latestFailure) ? 0 : sampleIntervalMs;
       return true;
     },
     conditions(): Condition[] {

@@ -3,6 +3,7 @@ import { connectWith } from "../../src/client/create-client.ts";
 import type { Danube } from "../../src/client/danube.ts";
 import type { Cluster } from "../../src/cluster/cluster.ts";
 import type { Target } from "../../src/cluster/connections/connection-pool.ts";
+import { RetryWatches } from "../../src/cluster/errors/retry-watches.ts";
 import { createStallMonitor } from "../../src/cluster/health/stall-monitor.ts";
 import { NewTopics } from "../../src/cluster/routing/new-topics.ts";
 import { createOwnership, type Owner } from "../../src/cluster/routing/ownership.ts";
@@ -74,6 +75,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
     waits: createTopicWaits(),
     brokers,
     events: log,
+    retries: new RetryWatches(),
     sweeper,
     backoff: () => 1,
     attemptTimeoutMs: 5_000,

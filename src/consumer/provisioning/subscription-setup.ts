@@ -6,7 +6,6 @@ import { DanubeError, isDanubeError } from "../../errors.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
-import { watchRetries } from "../../producer/diagnostics/retry-watcher.ts";
 import type { FirstSendChecks, ProducedTopic } from "../../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
 import { prefetchOwners } from "../../producer/setup/prefetch.ts";
@@ -79,7 +78,7 @@ export async function createMissingSubscriptions(
     throw new DanubeError("UNSUPPORTED", message);
   }
   const { exists, loadState } = createPresenceQueries(cluster, options, prefetched);
-  const latestFailure = watchRetries(cluster.events, topic, undefined);
+  const watch = cluster.retries.watch(topic);
   const warn = (spec: ProducerSubscription) =>
     cluster.events.warn("SUBSCRIPTION_MISSING", formatMissingWarning(options, spec));
   /** The subscriptions to verify before the first message, by partition name. */
@@ -172,7 +171,7 @@ export async function createMissingSubscriptions(
     // With `admin`, the subscription gets the failure policy that its consumers would have given it.
     const consumer = { topic, subscription, type, admin, createTimeoutMs, signal };
     await connectAndClose(partitions > 0 ? { ...consumer, partitions: missing } : consumer).catch((error) =>
-      ignoreExclusiveConflict(signal.aborted ? (latestFailure() ?? signal.reason) : error),
+      ignoreExclusiveConflict(signal.aborted ? (watch.latestFailure ?? signal.reason) : error),
     );
     signal.throwIfAborted();
   }
@@ -198,7 +197,7 @@ export async function createMissingSubscriptions(
     limit.end();
   }
 
-  await Promise.all(subscriptions.map(prepare));
+  await Promise.all(subscriptions.map(prepare)).finally(watch.stop);
   return new Map([...deferred].map(([name, specs]) => [name, () => verify(name, specs)]));
 }
 

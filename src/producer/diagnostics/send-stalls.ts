@@ -10,7 +10,6 @@ import { type DanubeError, isDanubeError } from "../../errors.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
-import { watchRetries } from "./retry-watcher.ts";
 
 /** Where messages go: a partition, a non-partitioned topic, or a producer that is still being created. */
 export interface Destination {
@@ -95,9 +94,9 @@ export class SendStalls implements ConditionSource {
 
   /** Tracks the creation of a producer, which a short-lived producer needs before every send. */
   async trackCreation<T>({ topic, schema }: ResolvedProducerOptions, create: () => Promise<T>): Promise<T> {
-    const { stalls, events, brokers } = this.#cluster;
+    const { stalls, retries, brokers } = this.#cluster;
     const destination = { name: creationKey(topic), topic };
-    const latestFailure = watchRetries(events, topic, schema.subject);
+    const watch = retries.watch(topic, schema.subject);
     const startedAt = now();
     let waitedMs = 0;
     // Samples do not count the time for which the process is frozen.
@@ -105,7 +104,7 @@ export class SendStalls implements ConditionSource {
     const source: ConditionSource = {
       sample: () => {
         waitedMs += sampleIntervalMs;
-        const cause = latestFailure();
+        const cause = watch.latestFailure;
         // A creation takes several round trips, and each may queue behind the client's messages on a slow link.
         if (!brokers.isTransferring() || isBrokerLost(cause)) {
           this.onWaiting(destination, waitedMs, cause);
@@ -117,13 +116,14 @@ export class SendStalls implements ConditionSource {
     stalls.watch(source);
     try {
       const created = await create();
-      this.#onCreated(destination, now() - runningMs(), latestFailure());
+      this.#onCreated(destination, now() - runningMs(), watch.latestFailure);
       return created;
     } catch (error) {
-      this.onFailure(destination, runningMs(), error, latestFailure());
+      this.onFailure(destination, runningMs(), error, watch.latestFailure);
       throw error;
     } finally {
       stalls.unwatch(source);
+      watch.stop();
     }
   }
 

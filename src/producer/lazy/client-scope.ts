@@ -19,7 +19,11 @@ export interface PendingProducer {
  * The part of a client within which promises and timers can be shared: the whole client, or one request of a Worker.
  */
 export interface ClientScope {
-  readonly cluster: Pick<Cluster, "events" | "tokenOutage"> & { brokers: Pick<Cluster["brokers"], "status"> };
+  readonly cluster: Pick<Cluster, "events" | "tokenOutage"> & {
+    brokers: Pick<Cluster["brokers"], "status">;
+    /** Missing if the client is a fake, or comes from an older copy of the package. */
+    retries?: Cluster["retries"];
+  };
   readonly routeFor: RouteProvider;
   /** The client lists these producers in `status()`, and waits for them in `close()`. */
   readonly pending: Set<PendingProducer>;

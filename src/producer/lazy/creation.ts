@@ -2,7 +2,6 @@ import { tokenTimeoutError } from "../../cluster/auth/token-failure.ts";
 import { DanubeError, isDanubeError, withOutcome } from "../../errors.ts";
 import { onAbort } from "../../lib/abort.ts";
 import { expireAfter } from "../../lib/timeout.ts";
-import { watchRetries } from "../diagnostics/retry-watcher.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import { sendAbortedError } from "../pipeline/queue-entry.ts";
 import { cancelWithoutBroker } from "../setup/unattended-setup.ts";
@@ -42,7 +41,7 @@ export interface CreationOptions<T> {
 export function startCreation<T>({ options, cluster, create, onEnd }: CreationOptions<T>): CreationAttempt<T> {
   const { topic, schema, signal } = options;
   const startedAt = Date.now();
-  const latestFailure = watchRetries(cluster.events, topic, schema.subject);
+  const watch = cluster.retries?.watch(topic, schema.subject);
   const controller = new AbortController();
   const stopListening = onAbort(signal, () => controller.abort(signal?.reason));
   /** The waiting calls, which resume in the order in which they were made. */
@@ -55,6 +54,7 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
       hasEnded = true;
       stopListening?.();
       stopChecking?.();
+      watch?.stop();
       onEnd(producer);
     }
   }
@@ -94,7 +94,7 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
 
   function checkIfAbandoned(): void {
     if (waiting.size === 0 && !hasEnded) {
-      stopChecking = cancelWithoutBroker(cluster.brokers, latestFailure, () => {
+      stopChecking = cancelWithoutBroker(cluster.brokers, watch, () => {
         end();
         controller.abort();
       });
@@ -116,7 +116,7 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
     if (tokenFailure) {
       return tokenTimeoutError(problem, tokenFailure, "not-sent");
     }
-    const cause = latestFailure();
+    const cause = watch?.latestFailure;
     const message = `${problem}: ${cause?.message ?? "no response from the broker"}`;
     return new DanubeError("TIMEOUT", message, { cause, outcome: "not-sent" });
   }
@@ -130,7 +130,7 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
     wait,
     abort,
     recovering() {
-      const error = latestFailure();
+      const error = watch?.latestFailure;
       return error ? [{ topic, since: startedAt, error }] : [];
     },
   };

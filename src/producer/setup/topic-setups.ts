@@ -1,7 +1,6 @@
 import { isDanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
 import { waitFor } from "../../lib/timeout.ts";
-import { watchRetries } from "../diagnostics/retry-watcher.ts";
 import type { SubscriptionHooks } from "../hooks.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import { type SetupContext, setUpProducer, waitForHold } from "./initialize.ts";
@@ -24,7 +23,7 @@ const interruptions: readonly string[] = ["CANCELED", "CLOSED", "TIMEOUT"];
 const closeTimeoutMs = 5_000;
 
 export function createTopicSetups(context: SetupContext): TopicSetups {
-  const { creations, brokers, events, closed } = context.cluster;
+  const { creations, brokers, retries, closed } = context.cluster;
   /** The setups with `subscriptions`, including their background work. */
   const active = new Set<Promise<unknown>>();
   const backgroundByTopic = new Map<string, Promise<void>>();
@@ -38,8 +37,8 @@ export function createTopicSetups(context: SetupContext): TopicSetups {
 
   async function finishInBackground(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined) {
     const controller = new AbortController();
-    const latestFailure = watchRetries(events, options.topic, options.schema.subject);
-    const stopChecking = cancelWithoutBroker(brokers, latestFailure, () => controller.abort());
+    const watch = retries.watch(options.topic, options.schema.subject);
+    const stopChecking = cancelWithoutBroker(brokers, watch, () => controller.abort());
     // If this fails too, the next attempt of this client creates the subscriptions.
     const finished = attempt({ ...context, closing: closed }, { ...options, signal: controller.signal }, hooks).then(
       releaseTopicProducers,
@@ -48,6 +47,7 @@ export function createTopicSetups(context: SetupContext): TopicSetups {
     backgroundByTopic.set(options.topic, finished);
     await finished;
     stopChecking();
+    watch.stop();
     if (backgroundByTopic.get(options.topic) === finished) {
       backgroundByTopic.delete(options.topic);
     }

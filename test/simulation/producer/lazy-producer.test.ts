@@ -223,6 +223,51 @@ describe("without a broker", () => {
   });
 });
 
+describe.each([0, 2])("a creation in a busy client (%i partitions)", (partitions) => {
+  const clicks = "/default/clicks";
+
+  /** Starts a send whose creation fails once, and pushes that failure out of the event log during the backoff. */
+  async function startBusy(sim: Simulation, message: string) {
+    const { cluster, app, lazy } = await start(sim);
+    const others = Array.from({ length: 110 }, (_, i) => `/default/other-${i}-end`);
+    await Promise.all(others.map((name) => cluster.createTopic(name)));
+    await cluster.createTopic(clicks, partitions ? { partitions } : {});
+    const danube = app.connect({ backoff: () => 20_000 });
+    const createProducer = (options: ProducerOptions) => danube.createProducer({ ...options });
+    const wrapper = { ...danube, createProducer } as Danube;
+    cluster.fault({ rpc: "CreateProducer", code: 14, message });
+    const { send } = lazy({ topic: clicks, partitions: partitions || undefined, dispatch: "reliable" }, wrapper);
+    const failing = rejection(send("click", { timeoutMs: 10_000 }));
+    await sim.until(() => danube.status().counters.retries > 0);
+    await Promise.all(others.map((name) => danube.createProducer({ topic: name })));
+    expect(danube.status().events.map(({ type }) => type)).not.toContain("retrying");
+    return { cluster, app, danube, failing };
+  }
+
+  scenario("reports its failure in status() and as the cause of a TIMEOUT", async (sim) => {
+    const { danube, failing } = await startBusy(sim, "no healthy upstream");
+    const cause = { code: "UNAVAILABLE", message: expect.stringContaining("no healthy upstream") };
+    const recovering = danube.status().producers.flatMap((producer) => producer.recovering);
+    expect(await failing).toMatchObject({ code: "TIMEOUT", outcome: "not-sent", cause });
+    expect(recovering).toMatchObject([{ topic: clicks, error: cause }]);
+  });
+
+  scenario("is canceled after the last send times out, if its broker is lost", async (sim) => {
+    const { app, failing } = await startBusy(sim, "no healthy upstream");
+    await failing;
+    await sim.sleep(100);
+    expect(app.handles().referenced).toBe(0);
+  });
+
+  scenario("continues after the last send times out, if its broker responds", async (sim) => {
+    const { cluster, failing } = await startBusy(sim, "the topic is served by another broker");
+    await failing;
+    const calls = cluster.calls("CreateProducer");
+    await sim.sleep(20_000);
+    expect(cluster.calls("CreateProducer")).toBe(calls + 1);
+  });
+});
+
 scenario("a rejected creation fails the waiting sends, and the next send tries again", async (sim) => {
   const { cluster, danube, lazy, stored } = await start(sim);
   const heal = cluster.fault({ rpc: "CreateProducer", code: 7, message: "denied", times: 100 });
