@@ -21,7 +21,7 @@ async function compile(blocks: readonly Block[]): Promise<void> {
   }
   const compilerOptions = { isolatedDeclarations: false, declaration: false };
   const config = {
-    extends: "../../../tsconfig.json",
+    extends: "../../tsconfig.json",
     compilerOptions,
     include: ["*.ts", "../../test/package/docs/*.d.ts"],
     exclude: [],
