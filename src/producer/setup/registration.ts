@@ -30,6 +30,7 @@ import type { ResolvedSchema } from "../../registry/resolve.ts";
 import type { Codec } from "../../schema/encode.ts";
 import type { Schema } from "../../schema/schema.ts";
 import { CallFailure, isStatusFailure } from "../../transport/call-failure.ts";
+import * as Code from "../../wire/code.ts";
 import { latestGeneration } from "../../wire/generation.ts";
 import type { MessageAddress } from "../message-encoder.ts";
 import type { Access } from "./access.ts";
@@ -345,8 +346,6 @@ function clarifyError(
       : error,
   };
 }
-
-import * as Code from "../../wire/code.ts";
 
 /** Calls CreateProducer for a topic or partition, in the protocol version that the broker supports. */
 export type CreateProducerCall = (
