@@ -47,7 +47,7 @@ export async function buildPrograms(plugins: Plugin[] = []): Promise<Programs> {
     export * from "./entries/main.ts";
     export * from "./entries/admin.ts";
     export * from "./entries/avro.ts";
-    export { openReader } from "./testing/open-reader.ts";
+    export { openReader } from "./testing/utilities/open-reader.ts";
     export * as net from "node:net";
     import { dialNode } from "./transport/dial/node.ts";
     import { socketConnect } from "./transport/socket/intercepted.ts";
