@@ -217,6 +217,11 @@ export class Ledger implements DeliverySource {
     return isRefill || Math.abs(Date.now() - (now() - deliveredAt) - message.publishTime) < maxDeliveryDelayMs;
   }
 
+  /** When a new message was last received. */
+  get receivedAt(): number {
+    return this.#receivedAt;
+  }
+
   /** Time since a new message was last received or a message was last acknowledged. */
   idleMs(): number {
     return now() - Math.max(this.#receivedAt, this.#acknowledgedAt);

@@ -13,6 +13,7 @@ import type { SubscribedPartition } from "../subscription.ts";
 import {
   type ConsumerRef,
   type ConsumerStream,
+  type ConsumerStreamListener,
   isNotFound,
   type StreamEnd,
   streamEndDelayMs,
@@ -29,6 +30,7 @@ import type {
 import { releaseMessages } from "./release-messages.ts";
 import { createMessageState } from "./session-messages.ts";
 import { bufferUntilStable, type StreamContention, standBy } from "./standby.ts";
+import { handOver } from "./stream-handover.ts";
 import type { Workaround } from "./workarounds/workaround.ts";
 
 /** If a stream is lost within this time after it opens, a competing consumer is assumed to have taken it. */
@@ -269,7 +271,11 @@ export class Session implements PartitionConsumer, SessionView {
   renew(): void {
     const activeStream = this.#activeStream;
     if (this.options.type !== "key-shared") {
-      activeStream?.end({ kind: "renew" });
+      if (activeStream && this.messages?.ledger.isReliable() === false) {
+        this.#overlappingStream ??= this.closing.withSignal((signal) => this.#handOver(activeStream, signal));
+      } else {
+        activeStream?.end({ kind: "renew" });
+      }
       return;
     }
     // Key-shared messages are not redelivered, so keep the old stream open until the broker has drained and ended it.
@@ -290,6 +296,17 @@ export class Session implements PartitionConsumer, SessionView {
       this.messages.ledger.markLost(deliveries);
       this.options.listener.onEvent?.({ type: "lost", source: this.messages.ledger, isCertain });
     }
+  }
+
+  /** Omits the Subscribe call, after which the broker would drop messages until the new stream opens. */
+  #handOver(previous: ConsumerStream, signal: AbortSignal): Promise<ConsumerStream | undefined> {
+    const open = (listener: ConsumerStreamListener) =>
+      this.#withNameLock(signal, () => this.driver.receive(previous, listener, signal));
+    return handOver(this, previous, open, signal).catch(() => {
+      // The failed call may have ended the previous stream, which must not be mistaken for a takeover.
+      previous.end({ kind: "resubscribe" });
+      return signal.aborted ? undefined : this.#attach(signal).catch(() => undefined);
+    });
   }
 
   #isAwaitingRedelivery(): boolean {

@@ -1,0 +1,88 @@
+import { expect } from "vitest";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+// After a health check times out, the consumer moves its stream to a new connection. The old one may still work.
+
+const topic = "/default/prices";
+const cases = [
+  ["0.15", "shared"],
+  ["0.15", "exclusive"],
+  ["0.19", "shared"],
+  ["0.19", "exclusive"],
+] as const;
+type Case = (typeof cases)[number];
+
+async function start(sim: Simulation, generation: Case[0], type: Case[1]) {
+  const cluster = await sim.startCluster({ generation });
+  await cluster.createTopic(topic, { dispatch: "non-reliable" });
+  const { send } = await sim.spawn().connect().createProducer({ topic });
+  const app = sim.spawn({ rttMs: 40, downMbit: 1 });
+  const subscription = await app.connect().subscribe({ topic, subscription: "ticker", type });
+  const sent: number[] = [];
+  const received: number[] = [];
+  void subscription.run(({ text }) => void received.push(Number(text())));
+  const publishWhile = async (condition: () => boolean) => {
+    for (; condition(); await sim.sleep(20)) {
+      sent.push(sent.length);
+      await send(String(sent.at(-1)).padEnd(200));
+    }
+  };
+  const publishFor = (ms: number) => {
+    const end = sim.now() + ms;
+    return publishWhile(() => sim.now() < end);
+  };
+  await publishFor(1_000);
+  const streams = cluster.calls("ReceiveMessages");
+  const renewals = () => cluster.calls("ReceiveMessages") - streams;
+  return { cluster, renewals, app, subscription, sent, received, publishFor, publishWhile };
+}
+
+scenario.each(cases)("delivers every message in order after a link hangs (%s, %s)", async (sim, generation, type) => {
+  const { renewals, app, sent, received, publishFor } = await start(sim, generation, type);
+  const endHang = app.link.hang();
+  await publishFor(15_000);
+  endHang();
+  await publishFor(10_000);
+  await sim.sleep(1_000);
+
+  expect(renewals()).toBe(1);
+  expect(received).toEqual(sent);
+});
+
+scenario.each(cases)("loses nothing more once a dead stream is replaced (%s, %s)", async (sim, generation, type) => {
+  const { renewals, app, sent, received, publishFor, publishWhile } = await start(sim, generation, type);
+  app.link.drop();
+  await publishWhile(() => renewals() === 0);
+  const first = sent.length;
+  await publishFor(2_000);
+  await sim.sleep(100);
+
+  expect(received.filter((number) => number >= first)).toEqual(sent.slice(first));
+});
+
+scenario.each(cases)("resubscribes if the new stream fails to open (%s, %s)", async (sim, generation, type) => {
+  const { cluster, app, sent, received, publishFor } = await start(sim, generation, type);
+  cluster.fault({ rpc: "ReceiveMessages", code: 14 });
+  app.link.drop();
+  await publishFor(15_000);
+  await sim.sleep(100);
+
+  expect(received.at(-1)).toBe(sent.at(-1));
+});
+
+scenario("close() during the renewal leaves the messages to others", async (sim) => {
+  const { cluster, renewals, app, subscription, publishFor, publishWhile } = await start(sim, "0.19", "shared");
+  app.link.drop();
+  await publishWhile(() => renewals() === 0);
+  await sim.sleep(200);
+  await subscription.close();
+  await sim.sleep(2_000);
+  const other = await sim.spawn().connect().subscribe({ topic, subscription: "ticker", type: "shared" });
+  let count = 0;
+  void other.run(() => void count++);
+  const before = cluster.calls("SendMessage");
+  await publishFor(1_000);
+
+  expect(count).toBe(cluster.calls("SendMessage") - before);
+});
