@@ -40,7 +40,7 @@ export function createClone(folder: string): string {
   const files = globSync([
     "{src,gen}/**/*.ts",
     "data/*",
-    "scripts/{build.js,deno-cli.ts}",
+    "scripts/build.js",
     "*.{json,js,md}",
     "LICENSE",
   ]);
