@@ -78,7 +78,7 @@ function looksLikeRows(records: readonly Line[], table: Table): boolean {
   return widths.size === 1 && !widths.has(1) && !records.slice(1).some(continues);
 }
 
-/** Ends a row at a lone CR only if that leaves complete rows on both sides. */
+/** Joins the fragments between two LFs, unless they are several rows. */
 class RowJoiner {
   readonly #options: CsvOptions;
   /** The width of the header, or of a title above it. */
@@ -86,10 +86,10 @@ class RowJoiner {
   #columns: number;
   /** The widths of the first rows that have no CR. */
   readonly #widths: number[] = [];
-  /** A complete row that ended with a CR. The following fragments may still belong to its last cell. */
-  #row: Line[] = [];
-  /** The fragments after `#row`, which are not yet a complete row. */
-  #next = { fragments: [] as Line[], columns: 1, bytes: 0 };
+  /** The fragments since the latest LF, and their size when joined. */
+  #line = { fragments: [] as Line[], columns: 1, bytes: 0 };
+  /** Whether every CR up to the next LF ends a row. */
+  #hasCrRows = false;
   #strayCount = 0;
   #output: Line[] = [];
 
@@ -101,16 +101,16 @@ class RowJoiner {
 
   add(records: readonly Line[]): Line[] {
     for (const record of records) {
-      const isContinued = this.#row.length + this.#next.fragments.length > 0;
-      if (record.problem) {
+      if (record.problem || this.#hasCrRows) {
         this.#endLine();
         this.#emit(record);
-      } else if (isContinued || record.end === "\r") {
+      } else if (this.#line.fragments.length > 0 || record.end === "\r") {
         this.#addFragment(record);
       } else {
         this.#sampleWidth(record);
         this.#emit(record);
       }
+      this.#hasCrRows &&= record.end === "\r";
     }
     return this.#output.splice(0);
   }
@@ -132,52 +132,45 @@ class RowJoiner {
   }
 
   #addFragment(fragment: Line): void {
-    if (this.#startsCrRows(fragment)) {
-      this.#columns = this.#minColumns;
-      this.#row = this.#takeNext();
-    }
-    const next = this.#next;
-    next.fragments.push(copyOf(fragment));
-    next.columns += widthOf([fragment], this.#options.table) - 1;
-    next.bytes += fragment.data.length;
-    if (next.columns >= this.#columns) {
-      this.#emitJoined(this.#row);
-      this.#row = this.#takeNext();
-    } else if (next.fragments.length >= maxFragments) {
-      this.#emitJoined(this.#row.splice(0));
-      this.#emitAll(this.#takeNext());
-    }
-    if (fragment.end !== "\r" || next.bytes > this.#options.maxBytes) {
+    const line = this.#line;
+    line.fragments.push(copyOf(fragment));
+    line.columns += widthOf([fragment], this.#options.table) - 1;
+    line.bytes += fragment.data.length;
+    if (line.fragments.length >= maxFragments || this.#isSeveralRows(fragment)) {
+      this.#hasCrRows = true;
+      this.#emitAll(this.#takeFragments());
+    } else if (fragment.end !== "\r" || line.bytes > this.#options.maxBytes) {
       this.#endLine();
     }
   }
 
-  /** Whether a line starts with two CR-terminated rows that match the header, even if earlier rows were wider. */
-  #startsCrRows(fragment: Line): boolean {
+  /** Whether a complete row follows another, or the line is too wide for one row and ends with two similar ones. */
+  #isSeveralRows(latest: Line): boolean {
+    const { fragments, columns } = this.#line;
+    const previous = !isEmpty(latest) && fragments.findLast((other, i) => i < fragments.length - 1 && !isEmpty(other));
+    if (!previous) {
+      return false;
+    }
     const { table } = this.#options;
-    const { fragments, columns } = this.#next;
-    const isSecond = this.#row.length === 0 && fragments.length === 1 && fragment.end === "\r";
-    return isSecond && columns === this.#minColumns && looksLikeRows([...fragments, fragment], table);
+    const latestColumns = widthOf([latest], table);
+    const startsRow = latestColumns >= this.#columns && columns - latestColumns + 1 >= this.#columns;
+    return startsRow || (columns > this.#columns && looksLikeRows([previous, latest], table));
   }
 
-  #takeNext(): Line[] {
-    const { fragments } = this.#next;
-    this.#next = { fragments: [], columns: 1, bytes: 0 };
+  #takeFragments(): Line[] {
+    const { fragments } = this.#line;
+    this.#line = { fragments: [], columns: 1, bytes: 0 };
     return fragments;
   }
 
+  /** Emits the line as one row. Empty fragments around it remain blank lines, as in files with CR CR LF endings. */
   #endLine(): void {
-    this.#emitJoined(this.#row.splice(0).concat(this.#takeNext()));
-  }
-
-  /** Emits one row. Empty fragments around it remain blank lines, as in files with CR CR LF endings. */
-  #emitJoined(fragments: readonly Line[]): void {
+    const fragments = this.#takeFragments();
     const from = fragments.findIndex((fragment) => !isEmpty(fragment));
     const to = fragments.findLastIndex((fragment) => !isEmpty(fragment));
     const cells = fragments.slice(from, to + 1);
-    const { name, log, table } = this.#options;
-    // Rows that are all shorter than the header do not add up to one row.
-    if (from === to || (widthOf(cells, table) > this.#columns && looksLikeRows(cells, table))) {
+    const { name, log } = this.#options;
+    if (from === to) {
       this.#emitAll(fragments);
       return;
     }

@@ -33,6 +33,7 @@ test.each([
   ["a row with a quoted cell", ["a,b,c", '"x,y,z",a\rb,5'], 2],
   ["a row below a title", ["Report", "id,note,n", "1,a\rb,5"], 3],
   ["a row below a title with a comma", ["Report, 2026", "id,note,n", "1,a\rb,5"], 3],
+  ["a row with extra cells", ["id,note", "1,a,b\rc"], 2],
   ["a row below a short row", ["id,note,n", "1,a", "2,a\rb,5"], 3],
   ["a row below many short rows", ["id,note,x,y", "1,a", "2,b", "3,c\rd,e,f"], 4],
   ["every row, before an added column", ["id,note\r,n", "1,a\r,5", "2,b\r,6"], 1],
@@ -73,6 +74,9 @@ test.each([
   "Report\rid,n\r1,a\r2,b\n3,c\r4,d\r5,e\n",
   "id,n,v,\n1,a,x\r2,b,y\r3,c,z\r4,d,w\r",
   "a\rb\rc\nd\re\n",
+  "Sales, May, 2026\nid,n\n1,a\r2,b\r3,c\r4,d\r",
+  "id,n\n1,a\r2,b\rTotal\r",
+  "Report\rid,n\r1,a\r2,b\n3,c\n4,d\n",
   "# a, b, c, d\nid,n\n0,z\n1,a\r2,b\r3,c\r4,d\n",
 ])("keeps the rows of the mixed file %j apart", async (text) => {
   expect(await read(text)).toMatchObject({ rows: text.trim().split(/[\r\n]/), warnings: [] });
