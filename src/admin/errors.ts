@@ -1,4 +1,4 @@
-import { type Classifier, createClassifier, type ErrorRule } from "../cluster/errors/error-table.ts";
+import { type Classifier, createClassifier, type ErrorRule, layoutHint } from "../cluster/errors/error-table.ts";
 import { nameHint } from "../cluster/names/topic-name.ts";
 import { type DanubeError, type DanubeErrorCode, isDanubeError } from "../errors.ts";
 import { CallFailure } from "../transport/call-failure.ts";
@@ -13,14 +13,14 @@ const rules: readonly ErrorRule<string>[] = [
   { calls: ["ExplainConsumerStall", "GetTopicTimeRange", "PeekMessages", "SeekSubscription"], status: Unimplemented, code: "UNSUPPORTED", hint: "this operation requires Danube 0.17 or later" },
   { calls: ["CreateTopic"], status: NotFound, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
   { calls: ["CreateTopic"], status: NotFound, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
-  { calls: ["CreateTopic"], status: NotFound, text: /already exist/i, code: "TOPIC_CONFLICT" },
+  { calls: ["CreateTopic"], status: NotFound, text: /already exist/i, code: "TOPIC_CONFLICT", hint: layoutHint },
   // The topic exists but has no owner yet.
   { calls: ["DeleteTopic", "UnloadTopic"], status: NotFound, text: /find topic/i, code: "UNAVAILABLE", action: "retry-limited" },
   { calls: ["DeleteTopic"], status: NotFound, text: /delete individual/i, code: "UNSUPPORTED" },
   // Brokers also report "active consumers" for a subscription that no consumer has used since the topic was loaded.
   { calls: ["Unsubscribe"], status: NotFound, text: /active consumers/i, code: "EXCLUSIVE_CONSUMER", action: "retry-limited", hint: "brokers also return this error if no consumer has connected since the topic was loaded, or if the subscription name was truncated at a slash" },
   { calls: ["SetSubscriptionFailurePolicy"], status: FailedPrecondition, code: "DISPATCH_MISMATCH" },
-  { calls: ["DeleteNamespace"], status: NotFound, text: /non empty/i, code: "TOPIC_CONFLICT", hint: "brokers also count topics in namespaces that start with this name" },
+  { calls: ["DeleteNamespace"], status: NotFound, text: /non empty/i, code: "TOPIC_CONFLICT", hint: "delete its topics first, and those of namespaces that start with this name, which brokers also count" },
   { calls: ["GetNamespacePolicies", "DeleteNamespace"], status: NotFound, code: "NAMESPACE_NOT_FOUND" },
   { calls: ["DeleteRole"], status: FailedPrecondition, code: "PERMISSION_DENIED" },
   // No other broker is available to take over the topics.

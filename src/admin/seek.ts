@@ -29,10 +29,10 @@ export function checkPosition(name: string, position: unknown): asserts position
   }
 }
 
-export function partitionedOffsetError(topic: string): DanubeError {
+export function partitionedOffsetError(topic: string, fix: string): DanubeError {
   return new DanubeError(
     "TOPIC_CONFLICT",
-    `cannot use an offset with partitioned topic ${topic}: offsets are per partition; specify a single partition`,
+    `cannot use an offset with partitioned topic ${topic}: offsets are per partition; ${fix}`,
   );
 }
 
@@ -67,7 +67,8 @@ export async function seek(invoke: RpcInvoker, topic: string, subscription: stri
   }
   if (typeof target === "number" && target > end) {
     // After a seek past the end, the broker would skip all new messages until it reaches the requested offset.
-    throw new DanubeError("TOPIC_CONFLICT", `offset ${target} is out of range: the next offset of ${topic} is ${end}`);
+    const problem = `offset ${target} is out of range: the next offset of ${topic} is ${end}`;
+    throw new DanubeError("TOPIC_CONFLICT", `${problem}; use an offset of at most ${end}`);
   }
   return move({
     toOffset: BigInt(target === "next" ? end : typeof target === "number" ? Math.max(target, first) : first),

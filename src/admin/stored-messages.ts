@@ -28,7 +28,7 @@ async function resolveReliablePartitions(
     throw new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable and does not store messages`);
   }
   if (typeof offset === "number" && parts.length > 1) {
-    throw partitionedOffsetError(topic);
+    throw partitionedOffsetError(topic, `specify a single partition, such as ${parts[0]?.topic}`);
   }
   return parts;
 }

@@ -3,7 +3,7 @@ import { checkTopic } from "../cluster/names/topic-name.ts";
 import { brokerTopicNames, maxPartitions } from "../cluster/topics/partition-layout.ts";
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
-import { optionError } from "../lib/error-details.ts";
+import { optionError, withDetails } from "../lib/error-details.ts";
 import { sleep } from "../lib/timers.ts";
 import { checkDispatch, type Dispatch, dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
 import { CallFailure } from "../transport/call-failure.ts";
@@ -46,10 +46,8 @@ export function createAdminTopics(calls: AdminCalls, onGrowth?: GrowthListener):
       broker !== undefined &&
       !(await listServedTopics(broker)).some((summary) => summary.topic === topic)
     ) {
-      throw new DanubeError(
-        "TOPIC_CONFLICT",
-        `cannot modify ${topic}: brokers confuse it with ${conflicting.topic} and would damage that topic`,
-      );
+      const cause = `cannot modify ${topic}: brokers confuse it with ${conflicting.topic} and would damage that topic`;
+      throw new DanubeError("TOPIC_CONFLICT", `${cause}; keep both, or delete that topic first`);
     }
   }
 
@@ -167,8 +165,12 @@ export function createAdminTopics(calls: AdminCalls, onGrowth?: GrowthListener):
       const names = brokerTopicNames(topic, partitions);
       const { parts: existing } = await lookUpTopic(topic, dispatch);
       if (existing.some((summary) => !names.includes(summary.topic))) {
-        const layout = existing[0]?.topic === topic ? "without partitions" : `with ${existing.length} partitions`;
-        throw new DanubeError("TOPIC_CONFLICT", `topic ${topic} already exists ${layout}`);
+        const detail =
+          existing[0]?.topic === topic
+            ? 'without partitions; omit "partitions"'
+            : `with ${existing.length} partitions; set "partitions" to ${existing.length}`;
+        const message = `topic ${topic} already exists ${detail}, or use another name`;
+        throw withDetails(new DanubeError("TOPIC_CONFLICT", message), { options: ["partitions"] });
       }
       if (existing.some((summary) => summary.dispatch !== dispatch)) {
         throw new DanubeError("DISPATCH_MISMATCH", `topic ${topic} already exists and is not ${dispatch}`);

@@ -261,7 +261,8 @@ function selectPartitions(
 ): (number | undefined)[] {
   if (layout.kind !== "partitioned") {
     if (partitions) {
-      throw new DanubeError("TOPIC_CONFLICT", `cannot select partitions: ${topic} is not partitioned`);
+      const message = `cannot select partitions: ${topic} is not partitioned; remove the partition selection`;
+      throw new DanubeError("TOPIC_CONFLICT", message);
     }
     return [undefined];
   }
@@ -272,7 +273,7 @@ function selectPartitions(
   const missing = partitions.find((index) => index >= layout.partitions);
   if (missing !== undefined) {
     const message = `partition ${missing} is out of range: ${topic} has ${layout.partitions} partitions`;
-    throw new DanubeError("TOPIC_CONFLICT", message);
+    throw new DanubeError("TOPIC_CONFLICT", `${message}; select partitions from 0 to ${layout.partitions - 1}`);
   }
   return indexes.filter((index) => partitions.includes(index));
 }

@@ -26,6 +26,8 @@ import { nameHint } from "../names/topic-name.ts";
 export const decodeErrorPattern: RegExp =
   /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
 
+export const layoutHint = "use the partition layout of the existing topic, or another name";
+
 // The table below maps call failures to an error code and a recovery action. Brokers use UNAVAILABLE, PERMISSION_DENIED
 // and ALREADY_EXISTS for unrelated problems, so some rules also match the error message, ignoring case. The first
 // matching rule wins. No rule retries forever: "retry-limited" has a retry limit, "retry-timed" has a time limit, and
@@ -118,8 +120,8 @@ const commonRules: readonly ErrorRule[] = [
   { calls: createCalls, status: NotFound, text: /find the topic/i, code: "TOPIC_NOT_FOUND" },
   // The topic was assigned to another broker or unloaded mid-call, or a leader election is blocking metadata writes.
   { calls: createCalls, text: /metadata was created|served by another broker|unable to (find the topic|post)|failed to load topic/i, code: "UNAVAILABLE", action: "locate" },
-  { calls: createCalls, status: AlreadyExists, text: /base name/i, code: "TOPIC_CONFLICT", hint: "any topic whose name starts with this name causes the conflict" },
-  { calls: createCalls, status: AlreadyExists, text: /cannot create/i, code: "TOPIC_CONFLICT" },
+  { calls: createCalls, status: AlreadyExists, text: /base name/i, code: "TOPIC_CONFLICT", hint: "any topic whose name starts with this name causes the conflict, so use another name" },
+  { calls: createCalls, status: AlreadyExists, text: /cannot create/i, code: "TOPIC_CONFLICT", hint: layoutHint },
   // Another client created the topic concurrently.
   { calls: createCalls, status: AlreadyExists, code: "UNAVAILABLE", action: "locate" },
   { calls: createCalls, status: FailedPrecondition, text: /dispatch strategy does not match/i, code: "DISPATCH_MISMATCH" },

@@ -5,14 +5,14 @@ import { Internal, NotFound } from "../../wire/code.ts";
 import type { RpcMethod } from "../../wire/rpc.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Target } from "../connections/connection-pool.ts";
-import { type Classifier, createClassifier } from "../errors/error-table.ts";
+import { type Classifier, createClassifier, layoutHint } from "../errors/error-table.ts";
 import { checkLoaded, opensLog } from "./log-queries.ts";
 import { retryOnOwner } from "./owner-retry.ts";
 
 // biome-ignore format: one rule per line
 const classify = /* @__PURE__ */ createClassifier<string>([
   { status: NotFound, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
-  { status: NotFound, text: /cannot create|already exist/i, code: "TOPIC_CONFLICT" },
+  { status: NotFound, text: /cannot create|already exist/i, code: "TOPIC_CONFLICT", hint: layoutHint },
   // The topic is moving between owners, or a leader election is in progress.
   { status: NotFound, code: "UNAVAILABLE", action: "locate" },
   { status: Internal, code: "UNAVAILABLE", action: "locate" },

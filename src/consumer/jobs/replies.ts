@@ -82,7 +82,7 @@ export function createReplySender(createProducer: CreateProducer, sendTimeoutMs:
   ): Promise<void> {
     if (topic === request.source.topic) {
       const message = `cannot reply to request ${publicId(request)}: its reply topic is the same as its request topic`;
-      throw new DanubeError("TOPIC_CONFLICT", message);
+      throw new DanubeError("TOPIC_CONFLICT", `${message}; give the requester a separate reply topic`);
     }
     const timeLeftMs = remainingMs(request);
     if (timeLeftMs <= 0) {

@@ -32,7 +32,7 @@ export async function setStartPosition(
     return;
   }
   if (typeof from === "number" && name !== topic) {
-    throw partitionedOffsetError(topic);
+    throw partitionedOffsetError(topic, "start from a time or from the beginning");
   }
   const { brokers, events, attemptTimeoutMs: timeoutMs } = cluster;
   await queryOwner(cluster, feature, name, signal, async (query, target) => {

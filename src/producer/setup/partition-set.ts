@@ -205,17 +205,18 @@ export async function findMatchingLayout(
 }
 
 function checkLayout(layout: TopicLayout, { topic, grow }: ResolvedProducerOptions, partitions: number): void {
+  const apiHint = ' or "grow: true"';
+  const conflict = (found: number | string, alternative = "use another name") => {
+    const problem = `partition count mismatch for ${topic}: requested ${partitions}, found ${found}`;
+    const message = `${problem}; omit "partitions" to use the existing layout, or ${alternative}`;
+    return withDetails(new DanubeError("TOPIC_CONFLICT", message), { options: ["partitions"], apiHint });
+  };
   if (layout.kind === "plain") {
-    throw new DanubeError(
-      "TOPIC_CONFLICT",
-      `partition count mismatch for ${topic}: requested ${partitions}, found a non-partitioned topic`,
-    );
+    throw conflict("a non-partitioned topic");
   }
   if (layout.kind === "none" || layout.partitions === partitions || (grow && layout.partitions < partitions)) {
     return;
   }
-  const hint =
-    layout.partitions < partitions ? '; set "grow: true" to add partitions (this changes how keys are routed)' : "";
-  const message = `partition count mismatch for ${topic}: requested ${partitions}, found ${layout.partitions}${hint}`;
-  throw new DanubeError("TOPIC_CONFLICT", message);
+  const growth = `add partitions with \`danube topics create\`${apiHint} (this changes how keys are routed)`;
+  throw conflict(layout.partitions, layout.partitions < partitions ? growth : undefined);
 }

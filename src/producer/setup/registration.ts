@@ -255,7 +255,8 @@ export class TopicProducer {
     }
     if (layout.kind === "partitioned" && mayBePartitioned) {
       // Danube 0.6.1 and earlier would create a second topic with the same name.
-      throw new DanubeError("TOPIC_CONFLICT", `${topic} already exists with ${layout.partitions} partitions`);
+      const message = `${topic} already exists with ${layout.partitions} partitions; create the producer again`;
+      throw new DanubeError("TOPIC_CONFLICT", message);
     }
     if (layout.kind === "plain" && !assigned) {
       // The topic may be on its way to this very seed, which would then load it twice; see
