@@ -10,17 +10,21 @@ export interface Block {
   /** The page and the line. */
   name: string;
   file: string;
+  language: string;
   code: string;
 }
 
 export const pages = (): string[] => globSync(["*.md", "docs/**/*.md", "examples/**/*.md"]).sort();
 
-/** Returns the TypeScript blocks of a page, padded with blank lines to preserve their line numbers. */
-export function blocksOf(page: string): Block[] {
+/** Returns the code blocks of a page, padded with blank lines to preserve their line numbers. */
+export function blocksOf(page: string, languages: string | readonly string[] = "ts"): Block[] {
   const text = readFileSync(page, "utf8");
-  return [...text.matchAll(/^( *)```ts\n(.*?)^\1```$/gms)].map(({ index, 2: code = "" }) => {
+  return [...text.matchAll(/^( *)```(\w+)\n(.*?)^\1```$/gms)].flatMap(({ index, 2: language = "", 3: code = "" }) => {
+    if (![languages].flat().includes(language)) {
+      return [];
+    }
     const line = text.slice(0, index).split("\n").length;
-    const file = `${page.replaceAll(/\W+/g, "-")}-${line}.ts`;
-    return { name: `${page}:${line}`, file, code: "\n".repeat(line) + code };
+    const file = `${page.replaceAll(/\W+/g, "-")}-${line}.${language}`;
+    return { name: `${page}:${line}`, file, language, code: "\n".repeat(line) + code };
   });
 }

@@ -39,9 +39,9 @@ type FetchHandler = (request: Request) => Promise<Response>;
 declare const Deno: { env: { get(name: string): string | undefined }; serve(handler: FetchHandler): unknown };
 declare const Bun: { serve(options: { idleTimeout?: number; fetch: FetchHandler }): unknown };
 
-/** The module that the Next.js and SvelteKit routes import. */
+/** The module that the Next.js route imports. */
 declare module "*/danube" {
-  export const orders: import("@danube-messaging/client").LazyProducer;
+  export const feedback: import("@danube-messaging/client").LazyProducer;
 }
 
 /** The output of protoc-gen-es. */

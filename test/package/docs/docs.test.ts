@@ -1,19 +1,14 @@
-// Checks the README, docs/ and examples/: every TypeScript block compiles, the examples of each page run in sequence on
-// one embedded broker, links resolve, and the CLI accepts the documented options.
+// Checks the README, docs/ and examples/: every TypeScript block compiles, links resolve, and the CLI accepts the
+// documented options. pages.test.ts runs the examples.
 
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { run } from "../../../scripts/run.ts";
-import { type Runtime, runOn, runtimes } from "../../../scripts/runtimes.ts";
-import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
-import { type Block, blocksOf, docsBroker, pages, recipesPage } from "../../support/doc-blocks.ts";
+import { type RunResult, run } from "../../../scripts/run.ts";
+import { type Block, blocksOf, pages } from "../../support/doc-blocks.ts";
 
 /** Inside the package, so that the blocks can import it by name. */
 const folder = ".test-results/docs";
-/** Where the servers in the docs listen. */
-const docsPort = "listen(8080)";
 
 async function compile(blocks: readonly Block[]): Promise<void> {
   for (const { file, code } of blocks) {
@@ -31,96 +26,6 @@ async function compile(blocks: readonly Block[]): Promise<void> {
   if (code !== 0) {
     throw new Error(output);
   }
-}
-
-/**
- * Whether a block is a complete program: it is self-contained, or uses the URL of `danube broker`. The recipes need a
- * request, which recipes.test.ts sends.
- */
-const isProgram = ({ name, code }: Block) =>
-  !name.startsWith(recipesPage) &&
-  /^import /m.test(code) &&
-  [docsBroker, "startBroker(", "createTestMessage("].some((marker) => code.includes(marker));
-
-/** Makes a long-running consumer exit shortly after its first output. */
-const exitOnPrint = `const { log } = console;
-console.log = (...words) => {
-  log(...words);
-  setTimeout(() => process.exit(), 500);
-};
-`;
-
-/** Publishes to `topic` until `ended` settles. Returns whether any message was acknowledged. */
-async function feed(broker: EmbeddedBroker, topic: string, ended: Promise<unknown>): Promise<boolean> {
-  let isEnded = false;
-  const stop = () => {
-    isEnded = true;
-  };
-  ended.then(stop, stop);
-  const acksBefore = broker.calls("Ack");
-  // Give the program time to create the topic with its own options.
-  for (const createAt = Date.now() + 5_000; !isEnded; ) {
-    if (broker.topics().some((state) => state.topic.replace(/-part-\d+$/, "") === topic)) {
-      await broker.publish(topic, JSON.stringify({ id: "1", total: 5 }));
-    } else if (Date.now() > createAt) {
-      await broker.createTopic(topic);
-    }
-    await sleep(100);
-  }
-  return broker.calls("Ack") > acksBefore;
-}
-
-/** Runs a program until it exits. A program that handles SIGTERM receives one, as it would in production. */
-async function runProgram(broker: EmbeddedBroker, runtime: Runtime, { name, file, code }: Block): Promise<void> {
-  const sendsBefore = broker.calls("SendMessage");
-  const topic = /\.subscribe\(\{\s*topic: "([^"]+)"/.exec(code)?.[1];
-  const reads = topic !== undefined && !code.includes("startBroker(");
-  const stopped = code.includes('"SIGTERM"') ? 'setTimeout(() => process.kill(process.pid, "SIGTERM"), 1_000);' : "";
-  const program = join(folder, `${runtime}-${file}`);
-  const localCode = code.replaceAll(docsBroker, broker.urls[0] as string).replaceAll(docsPort, "listen(0)");
-  writeFileSync(program, `${reads ? exitOnPrint : ""}${localCode}\n${stopped}\n`);
-  const running = runOn(runtime, [program], { timeoutMs: 30_000 });
-  const acknowledged = !reads || (await feed(broker, topic, running));
-  const finished = await running;
-  const sends = code.includes("send(") && !code.includes("startBroker(") && stopped === "";
-  if (finished.code !== 0 || !acknowledged || (sends && broker.calls("SendMessage") === sendsBefore)) {
-    throw new Error(
-      `${name} on ${runtime} exited with code ${finished.code} after ${broker.calls("SendMessage")} sends:\n${finished.output}`,
-    );
-  }
-}
-
-/** Whether a block uses the client of context.d.ts, and needs no file or host of its own. */
-const isFragment = (block: Block) =>
-  !isProgram(block) &&
-  !block.name.startsWith(recipesPage) &&
-  /\b(danube|admin)\.\w/.test(block.code) &&
-  !/\bconnect(Admin)?\(|from "(\.|cloudflare:)|\.listen\(|\bexport /.test(block.code);
-
-async function runFragments(broker: EmbeddedBroker, fragments: readonly Block[]): Promise<void> {
-  const files = fragments.map(({ file, code }) => {
-    writeFileSync(join(folder, `run-${file}`), code);
-    return join(folder, `run-${file}`);
-  });
-  const args = ["test/package/docs/run-fragments.ts", broker.urls[0] as string, ...files];
-  const { code, output } = await runOn("node", args, { timeoutMs: 120_000 });
-  expect(code, output).toBe(0);
-}
-
-/** Runs the examples in the order of the page, as a reader would. */
-async function runPage(runtime: Runtime, page: string): Promise<void> {
-  await using broker = await startBroker({ generation: "0.19" });
-  const fragments: Block[] = [];
-  const flushFragments = async () => fragments.length > 0 && runFragments(broker, fragments.splice(0));
-  for (const block of blocksOf(page)) {
-    if (isProgram(block)) {
-      await flushFragments();
-      await runProgram(broker, runtime, block);
-    } else if (isFragment(block)) {
-      fragments.push(block);
-    }
-  }
-  await flushFragments();
 }
 
 /** Returns GitHub's anchor for a heading. */
@@ -151,9 +56,7 @@ function links(): void {
 
 /** Checks that the `danube` commands in shell blocks use only existing options. */
 async function commands(): Promise<void> {
-  const blocks = pages().flatMap((page) =>
-    [...readFileSync(page, "utf8").matchAll(/^ *```sh\n(.*?)^ *```$/gms)].map(([, code = ""]) => code),
-  );
+  const blocks = pages().flatMap((page) => blocksOf(page, "sh").map(({ code }) => code));
   const lines = [
     ...blocks
       .join("")
@@ -162,8 +65,11 @@ async function commands(): Promise<void> {
       ),
   ];
   const mismatches: string[] = [];
+  const helps = new Map<string, RunResult>();
   for (const [line, command = "", rest = ""] of lines) {
-    const { code, output } = await run("node", ["dist/src/cli/main.js", ...command.split(" "), "--help"]);
+    const help = helps.get(command) ?? (await run("node", ["dist/src/cli/main.js", ...command.split(" "), "--help"]));
+    helps.set(command, help);
+    const { code, output } = help;
     const options = rest.match(/(?<=\s)--?[a-z][\w-]*/g) ?? [];
     if (code !== 0 || options.some((option) => !new RegExp(`\\s${option}[\\s,]`).test(output))) {
       mismatches.push(line);
@@ -176,20 +82,13 @@ async function commands(): Promise<void> {
 
 rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
-const blocks = pages().flatMap(blocksOf);
-const runnablePages = pages().filter((page) => blocksOf(page).some((block) => isProgram(block) || isFragment(block)));
+const blocks = pages().flatMap((page) => blocksOf(page));
 
 test("the docs contain no broken links", links);
 
 test("every TypeScript block in the docs compiles", async () => {
-  expect(runnablePages).not.toEqual([]);
+  expect(blocks).not.toEqual([]);
   await compile(blocks);
 });
 
 test("the CLI accepts every option used in the docs", commands);
-
-for (const page of runnablePages) {
-  for (const runtime of page === "README.md" ? runtimes : (["node"] as const)) {
-    test.concurrent(`the examples of ${page} run in sequence on ${runtime}`, () => runPage(runtime, page));
-  }
-}

@@ -10,23 +10,28 @@ import { commandOf, type Runtime, runOn } from "../../../scripts/runtimes.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 import { recipesPage } from "../../support/doc-blocks.ts";
 import { freePort, startProgram } from "../../support/external-programs.ts";
+import { expectReadmeToWork, readme } from "./readme.ts";
+import { runPage } from "./run-page.ts";
 
 /** Inside the package, so that the recipes can import it by name. */
-const folder = resolve(".test-results/recipes");
+const scratch = resolve(".test-results/recipes");
+const topic = "/default/feedback";
 const bodies = ["first", "second"];
 
 /** Serves a recipe, posts each of `bodies`, and returns the HTTP status codes. */
-type Recipe = (brokerUrl: string) => Promise<number[]>;
+type Recipe = (folder: string, brokerUrl: string) => Promise<number[]>;
 
-/** Saves each code block whose first line is a file name. */
-function copyRecipes(): void {
+/** Saves the files of one section in a folder of their own, so that a recipe cannot depend on another. */
+function copyRecipe(heading: string): string {
+  const folder = join(scratch, heading.replaceAll(/\W/g, "-"));
+  const sections = readFileSync(recipesPage, "utf8").split(/^## /m);
+  const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? "";
   rmSync(folder, { recursive: true, force: true });
-  for (const [, file = "", code = ""] of readFileSync(recipesPage, "utf8").matchAll(
-    /^```\w+\n\/\/ (\S+)\n(.*?)^```$/gms,
-  )) {
+  for (const [, file = "", code = ""] of section.matchAll(/^```\w+\n\/\/ (\S+)\n(.*?)^```$/gms)) {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     writeFileSync(join(folder, file), code);
   }
+  return folder;
 }
 
 async function postAll(url: string | URL): Promise<number[]> {
@@ -39,10 +44,10 @@ async function postAll(url: string | URL): Promise<number[]> {
 
 /** Evaluates `status` for each body, with the exports of `file` as `route`. The process must exit by itself. */
 function requestRecipe(file: string, status: string): Recipe {
-  return async (brokerUrl) => {
+  return async (folder, brokerUrl) => {
     const contents = `import * as route from "./${file}";
       for (const body of ${JSON.stringify(bodies)}) {
-        const request = new Request("http://localhost/orders", { method: "POST", body });
+        const request = new Request("http://localhost/feedback", { method: "POST", body });
         console.log(${status});
       }`;
     const outfile = join(folder, `${file}.bundle.mjs`);
@@ -60,7 +65,7 @@ function requestRecipe(file: string, status: string): Recipe {
 }
 
 function serving(runtime: Runtime, file: string): Recipe {
-  return async (brokerUrl) => {
+  return async (folder, brokerUrl) => {
     const port = await freePort();
     const settings = [`DANUBE_URL=${brokerUrl}`, `PORT=${port}`, `DENO_SERVE_ADDRESS=tcp:127.0.0.1:${port}`];
     const server = await startProgram("env", [...settings, ...commandOf(runtime), join(folder, file)], port);
@@ -69,7 +74,7 @@ function serving(runtime: Runtime, file: string): Recipe {
   };
 }
 
-async function worker(brokerUrl: string): Promise<number[]> {
+async function worker(folder: string, brokerUrl: string): Promise<number[]> {
   const { outputFiles } = await build({
     entryPoints: [join(folder, "src/index.ts")],
     bundle: true,
@@ -92,21 +97,26 @@ async function worker(brokerUrl: string): Promise<number[]> {
 const lambdaContext = "{ getRemainingTimeInMillis: () => 15_000 }";
 
 const recipes: Record<string, Recipe> = {
-  "Next.js": requestRecipe("app/orders/route.ts", "(await route.POST(request)).status"),
-  SvelteKit: requestRecipe("src/routes/orders/+server.ts", "(await route.POST({ request })).status"),
+  "Next.js": requestRecipe("app/feedback/route.ts", "(await route.POST(request)).status"),
+  SvelteKit: requestRecipe("src/routes/feedback/+server.ts", "(await route.POST({ request })).status"),
   "Cloudflare Workers": worker,
   "Deno.serve": serving("deno", "main.ts"),
   Bun: serving("bun", "server.ts"),
   "AWS Lambda": requestRecipe("index.mjs", `(await route.handler({ body }, ${lambdaContext})).statusCode`),
 };
 
-copyRecipes();
-
 for (const [name, recipe] of Object.entries(recipes)) {
-  test(`the ${name} recipe publishes each request body with one producer`, async () => {
+  test(`the ${name} recipe publishes each request body with one producer, on the README's broker`, async () => {
     await using broker = await startBroker({ generation: "0.19" });
-    expect(await recipe(broker.urls[0] as string)).toEqual([202, 202]);
-    expect(broker.messages("/default/orders").map(({ text }) => text)).toEqual(bodies);
-    expect(broker.calls("CreateProducer")).toBe(1);
+    await runPage(broker, readme);
+    const producersBefore = broker.calls("CreateProducer");
+    expect(await recipe(copyRecipe(name), broker.urls[0] as string)).toEqual([202, 202]);
+    const producers = broker.calls("CreateProducer") - producersBefore;
+    await expectReadmeToWork(broker);
+
+    expect(producers).toBe(1);
+    expect(broker.messages(topic).map(({ text }) => text)).toEqual(bodies);
+    // The recipes share their topic, so all must create it with this layout.
+    expect(broker.topics()).toContainEqual(expect.objectContaining({ topic, dispatch: "reliable" }));
   });
 }
