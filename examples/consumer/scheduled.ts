@@ -6,7 +6,7 @@ import { connect } from "@danube-messaging/client";
 
 await using danube = connect(process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650");
 const reports = await danube.subscribe({
-  topic: "/default/reports",
+  topic: "/default/scheduled-reports",
   subscription: "nightly",
   type: "exclusive",
   create: { dispatch: "reliable" },

@@ -14,9 +14,9 @@ sdk.start();
 
 const brokers = [process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650"];
 const danube = connect({ brokers, telemetry: openTelemetry(api) });
-const invoices = await danube.createProducer({ topic: "/default/invoices", dispatch: "reliable" });
+const invoices = await danube.createProducer({ topic: "/default/traced-invoices", dispatch: "reliable" });
 const orders = await danube.subscribe({
-  topic: "/default/orders",
+  topic: "/default/traced-orders",
   subscription: "billing",
   type: "exclusive",
   create: { dispatch: "reliable" },

@@ -86,9 +86,9 @@ export const produce: Command = defineCommand({
 Publish files or standard input to a topic, one message per line. Exits with status 0 if every line was acknowledged. On
 failure, reports which lines were published and how to resume.
 
-  danube produce /default/orders -m '{"id":1}'
-  danube produce /default/orders orders.csv --header --key-from csv:customer
-  danube produce /default/orders export.json --format json
+  danube produce /default/sales -m '{"id":1}'
+  danube produce /default/imports orders.csv --header --key-from csv:customer
+  danube produce /default/sales export.json --format json
   tail -f app.log | danube produce /default/logs --order none
 
 CSV and TSV: Quotes can be escaped as "" or \\". In TSV, quotes are literal unless they enclose the whole cell. Line

@@ -91,8 +91,8 @@ export const create: WithSummary<Command> = {
     description: `Create a subscription on a reliable topic before its first consumer connects, so that brokers retain messages published from now on.
 Does not affect an existing subscription or its consumers.
 
-  danube topics create /default/orders --reliable
-  danube subscriptions create /default/orders billing --type exclusive`,
+  danube topics create /default/sales --reliable
+  danube subscriptions create /default/sales audit --type exclusive`,
     options: {
       type: {
         type: "string",

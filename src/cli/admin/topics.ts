@@ -63,7 +63,7 @@ export const create: WithSummary<Command> = {
     arguments: ["TOPIC"],
     description: `Create a topic, or its missing partitions. A higher partition count grows an existing topic, and extends its subscriptions. TOPIC has the form /namespace/topic.
 
-  danube topics create /default/orders --reliable --partitions 4`,
+  danube topics create /default/work --reliable --partitions 4`,
     options: {
       reliable: { type: "boolean", help: "store messages until they are acknowledged" },
       "non-reliable": { type: "boolean", help: "deliver to connected consumers only; do not store messages (default)" },

@@ -20,7 +20,7 @@ status 0 if the definition is compatible; otherwise prints the reasons and exits
 Brokers check only against the latest version. They compare only the top level of a JSON Schema and the field names of an Avro schema, and
 do not compare Protobuf schemas. This command reports incompatibilities that brokers miss on standard error.
 
-  danube schema check orders-value next.schema.json --type json --strict`,
+  danube schema check basket-value next.schema.json --type json --strict`,
     options: {
       ...typeOption,
       compatibility: {

@@ -33,7 +33,7 @@ export const attach: WithSummary<Command> = {
 
 ${policyHelp}
 
-  danube schema attach /default/orders orders-value --policy enforce`,
+  danube schema attach /default/baskets basket-value --policy enforce`,
     options: {
       policy: {
         type: "string",
@@ -66,7 +66,7 @@ export const policy: WithSummary<Command> = {
 
 ${policyHelp}
 
-  danube schema policy /default/orders enforce --payload-validation on`,
+  danube schema policy /default/baskets enforce --payload-validation on`,
     options: { ...payloadOption, ...registryOptions },
     async run(values, [topic = "", policyArg]) {
       const newPolicy = parseChoice("POLICY", policyArg, policies);

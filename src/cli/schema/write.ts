@@ -19,7 +19,7 @@ export const register: WithSummary<Command> = {
     description: `Register a definition from a file or standard input, as version 1 of a new subject or as the next version of an existing one.
 Does nothing if the subject already has the definition. Use \`danube schema check\` to check compatibility first.
 
-  danube schema register orders-value order.schema.json --type json
+  danube schema register basket-value order.schema.json --type json
   danube schema register payments-value payment.avsc`,
     options: {
       ...typeOption,

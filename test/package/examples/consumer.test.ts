@@ -67,7 +67,7 @@ const numberedTexts = (count: number) => Array.from({ length: count }, (_, i) =>
 test("the loop example prints each message exactly once", async () => {
   const loop = start("loop");
   await loop.prints("waiting");
-  await publish("/default/orders", ["one", "two"], () => ({ key: "user-1" }));
+  await publish("/default/text-orders", ["one", "two"], () => ({ key: "user-1" }));
   await loop.prints("two");
   await loop.end("SIGINT");
   expect(loop.lines().map((line) => line.split(" ").slice(1).join(" "))).toEqual([
@@ -162,7 +162,7 @@ test("the scheduled example processes at most 100 messages per run", async () =>
   const empty = start("scheduled");
   await empty.end();
   expect(empty.lines()).toEqual(["0 reports"]);
-  await publish("/default/reports", numberedTexts(130));
+  await publish("/default/scheduled-reports", numberedTexts(130));
   const full = start("scheduled");
   await full.end();
   expect(full.lines().at(-1)).toBe("100 reports");

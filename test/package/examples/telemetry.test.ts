@@ -95,10 +95,10 @@ test("records a single trace across two services", async () => {
     ).toEqual(
       new Set([
         "shop: undefined > a customer orders",
-        "shop: a customer orders > send /default/orders",
-        "billing: send /default/orders > process /default/orders",
-        "billing: process /default/orders > send /default/invoices",
-        "billing: process /default/orders > ack /default/orders",
+        "shop: a customer orders > send /default/traced-orders",
+        "billing: send /default/traced-orders > process /default/traced-orders",
+        "billing: process /default/traced-orders > send /default/traced-invoices",
+        "billing: process /default/traced-orders > ack /default/traced-orders",
       ]),
     );
 
