@@ -10,7 +10,7 @@ import { errorText } from "../../lib/user-callbacks.ts";
 import type { PrefetchedSubscriptions } from "../../producer/hooks.ts";
 import type { ResolvedProducerOptions } from "../../producer/options.ts";
 import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
-import { awaitAdmin, optionalTimeoutMs } from "../../protocol/optional-query.ts";
+import { awaitOptional, optionalTimeoutMs } from "../../protocol/optional-query.ts";
 import { isLoaded, probeSubscription, type SubscriptionState } from "../../protocol/subscription-probe.ts";
 import { isStatusFailure } from "../../transport/call-failure.ts";
 import { Unimplemented } from "../../wire/code.ts";
@@ -30,6 +30,12 @@ const feature: FeatureRequirement = {
   name: '"subscriptions"',
   alternative: 'alternatively, pass "admin" to createProducer()',
 };
+
+/**
+ * The fraction of `createTimeoutMs` allowed for the admin client's response. A port that seems silent gets all of it,
+ * because it may only be slow to connect, and a missing subscription is not created without its response.
+ */
+const adminTimeoutFraction = 0.6;
 
 export function createPresenceQueries(
   cluster: Cluster,
@@ -58,12 +64,9 @@ export function createPresenceQueries(
   }
 
   async function existsInAdmin(client: Admin, name: string, subscription: string, signal: AbortSignal) {
-    const exists = await awaitAdmin(
-      client,
-      client.subscriptions.exists(name, subscription),
-      createTimeoutMs,
-      signal,
-    ).catch((error) => {
+    const query = client.subscriptions.exists(name, subscription);
+    const limitMs = Math.ceil(adminTimeoutFraction * createTimeoutMs);
+    const exists = await awaitOptional(query, limitMs, signal).catch((error) => {
       signal.throwIfAborted();
       hasAdminFailed = true;
       cluster.events.warn(

@@ -116,3 +116,12 @@ scenario.each([
   expect(warningsOf(danube)).toEqual([]);
   expect(await texts(await danube.subscribe(billing), 1)).toEqual(["order"]);
 });
+
+scenario("an admin port whose first response takes 5 s still creates a subscription", async (sim) => {
+  const { cluster, danube, admin } = await setUp(sim, { generation: "0.15" });
+  await cluster.createTopic(topic);
+  cluster.fault({ rpc: "ListBrokers", delayMs: 5_000, times: 2 });
+  await (await danube.createProducer({ topic, subscriptions, admin })).send("order");
+  expect(warningsOf(danube)).toEqual([]);
+  expect(await texts(await danube.subscribe(billing), 1)).toEqual(["order"]);
+});
