@@ -159,6 +159,7 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
         prefetchSubscriptions(client.cluster, producerOptions, signal),
       createMissing: (producerOptions, topic, signal) =>
         createMissingSubscriptions(setup, producerOptions, topic, signal),
+      isSubscribing: (topic) => [...opening].some((consumer) => consumer.topic === topic),
       onTopicCreated: (topic, partitions) => unsubscribed?.add(topic, partitions),
       onFirstSend: (topic) => unsubscribed?.onSend(topic),
     },

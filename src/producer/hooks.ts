@@ -28,6 +28,8 @@ export interface SubscriptionHooks {
   prefetchSubscriptions(options: ResolvedProducerOptions, signal: AbortSignal): Promise<PrefetchedSubscriptions>;
   /** Creates the missing subscriptions listed in the `subscriptions` option. */
   createMissing(options: ResolvedProducerOptions, topic: ProducedTopic, signal: AbortSignal): Promise<FirstSendChecks>;
+  /** Whether a `subscribe` call of this client for the topic is pending. */
+  isSubscribing(topic: string): boolean;
   /** Called when a producer without the `subscriptions` option has created a reliable topic. */
   onTopicCreated(topic: string, partitions: number): void;
   /** Called when a producer queues its first message. */

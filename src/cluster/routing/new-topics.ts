@@ -63,6 +63,12 @@ export class NewTopics {
     return entry.loadedAt + settleMs;
   }
 
+  /** When the wait for the topic ends or has ended. Returns negative infinity if the topic has no wait. */
+  settledAt(topic: string): number {
+    const loadedAt = this.isCluster ? this.#find(topic)?.loadedAt : undefined;
+    return (loadedAt ?? Number.NEGATIVE_INFINITY) + settleMs;
+  }
+
   markSettled(topic: string): void {
     const entry = this.#find(topic);
     if (entry) {

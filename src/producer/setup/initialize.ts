@@ -4,6 +4,7 @@ import { brokerTopicNames, partitionCount } from "../../cluster/topics/partition
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, fullEntryRequiredError, isDanubeError } from "../../errors.ts";
 import { unlessAborted } from "../../lib/abort.ts";
+import { now } from "../../lib/time.ts";
 import { prepare } from "../../schema/encode.ts";
 import { latestGeneration } from "../../wire/generation.ts";
 import type { ProducerStateStore } from "../cache/snapshot.ts";
@@ -34,6 +35,10 @@ export interface SetupHistory {
   readonly previous: Promise<void> | undefined;
 }
 
+/** How long a pending `subscribe` may delay the producers of a new topic that has settled. */
+const consumerWaitMs = 1_000;
+const pollMs = 20;
+
 /**
  * Performs the broker calls for `createProducer`, which create the topic, its producers and any subscriptions.
  */
@@ -52,16 +57,35 @@ export function setUpProducer(
     if (schema.subject !== undefined && protocol.generation() === latestGeneration) {
       registry.resolver.prefetch(schema.subject, signal);
     }
-    if (subscriber) {
-      return setUpWithSubscriptions(context, options, subscriber, created, signal);
-    }
-    const topicProducers = await setUpTopic(context, options, created, signal);
+    const topicProducers = subscriber
+      ? await setUpWithSubscriptions(context, options, subscriber, created, signal)
+      : await setUpTopic(context, options, created, signal);
     const { partitions, all } = topicProducers;
     if (!subscriptions && all[0]?.dispatch() === "reliable" && created.has(all[0].topic)) {
       hooks?.onTopicCreated(topic, partitions);
     }
+    if (hooks) {
+      await waitForConsumers(context, topic, topicProducers, hooks, signal).catch(releaseAndRethrow(topicProducers));
+    }
     return topicProducers;
   });
+}
+
+/**
+ * Lets the client's consumers of a new topic connect first. Their wait for the topic ends together with the producer's,
+ * so even a consumer that started much earlier would miss the first messages.
+ */
+async function waitForConsumers(
+  { cluster: { newTopics, waits } }: SetupContext,
+  topic: string,
+  { all }: TopicProducers,
+  hooks: SubscriptionHooks,
+  signal: AbortSignal,
+): Promise<void> {
+  const deadline = Math.max(...all.map((producer) => newTopics.settledAt(producer.topic))) + consumerWaitMs;
+  while (now() < deadline && hooks.isSubscribing(topic)) {
+    await waits.until(topic, now() + pollMs, signal);
+  }
 }
 
 async function setUpWithSubscriptions(

@@ -81,6 +81,27 @@ describe("the wait for a new topic", () => {
     expect(await durationOf(sim, Promise.all(Array.from({ length: 100 }, subscribe)))).toBeLessThan(2_500);
   });
 
+  scenario.each([undefined, 3])("ends for a client's consumer first (partitions: %s)", async (sim, partitions) => {
+    const { cluster, danube } = await setUp(sim, { brokers: 3 });
+    cluster.fault({ rpc: "Subscribe", delayMs: 200, times: 3 });
+    const create = { dispatch: "reliable", partitions } as const;
+    const subscribing = danube.subscribe({ topic, subscription: "billing", create });
+    await sim.sleep(700);
+    await (await danube.createProducer({ topic, createTimeoutMs: 100 })).send("order");
+    const received: string[] = [];
+    await (await subscribing).run((message) => void received.push(message.text()), { forMs: 1_000 });
+    expect(received).toEqual(["order"]);
+  });
+
+  scenario("is extended by at most a second, and only once, for a consumer that hangs", async (sim) => {
+    const { cluster, danube } = await setUp(sim, { brokers: 3 });
+    cluster.fault({ rpc: "Subscribe", delayMs: 4_000 });
+    const subscribing = danube.subscribe({ topic, subscription: "billing", create: { dispatch: "reliable" } });
+    expect(await durationOf(sim, danube.createProducer({ topic, dispatch: "reliable" }))).toBeLessThan(2_400);
+    expect(await durationOf(sim, danube.createProducer({ topic }))).toBeLessThan(100);
+    await subscribing;
+  });
+
   scenario("does not apply to a standalone broker", async (sim) => {
     const { danube } = await setUp(sim);
     expect(await durationOf(sim, danube.createProducer({ topic, partitions: 3, subscriptions }))).toBeLessThan(300);
