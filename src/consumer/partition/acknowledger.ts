@@ -62,15 +62,21 @@ export class Acknowledger {
     if (offset > this.#heldOffset) {
       this.#releaseHeld();
     }
-    const { options, messages } = this.#session;
-    const isNewest = messages?.ledger.unacked.size === 0 && !this.#held;
-    // A key-shared subscription withholds a key's next message until the Ack.
-    if (isNewest && this.#inFlightCount > 1 && options.type !== "key-shared") {
+    const isNewest = this.#session.messages?.ledger.unacked.size === 0 && !this.#held;
+    if (isNewest && this.#inFlightCount > 1 && this.#mayHold()) {
       this.#held = call;
       this.#heldOffset = offset;
     } else {
       this.#enqueue(call);
     }
+  }
+
+  #mayHold(): boolean {
+    const { options, messages } = this.#session;
+    // Replicas cannot order their Acks, and each would occupy a slot of the window that they share.
+    const hasReplicas = options.type === "shared" && messages?.ledger.isAfterGap();
+    // A key-shared subscription withholds a key's next message until the Ack.
+    return !hasReplicas && options.type !== "key-shared";
   }
 
   #releaseHeld(): void {

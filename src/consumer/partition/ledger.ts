@@ -101,6 +101,8 @@ export class Ledger implements DeliverySource {
   #highestOffset = 0;
   #firstFingerprint: string | undefined;
   #isReliable = true;
+  #lastOffset = Number.POSITIVE_INFINITY;
+  #isAfterGap = false;
   #bufferedBytes = 0;
   #pendingCreditBytes = 0;
 
@@ -121,6 +123,8 @@ export class Ledger implements DeliverySource {
     entry.isLost = false;
     entry.isRefill = offset > this.#highestOffset && entry.deliveredAt - this.#acknowledgedAt < maxDeliveryDelayMs;
     this.#highestOffset = Math.max(this.#highestOffset, offset);
+    this.#isAfterGap = offset > this.#lastOffset + 1;
+    this.#lastOffset = offset;
     this.#pendingCreditBytes += bytes;
     const isNew = !existing && !entry.isHandled;
     if (isNew) {
@@ -206,6 +210,11 @@ export class Ledger implements DeliverySource {
   /** Whether the topic is known to be reliable. */
   hasOffsets(): boolean {
     return this.#highestOffset > 0;
+  }
+
+  /** Whether offsets were skipped between the last two messages received. */
+  isAfterGap(): boolean {
+    return this.#isAfterGap;
   }
 
   /**

@@ -38,3 +38,17 @@ scenario("holds back only one Ack of the broker's window of ten", async (sim) =>
   await texts(billing, 450);
   expect(sim.now() - startedAt).toBeLessThan((450 / 9 + 2) * 50);
 });
+
+scenario.each([2, 3, 5])("%i replicas of a shared subscription use the whole window", async (sim, replicas) => {
+  const { cluster } = await setUp(sim);
+  await cluster.createTopic(topic);
+  let count = 0;
+  for (let i = 0; i < replicas; i++) {
+    const danube = sim.spawn({ rttMs: 50 }).connect();
+    const billing = await danube.subscribe({ topic, subscription: "billing", type: "shared" });
+    void billing.run(() => void count++);
+  }
+  await Promise.all(Array.from({ length: 450 }, () => cluster.publish(topic, "order")));
+  await sim.sleep((450 / 10 + 2) * 50);
+  expect(count).toBe(450);
+});
