@@ -274,3 +274,16 @@ scenario("a message that was sent during the outage shows that a quiet subscript
   await sim.sleep(60_000);
   expect([unhandled.size, app.warnings("SUBSCRIPTION_SUSPECT")]).toEqual([0, []]);
 });
+
+scenario("a standby reports a crash of the new owner if no other consumer has followed the move", async (sim) => {
+  const { cluster, publish, reports } = await start(sim, { faults: losesLog }, { type: "exclusive" });
+  const active = await sim.spawn().connect().subscribe({ topic, subscription: "billing", type: "exclusive" });
+  await sim.sleep(30_000);
+  await active.close();
+  await cluster.moveTopic(topic, 2);
+  await publish(1);
+  await sim.sleep(1_500);
+  await cluster.kill(2);
+  await sim.sleep(60_000);
+  expect(reports()).toHaveLength(1);
+});
