@@ -33,6 +33,11 @@ export async function handOver(
     next.end({ kind: "ended" });
     return next;
   }
+  if (previous.result?.kind !== "ended" && buffered.length === 0) {
+    // The broker may be blocked in a write to the previous stream. When that write fails, it deactivates the consumer
+    // until another stream opens.
+    next.end({ kind: "renew" });
+  }
   isDraining = false;
   session.onOpen(next);
   for (const [message, bytes] of buffered.splice(0)) {

@@ -35,7 +35,14 @@ async function start(sim: Simulation, generation: Case[0], type: Case[1]) {
   await publishFor(1_000);
   const streams = cluster.calls("ReceiveMessages");
   const renewals = () => cluster.calls("ReceiveMessages") - streams;
-  return { cluster, renewals, app, subscription, sent, received, publishFor, publishWhile };
+  // Without the hang, the transport would fail the stream before a health check times out.
+  const loseConnection = async () => {
+    app.link.drop();
+    const endHang = app.link.hang();
+    await sim.sleep(15_000);
+    endHang();
+  };
+  return { cluster, renewals, app, loseConnection, subscription, sent, received, publishFor, publishWhile };
 }
 
 scenario.each(cases)("delivers every message in order after a link hangs (%s, %s)", async (sim, generation, type) => {
@@ -51,8 +58,8 @@ scenario.each(cases)("delivers every message in order after a link hangs (%s, %s
 });
 
 scenario.each(cases)("loses nothing more once a dead stream is replaced (%s, %s)", async (sim, generation, type) => {
-  const { renewals, app, sent, received, publishFor, publishWhile } = await start(sim, generation, type);
-  app.link.drop();
+  const { renewals, loseConnection, sent, received, publishFor, publishWhile } = await start(sim, generation, type);
+  await loseConnection();
   await publishWhile(() => renewals() === 0);
   const first = sent.length;
   await publishFor(2_000);
@@ -62,9 +69,9 @@ scenario.each(cases)("loses nothing more once a dead stream is replaced (%s, %s)
 });
 
 scenario.each(cases)("resubscribes if the new stream fails to open (%s, %s)", async (sim, generation, type) => {
-  const { cluster, app, sent, received, publishFor } = await start(sim, generation, type);
+  const { cluster, loseConnection, sent, received, publishFor } = await start(sim, generation, type);
   cluster.fault({ rpc: "ReceiveMessages", code: 14 });
-  app.link.drop();
+  await loseConnection();
   await publishFor(15_000);
   await sim.sleep(100);
 
@@ -72,8 +79,12 @@ scenario.each(cases)("resubscribes if the new stream fails to open (%s, %s)", as
 });
 
 scenario("close() during the renewal leaves the messages to others", async (sim) => {
-  const { cluster, renewals, app, subscription, publishFor, publishWhile } = await start(sim, "0.19", "shared");
-  app.link.drop();
+  const { cluster, renewals, loseConnection, subscription, publishFor, publishWhile } = await start(
+    sim,
+    "0.19",
+    "shared",
+  );
+  await loseConnection();
   await publishWhile(() => renewals() === 0);
   await sim.sleep(200);
   await subscription.close();
@@ -85,4 +96,16 @@ scenario("close() during the renewal leaves the messages to others", async (sim)
   await publishFor(1_000);
 
   expect(count).toBe(cluster.calls("SendMessage") - before);
+});
+
+scenario.each(cases)("reopens a silent stream after canceling the old one (%s, %s)", async (sim, generation, type) => {
+  const { renewals, loseConnection, sent, received, publishFor } = await start(sim, generation, type);
+  await sim.sleep(100);
+  await loseConnection();
+  await sim.sleep(5_000);
+  await publishFor(1_000);
+  await sim.sleep(100);
+
+  expect(renewals()).toBe(2);
+  expect(received).toEqual(sent);
 });
