@@ -38,8 +38,8 @@ export class FailoverReporter implements Workaround {
   /** Whether the current stream is the first one after a failover. */
   hasFailedOver = false;
   #consumer: ConsumerRef | undefined;
-  /** When a call first noticed the latest loss of the broker. */
-  #lostAt = 0;
+  /** The broker that was lost last, and when a call first noticed it. */
+  #lost: { url: string; at: number } | undefined;
   /** Whether the owner lacked the subscription before the latest Subscribe. Set only for a key-shared consumer. */
   #wasUnloaded = false;
   /** The publish time of the first message, or the time of the first stream until there is a message. */
@@ -56,15 +56,17 @@ export class FailoverReporter implements Workaround {
     return this.#report && now() < this.#report.expiresAt ? this.#report.suspicion : undefined;
   }
 
-  /** Whether this message, and every other one since the latest failover, predates that failover. */
+  /** Whether this message, and every other one since the latest failover, may be from a restarted broker's old log. */
   isAwaitingNewLog({ publishTime }: DeliveredMessage): boolean {
-    return this.#incident !== undefined && publishTime < this.#lostAt;
+    const lost = this.#incident && this.#lost;
+    const { owner } = this.#consumer as ConsumerRef;
+    return lost?.url === brokerUrlOf(owner.target) && publishTime < lost.at;
   }
 
   onRetry(_: SessionView, error: DanubeError): void {
     if (!this.isBrokerLost && this.#consumer !== undefined && isBrokerLost(error)) {
       this.isBrokerLost = true;
-      this.#lostAt = Date.now();
+      this.#lost = { url: brokerUrlOf(this.#consumer.owner.target), at: Date.now() };
     }
   }
 

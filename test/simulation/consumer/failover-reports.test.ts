@@ -287,3 +287,12 @@ scenario("a standby reports a crash of the new owner if no other consumer has fo
   await sim.sleep(60_000);
   expect(reports()).toHaveLength(1);
 });
+
+scenario("a backlog from a new owner shows that a quiet subscription is not stalled", async (sim) => {
+  const { cluster, app, publish, unhandled } = await start(sim, {});
+  app.link.drop();
+  await publish(3);
+  await cluster.kill(1);
+  await sim.sleep(60_000);
+  expect([unhandled.size, app.warnings("SUBSCRIPTION_SUSPECT")]).toEqual([0, []]);
+});
