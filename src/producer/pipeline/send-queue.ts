@@ -8,7 +8,7 @@ import type { ResolvedProducerOptions } from "../options.ts";
 import type { PartitionSender } from "./partition-sender.ts";
 import { QueueEntry, type SettlementListener } from "./queue-entry.ts";
 import type { QueueLimit } from "./queue-limit.ts";
-import { createSendRate } from "./send-rate.ts";
+import { createSendRate, shortQueueMs } from "./send-rate.ts";
 import { backlogAdvice, timeoutError } from "./send-timeout.ts";
 
 /** The pending messages of a producer. Each message is settled exactly once, no later than its deadline. */
@@ -40,10 +40,6 @@ export interface SendQueue {
 
 /** The fraction of its timeout that a message may wait before `ready()` applies backpressure. */
 const maxWaitFraction = 0.25;
-/** The work to queue if more would not make sending faster. A longer queue would time out if the link slowed down. */
-const shortQueueMs = 4_000;
-/** The period of the byte limit otherwise. It still meets the default timeout on a link that becomes 8 times slower. */
-const longQueueMs = 6_500;
 
 /** Creates a producer's send queue, which also updates the client-wide counters in `tally`. */
 export function createSendQueue(
@@ -56,9 +52,9 @@ export function createSendQueue(
 ): SendQueue {
   const outstanding = deadlines.createGroup();
   let flushes: { maxSequence: number; remaining: number; resolve(): void }[] = [];
-  // A sorted import sends only as many keys concurrently as its queue holds.
-  const needsLongQueue = order === "key" || (order === "partition" && senders.length > 1);
-  const rate = createSendRate(now(), needsLongQueue ? longQueueMs : shortQueueMs);
+  // Whether the next message may be sent sooner than those that wait for the busiest key or partition.
+  const mayOvertake = order === "key" || (order === "partition" && senders.length > 1);
+  const rate = createSendRate(now());
   let latestSequence = 0;
   // The next message probably has the same timeout as the latest one.
   let latestTimeoutMs = sendTimeoutMs;
@@ -88,8 +84,8 @@ export function createSendQueue(
     const expected = messages - outstanding.size();
     const time = now();
     return (
-      !rate.allows(bytes, maxWaitMs, time) ||
-      busiest.expectedWaitMs(expected) > (needsLongQueue ? maxWaitMs : Math.min(maxWaitMs, shortQueueMs)) ||
+      !rate.allows(messages, bytes, maxWaitMs, time) ||
+      busiest.expectedWaitMs(expected) > (mayOvertake ? maxWaitMs : Math.min(maxWaitMs, shortQueueMs)) ||
       oldestAgeMs(time) > maxWaitMs
     );
   }
@@ -119,6 +115,9 @@ export function createSendQueue(
       latestSequence = message.fields.sequence;
       latestTimeoutMs = timeoutMs;
       outstanding.add(entry);
+      if (mayOvertake) {
+        rate.recordOrdered(sender, entry.key);
+      }
       return new Promise((resolve, reject) => {
         entry.resolve = resolve;
         entry.reject = reject;

@@ -158,6 +158,27 @@ scenario.each([
   },
 );
 
+scenario.each([
+  { options: { partitions: 3 }, keys: 0 },
+  { options: { order: "key" }, keys: 1 },
+  { options: { order: "key" }, keys: 4 },
+  { options: { order: "none" }, keys: 0, link: { upMbit: 0.064 } },
+])(
+  "ready() keeps the queue of an unsorted import short enough for a shutdown: %j",
+  async (sim, { options, keys, link }) => {
+    await sim.startCluster({ generation: "0.19" });
+    const danube = sim.spawn({ rttMs: 50, ...link }).connect();
+    const { ready, send } = await danube.createProducer({ topic, ...options });
+    const errors: unknown[] = [];
+    for (let i = 0; i < 1_200; i++) {
+      await ready();
+      send("row", { key: keys > 0 ? `key-${i % keys}` : undefined }).catch((error) => errors.push(error));
+    }
+    await danube.close({ timeoutMs: 10_000 });
+    expect(errors.length).toBe(0);
+  },
+);
+
 scenario("writable() takes rows no faster than a distant broker accepts them", async (sim) => {
   const cluster = await sim.startCluster({ generation: "0.19" });
   const danube = sim.spawn({ rttMs: 400 }).connect();

@@ -3,11 +3,11 @@ import { createSendRate } from "../../../src/producer/pipeline/send-rate.ts";
 
 function setUp(maxWaitMs = 15_000) {
   let time = 0;
-  const rate = createSendRate(time, 6_500);
+  const rate = createSendRate(time);
   /** Returns the number of messages of `size` bytes that may be queued. */
   const limit = (size = 100) => {
     let messages = 0;
-    while (rate.allows(messages * size, maxWaitMs, time)) {
+    while (rate.allows(messages, messages * size, maxWaitMs, time)) {
       messages++;
     }
     return messages;
@@ -18,33 +18,31 @@ function setUp(maxWaitMs = 15_000) {
       time += pauseMs;
       for (let j = 0; j < count; j++) {
         rate.record(size);
-        rate.allows(0, maxWaitMs, time);
+        rate.allows(0, 0, maxWaitMs, time);
       }
     }
   };
   return { acknowledge, limit };
 }
 
-test("allows the bytes of a very slow link until something is acknowledged", () => {
-  expect([setUp().limit(), setUp().limit(50_000), setUp().limit(500_000), setUp(100).limit()]).toEqual([
-    2_400, 5, 1, 16,
-  ]);
+test("allows 64 messages, and the bytes of a very slow link, until something is acknowledged", () => {
+  expect([setUp().limit(), setUp().limit(50_000), setUp().limit(500_000), setUp(100).limit()]).toEqual([64, 5, 1, 16]);
 });
 
-test("adds the bytes that were acknowledged in 6.5 seconds, or in the allowed wait if that is shorter", () => {
+test("adds the messages that were acknowledged in four seconds, or in the allowed wait if that is shorter", () => {
   const [long, short] = [setUp(), setUp(1_000)];
   long.acknowledge(2_000, 10);
   short.acknowledge(2_000, 10);
-  expect([long.limit(), short.limit()]).toEqual([2_400 + 650, 160 + 100]);
+  expect([long.limit(), short.limit()]).toEqual([64 + 400, 64 + 100]);
 });
 
 test("does not take a burst of acknowledgements for a fast link", () => {
   const { acknowledge, limit } = setUp();
   acknowledge(1, 400, 256);
-  expect(limit()).toBe(2_400 + 256);
+  expect(limit()).toBe(64 + 256);
   acknowledge(100, 400, 256);
-  expect(limit()).toBeGreaterThan(2_400 + 4_000);
-  expect(limit()).toBeLessThan(2_400 + 4_600);
+  expect(limit()).toBeGreaterThan(2_560);
+  expect(limit()).toBeLessThan(3_000);
 });
 
 test("does not apply the rate of small messages to large ones", () => {
@@ -56,13 +54,13 @@ test("does not apply the rate of small messages to large ones", () => {
 test("follows a broker that slows down", () => {
   const { acknowledge, limit } = setUp();
   acknowledge(10_000, 1);
-  acknowledge(160, 100);
-  expect(limit()).toBe(2_400 + 65);
+  acknowledge(100, 100);
+  expect(limit()).toBe(64 + 40);
 });
 
 test("starts again from the initial allowance after an idle period", () => {
   const { acknowledge, limit } = setUp();
   acknowledge(10_000, 1);
   acknowledge(1, 3_600_000);
-  expect(limit()).toBeLessThan(2_420);
+  expect(limit()).toBeLessThan(70);
 });
