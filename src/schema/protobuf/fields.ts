@@ -146,13 +146,23 @@ function withGetters(input: Fields, { members }: DescMessage): Fields {
 /** Lists the properties from which to read a oneof of a class instance. */
 function oneofProperties(input: Fields, { localName, fields }: DescOneof): string[] {
   const selected = input[localName];
-  if (typeof selected === "object" && selected !== null) {
+  if (caseOf(selected) !== undefined) {
     return [localName];
   }
   const names = fields.map((field) => field.localName);
   // A protobufjs instance inherits a default for every member, and a getter that returns the name of the one that is set.
-  const hasGetter = localName in input && !Object.hasOwn(input, localName);
-  return hasGetter ? names.filter((name) => name === selected) : names;
+  if (names.includes(selected as string)) {
+    return [selected as string];
+  }
+  return [localName, ...(hasGetter(input, localName) ? names.filter((name) => hasGetter(input, name)) : names)];
+}
+
+function hasGetter(object: object | null, name: string): boolean {
+  if (object === null) {
+    return false;
+  }
+  const property = Object.getOwnPropertyDescriptor(object, name);
+  return property ? property.get !== undefined : hasGetter(Object.getPrototypeOf(object), name);
 }
 
 /** Copies a message and resets its null and missing fields, which protobuf-es would encode as text or numbers. */

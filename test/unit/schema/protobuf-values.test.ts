@@ -197,6 +197,15 @@ test.each([{}, { id: 0 }, { id: 5 }])("reads the oneof of a protobufjs instance 
   }
 });
 
+test("does not drop a oneof member that a class defines as a getter", () => {
+  const parentWith = (oneof: unknown) =>
+    Object.create(Object.defineProperties({}, { key: { get: () => oneof }, id: { get: () => 5 } }));
+  for (const oneof of [undefined, { case: undefined }, "id"]) {
+    expect(roundTrip({ parent: parentWith(oneof) })).toEqual(roundTrip({ parent: { id: 5 } }));
+  }
+  expect(() => roundTrip({ parent: parentWith(5) })).toThrow("must be { case, value }");
+});
+
 test("rejects a number that a closed enum does not declare", () => {
   expect(() => roundTrip({ label: 9 }, FieldDescriptorProtoSchema)).toThrow('"payload.label" must be a value of enum');
 });
