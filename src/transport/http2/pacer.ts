@@ -104,7 +104,9 @@ export function createPacer({ requestMarker, ping, onCapacity, delay, now }: Pac
   const reliesOnMarkers = () => requestMarker !== undefined && !(marker && marker.position < released);
   /** A marker covers half of the window, and each half must last for a round trip. */
   const latencyMs = () => (markerRoundTripMs === undefined ? window.roundTripMs() : 2 * markerRoundTripMs);
-  const transferMs = (rate = assumedRate) => slowTransferMs((unconfirmed[0]?.position ?? written) - read, rate);
+  /** The slowest link carries the quarter window before the first PING as quickly as a slow link carries the whole. */
+  const currentRate = () => (hasPinged && read === 0 ? slowRate : assumedRate);
+  const transferMs = (rate = currentRate()) => slowTransferMs((unconfirmed[0]?.position ?? written) - read, rate);
 
   /** On the slowest links, the window would open before the first marker or response has arrived. */
   function pingIfDue(): void {

@@ -192,6 +192,13 @@ describe("failures during a transfer", () => {
     expect(cluster.messages(topic).length).toBeLessThan(110);
   });
 
+  scenario("a large first message soon replaces a connection that was dropped while idle", async (sim) => {
+    const { app, create } = await setUp(sim, { rttMs: 100 });
+    const producer = await create();
+    app.link.drop();
+    expect(await timed(sim, sendAll(producer, 1, 100 * KiB))).toBeLessThan(6_000);
+  });
+
   scenario.each(transportNames)("%s reports a link that stops", async (sim, transport) => {
     const { app, create } = await setUp(sim, slow, transports[transport]);
     const uploads = sendAll(await create(), 60, 32 * KiB);
