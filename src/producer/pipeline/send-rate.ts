@@ -14,11 +14,12 @@ export interface SendRate {
 /** A longer queue would not make sending faster, and would time out if the link slowed down. */
 export const shortQueueMs = 4_000;
 /** The exception is a sorted import, which sends only as many keys concurrently as its queue holds. */
-const sortedQueueMs = 6_500;
+const sortedQueueMs = 5_000;
 /** Messages count as sorted if on average this many in a row have the same partition and key. */
 const minSortedRunLength = 4;
 /** The allowance without evidence of the rate: a number of messages, and what a link of 128 kbit/s carries. */
 const initialMessages = 64;
+const initialSortedMessages = 800;
 const slowBytesPerMs = 16;
 
 interface Totals {
@@ -60,7 +61,7 @@ export function createSendRate(startedAt: number): SendRate {
       }
       const share = periodMs / Math.max(periodMs, time - older.time);
       return (
-        (isSorted || messages < initialMessages + share * (totalMessages - older.messages)) &&
+        messages < (isSorted ? initialSortedMessages : initialMessages) + share * (totalMessages - older.messages) &&
         bytes < slowBytesPerMs * maxWaitMs + share * (totalBytes - older.bytes)
       );
     },

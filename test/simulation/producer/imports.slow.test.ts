@@ -58,6 +58,12 @@ const imports: Record<string, Import> = {
     row: (i) => ({ key: `key-${Math.floor(i / 20)}` }),
     minRate: 6,
   },
+  "sorted keys on a link of 32 kbit/s": {
+    link: { rttMs: 100, upMbit: 0.032 },
+    producer: { order: "key" },
+    row: (i) => ({ key: `key-${Math.floor(i / 20)}` }),
+    minRate: 12,
+  },
   "many partitions, and then one": {
     link: { rttMs: 300 },
     producer: { sendTimeoutMs: 10_000, partitions: 24 },
