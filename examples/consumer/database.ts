@@ -14,7 +14,7 @@ const insert = database.prepare("INSERT OR IGNORE INTO events VALUES (?, ?, ?)")
 
 const danube = connect(process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650");
 const events = await danube.subscribe({
-  topic: "/default/rows",
+  topic: "/default/inserts",
   subscription: "database",
   type: "exclusive",
   create: { dispatch: "reliable" },

@@ -42,7 +42,8 @@ export interface Producer<T = Payload> {
    *
    * - The queue has space for a message of `maxMessageBytes`, or is at most half full.
    * - A new message would wait for at most a quarter of `sendTimeoutMs`, even behind the busiest key or partition. The
-   *   queue holds what the broker acknowledged in the last 4 to 6.5 s, plus about 240 kB.
+   *   queue holds what the broker acknowledged in the last 4 s, plus 64 messages or about 240 kB. For messages that are
+   *   sorted by key, these limits are 5 s and 800 messages.
    *
    * A `send` that directly follows `ready()` never rejects with `QUEUE_FULL`, even if many callers share the producer.
    * Prepare the payload first, because an unused reservation passes to the next caller after 10 ms.

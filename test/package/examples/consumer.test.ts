@@ -142,12 +142,12 @@ test("the database example stores each message exactly once across two runs", as
   const file = join(folder, "events.db");
   const first = start("database", file);
   await first.prints("waiting");
-  await publish("/default/rows", numberedTexts(50));
+  await publish("/default/inserts", numberedTexts(50));
   await first.prints("stored");
   await first.end("SIGTERM");
   const second = start("database", file);
   await second.prints("waiting");
-  await publish("/default/rows", ["the last"]);
+  await publish("/default/inserts", ["the last"]);
   const database = new DatabaseSync(file);
   database.exec("PRAGMA busy_timeout = 5000");
   const texts = () => database.prepare("SELECT text FROM events").all();
