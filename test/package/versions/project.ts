@@ -37,13 +37,7 @@ export async function createNpmProject(folder: string): Promise<string> {
 /** Copies the package files of a fresh clone to `danube-client` in `folder`. */
 export function createClone(folder: string): string {
   const clone = join(folder, "danube-client");
-  const files = globSync([
-    "{src,gen}/**/*.ts",
-    "data/*",
-    "scripts/build.js",
-    "*.{json,js,md}",
-    "LICENSE",
-  ]);
+  const files = globSync(["{src,gen}/**/*.ts", "data/*", "scripts/build.js", "*.{json,js,md}", "LICENSE"]);
   for (const file of files) {
     cpSync(file, join(clone, file));
   }

@@ -27,6 +27,7 @@ export const exceptions = {
   "expired messages are skipped": "tasks.md#time-to-live",
   "the process died between the topic and its subscriptions": "publishing.md#publish-before-consumers-start",
   "a proxy spreads lookups over two owners": "known-issues.md#two-owners",
+  "an outage sends clients to different owners": "known-issues.md#two-owners",
   "expired messages are reported": "errors.md#warnings",
   "failed messages are reported": "errors.md#warnings",
   "slow work fills the window": "reliability.md#stall-detection",

@@ -50,6 +50,10 @@ function excuseLoss(
   if (isSplit && scenario.cluster.proxy) {
     return "a proxy spreads lookups over two owners";
   }
+  // A client that has lost a broker cannot know that it is an owner too, or which owner it would name.
+  if (isSplit && run.process.events.some(({ type, at }) => type === "disconnected" && at <= settledAt)) {
+    return "an outage sends clients to different owners";
+  }
   // A process that exits because it has run out of time is as good as dead. To its replica, so is a frozen one.
   const hasDied = ({ wasKilled, close, process }: ScriptRun) =>
     wasKilled || close?.timeoutMs === 0 || hasFaults || pausedMs(process, run.process.startedAt, settledAt) > 0;
