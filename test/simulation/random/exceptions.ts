@@ -25,6 +25,7 @@ export const exceptions = {
   "key-shared subscriptions warn of broker bugs": "known-issues.md#key-shared-subscriptions",
   "an at-most-once send fails on a dropped connection": "reliability.md#reconnection-and-backoff",
   "expired messages are skipped": "tasks.md#time-to-live",
+  "the process died while creating the topic": "known-issues.md#topics-without-an-owner",
   "the process died between the topic and its subscriptions": "publishing.md#publish-before-consumers-start",
   "a proxy spreads lookups over two owners": "known-issues.md#two-owners",
   "an outage sends clients to different owners": "known-issues.md#two-owners",

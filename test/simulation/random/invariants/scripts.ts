@@ -82,9 +82,20 @@ export function* scriptSendsSettle(analysis: Analysis): Iterable<Violation> {
     }
     if (error && !hasReasonToFail(analysis, run, send)) {
       const message = `${id} started at ${seconds(startedAt)} and failed at ${seconds(settledAt)}: ${error.message}`;
-      yield { kind: `script send failed with ${error.code}`, process, message };
+      const exception = excuseFailure(analysis, send);
+      yield { kind: `script send failed with ${error.code}`, process, message, exception };
     }
   }
+}
+
+/** The client never cancels a creation, but the death of its process does. */
+function excuseFailure({ scenario, history }: Analysis, { error }: ScriptSend): ExceptionName | undefined {
+  const isOrphaned = scenario.cluster.bugs && error?.message.includes("exists, but no broker serves it");
+  const diedWhileCreating = ({ wasKilled, process }: ScriptRun) =>
+    wasKilled && !process.events.some(({ type }) => type === "owner-found");
+  return isOrphaned && history.scriptRuns.some(diedWhileCreating)
+    ? "the process died while creating the topic"
+    : undefined;
 }
 
 function hasReasonToFail({ scenario, hasFaults }: Analysis, run: ScriptRun, send: ScriptSend): boolean {
