@@ -41,17 +41,16 @@ export function* messagesAreHandledOnce(analysis: Analysis): Iterable<Violation>
 
 /**
  * Identifies the takeover in which a replica received a message. Replicas that start together can take a partition from
- * each other more than once. A takeover is over when the replica has had a whole window of messages to itself.
+ * each other more than once. A takeover is over when any replica has had a whole window of messages to itself.
  */
 function takeoverOf(analysis: Analysis, { attempts, attemptsById }: ServiceHistory, { process, id }: Attempt): string {
   const log = logOf(analysis, id);
-  const processIds = [
-    ...new Set(attempts.filter((attempt) => attempt.process === process).map((attempt) => attempt.id)),
-  ];
-  const earlier = processIds.slice(0, processIds.indexOf(id)).filter((other) => log.includes(other));
-  const isUnshared = (other: string) => attemptsById.get(other)?.every((attempt) => attempt.process === process);
+  const handledIds = [...new Set(attempts.map((attempt) => attempt.id))];
+  const earlier = handledIds.slice(0, handledIds.indexOf(id)).filter((other) => log.includes(other));
+  const handlersOf = (ids: string[]) =>
+    new Set(ids.flatMap((other) => attemptsById.get(other) ?? []).map((attempt) => attempt.process));
   const endsWindow = (_: string, index: number) =>
-    index + 1 >= windowSize && earlier.slice(index + 1 - windowSize, index + 1).every(isUnshared);
+    index + 1 >= windowSize && handlersOf(earlier.slice(index + 1 - windowSize, index + 1)).size === 1;
   return `${process.name} ${log[0]} ${earlier.findLastIndex(endsWindow)}`;
 }
 
