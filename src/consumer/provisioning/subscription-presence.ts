@@ -112,7 +112,8 @@ export async function prefetchSubscriptions(
 ): Promise<PrefetchedSubscriptions> {
   const found = new Set<string>();
   const { ownership, brokers } = cluster;
-  const timeoutMs = optionalTimeoutMs(createTimeoutMs);
+  // Twice the usual share, because behind a proxy this query also opens the connection to the owner.
+  const timeoutMs = optionalTimeoutMs(2 * createTimeoutMs);
   let hasAdminApi = true;
 
   function probe(target: Target, name: string, subscription: string): Promise<SubscriptionState> {

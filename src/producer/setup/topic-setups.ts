@@ -39,8 +39,10 @@ export function createTopicSetups(context: SetupContext): TopicSetups {
     const controller = new AbortController();
     const watch = retries.watch(options.topic, options.schema.subject);
     const stopChecking = cancelWithoutBroker(brokers, watch, () => controller.abort());
+    // The caller's timeout may be what was too short.
+    const limits = { createTimeoutMs: Math.max(options.createTimeoutMs, closeTimeoutMs), signal: controller.signal };
     // If this fails too, the next attempt of this client creates the subscriptions.
-    const finished = attempt({ ...context, closing: closed }, { ...options, signal: controller.signal }, hooks).then(
+    const finished = attempt({ ...context, closing: closed }, { ...options, ...limits }, hooks).then(
       releaseTopicProducers,
       () => {},
     );

@@ -145,3 +145,16 @@ scenario("a producer creates the subscription itself if a concurrent producer fa
   expect(results.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
   expect(await admin.subscriptions.exists(topic, "billing")).toBe(true);
 });
+
+scenario("the query survives a new connection through a distant proxy, with a short timeout", async (sim) => {
+  const { cluster, danube } = await setUp(sim, { generation: "0.19", proxy: true });
+  await cluster.createTopic(topic, { partitions: 3 });
+  await danube.subscribe(billing);
+  const distant = sim.spawn({ rttMs: 300 }).connect();
+  const nacksBefore = cluster.calls("Nack");
+  const { send } = await distant.createProducer({ topic, partitions: 3, subscriptions, createTimeoutMs: 2_000 });
+  await send("order");
+  // A Nack is the fallback for a failed query, and cannot create a missing subscription.
+  expect(cluster.calls("Nack")).toBe(nacksBefore);
+  expect(warningsOf(distant)).toEqual([]);
+});
