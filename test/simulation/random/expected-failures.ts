@@ -33,6 +33,55 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
   },
 
   /**
+   * Two creations overlap, and one of the two owners is down when the clients look for it. They do not warn, and a
+   * later consumer can reach that owner.
+   */
+  "outage-hides-second-owner": ({ kind, id }, { history }) => {
+    const partition = history.scriptStored.find((stored) => stored.id === id)?.topic;
+    const creators = history.scriptRuns.filter(({ process }) =>
+      process.events.some(
+        (event) =>
+          event.type === "retrying" && event.topic === partition && /metadata was created/.test(event.error.message),
+      ),
+    );
+    const lostBrokerFirst = ({ process: { events } }: ScriptRun) => {
+      const foundAt = events.find((event) => event.type === "owner-found" && event.topic === partition)?.at ?? 0;
+      return events
+        .filter(({ at }) => at <= foundAt)
+        .some((event) =>
+          event.type === "retrying" ? /cannot reach broker/.test(event.error.message) : event.type === "disconnected",
+        );
+    };
+    return kind === "listed subscription missed a message" && creators.length > 1 && creators.some(lostBrokerFirst);
+  },
+
+  /**
+   * Before 0.17, a replica probes for another reader. If its link is saturated, the active one reclaims the stream too
+   * late, so the partition changes hands several times, and each change repeats a window.
+   */
+  "slow-replicas-trade-a-partition": ({ kind, subscription, send }, { scenario, services }) => {
+    const service = services.find((entry) => entry.subscription === subscription);
+    if (kind !== "duplicate without a fault" || !service || !send || scenario.cluster.generation !== "0.15") {
+      return false;
+    }
+    const handlers = new Set(service.attemptsById.get(send.id)?.map(({ process }) => process));
+    const isSaturated = service.spec.link === "mobile" && service.spec.admin && send.spec.bytes >= 8_192;
+    return isExclusive(service.spec) && isSaturated && handlers.size > 1;
+  },
+
+  /**
+   * On Danube 0.17, the end of a long backlog has only the keys of another replica. The idle replica takes those
+   * messages for undelivered.
+   */
+  "idle-key-shared-replica-suspects-lag": ({ kind, message, subscription }, { scenario, services }) =>
+    kind === "healthy application warned SUBSCRIPTION_SUSPECT" &&
+    message.includes("more than 256 messages behind") &&
+    scenario.cluster.generation === "0.17" &&
+    services.some(
+      ({ spec, subscription: name }) => name === subscription && spec.type === "key-shared" && spec.replicas > 1,
+    ),
+
+  /**
    * After a takeover, the broker gives the new replica a newer message before the unacknowledged ones. Resubscribing at
    * the first message would restore the order, but loses messages on a real broker.
    */
