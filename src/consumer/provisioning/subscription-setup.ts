@@ -36,6 +36,8 @@ export function noRetentionError(subscription: string): DanubeError {
 
 /** How long to wait for another producer that has just created the topic to create its subscriptions. */
 const otherProducerWaitMs = 2_000;
+/** On a distant link, that producer also needs these round trips, which extend the wait up to twice its length. */
+const otherProducerRoundTrips = 6;
 const pollMs = 100;
 
 /** Rejects if the client lacks permission to consume, or if the brokers would retain no messages. */
@@ -123,9 +125,12 @@ export async function createMissingSubscriptions(
   }
 
   async function waitUntilLoaded(name: string, spec: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
+    const queriedAt = now();
     let state = await loadState(name, spec.name, signal);
-    while (state === "absent" && now() < startedAt + otherProducerWaitMs) {
-      await Promise.all([settle(name, signal), cluster.waits.until(name, now() + pollMs, signal)]);
+    const roundTripMs = now() - queriedAt;
+    const waitMs = otherProducerWaitMs + Math.min(otherProducerWaitMs, otherProducerRoundTrips * roundTripMs);
+    while (state === "absent" && now() < startedAt + waitMs) {
+      await Promise.all([settle(name, signal), cluster.waits.until(name, now() + pollMs, signal, roundTripMs)]);
       state = await loadState(name, spec.name, signal);
     }
     // A topic's lock is only held for long by a call that waits for a loaded subscription.
@@ -190,7 +195,7 @@ export async function createMissingSubscriptions(
 
   async function verify(name: string, specs: readonly ProducerSubscription[]): Promise<void> {
     // `closing` does not end the check, because a closing producer still sends its messages.
-    const limit = timeLimit(otherProducerWaitMs + cluster.attemptTimeoutMs, cluster.closed);
+    const limit = timeLimit(2 * otherProducerWaitMs + cluster.attemptTimeoutMs, cluster.closed);
     const check = async (spec: ProducerSubscription) => (await waitUntilLoaded(name, spec, limit.signal)) || warn(spec);
     // If the owner is unavailable, the send reports it.
     await Promise.allSettled(specs.map(check));
