@@ -1,5 +1,6 @@
 import type { ScriptRun } from "./history.ts";
 import type { Analysis, Violation } from "./invariants/analysis.ts";
+import { warningsOf } from "./invariants/health.ts";
 import { isExclusive, links } from "./scenario.ts";
 
 type Matcher = (violation: Violation, analysis: Analysis) => boolean;
@@ -53,6 +54,22 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
         );
     };
     return kind === "listed subscription missed a message" && creators.length > 1 && creators.some(lostBrokerFirst);
+  },
+
+  /**
+   * A canceled lookup makes a client prefer its next seed, so that short timeouts get past a hung one. If a topic has two
+   * owners, that seed can name the other owner. The client warns.
+   */
+  "abort-changes-the-seed": ({ kind, id }, { scenario, history }) => {
+    const partition = history.scriptStored.find((stored) => stored.id === id)?.topic;
+    const run = history.scriptRuns.find(({ sends }) => sends.some((send) => send.id === id));
+    const warnings = run ? warningsOf(run.process) : [];
+    const { disruption, abortAfterMs } = scenario.script ?? {};
+    return (
+      kind === "listed subscription missed a message" &&
+      (disruption?.kind === "abort" || Boolean(abortAfterMs)) &&
+      warnings.some(({ code, message }) => code === "AMBIGUOUS_OWNER" && message.startsWith(`${partition} `))
+    );
   },
 
   /**
