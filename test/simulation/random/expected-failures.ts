@@ -126,6 +126,19 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
       ({ spec, subscription: name }) => name === (subscription ?? name) && spec.admin && !isExclusive(spec),
     ),
 
+  /** The network drops the connection of a key-shared replica as it exits. The broker keeps assigning keys to it. */
+  "vanished-replica-keeps-its-keys": ({ kind, subscription, send }, { services, history }) => {
+    const service = services.find((entry) => entry.subscription === subscription);
+    return (
+      kind === "message lost" &&
+      service?.spec.type === "key-shared" &&
+      !history.consumedAt.has(`${subscription} ${send?.id}`) &&
+      service.processes.some(
+        ({ wasLinkDropped, stoppedAt = history.quietAt }) => wasLinkDropped && stoppedAt < history.quietAt,
+      )
+    );
+  },
+
   /**
    * Danube 0.17 stops a subscription 256 messages into its backlog. An exclusive consumer checks for that only if it has
    * received most of them itself, which a replica that took over halfway has not.
