@@ -16,7 +16,7 @@ afterEach(() => void vi.unstubAllEnvs());
 
 const certificate = fileURLToPath(new URL("../../support/certs/ca.pem", import.meta.url));
 
-describe("connectOptions", () => {
+describe("resolveConnectOptions", () => {
   test("defaults to the local broker and sets no other options", () => {
     expect(resolveConnectOptions({})).toEqual({
       brokers: ["http://127.0.0.1:6650"],

@@ -28,7 +28,7 @@ describe("parse", () => {
   });
 });
 
-describe("wholeNumber", () => {
+describe("parseInteger", () => {
   test("parses integers", () => {
     expect(parseInteger("n", undefined, 5)).toBeUndefined();
     expect(["0", "7", "007", "9007199254740991"].map((text) => parseInteger("n", text, 0))).toEqual([
@@ -60,7 +60,7 @@ test("duration() parses units and defaults to seconds", () => {
   }
 });
 
-describe("oneOf", () => {
+describe("parseChoice", () => {
   test("accepts a listed choice or undefined", () => {
     expect(parseChoice("order", "key", ["key", "none"])).toBe("key");
     expect(parseChoice("order", undefined, ["key", "none"])).toBeUndefined();
@@ -74,7 +74,7 @@ describe("oneOf", () => {
   });
 });
 
-describe("checked", () => {
+describe("withUsageErrors", () => {
   test("returns the result of a synchronous or asynchronous callback", async () => {
     expect(await withUsageErrors(() => 1)).toBe(1);
     expect(await withUsageErrors(async () => 2)).toBe(2);

@@ -7,7 +7,7 @@ import {
   normalizeUserUrl,
 } from "../../../src/cluster/names/broker-url.ts";
 
-describe("normaliseUrl", () => {
+describe("normalizeUrl", () => {
   test.each([
     ["http://broker:6650", "http://broker:6650"],
     ["https://broker:6650", "https://broker:6650"],
@@ -102,7 +102,7 @@ test("suggests two corrections for an IPv6 address with an ambiguous port", () =
   expect(() => normalizeUrl("::1:6650", false)).toThrow("[::1:6650]");
 });
 
-describe("typedUrl", () => {
+describe("normalizeUserUrl", () => {
   test.each([
     ["6650", "0.0.25.250"],
     ["http://6650", "0.0.25.250"],

@@ -125,7 +125,7 @@ test("returns a cached token synchronously", async () => {
   expect(authorization(url)).toBe("Bearer abc");
 });
 
-describe("refused()", () => {
+describe("handleRejection()", () => {
   test("requests a retry with a refreshed token", async () => {
     const { source, callCount } = counter();
     const { authorization, refused } = setUp(source);

@@ -14,7 +14,7 @@ const failure = (status: Code, value?: string, message = "words") =>
     metadata: new Headers(value === undefined ? {} : { "error-message-bin": value }),
   });
 
-describe("withPlainStatus", () => {
+describe("normalizeStatus", () => {
   test("maps TOPIC_NOT_FOUND in the trailer to the NOT_FOUND status", () => {
     const old = failure(Code.InvalidArgument, trailer(ErrorType.TOPIC_NOT_FOUND));
     expect(normalizeStatus(old)).toMatchObject({ kind: "status", status: Code.NotFound, message: "words", cause: old });

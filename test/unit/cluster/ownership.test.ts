@@ -102,7 +102,7 @@ describe("owner()", () => {
   });
 });
 
-describe("forget()", () => {
+describe("invalidate()", () => {
   test('evicts the cached topic owner and emits an "owner-lost" event', async () => {
     const { ownership, resolveOwner, events } = setUp();
     ownership.invalidate(await resolveOwner(ownerAt("http://a")), cause);

@@ -3,7 +3,7 @@ import { layoutOf, partitionName } from "../../../src/cluster/topics/partition-l
 
 const topic = "/default/orders";
 
-describe("shapeOf", () => {
+describe("layoutOf", () => {
   test.each([
     ["an empty list", [], { kind: "none" }],
     ["a non-partitioned topic", [topic], { kind: "plain" }],

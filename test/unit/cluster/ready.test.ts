@@ -23,7 +23,7 @@ function fakeBrokers(responses: Record<string, Error | undefined>) {
 const open = new AbortController().signal;
 const unreachable = (url: string) => new CallFailure("unreachable", `cannot connect to ${url}`);
 
-describe("firstAnswer", () => {
+describe("waitForAnySeed", () => {
   test("resolves as soon as one seed broker responds", async () => {
     const fake = fakeBrokers({ a: unreachable("a"), b: undefined, c: undefined });
     await waitForAnySeed(["a", "b", "c"], fake.brokers, 1_000, open);

@@ -61,7 +61,7 @@ describe("redact", () => {
   });
 });
 
-describe("hide()", () => {
+describe("credentials.redact()", () => {
   const getToken = async (credentials: ReturnType<typeof createCredentials>) => {
     const result = credentials.authorization("https://broker:1");
     return typeof result === "function" ? result(new AbortController().signal) : result;

@@ -31,7 +31,7 @@ function trial(names: string) {
   };
 }
 
-describe("inTurn", () => {
+describe("hedge", () => {
   test("does not try other candidates if the first succeeds", async () => {
     const { calls, result, resolve } = trial("abc");
     expect(calls).toEqual(["a"]);

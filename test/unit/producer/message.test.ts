@@ -176,7 +176,7 @@ describe("encodeMessage", () => {
   });
 });
 
-describe("readdressed", () => {
+describe("readdress", () => {
   const moved = { ...address, brokerUrl: "http://another:6650", producerId: 7n };
   const encoded = message({ key: "k" }, address, new Uint8Array([1, 2, 3]));
 

@@ -28,7 +28,7 @@ test("ready() waits while the queue is draining too slowly", async () => {
   expect(waiting.state).toBe("resolved");
 });
 
-describe("enter", () => {
+describe("tryAcquire", () => {
   test("accepts messages up to the maxMessages limit", () => {
     const limit = createQueueLimit({ ...wide, maxMessages: 3 });
     expect([1, 1, 1, 1].map((size) => limit.tryAcquire(size))).toEqual([true, true, true, false]);

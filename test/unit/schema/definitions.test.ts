@@ -31,7 +31,7 @@ describe("unwrapDefinition", () => {
   ])("returns %s unchanged", (input) => expect(unwrap(input)).toBe(input));
 });
 
-describe("sameDefinition", () => {
+describe("isSameDefinition", () => {
   test("falls back to string comparison for definitions that are nested too deeply", () => {
     const deep = "[".repeat(200_000) + "]".repeat(200_000);
     expect(isSameDefinition(deep, "{}")).toBe(false);

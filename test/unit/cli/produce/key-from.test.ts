@@ -221,7 +221,7 @@ describe("tabular input", () => {
   });
 });
 
-describe("lineKey", () => {
+describe("createKeyExtractor", () => {
   test("returns no key by default", () => {
     expect(createKeyExtractor({})(bytes("x")).key).toBeUndefined();
   });

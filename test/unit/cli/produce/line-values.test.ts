@@ -15,13 +15,13 @@ import { thrown } from "../../../support/outcomes.ts";
 const bytes = (text: string) => new TextEncoder().encode(text);
 const broken = Uint8Array.of(0x61, 0xff);
 
-describe("textIn", () => {
+describe("parseTextLine", () => {
   test.each(["", "a", " é ", "\ufeffa", "\0", "😀"])("decodes %j unchanged", (text) => {
     expect(parseTextLine(bytes(text))).toBe(text);
   });
 });
 
-describe("wholeNumberIn", () => {
+describe("parseIntegerLine", () => {
   test.each<[string, bigint]>([
     ["0", 0n],
     ["-7", -7n],
@@ -40,7 +40,7 @@ describe("wholeNumberIn", () => {
   });
 });
 
-describe("numberIn", () => {
+describe("parseNumberLine", () => {
   test.each<[string, number]>([
     ["0", 0],
     ["-0", -0],
@@ -79,7 +79,7 @@ describe("numberIn", () => {
   });
 });
 
-describe("jsonIn", () => {
+describe("parseJsonLine", () => {
   test.each(['{"a":[1,null]}', "5", '"x"', " true ", "null"])("parses %s", (text) => {
     expect(parseJsonLine(bytes(text))).toEqual(JSON.parse(text));
   });
@@ -105,7 +105,7 @@ test.each([
   expect(() => read(broken)).toThrow("invalid UTF-8");
 });
 
-describe("ofLines", () => {
+describe("toLineSchema", () => {
   test("encodes the parsed line using the wrapped schema", () => {
     const schema = toLineSchema(int64("n", { version: 3, register: "evolve" }), parseIntegerLine);
     expect(schema.encode(bytes("258"))).toEqual(Uint8Array.of(0, 0, 0, 0, 0, 0, 1, 2));

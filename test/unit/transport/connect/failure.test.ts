@@ -200,7 +200,7 @@ describe("toCallFailure", () => {
   });
 });
 
-describe("plainWords", () => {
+describe("formatCauses", () => {
   test("joins the messages in the cause chain without duplicates", () => {
     const inner = system("connect ECONNREFUSED 127.0.0.1:1", "ECONNREFUSED");
     expect(formatCauses(new Error("outer", { cause: new Error("connect ECONNREFUSED", { cause: inner }) }))).toBe(
