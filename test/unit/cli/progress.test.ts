@@ -75,7 +75,7 @@ describe("createProgress", () => {
   });
 });
 
-describe("summary", () => {
+describe("formatSummary", () => {
   test.each<[number, number, number, string]>([
     [0, 0, 0, "0 messages, 0 bytes, 0 messages/s"],
     [1, 1, 1_000, "1 message, 1 byte, 1 messages/s"],
