@@ -9,7 +9,7 @@ import { isAssignedTo, type TopicRecord } from "./state/metadata.ts";
 import { canCreationRace, createWithoutLock } from "./topics/creation-race.ts";
 import type { RequestedProducer } from "./topics/producer-request.ts";
 import { rewindLog } from "./topics/rewind-log.ts";
-import { loadTopic, type ProducerEntry, type Topic } from "./topics/topic.ts";
+import { loadTopic, type ProducerEntry, type Topic, type UnloadCause } from "./topics/topic.ts";
 import { createTopicRecord } from "./topics/topic-record.ts";
 import { hasFeature } from "./versions/features.ts";
 
@@ -22,11 +22,13 @@ export interface Broker {
   readonly loadedTopics: Map<string, Topic>;
   /** The length of each log that a query has opened, by topic. Used only by the bug `log-query-opens-stale-log`. */
   readonly staleLogs: Map<string, number>;
+  /** The topic name of each producer whose topic was deleted. A standalone broker does not unregister them. */
+  readonly staleProducers: Map<bigint, string>;
   /** Returns the log that an admin query reads, which is empty unless this broker serves the topic. */
   openLog(topic: string): Topic["log"];
   /** Loads a topic that is assigned to this broker. */
   load(record: TopicRecord): Topic;
-  unload(topic: string, cause?: "killed"): void;
+  unload(topic: string, cause?: UnloadCause): void;
   createProducer(request: RequestedProducer): bigint | Promise<bigint>;
   /** Stores a topic's metadata without assigning the topic to a broker, unless the topic exists. */
   createWithoutOwner(request: RequestedProducer): void;
@@ -54,6 +56,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
   // The topic of each producer and consumer ID. As in real brokers, IDs are looked up across all loaded topics.
   const producers = new Map<bigint, Topic>();
   const consumers = new Map<bigint, Topic>();
+  const staleProducers = new Map<bigint, string>();
   const staleLogs = new Map<string, number>();
   const topicsWithSecondLog = new WeakSet<Topic>();
 
@@ -175,6 +178,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
     index,
     loadedTopics,
     staleLogs,
+    staleProducers,
     openLog(name) {
       const topic = loadedTopics.get(name);
       if (!topic && faults.has("log-query-opens-stale-log") && !staleLogs.has(name)) {
@@ -188,6 +192,9 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
       loadedTopics.delete(name);
       for (const id of topic?.producers.keys() ?? []) {
         producers.delete(id);
+        if (standalone && cause === "deleted") {
+          staleProducers.set(id, name);
+        }
       }
       for (const [id, consumerTopic] of consumers) {
         if (consumerTopic === topic) {
@@ -230,11 +237,11 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
     },
     publish(message) {
       const { producerId, topicName } = message.msgId ?? panic("Message ID cannot be None");
-      const producerTopic = producers.get(producerId);
+      const producerTopic = producers.get(producerId)?.record.name ?? staleProducers.get(producerId);
       if (!producerTopic) {
         throw new ConnectError(`The producer with id ${producerId} does not exist`, Code.NotFound);
       }
-      if (checksProducerTopic && producerTopic.record.name !== topicName) {
+      if (checksProducerTopic && producerTopic !== topicName) {
         const reason = `The producer with id ${producerId} is not authorized for topic ${topicName}`;
         throw new ConnectError(reason, Code.PermissionDenied);
       }

@@ -199,6 +199,8 @@ export interface WebOptions {
  * - `"log-query-opens-stale-log"` (0.17 or later): a broker that is queried about the log of a topic that it does not
  *   serve opens that log as of the topic's last move. If the broker later becomes the owner, it continues from there, so
  *   subscriptions lose their backlog and skip new messages up to their cursors.
+ * - `"deleted-topic-keeps-cursors"`: a cluster keeps the cursors that have advanced since a deleted topic was last
+ *   loaded. On a new topic with the same name, those subscriptions skip messages up to their old cursors.
  */
 export type BrokerFault =
   | "unread-stream-blocks-topic"
@@ -227,7 +229,8 @@ export type BrokerFault =
   | "canceled-creation-orphans-topic"
   | "overlapping-creations-assign-twice"
   | "early-producer-opens-second-log"
-  | "log-query-opens-stale-log";
+  | "log-query-opens-stale-log"
+  | "deleted-topic-keeps-cursors";
 
 /**
  * Name of a broker RPC. In Danube 0.6 or later, `"GetSchema"` is the schema registry RPC. In earlier versions, it is

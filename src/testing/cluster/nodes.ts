@@ -100,7 +100,7 @@ export class BrokerNodes {
     record.secondOwner = undefined;
     for (const { broker } of this.all) {
       if (broker.loadedTopics.get(record.name)?.record === record) {
-        broker.unload(record.name);
+        broker.unload(record.name, "deleted");
       }
     }
   }
@@ -113,6 +113,7 @@ export class BrokerNodes {
     await Promise.all([node.server.stop(), node.admin?.stop()]);
     unloadAbruptly(node.broker);
     node.broker.staleLogs.clear();
+    node.broker.staleProducers.clear();
     this.#scheduleFailover(node);
   }
 

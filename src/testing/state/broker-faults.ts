@@ -35,6 +35,7 @@ export const faultRanges: Readonly<Record<BrokerFault, VersionRange>> = {
   "overlapping-creations-assign-twice": {},
   "early-producer-opens-second-log": {},
   "log-query-opens-stale-log": { from: "0.17" },
+  "deleted-topic-keeps-cursors": {},
 };
 
 /** Bugs that are part of the protocol, and are therefore enabled by the `generation` option. */
@@ -60,6 +61,7 @@ const optInFaults: readonly BrokerFault[] = [
   "overlapping-creations-assign-twice",
   "early-producer-opens-second-log",
   "log-query-opens-stale-log",
+  "deleted-topic-keeps-cursors",
 ];
 
 const faultNames = Object.keys(faultRanges) as readonly BrokerFault[];

@@ -60,6 +60,8 @@ export interface ClusterMetadata {
   readonly topics: Map<string, TopicRecord>;
   /** Topics that were deleted but are still served, because the deletion was sent to the wrong broker. */
   readonly orphanedTopics: Set<TopicRecord>;
+  /** The cursors of deleted topics, by topic and subscription. Used only by the bug `deleted-topic-keeps-cursors`. */
+  readonly leftoverCursors: Map<string, Map<string, bigint>>;
   readonly namespaces: Set<string>;
   readonly schemas: SchemaStore;
   /**
@@ -83,6 +85,7 @@ export function createMetadata(namespaces: readonly string[]): ClusterMetadata {
   return {
     topics,
     orphanedTopics,
+    leftoverCursors: new Map(),
     namespaces: new Set(["default", "system", ...namespaces]),
     schemas: createSchemaStore(),
     findBroker(topic) {

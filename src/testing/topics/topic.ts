@@ -21,6 +21,9 @@ export interface ProducerEntry {
   readonly exclusive: boolean;
 }
 
+/** Why a topic is unloaded, unless it moves. */
+export type UnloadCause = "killed" | "deleted";
+
 /** The runtime state of a topic that a broker has loaded. */
 export interface Topic {
   readonly record: TopicRecord;
@@ -50,7 +53,7 @@ export interface Topic {
   findConsumer(id: bigint): ConsumerEntry | undefined;
   stalls(): BugStall[];
   /** Closes the subscriptions and saves the log in the topic's record. A killed broker does not persist its cursors. */
-  unload(cause?: "killed"): void;
+  unload(cause?: UnloadCause): void;
 }
 
 /** Maximum number of messages that `messages()` returns per topic. Up to twice as many messages are kept in memory. */
@@ -59,7 +62,7 @@ const decoder = new TextDecoder();
 let acceptedCount = 0;
 
 export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, brokerIndex: number): Topic {
-  const { metadata, dispatch, observer } = clusterContext;
+  const { metadata, dispatch, observer, standalone } = clusterContext;
   // If two brokers load the same topic (see ClusterMetadata.findBroker), the second broker starts with an empty log.
   const log: TopicLog = record.log ?? { messages: [], cursors: new Map(), checkpoints: new Map() };
   record.log = undefined;
@@ -68,6 +71,7 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
   record.oldLog = undefined;
   const getCursors = () => (dispatch.faults.has("cursor-is-stored-late") ? record.storedCursors : log.cursors);
   const subscriptions = new Map<string, Subscription>();
+  const startOffsets = new Map<string, bigint>();
   const lock = new SubscriptionsLock();
   const skipFilter = dispatch.hasTasks ? createSkipFilter() : undefined;
 
@@ -96,6 +100,22 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
     }
   }
 
+  /** A real owner stores each cursor that has advanced when it closes a topic, even though the topic was deleted. */
+  function leaveCursorsBehind(): void {
+    const advanced = [...subscriptions.values()].filter(({ name, cursor }) => cursor() !== startOffsets.get(name));
+    metadata.leftoverCursors.set(record.name, new Map(advanced.map(({ name, cursor }) => [name, cursor()])));
+  }
+
+  for (const [name, cursor] of metadata.leftoverCursors.get(record.name) ?? []) {
+    record.usedSubscriptions.add(name);
+    if (record.reliable) {
+      log.cursors.set(name, cursor);
+      record.storedCursors.set(name, cursor);
+      reportLoss("deleted-topic-keeps-cursors", name, 0, Number(cursor));
+    }
+  }
+  metadata.leftoverCursors.delete(record.name);
+
   return {
     record,
     producers: new Map(),
@@ -116,6 +136,7 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
       const storedCursor = getCursors().get(name);
       // A new subscription starts at the next message. An existing one resumes at its cursor.
       const start = storedCursor ?? BigInt(log.messages.length);
+      startOffsets.set(name, start);
       const replayed = storedCursor === undefined ? [] : oldLog;
       if (record.usedSubscriptions.has(name)) {
         const end = Math.max(Number(start), replayed.length);
@@ -210,6 +231,9 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
       return undefined;
     },
     unload(cause) {
+      if (cause === "deleted" && record.reliable && !standalone && dispatch.faults.has("deleted-topic-keeps-cursors")) {
+        leaveCursorsBehind();
+      }
       for (const { name, cursor, close } of subscriptions.values()) {
         log.cursors.set(name, cursor());
         if (cause !== "killed") {
