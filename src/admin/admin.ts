@@ -87,6 +87,11 @@ export interface AdminTopics {
    * Deletes a topic, including its messages and subscriptions. Resolves with `false` if the topic does not exist. For a
    * partitioned topic, also deletes the dead-letter topics that brokers created, such as `{topic}-part-0-dlq`.
    *
+   * Stop the topic's producers and consumers first. A running producer recreates the topic. A cluster keeps the cursor
+   * of a connected consumer, so its subscription would skip messages on a new topic with the same name. To discard the
+   * other cursors, this method first tries to unsubscribe. If the deletion then fails, the error lists the removed
+   * subscriptions.
+   *
    * Rejects with `TOPIC_CONFLICT` if the deletion would affect another topic. This can happen in a cluster, where
    * brokers match topic names by prefix.
    *

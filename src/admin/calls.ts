@@ -35,15 +35,17 @@ export interface AdminCalls {
    *
    * @param resource The name of the affected resource, for use in error messages.
    * @param url The admin URL to call. Defaults to the discovered admin URL.
+   * @param signal Cancels the call.
    */
   call<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
     resource: string,
     url?: string,
+    signal?: AbortSignal,
   ): Promise<MessageShape<O>>;
   /** Returns a function that makes unary calls with the client's `RpcMethod` descriptors. */
-  createInvoker(resource: string, url?: string): RpcInvoker;
+  createInvoker(resource: string, url?: string, signal?: AbortSignal): RpcInvoker;
   /** Resolves a broker's advertised admin address to the URL to connect to. */
   resolveUrl(adminAddress: string): Promise<string>;
   close(): Promise<void>;
@@ -84,11 +86,17 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
   /** The cluster's brokers as last listed. They are tried if no configured URL responds. */
   let members: readonly BrokerInfo[] = [];
 
-  async function call<I, O>(rpc: RpcMethod<I, O>, request: I, resource: string, url: string): Promise<O> {
+  async function call<I, O>(
+    rpc: RpcMethod<I, O>,
+    request: I,
+    resource: string,
+    url: string,
+    signal = closing.signal,
+  ): Promise<O> {
     try {
-      const limits = { timeoutMs, signal: closing.signal, mayCreateTopic: rpc.name === "CreateTopic" };
+      const limits = { timeoutMs, signal, mayCreateTopic: rpc.name === "CreateTopic" };
       const attempt = () => brokers.unary(directTarget(url), rpc, request, limits);
-      return await unlessAborted(retryTokenFailures(attempt, timeoutMs, closing.signal), closing.signal);
+      return await unlessAborted(retryTokenFailures(attempt, timeoutMs, signal), closing.signal);
     } catch (reason) {
       throw closing.signal.aborted
         ? closedError("the admin client")
@@ -175,13 +183,13 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     discoveredUrl = undefined;
   }
 
-  const createInvoker: AdminCalls["createInvoker"] = (resource, url) => async (rpc, request) => {
+  const createInvoker: AdminCalls["createInvoker"] = (resource, url, signal) => async (rpc, request) => {
     const adminUrl = url ?? (await getAdminUrl());
     try {
-      return await call(rpc, request, resource, adminUrl);
+      return await call(rpc, request, resource, adminUrl, signal);
     } catch (error) {
       // Rediscover the admin URL on the next call, because the broker may have been replaced or upgraded.
-      if (!isBrokerResponse(error as DanubeError)) {
+      if (!signal?.aborted && !isBrokerResponse(error as DanubeError)) {
         resetAdminUrl();
       }
       throw error;
@@ -190,8 +198,8 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
 
   return {
     createInvoker,
-    call: (method, request, resource, url) =>
-      createInvoker(resource, url)(toRpcMethod(method), create(method.input, request)),
+    call: (method, request, resource, url, signal) =>
+      createInvoker(resource, url, signal)(toRpcMethod(method), create(method.input, request)),
     async resolveUrl(adminAddress) {
       const sourceUrl = await getAdminUrl();
       try {
@@ -206,6 +214,15 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
       brokers.close();
       sweeper.close();
     },
+  };
+}
+
+/** Returns a view of `calls` whose requests `signal` cancels. */
+export function withSignal(calls: AdminCalls, signal: AbortSignal): AdminCalls {
+  return {
+    ...calls,
+    call: (method, request, resource, url) => calls.call(method, request, resource, url, signal),
+    createInvoker: (resource, url) => calls.createInvoker(resource, url, signal),
   };
 }
 
@@ -236,7 +253,7 @@ function toRpcMethod<I extends DescMessage, O extends DescMessage>(
  * Repeats an admin request while the token function fails, for up to `timeoutMs`. No other failure is retried, because
  * the request may have been applied.
  */
-async function retryTokenFailures<T>(attempt: () => Promise<T>, timeoutMs: number, closing: AbortSignal): Promise<T> {
+async function retryTokenFailures<T>(attempt: () => Promise<T>, timeoutMs: number, signal: AbortSignal): Promise<T> {
   const backoff = exponentialBackoff({ maxMs: 500 });
   const deadline = now() + timeoutMs;
   for (let failures = 1; ; failures++) {
@@ -246,8 +263,8 @@ async function retryTokenFailures<T>(attempt: () => Promise<T>, timeoutMs: numbe
       if (!isTokenFailure(reason)) {
         throw reason;
       }
-      await sleep(Math.max(0, Math.min(backoff(failures), Math.ceil(deadline - now()))), closing);
-      if (now() >= deadline || closing.aborted) {
+      await sleep(Math.max(0, Math.min(backoff(failures), Math.ceil(deadline - now()))), signal);
+      if (now() >= deadline || signal.aborted) {
         throw reason;
       }
     }

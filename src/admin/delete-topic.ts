@@ -1,23 +1,49 @@
 import { DispatchStrategy, TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
-import { DanubeError } from "../errors.ts";
+import { DanubeError, isDanubeError } from "../errors.ts";
+import { detailsOf, withDetails } from "../lib/error-details.ts";
 import { sleep } from "../lib/timers.ts";
 import type { TopicSummary } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { hasErrorCode, matchesBrokerMessage } from "./errors.ts";
 import { listTopics, namespaceOf, selectTopicsToDelete, topicPropagationMs } from "./find-topics.ts";
+import { tryUnsubscribeAll } from "./unsubscribe.ts";
 
 const { createTopic, deleteTopic, unloadTopic } = TopicAdmin.method;
 
 /**
- * Deletes a topic from a cluster, retrying until none of its `parts` remains. One call may not be enough: brokers skip
- * partitions whose owner they cannot find by name prefix, and still report success. Brokers also need 50 ms to delete
- * each partition, and stop when the call's deadline expires.
+ * Deletes a topic from a cluster, starting with its subscriptions. An owner stores their cursors when it closes the
+ * deleted topic, so a new topic with the same name would skip messages up to those cursors.
  */
 export async function deleteFromCluster(
   calls: AdminCalls,
   topic: string,
   parts: readonly TopicSummary[],
 ): Promise<void> {
+  // Keep the subscriptions if the topic is likely to remain: brokers delete neither a single partition, nor one that has
+  // no owner.
+  const isDeletable = !topic.includes("-part-") && parts.every(({ broker }) => broker !== undefined);
+  const reliableParts = parts.filter(({ dispatch }) => dispatch === "reliable");
+  const removed = isDeletable ? await tryUnsubscribeAll(calls, reliableParts) : [];
+  try {
+    await deleteParts(calls, topic, parts);
+  } catch (error) {
+    throw removed.length > 0 && isDanubeError(error) ? withRemovedSubscriptions(error, removed) : error;
+  }
+}
+
+function withRemovedSubscriptions(error: DanubeError, removed: readonly string[]): DanubeError {
+  const { code, message, cause, retryable } = error;
+  const effect = `these subscriptions were already removed, with their backlog: ${removed.join(", ")}`;
+  const fix = "repeat the deletion, or recreate them to keep using the topic";
+  return withDetails(new DanubeError(code, `${message}; ${effect}; ${fix}`, { cause, retryable }), detailsOf(error));
+}
+
+/**
+ * Calls DeleteTopic, retrying until none of its `parts` remains. One call may not be enough: brokers skip
+ * partitions whose owner they cannot find by name prefix, and still report success. Brokers also need 50 ms to delete
+ * each partition, and stop when the call's deadline expires.
+ */
+async function deleteParts(calls: AdminCalls, topic: string, parts: readonly TopicSummary[]): Promise<void> {
   let pending = parts;
   let helpers: string[] = [];
   try {

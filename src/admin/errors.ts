@@ -20,7 +20,7 @@ const rules: readonly ErrorRule<string>[] = [
   // Brokers also report "active consumers" for a subscription that no consumer has used since the topic was loaded.
   { calls: ["Unsubscribe"], status: NotFound, text: /active consumers/i, code: "EXCLUSIVE_CONSUMER", action: "retry-limited", hint: "brokers also return this error if no consumer has connected since the topic was loaded, or if the subscription name was truncated at a slash" },
   { calls: ["SetSubscriptionFailurePolicy"], status: FailedPrecondition, code: "DISPATCH_MISMATCH" },
-  { calls: ["DeleteNamespace"], status: NotFound, text: /non empty/i, code: "TOPIC_CONFLICT", hint: "delete its topics first, and those of namespaces that start with this name, which brokers also count" },
+  { calls: ["DeleteNamespace"], status: NotFound, text: /non empty/i, code: "TOPIC_CONFLICT", hint: "delete its topics first, and those of namespaces that start with this name, which brokers also count; stop their producers and consumers beforehand" },
   { calls: ["GetNamespacePolicies", "DeleteNamespace"], status: NotFound, code: "NAMESPACE_NOT_FOUND" },
   { calls: ["DeleteRole"], status: FailedPrecondition, code: "PERMISSION_DENIED" },
   // No other broker is available to take over the topics.

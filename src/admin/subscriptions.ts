@@ -4,55 +4,21 @@ import {
   type SubscriptionFailurePolicy,
   TopicAdmin,
 } from "../../gen/danube_admin/danube_admin_pb.ts";
-import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOneOf, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
-import { forgetSubscription } from "../protocol/subscription-epochs.ts";
 import type { Plain } from "../wire/message.ts";
 import type { AdminSubscriptions, FailurePolicy } from "./admin.ts";
-import { adminAddressOf } from "./admin-address.ts";
-import { listRegisteredBrokers } from "./brokers.ts";
 import type { AdminCalls } from "./calls.ts";
 import { hasErrorCode } from "./errors.ts";
 import { checkTopicName, findTopic, listSubscriptionNames, type TopicPart } from "./find-topics.ts";
 import { createCursorMethods } from "./stored-messages.ts";
+import { unsubscribeFrom } from "./unsubscribe.ts";
 
-const {
-  explainConsumerStall,
-  getSubscriptionFailurePolicy,
-  listSubscriptions,
-  setSubscriptionFailurePolicy,
-  unsubscribe,
-} = TopicAdmin.method;
+const { explainConsumerStall, getSubscriptionFailurePolicy, listSubscriptions, setSubscriptionFailurePolicy } =
+  TopicAdmin.method;
 
 export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions {
   const { call } = calls;
-
-  /**
-   * Deletes a subscription from one topic or partition. Only the topic's owner can do this, and other brokers respond
-   * with an "active consumers" error. After that error, the call is retried on every broker.
-   */
-  async function unsubscribeFrom(topic: string, subscription: string): Promise<void> {
-    const sendUnsubscribe = (url?: string) =>
-      call(unsubscribe, { topic, subscription }, `${subscription} on ${topic}`, url);
-    try {
-      await sendUnsubscribe();
-    } catch (error) {
-      if (!hasErrorCode(error, "EXCLUSIVE_CONSUMER")) {
-        throw error;
-      }
-      const brokers = await listRegisteredBrokers(calls).catch((reason) => {
-        throw hasErrorCode(reason, "PERMISSION_DENIED") ? withOwnerHint(error) : reason;
-      });
-      const candidates = brokers.length > 1 ? brokers : [];
-      // Only the owner can succeed, so there is no need to wait for a broker that is down.
-      await Promise.any(
-        candidates.map(async (broker) => sendUnsubscribe(await calls.resolveUrl(adminAddressOf(broker)))),
-      ).catch(({ errors }: AggregateError) => {
-        throw errors.find((reason) => !hasErrorCode(reason, "EXCLUSIVE_CONSUMER")) ?? error;
-      });
-    }
-  }
 
   async function fetchPolicy(topic: string, subscription: string): Promise<SubscriptionFailurePolicy | undefined> {
     return (await call(getSubscriptionFailurePolicy, { topic, subscription }, topic)).failurePolicy;
@@ -113,8 +79,7 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
       const mayExistOn = (part: TopicPart) => mayHaveSubscription(part, subscription);
       for (const part of (await mayExistOn({ topic })) ? [{ topic }] : await findTopic(calls, topic)) {
         if (await mayExistOn(part)) {
-          await unsubscribeFrom(part.topic, subscription);
-          forgetSubscription(part.topic, subscription);
+          await unsubscribeFrom(calls, part.topic, subscription);
           found = true;
         }
       }
@@ -158,11 +123,6 @@ function falseIfUnsupported(error: unknown): false {
     throw error;
   }
   return false;
-}
-
-function withOwnerHint({ code, message, cause, retryable }: DanubeError): DanubeError {
-  const hint = "another broker may own the topic, but finding it requires the ManageBroker permission";
-  return new DanubeError(code, `${message}; ${hint}`, { cause, retryable });
 }
 
 const backoffStrategies = { fixed: Backoff.Fixed, exponential: Backoff.Exponential } as const;

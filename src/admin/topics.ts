@@ -47,7 +47,10 @@ export function createAdminTopics(calls: AdminCalls, onGrowth?: GrowthListener):
       !(await listServedTopics(broker)).some((summary) => summary.topic === topic)
     ) {
       const cause = `cannot modify ${topic}: brokers confuse it with ${conflicting.topic} and would damage that topic`;
-      throw new DanubeError("TOPIC_CONFLICT", `${cause}; keep both, or delete that topic first`);
+      throw new DanubeError(
+        "TOPIC_CONFLICT",
+        `${cause}; keep both, or stop its producers and consumers and delete that topic first`,
+      );
     }
   }
 
@@ -203,7 +206,7 @@ export function createAdminTopics(calls: AdminCalls, onGrowth?: GrowthListener):
       if (other) {
         throw new DanubeError(
           "TOPIC_CONFLICT",
-          `deleting ${topic} would also delete ${other.topic}; delete that topic first`,
+          `deleting ${topic} would also delete ${other.topic}; stop its producers and consumers and delete that topic first`,
         );
       }
       if (first.topic === topic) {

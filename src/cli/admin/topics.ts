@@ -104,7 +104,8 @@ export const deleteTopic: WithSummary<Command> = {
   ...defineCommand({
     name: "topics delete",
     arguments: ["TOPIC"],
-    description: "Delete a topic, with its messages and subscriptions. Does nothing if the topic does not exist.",
+    description:
+      "Delete a topic, with its messages and subscriptions. Stop its producers and consumers first: a producer recreates the topic, and a cluster keeps the cursor of a connected consumer. Does nothing if the topic does not exist.",
     options: removeOptions,
     run: (values, [topic = ""]) =>
       remove(values, {
