@@ -1,5 +1,6 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { DispatchStrategy, TopicAdmin, type TopicInfo } from "../../../gen/danube_admin/danube_admin_pb.ts";
+import { sleep } from "../../lib/timers.ts";
 import type { Plain } from "../../wire/message.ts";
 import { resolveIntent } from "../state/intents.ts";
 import { isAssignedTo, type TopicRecord } from "../state/metadata.ts";
@@ -16,6 +17,11 @@ const codeDescriptions: { readonly [code in Code]?: string } = {
   [Code.AlreadyExists]: "Some entity that we attempted to create already exists",
   [Code.Unavailable]: "The service is currently unavailable",
 };
+
+/** A real cluster deletes one partition after another, so clients see a part of the topic in between. */
+const partitionDeletionMs = 40;
+/** Further partitions are deleted without a delay, to keep tests with large topics fast. */
+const maxDelayedDeletions = 5;
 
 export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceOptions): void {
   const { clusterContext, cluster, intercept } = options;
@@ -70,7 +76,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
     }
   }
 
-  function removeFromCluster(name: string): void {
+  async function removeFromCluster(name: string): Promise<void> {
     if (name.includes("-part-")) {
       throw new Error(
         `Cannot delete individual partition '${name}'. Delete the base topic instead (e.g., if partition is '/default/mytopic-part-0', delete '/default/mytopic').`,
@@ -81,7 +87,10 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
     if (partitions.length === 0 && metadata.findBroker(name) === undefined) {
       throw new Error(`Unable to find topic: ${name}`);
     }
-    for (const topic of partitions.length > 0 ? partitions : [name]) {
+    for (const [index, topic] of (partitions.length > 0 ? partitions : [name]).entries()) {
+      if (index > 0 && index <= maxDelayedDeletions) {
+        await sleep(partitionDeletionMs);
+      }
       const brokerIndex = metadata.findBroker(topic);
       // Partitions without a broker are silently skipped.
       if (brokerIndex !== undefined) {
@@ -115,9 +124,9 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
     ),
   );
   router.rpc(method.deleteTopic, ({ name }, context) =>
-    intercept("DeleteTopic", context, () => {
+    intercept("DeleteTopic", context, async () => {
       try {
-        (standalone ? remove : removeFromCluster)(name);
+        await (standalone ? remove : removeFromCluster)(name);
         return { success: true };
       } catch (error) {
         throw new ConnectError(`Unable to delete the topic ${name} due to ${(error as Error).message}`, Code.NotFound);
