@@ -31,6 +31,19 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
   return undefined;
 }
 
+/**
+ * The abort reason for work whose result is no longer needed, such as a prefetch of an operation that has completed.
+ * Unlike a timeout or an application's abort, it does not suggest that a broker is slow.
+ */
+export const noLongerNeeded: Error = /* @__PURE__ */ Object.assign(new Error("the operation has ended"), {
+  name: "AbortError",
+});
+
+/** Returns the reason for aborting work that depends on `signal`. An application's own reason is not passed on. */
+export function inheritedReason(signal: AbortSignal | undefined): Error | undefined {
+  return signal?.reason === noLongerNeeded ? noLongerNeeded : undefined;
+}
+
 /** Resolves when one of the signals is aborted. */
 export async function untilAborted(...signals: AbortSignal[]): Promise<void> {
   const cleanups: ((() => void) | undefined)[] = [];
@@ -67,7 +80,7 @@ export class LazyAbortController {
   async withSignal<T>(operation: (signal: AbortSignal) => Promise<T>): Promise<T> {
     this.#controller ??= new AbortController();
     if (this.#isEnded) {
-      this.#controller.abort();
+      this.#controller.abort(noLongerNeeded);
     }
     this.#refCount++;
     try {
@@ -81,6 +94,6 @@ export class LazyAbortController {
 
   end(): void {
     this.#isEnded = true;
-    this.#controller?.abort();
+    this.#controller?.abort(noLongerNeeded);
   }
 }

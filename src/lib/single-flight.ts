@@ -1,4 +1,4 @@
-import { unlessAborted } from "./abort.ts";
+import { inheritedReason, noLongerNeeded, unlessAborted } from "./abort.ts";
 
 /**
  * Deduplicates concurrent calls: callers with the same key share one run of `operation`. Results are not cached. A
@@ -44,7 +44,7 @@ export function singleFlight<K, V>(): SingleFlight<K, V> {
         if (running.get(key) === flight) {
           running.delete(key);
         }
-        flight.controller.abort();
+        flight.controller.abort(signal?.aborted ? inheritedReason(signal) : noLongerNeeded);
       }
     }
   };

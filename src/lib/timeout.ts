@@ -1,4 +1,4 @@
-import { onAbort, unlessAborted } from "./abort.ts";
+import { inheritedReason, noLongerNeeded, onAbort, unlessAborted } from "./abort.ts";
 import { clearTimeout, now, setTimeout } from "./time.ts";
 import { maxTimerMs } from "./timers.ts";
 
@@ -73,14 +73,13 @@ export function createTimeLimit(
   signals: readonly (AbortSignal | undefined)[],
 ): TimeLimit {
   const controller = new AbortController();
-  const abort = () => controller.abort();
   let isExpired = false;
   // Avoid AbortSignal.any, which in Node 24 leaks memory for as long as any of its source signals is alive.
-  const cleanups = signals.map((signal) => onAbort(signal, abort));
+  const cleanups = signals.map((signal) => onAbort(signal, () => controller.abort(inheritedReason(signal))));
   cleanups.push(
     startTimer(() => {
       isExpired = true;
-      abort();
+      controller.abort();
     }),
   );
   return {
@@ -90,7 +89,7 @@ export function createTimeLimit(
       for (const cleanup of cleanups) {
         cleanup?.();
       }
-      abort();
+      controller.abort(noLongerNeeded);
     },
   };
 }

@@ -3,6 +3,7 @@ import type { Message } from "../consumer/message.ts";
 import { deleteSubscription } from "../consumer/provisioning/delete-subscription.ts";
 import type { Subscribe, Subscription } from "../consumer/subscription.ts";
 import { DanubeError } from "../errors.ts";
+import { noLongerNeeded } from "../lib/abort.ts";
 import { detailsOf } from "../lib/error-details.ts";
 import { now } from "../lib/time.ts";
 import { maxTimeoutMs } from "../transport/broker-transport.ts";
@@ -273,7 +274,7 @@ export class ReplyInbox {
   }
 
   async close(): Promise<void> {
-    this.#closing.abort();
+    this.#closing.abort(noLongerNeeded);
     await this.#skipping;
     this.#previous?.requests.clear();
     this.#removePreviousIfUnused();

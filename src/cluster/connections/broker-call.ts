@@ -1,5 +1,5 @@
 import { closedError } from "../../errors.ts";
-import { onAbort } from "../../lib/abort.ts";
+import { inheritedReason, onAbort } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import type { BrokerTransport, Cancelable, Metadata, UnaryCallHandle } from "../../transport/broker-transport.ts";
@@ -246,7 +246,7 @@ export function runAbortable<T>(
     const call = createCall(resolve, reject);
     stopListening = onAbort(signal, () => {
       call.cancel();
-      reject(new CallFailure("aborted", "the call was aborted"));
+      reject(new CallFailure("aborted", "the call was aborted", { cause: inheritedReason(signal) }));
     });
     if (!signal?.aborted) {
       call.begin();

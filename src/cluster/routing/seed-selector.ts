@@ -1,3 +1,4 @@
+import { noLongerNeeded } from "../../lib/abort.ts";
 import { hedge } from "../../lib/hedge.ts";
 import { now } from "../../lib/time.ts";
 import { CallFailure, copyWithMessage, type FailureKind } from "../../transport/call-failure.ts";
@@ -56,9 +57,12 @@ export function createSeeds(urls: readonly string[], lastResponses: LastResponse
         queries.latestAt = queriedAt;
         outage.pendingQueries.set(url, queries);
         const response = await query(url).catch((reason) => {
-          const { kind, message } = reason as Partial<CallFailure>;
+          const { kind, message, cause } = reason as Partial<CallFailure>;
           if (kind === "aborted") {
-            rotateSeeds(url, queriedAt);
+            // Seeds disagree about a topic with two owners, so a healthy one must not be left.
+            if (cause !== noLongerNeeded) {
+              rotateSeeds(url, queriedAt);
+            }
           } else if (kind === "status" && !isBrokerLost(reason) && !isHttpFailure(reason)) {
             resetOutage();
           } else if (kind) {

@@ -1,5 +1,6 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { noLongerNeeded } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import { awaitAdmin } from "../../protocol/optional-query.ts";
@@ -97,7 +98,7 @@ export function createRepairedConsumer(
       return repairer.consumer.pause(resumed, isBusy);
     },
     close() {
-      closing.abort();
+      closing.abort(noLongerNeeded);
       closed ??= repairer.close();
       return closed;
     },

@@ -1,5 +1,5 @@
 import type { Owner } from "../../cluster/routing/ownership.ts";
-import { unlessAborted, untilAborted } from "../../lib/abort.ts";
+import { noLongerNeeded, unlessAborted, untilAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import { mayBeBlocked, probeSubscription } from "../../protocol/subscription-probe.ts";
@@ -62,7 +62,7 @@ export class SubscriptionWatcher {
       this.#readySince(),
     );
     this.#schedule = new RepairSchedule(this.#evidence, watched);
-    this.#stopping.abort();
+    this.#stopping.abort(noLongerNeeded);
   }
 
   /**
@@ -152,7 +152,7 @@ export class SubscriptionWatcher {
 
   /** Stops watching. Resolves when a repair in progress has ended and the witness has been deleted. */
   async stop(): Promise<void> {
-    this.#stopping.abort();
+    this.#stopping.abort(noLongerNeeded);
     const stopped = this.#watching.then(() => this.#closeWitness());
     // A later `onAttached` must not open its witness first.
     this.#watching = stopped;
@@ -173,7 +173,7 @@ export class SubscriptionWatcher {
   }
 
   #restart(): void {
-    this.#stopping.abort();
+    this.#stopping.abort(noLongerNeeded);
     this.#stopping = new AbortController();
     const { signal } = this.#stopping;
     this.#watching = this.#watching.then(() => this.#watchWithRetries(signal));

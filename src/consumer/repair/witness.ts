@@ -1,5 +1,6 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import { isDanubeError } from "../../errors.ts";
+import { noLongerNeeded } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import type { Delivery } from "../delivery.ts";
@@ -79,7 +80,7 @@ export class Witness {
     this.#current = undefined;
     if (retired) {
       const { name } = retired;
-      retired.closing.abort();
+      retired.closing.abort(noLongerNeeded);
       this.#trackDeletion(this.#delete(retired).catch((error) => this.#context.reportFailure(`delete ${name}`, error)));
     }
   }
