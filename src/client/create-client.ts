@@ -165,7 +165,7 @@ export function createClient(setup: ClientSetup): Client {
     danube,
     scope,
     createProducerHandle,
-    resumeProducer: producers.resume,
+    resumeProducer: (parts) => producers.resume(parts, consumers.subscriptionHooks),
     isBusy,
     lastActiveAt: cluster.stalls.sampledAt,
   };

@@ -64,7 +64,8 @@ export function lazyProducer<T>(danube: Pick<Danube, "createProducer">, options:
   const scopes = (danube as { [scopesKey]?: ClientScopes })[scopesKey] ?? createFallbackScopes();
   const resolved = resolveProducerOptions(options, scopes.options);
   checkRegistryProperties(resolved.schema);
-  const userOptions = { ...options };
+  const { subscriptions, create } = resolved;
+  const userOptions = { ...options, ...(subscriptions && { subscriptions }), ...(create && { create }) };
   const producers = new WeakMap<ClientScope, ScopedProducer<T>>();
   let isPrepared = false;
   let isClosed = false;

@@ -30,9 +30,9 @@ export interface Cluster {
   readonly waitForNewOwner: Lookups["waitForNewOwner"];
   /** Queries the seeds for a topic's partition layout. Rejects with `CallFailure`. */
   queryLayout(topic: string, signal: AbortSignal): Promise<TopicLayout>;
-  readonly creations: TopicCreations;
+  readonly topicCreations: TopicCreations;
   readonly newTopics: NewTopics;
-  readonly markSettled: Lookups["markSettled"];
+  readonly settleAndCheckOwners: Lookups["settleAndCheckOwners"];
   readonly waits: TopicWaits;
   readonly failovers: FailoverRecords;
   readonly brokers: BrokerClient;
@@ -114,8 +114,8 @@ export function createCluster(
   }
   const { newTopics } = clientState;
   const waits = createTopicWaits();
-  const creations = createTopicCreations(newTopics, creationState);
-  const { lookup, markSettled, waitForNewOwner } = createLookups({
+  const topicCreations = createTopicCreations(newTopics, creationState);
+  const { lookup, settleAndCheckOwners, waitForNewOwner } = createLookups({
     ...options,
     seeds,
     addressing,
@@ -136,9 +136,9 @@ export function createCluster(
     ownership,
     waitForNewOwner,
     queryLayout,
-    creations,
+    topicCreations,
     newTopics,
-    markSettled,
+    settleAndCheckOwners,
     waits,
     failovers: clientState.failovers,
     brokers,

@@ -200,6 +200,7 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
     const options = {
       isNameUnique,
       isDisposable,
+      needsSettledOwner: this.context.isInternal,
       hasAdmin: admin !== undefined,
       type,
       keys,

@@ -228,7 +228,7 @@ export class PartitionSet {
     });
   }
 
-  /** Runs a creation when it is its turn. The next one starts once this topic is assigned and only has to settle. */
+  /** Runs a creation when it is its turn. The next one starts once this topic is assigned and only has to be loaded. */
   async #limitCreations(signal: AbortSignal, create: () => Promise<void>): Promise<void> {
     const { cluster, lock } = this.#host.context;
     let creation: Promise<void> | undefined;

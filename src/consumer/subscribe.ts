@@ -146,19 +146,18 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     await waitFor(drainBackgroundTasks(), Math.max(minCleanupMs, remainingMs() ?? defaultCleanupMs));
   }
 
-  const subscribeForProducer: Subscribe = (subscribeOptions) => {
-    unsubscribed?.delete(subscribeOptions.topic);
-    return sharedContext.subscribe(subscribeOptions);
-  };
-  const setup = { ...client, subscribe: subscribeForProducer, creations: new Map() };
+  const setup = { ...client, subscribe: sharedContext.subscribe, subscriptionCreations: new Map() };
   return {
     subscribe,
     subscriptionHooks: {
       checkSupport: (producerOptions, signal) => checkSubscriptionSupport(setup, producerOptions, signal),
       prefetchSubscriptions: (producerOptions, signal) =>
         prefetchSubscriptions(client.cluster, producerOptions, signal),
-      createMissing: (producerOptions, topic, signal) =>
-        createMissingSubscriptions(setup, producerOptions, topic, signal),
+      async createMissing(producerOptions, topic, signal) {
+        const checks = await createMissingSubscriptions(setup, producerOptions, topic, signal);
+        unsubscribed?.delete(producerOptions.topic);
+        return checks;
+      },
       isSubscribing: (topic) => [...opening].some((consumer) => consumer.topic === topic),
       onTopicCreated: (topic, partitions) => unsubscribed?.add(topic, partitions),
       onFirstSend: (topic) => unsubscribed?.onSend(topic),

@@ -7,7 +7,7 @@ import type { ProducerStateStore } from "./cache/snapshot.ts";
 import type { WatchGrowth } from "./diagnostics/growth-watcher.ts";
 import { type SendOutages, SendStalls } from "./diagnostics/send-stalls.ts";
 import { createProducerHandle, createSequenceState, type ProducerHandle, type ProducerParts } from "./handle.ts";
-import type { SendAttemptHook, SubscriptionHooks } from "./hooks.ts";
+import type { InternalSubscription, SendAttemptHook, SubscriptionHooks } from "./hooks.ts";
 import {
   type CloseOptions,
   type ProducerOptions,
@@ -20,6 +20,7 @@ import { createAccessControl } from "./setup/access.ts";
 import { createTopic } from "./setup/initialize.ts";
 import { releaseTopicProducers, resumeTopicProducers, stateOf, type TopicProducers } from "./setup/partition-set.ts";
 import { purposeOf } from "./setup/purpose.ts";
+import { restoreWhenMissing } from "./setup/topic-restorer.ts";
 import { createTopicSetups } from "./setup/topic-setups.ts";
 import { createProducerTracker } from "./tracker.ts";
 import type { ProducerStatus } from "./types.ts";
@@ -27,9 +28,13 @@ import type { ProducerStatus } from "./types.ts";
 /** Creates, tracks and closes the producers of one client. */
 export interface Producers {
   /** Implements `createProducer`. The `hooks` argument is required if the `subscriptions` option is used. */
-  create<T>(options: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>>;
+  create<T>(
+    options: ProducerOptions<T>,
+    hooks?: SubscriptionHooks,
+    subscription?: InternalSubscription,
+  ): Promise<ProducerHandle<T>>;
   /** Resumes a producer that another request of a Worker created. Does no I/O. */
-  resume<T>(parts: ProducerParts): ProducerHandle<T>;
+  resume<T>(parts: ProducerParts, hooks?: SubscriptionHooks): ProducerHandle<T>;
   /** Creates a topic if it is missing. */
   createTopic(options: ProducerOptions): Promise<void>;
   status(): ProducerStatus[];
@@ -60,7 +65,11 @@ export function createProducers(
   // Workers do not use weak references: finalizers run outside any request, and producers end with their request.
   const tracker = createProducerTracker(memoryCache === undefined);
 
-  async function create<T>(userOptions: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>> {
+  async function create<T>(
+    userOptions: ProducerOptions<T>,
+    hooks?: SubscriptionHooks,
+    subscription?: InternalSubscription,
+  ): Promise<ProducerHandle<T>> {
     const options = resolveProducerOptions(userOptions, context.options);
     // The caller may reuse the object while the producer is being set up.
     const watchedOptions = {
@@ -88,6 +97,7 @@ export function createProducers(
     if (topicProducers.partitions > 0 && !watchedOptions.route) {
       options.route = routeFor(options.topic);
     }
+    restoreWhenMissing(topicProducers, { context, setups, options, hooks, subscription });
     const growth = watchGrowth(watchedOptions, topicProducers);
     const parts = { options, topicProducers, sequenceState: createSequenceState(), growth };
     const handle = createProducerHandle<T>(context, parts, hooks?.onFirstSend);
@@ -105,11 +115,12 @@ export function createProducers(
     return topicProducers;
   }
 
-  function resume<T>(parts: ProducerParts): ProducerHandle<T> {
+  function resume<T>(parts: ProducerParts, hooks?: SubscriptionHooks): ProducerHandle<T> {
     const { options, topicProducers: original } = parts;
     throwIfClosed();
     const releaseAccess = acquireAccess(options.topic, options.access);
     const topicProducers = resumeTopicProducers(context, options, stateOf(original));
+    restoreWhenMissing(topicProducers, { context, setups, options, hooks });
     const handle = createProducerHandle<T>(context, { ...parts, topicProducers });
     tracker.add(handle, releaseAccess);
     return handle;

@@ -42,6 +42,8 @@ export interface ProducedTopic {
   readonly partitions: number;
   /** Names of the topics and partitions that this client has created, and that may lack subscriptions. */
   readonly created: ReadonlySet<string>;
+  /** Whether a running producer has found the topic missing, so that it is new even if another client created it. */
+  readonly wasMissing: boolean;
   readonly prefetched: PrefetchedSubscriptions;
 }
 
@@ -55,3 +57,9 @@ export interface PrefetchedSubscriptions {
 
 /** Checks to run before the first message to a partition, by partition name. They never reject. */
 export type FirstSendChecks = ReadonlyMap<string, () => Promise<void>>;
+
+/** A subscription that the client has created before an internal producer, and that a restored topic needs again. */
+export interface InternalSubscription {
+  readonly name: string;
+  create(signal: AbortSignal): Promise<void>;
+}

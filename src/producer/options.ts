@@ -262,6 +262,8 @@ export interface ResolvedProducerOptions {
   createTimeoutMs: number;
   sendTimeoutMs: number;
   signal: AbortSignal | undefined;
+  /** Set for a producer that only creates its topic. It does not wait until the topic has settled. */
+  isTemporary?: true;
 }
 
 export function resolveProducerOptions<T>(
@@ -335,7 +337,13 @@ export function resolveProducerOptions<T>(
   if (create) {
     checkOptions('"create"', create, ["intent"]);
   }
-  return { ...withDefaults, schema, ...resolveDispatch(options) };
+  return {
+    ...withDefaults,
+    ...resolveDispatch(options),
+    // Copied, because the caller may change these objects during the setup, or before the topic is restored.
+    subscriptions: subscriptions?.map(({ name, type }) => ({ name, type })),
+    create: create && { intent: create.intent },
+  };
 }
 
 /** Determines the dispatch strategy. An intent implies a strategy, and `subscriptions` implies reliable dispatch. */

@@ -1,8 +1,11 @@
 import type { SchemaReference } from "../../gen/danube/danube_api_wire.ts";
+import { listVersions } from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
+import type { Target } from "../cluster/connections/connection-pool.ts";
 import { classify } from "../cluster/errors/error-table.ts";
+import { timeLimit } from "../lib/timeout.ts";
 import { createRegistry, type Registry } from "./registry.ts";
-import { createSchemaResolver, type SchemaResolver } from "./resolve.ts";
+import { createSchemaResolver, type ResolvedSchema, type SchemaResolver } from "./resolve.ts";
 
 /** A client's access to the schema registry, with a cache of resolved schemas. */
 export interface RegistryClient {
@@ -18,7 +21,14 @@ export interface RegistryClient {
     isNew: boolean,
     create: (reference: SchemaReference) => Promise<T>,
   ): Promise<T>;
+  /**
+   * Whether a broker reports that the subject has another ID, or no longer has the version. Resolves with `false` if
+   * the query fails or takes more than a second.
+   */
+  isStale(schema: ResolvedSchema, broker: Target): Promise<boolean>;
 }
+
+const staleCheckTimeoutMs = 1_000;
 
 /** Creates a {@link RegistryClient} without performing I/O. */
 export function createRegistryClient(cluster: Cluster): RegistryClient {
@@ -38,6 +48,15 @@ export function createRegistryClient(cluster: Cluster): RegistryClient {
       const created = await attempt();
       // A topic created by a standalone broker has no subject yet. The second CreateProducer call attaches it.
       return isNew ? attempt() : created;
+    },
+    isStale({ schemaId, version, reference: { subject } }, broker) {
+      // Independent of the caller's signal, because an aborted check would confirm a stale ID.
+      const { signal, end } = timeLimit(staleCheckTimeoutMs, cluster.closed);
+      return cluster.brokers
+        .unary(broker, listVersions, { subject }, { timeoutMs: cluster.attemptTimeoutMs, signal })
+        .then(({ versions }) => !versions.some((listed) => listed.schemaId === schemaId && listed.version === version))
+        .catch(() => false)
+        .finally(end);
     },
   };
 }

@@ -41,6 +41,7 @@ export function createTopicSchemas(cluster: Cluster, registry: Registry, protoco
     return retryOnOwner(cluster, {
       topic,
       signal,
+      needsSettledOwner: true,
       call: ({ target }) => call(target),
       classify: (reason, owner) => classifyRegistryError(owner ? name : "TopicLookup", reason, topic),
     });

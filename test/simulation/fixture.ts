@@ -24,6 +24,17 @@ export async function setUp(sim: Simulation, options: BrokerOptions = {}): Promi
   return { cluster, app, danube: app.connect(), admin: app.connectAdmin() };
 }
 
+/** Stops a cluster, and starts one without its data at the same addresses. */
+export async function replaceWithEmpty(
+  sim: Simulation,
+  cluster: SimulatedCluster,
+  options: BrokerOptions = {},
+): Promise<SimulatedCluster> {
+  await cluster.close();
+  await sim.sleep(1_500);
+  return sim.startCluster({ generation: "0.19", ...options, port: Number(new URL(cluster.urls[0] as string).port) });
+}
+
 /** Returns the bugs of a version, including those that the embedded broker emulates only by name. */
 export function allBugsOf(version: Version): BrokerFault[] {
   // Tests move a topic to store its cursor. An upload during that move would keep the cursor inside the log.

@@ -55,7 +55,7 @@ export function createBrokerClient({
   const pool = createConnectionPool({ ...options, lastResponses });
   let closed = false;
   const context: CallContext = { pool, credentials, headers: createHeaders(), isClosed: () => closed };
-  const creations = createUninterruptedCalls();
+  const uninterruptedCalls = createUninterruptedCalls();
 
   function unary<I, O>(
     target: Target,
@@ -97,7 +97,7 @@ export function createBrokerClient({
         return unary(target, rpc, request, options);
       }
       let onFailure: ((reason: unknown) => void) | undefined;
-      return creations.run(target.url, options, (limits, onSending) =>
+      return uninterruptedCalls.run(target.url, options, (limits, onSending) =>
         unary(target, rpc, request, limits, () => {
           onSending();
           onFailure ??= options.onCreating?.();
@@ -107,13 +107,13 @@ export function createBrokerClient({
         }),
       );
     },
-    finishCreations: creations.finish,
+    finishCreations: uninterruptedCalls.finish,
     isTransferring: pool.isTransferring,
     status: pool.status,
     lastResponse: (target) => lastResponseOf(lastResponses, target),
     close() {
       closed = true;
-      creations.close();
+      uninterruptedCalls.close();
       pool.close();
     },
   };

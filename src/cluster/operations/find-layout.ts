@@ -43,7 +43,7 @@ export async function waitForPartitions(
   return waitForPartitions(cluster, topic, latest, expected, signal);
 }
 
-/** Makes the lookups of a topic that has just appeared, or of its partitions, wait until they have settled. */
+/** Records that a topic has just appeared, so that it or its partitions have yet to settle. */
 export function suspectNew({ newTopics }: Cluster, topic: string, layout: TopicLayout): void {
   for (const name of brokerTopicNames(topic, partitionCount(layout))) {
     newTopics.suspect(name);

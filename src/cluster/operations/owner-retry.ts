@@ -1,4 +1,5 @@
 import type { DanubeError } from "../../errors.ts";
+import { now } from "../../lib/time.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Classification } from "../errors/error-table.ts";
 import { recover } from "../errors/recovery.ts";
@@ -10,6 +11,8 @@ export interface OwnerCall<T> {
   topic: string;
   /** Stops the retries when aborted. */
   signal: AbortSignal;
+  /** Whether the call waits until a new topic has settled; see routing/new-topics.ts. */
+  needsSettledOwner?: boolean | undefined;
   /** Sends the call to the currently known owner. */
   call(owner: Owner): Promise<T>;
   /** Classifies a failure. `owner` is `undefined` if the lookup failed. */
@@ -20,13 +23,14 @@ export interface OwnerCall<T> {
 
 /** Calls the topic's owner and retries transient failures, following the topic if it moves. */
 export function retryOnOwner<T>(
-  { ownership, backoff, events }: Cluster,
-  { topic, signal, call, classify, onRetry }: OwnerCall<T>,
+  cluster: Cluster,
+  { topic, signal, needsSettledOwner, call, classify, onRetry }: OwnerCall<T>,
 ): Promise<T> {
+  const { ownership, backoff, events } = cluster;
   let owner: Owner | undefined;
   const attempt = async () => {
     owner = undefined;
-    owner = await ownership.owner(topic, signal);
+    owner = await (needsSettledOwner ? findSettledOwner(cluster, topic, signal) : ownership.owner(topic, signal));
     return call(owner);
   };
   return recover(attempt, {
@@ -38,4 +42,20 @@ export function retryOnOwner<T>(
     invalidateRoute: (error) => owner && ownership.invalidate(owner, error),
     onRetry,
   });
+}
+
+/** Looks up a topic's owner. If the topic is new, waits until it has settled, and looks again. Does not retry. */
+export async function findSettledOwner(
+  { ownership, newTopics, waits }: Cluster,
+  topic: string,
+  signal: AbortSignal,
+): Promise<Owner> {
+  for (;;) {
+    const startedAt = now();
+    const owner = await ownership.owner(topic, signal);
+    if (!owner.assigned || !newTopics.mayChangeOwner(topic)) {
+      return owner;
+    }
+    await waits.until(topic, newTopics.settledAt(topic), signal, now() - startedAt);
+  }
 }

@@ -40,10 +40,10 @@ export interface LookupOptions extends Omit<AddressResolverOptions, "seeds"> {
 }
 
 export interface Lookups {
-  /** Waits until a new topic has settled; see new-topics.ts. */
+  /** Waits until a new topic is loaded, but not until it has settled; see new-topics.ts. */
   readonly lookup: Lookup;
-  /** Records that the client starts to use a topic. If it is new, looks for a second owner in the background. */
-  markSettled(topic: string): void;
+  /** Marks a topic as settled. If it was new, looks for a second owner in the background. */
+  settleAndCheckOwners(topic: string): void;
   /** Polls the other brokers until one takes over from an unresponsive owner; see owner-poll.ts. */
   waitForNewOwner(owner: Owner, signal: AbortSignal): Promise<Owner | undefined>;
 }
@@ -148,15 +148,13 @@ export function createLookups(options: LookupOptions): Lookups {
     }
     // Without a Connect, the lookup has already waited for longer than an assignment takes to settle.
     const settledAt = owner.isAuthoritative ? newTopics.markLoaded(topic) : startedAt;
-    if (startedAt < settledAt) {
-      await waits.until(topic, settledAt, signal, now() - startedAt);
-      return lookup(topic, signal, history);
+    if (startedAt >= settledAt) {
+      settleAndCheckOwners(topic);
     }
-    markSettled(topic);
     return owner;
   }
 
-  function markSettled(topic: string): void {
+  function settleAndCheckOwners(topic: string): void {
     if (newTopics.isUnsettled(topic) && knownBrokers().length > 1) {
       void checkOwners(topic);
     }
@@ -165,7 +163,7 @@ export function createLookups(options: LookupOptions): Lookups {
 
   async function checkOwners(topic: string): Promise<void> {
     if (!newTopics.isCluster) {
-      // The lookup did not wait, so a second owner may still be loading the topic.
+      // The client did not wait, so a second owner may still be loading the topic.
       await sleepUnref(settleMs, closed);
     }
     await warnOfSecondOwner({
@@ -179,7 +177,7 @@ export function createLookups(options: LookupOptions): Lookups {
 
   return {
     lookup,
-    markSettled,
+    settleAndCheckOwners,
     async waitForNewOwner(previousOwner, signal) {
       const response = await waitForNewOwner(createContext(previousOwner.topic, signal), previousOwner, signal);
       return response && toOwner(previousOwner.topic, response);

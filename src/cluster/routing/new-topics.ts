@@ -2,7 +2,13 @@ import { now } from "../../lib/time.ts";
 
 // A cluster assigns a topic twice if two creations overlap, and the owners load it up to 500 ms apart. Until both have
 // loaded it, a seed's response to a lookup can change. A client that uses the first response would then publish to
-// another log than its consumers read. Lookups of a new topic therefore wait; see lookup.ts.
+// another log than its consumers read.
+//
+// | State   | Entered when                                    | Effect in a cluster                               |
+// | ------- | ----------------------------------------------- | ------------------------------------------------- |
+// | missing | There is a sign that the topic is new           | Its owner is not cached                           |
+// | loaded  | An owner first claims the topic                 | The application's consumers attach                |
+// | settled | A lookup starts `settleMs` after that, or later | Producers register, and consumers move if need be |
 
 /** How long the assignment of a new topic may still change after an owner has loaded it. */
 export const settleMs = 1_000;
@@ -60,7 +66,7 @@ export class NewTopics {
       return Number.NEGATIVE_INFINITY;
     }
     entry.loadedAt ??= now();
-    return entry.loadedAt + settleMs;
+    return this.settledAt(topic);
   }
 
   /** When the wait for the topic ends or has ended. Returns negative infinity if the topic has no wait. */

@@ -37,13 +37,20 @@ export interface LayoutLookupOptions {
 }
 
 /** Queries the seeds for a topic's partition layout (TopicPartitions). Rejects with `CallFailure`. */
-export function createLayoutLookup({ seeds, brokers, attemptTimeoutMs }: LayoutLookupOptions) {
-  return async (topic: string, signal: AbortSignal): Promise<TopicLayout> => {
-    const limits = { timeoutMs: attemptTimeoutMs, signal };
-    const query = (url: string) => brokers.unary(directTarget(url), topicPartitions, { topic }, limits);
-    const { partitions } = await seeds.query(query);
-    return layoutOf(topic, partitions);
-  };
+export function createLayoutLookup(options: LayoutLookupOptions) {
+  return async (topic: string, signal: AbortSignal): Promise<TopicLayout> =>
+    layoutOf(topic, await listNames(options, topic, signal));
+}
+
+/** Lists the topic itself if it exists, and otherwise all names that start with it. Rejects with `CallFailure`. */
+export async function listNames(
+  { seeds, brokers, attemptTimeoutMs }: LayoutLookupOptions,
+  topic: string,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const limits = { timeoutMs: attemptTimeoutMs, signal };
+  const query = (url: string) => brokers.unary(directTarget(url), topicPartitions, { topic }, limits);
+  return (await seeds.query(query)).partitions;
 }
 
 /**

@@ -7,8 +7,10 @@ import { classify } from "../errors/error-table.ts";
 import { withoutPartition } from "../names/topic-name.ts";
 import type { NewTopics } from "../routing/new-topics.ts";
 
-/** Matches the broker error that means that a topic's metadata was created and the topic must be looked up again. */
-const metadataCreatedPattern: RegExp = /metadata was created/i;
+/** Whether a cluster has responded that the call has created the topic, which must now be looked up again. */
+export function hasCreatedTopic(reason: unknown): boolean {
+  return reason instanceof CallFailure && /metadata was created/i.test(reason.message);
+}
 
 /**
  * Ensures that only one producer of a client creates a given topic at a time. In Danube 0.15.1 and earlier, a second
@@ -28,15 +30,20 @@ export interface TopicCreations {
    * created unless the returned function receives a rejection.
    */
   markRequested(name: string): (reason: unknown) => void;
+  /** Records that a call outside of any setup has created the topic or partition `name`. The next setup finishes it. */
+  markCreated(plan: TopicPlan, name: string): void;
+  /** Records that a running setup has found an existing topic without one of its subscriptions. */
+  markIncomplete(topic: string): void;
+  /** Whether a running setup has yet to create subscriptions that the topic lacks. */
+  isCreatingSubscriptions(topic: string): boolean;
   /** Makes the topic's new producers wait for `ms` milliseconds from now. */
   hold(topic: string, ms: number): void;
-  /** Returns the end of the topic's hold, on the monotonic clock, or `undefined` if it has passed. */
-  heldUntil(topic: string): number | undefined;
+  isHeld(topic: string): boolean;
   /**
-   * Runs the setup of a topic, with a live set of the partitions that this client has created for it. If the setup
-   * fails, later setups get the same set, until each of its subscriptions has been part of a successful one.
+   * Runs the setup of a topic, whose progress it shares with concurrent setups. If the setup fails, later setups
+   * continue from that progress, until each of its subscriptions has been part of a successful one.
    */
-  track<T>(plan: TopicPlan, setUp: (created: ReadonlySet<string>) => Promise<T>): Promise<T>;
+  track<T>(plan: TopicPlan, setUp: (progress: SetupProgress) => Promise<T>): Promise<T>;
   /** Whether this client has created the topic, or one of its partitions, and has not finished its setup. */
   isUnfinished(topic: string): boolean;
   /** The partition count with which this client began to create an unfinished topic. */
@@ -44,14 +51,26 @@ export interface TopicCreations {
 }
 
 /** What the setup of a topic is to create. */
-interface TopicPlan {
+export interface TopicPlan {
   readonly topic: string;
   readonly partitions: number | undefined;
   readonly subscriptions: readonly string[];
 }
 
-interface TopicSetup {
+/** A live view of what the client's setups have done for a topic. */
+export interface SetupProgress {
+  /** The topic or partitions that this client has created. */
+  readonly created: ReadonlySet<string>;
+  /** The subscriptions that have been part of a successful setup since then. */
+  readonly provided: ReadonlySet<string>;
+}
+
+interface TopicSetup extends SetupProgress {
   readonly created: Set<string>;
+  readonly provided: Set<string>;
+  /** A plan stays here if its Worker request ends, so a wait for it must be bounded. */
+  readonly running: Set<TopicPlan>;
+  isIncomplete?: boolean;
   /** The subscriptions that are still owed. */
   readonly subscriptions: Set<string>;
   partitions?: number | undefined;
@@ -111,6 +130,23 @@ export function createTopicCreations(
     return Boolean(setups.get(topic)?.created.size);
   }
 
+  function register({ topic, partitions, subscriptions }: TopicPlan): TopicSetup {
+    const setup: TopicSetup = setups.get(topic) ?? {
+      created: new Set(),
+      provided: new Set(),
+      running: new Set(),
+      subscriptions: new Set(),
+    };
+    setBounded(setups, topic, setup, maxSetups);
+    if (setup.created.size === 0) {
+      setup.partitions = partitions;
+    }
+    for (const name of subscriptions) {
+      setup.subscriptions.add(name);
+    }
+    return setup;
+  }
+
   return {
     async attempt(topic, operation, signal) {
       const pending = inFlight.get(topic);
@@ -132,7 +168,7 @@ export function createTopicCreations(
           locks.delete(topic);
           return created;
         } catch (reason) {
-          if (reason instanceof CallFailure && metadataCreatedPattern.test(reason.message)) {
+          if (hasCreatedTopic(reason)) {
             newTopics.isCluster = true;
             reserve(topic, replicationMs);
           } else {
@@ -152,8 +188,9 @@ export function createTopicCreations(
       const affected = [name, withoutPartition(name)]
         .flatMap((topic) => setups.get(topic) ?? [])
         .filter(({ created }) => !created.has(name));
-      for (const { created } of affected) {
+      for (const { created, provided } of affected) {
         created.add(name);
+        provided.clear();
       }
       return (reason) => {
         for (const { created } of isRejection(reason, name) ? affected : []) {
@@ -161,28 +198,40 @@ export function createTopicCreations(
         }
       };
     },
+    markCreated(plan, name) {
+      newTopics.isCluster = true;
+      register(plan).created.add(name);
+    },
+    markIncomplete(topic) {
+      const setup = setups.get(topic);
+      if (setup) {
+        setup.isIncomplete = true;
+      }
+    },
+    isCreatingSubscriptions(topic) {
+      const setup = setups.get(topic);
+      if (!setup || !(setup.isIncomplete || isUnfinished(topic))) {
+        return false;
+      }
+      return [...setup.running].some(({ subscriptions }) => subscriptions.some((name) => !setup.provided.has(name)));
+    },
     hold: (topic, ms) => setBounded(holds, topic, now() + ms, maxSetups),
-    heldUntil(topic) {
+    isHeld(topic) {
       if ((holds.get(topic) ?? 0) <= now()) {
         holds.delete(topic);
       }
-      return holds.get(topic);
+      return holds.has(topic);
     },
-    async track({ topic, partitions, subscriptions }, setUp) {
-      const setup: TopicSetup = setups.get(topic) ?? { created: new Set<string>(), subscriptions: new Set<string>() };
-      setBounded(setups, topic, setup, maxSetups);
-      if (setup.created.size === 0) {
-        setup.partitions = partitions;
-      }
-      for (const name of subscriptions) {
-        setup.subscriptions.add(name);
-      }
-      const result = await setUp(setup.created);
-      for (const name of subscriptions) {
+    async track(plan, setUp) {
+      const setup = register(plan);
+      setup.running.add(plan);
+      const result = await setUp(setup).finally(() => setup.running.delete(plan));
+      for (const name of plan.subscriptions) {
         setup.subscriptions.delete(name);
+        setup.provided.add(name);
       }
-      if (setup.subscriptions.size === 0) {
-        setups.delete(topic);
+      if (setup.subscriptions.size === 0 && setups.get(plan.topic) === setup) {
+        setups.delete(plan.topic);
       }
       return result;
     },

@@ -11,6 +11,7 @@ import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { type Delivery, publicId } from "../delivery.ts";
 import type { Message } from "../message.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
+import { ignoreExclusiveConflict } from "../provisioning/subscription-setup.ts";
 import type { Subscribe } from "../subscription.ts";
 import { deadLetterAttributes } from "./attributes.ts";
 
@@ -51,24 +52,31 @@ export function createDeadLetterPublisher<T>(
   let reportedCount = 1;
   let cancelReportTimer: (() => void) | undefined;
 
+  function createSubscription(signal: AbortSignal): Promise<void> {
+    return client
+      .subscribe({
+        topic,
+        subscription: subscriptionName,
+        name: consumerName,
+        create: { dispatch: "reliable" },
+        signal,
+      })
+      .then((consumer) => consumer.close(), ignoreExclusiveConflict);
+  }
+
   async function createProducer(
     key: string,
     message: DeliveredMessage,
     signal: AbortSignal,
   ): Promise<Producer<Uint8Array>> {
     try {
-      const options = {
-        topic,
-        subscription: subscriptionName,
-        name: consumerName,
-        create: { dispatch: "reliable" },
-      } as const;
-      prepared ??= client.subscribe({ ...options, signal }).then((consumer) => consumer.close());
+      prepared ??= createSubscription(signal);
       await prepared;
       const name = `${consumerName}-${subscriptionName}`;
       const schema = createPassThroughCodec(message);
-      const purpose = withPurpose("dead letters");
-      const { producer } = await client.producers.create({ topic, name, schema, order: "none", signal, ...purpose });
+      const options = { topic, name, schema, order: "none", signal, ...withPurpose("dead letters") } as const;
+      const retaining = { name: subscriptionName, create: createSubscription };
+      const { producer } = await client.producers.create(options, undefined, retaining);
       return producer;
     } catch (error) {
       prepared = undefined;

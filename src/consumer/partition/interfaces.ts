@@ -24,7 +24,10 @@ import type { OffsetGaps } from "./offset-gaps.ts";
 
 /** The consumer of one partition or non-partitioned topic. Follows the topic across brokers. */
 export interface PartitionConsumer {
-  /** Opens the stream, and reopens it as needed until `close`. Resolves when the first stream is open. */
+  /**
+   * Opens the stream, and reopens it as needed until `close`. Resolves when the first stream is open, and a new topic
+   * has settled.
+   */
   open(signal: AbortSignal): Promise<void>;
   status(): SubscribedPartition;
   /**
@@ -80,6 +83,8 @@ export interface PartitionOptions extends Pick<DeliverySource, "topic" | "partit
   isNameUnique?: boolean;
   /** Whether the caller replaces the subscription when it fails with an error that is marked `isStranded`. */
   isDisposable?: boolean | undefined;
+  /** Whether the consumer of a new topic attaches only once the topic has settled, rather than once it is loaded. */
+  needsSettledOwner?: boolean;
   keys?: readonly string[] | undefined;
   /** Ensures that a client's consumers with the same name open their streams one at a time. */
   lock: KeyedLock;
@@ -134,6 +139,8 @@ export interface Driver extends AttachCalls {
    */
   callOwner<T>(operation: (owner: Owner) => Promise<T>, signal: AbortSignal): Promise<T>;
   isOwner(owner: Owner, signal: AbortSignal): Promise<boolean>;
+  /** Waits until a new topic has settled, and reports whether it has another owner. Otherwise, returns `undefined`. */
+  settlesElsewhere(owner: Owner): Promise<boolean> | undefined;
   forgetOwner(owner: Owner, error: DanubeError): void;
   /** Returns the record of how long the owner has not responded. */
   livenessOf(owner: Owner): Pick<BrokerLiveness, "current">;

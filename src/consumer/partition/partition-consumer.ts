@@ -70,7 +70,7 @@ class BrokerDriver implements Driver {
   }
 
   callOwner<T>(operation: (owner: Owner) => Promise<T>, signal: AbortSignal) {
-    const { topicName: topic, type } = this.session.options;
+    const { topicName: topic, type, needsSettledOwner } = this.session.options;
     const { brokers, outages } = this.#cluster;
     // From here on, the lookups follow the topic.
     this.#failoverWatcher.stop();
@@ -91,7 +91,9 @@ class BrokerDriver implements Driver {
     const classify = (reason: unknown, owner?: Owner) =>
       classifyConsumerError(owner ? this.#currentCall : "TopicLookup", reason, topic);
     const onRetry = (error: DanubeError) => this.session.onRetry(error);
-    return retryOnOwner(this.#cluster, { topic, signal, call, classify, onRetry }).finally(outages.trackOperation(0));
+    return retryOnOwner(this.#cluster, { topic, signal, needsSettledOwner, call, classify, onRetry }).finally(
+      outages.trackOperation(0),
+    );
   }
 
   async subscribe(owner: Owner, consumerName: string, signal?: AbortSignal) {
@@ -112,6 +114,19 @@ class BrokerDriver implements Driver {
   async isOwner({ target }: Owner, signal: AbortSignal) {
     const currentOwner = await this.#cluster.ownership.owner(this.session.options.topicName, signal);
     return currentOwner.assigned && targetKey(currentOwner.target) === targetKey(target);
+  }
+
+  settlesElsewhere({ topic, brokerUrl }: Owner) {
+    const { newTopics } = this.#cluster;
+    // A topic that has settled counts too, because that may have happened after `owner` was looked up.
+    if (!newTopics.isCluster || !newTopics.has(topic) || this.session.options.needsSettledOwner) {
+      return undefined;
+    }
+    const call = async (settled: Owner) => settled.isAuthoritative && settled.brokerUrl !== brokerUrl;
+    const classify = (reason: unknown) => classifyConsumerError("TopicLookup", reason, topic);
+    return this.session.closing
+      .withSignal((signal) => retryOnOwner(this.#cluster, { topic, signal, needsSettledOwner: true, call, classify }))
+      .catch(() => false);
   }
 
   forgetOwner(owner: Owner, error: DanubeError) {

@@ -1,7 +1,7 @@
 import { brokerUrlOf } from "../../cluster/connections/connection-pool.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { DanubeError } from "../../errors.ts";
-import { LazyAbortController, untilAborted } from "../../lib/abort.ts";
+import { LazyAbortController, unlessAborted, untilAborted } from "../../lib/abort.ts";
 import { detailsOf } from "../../lib/error-details.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
@@ -66,6 +66,8 @@ export class Session implements PartitionConsumer, SessionView {
   #overlappingStream: Promise<ConsumerStream | undefined> | undefined;
   #releaseRemaining: (() => Promise<unknown>) | undefined;
   #recovery: Promise<void> | undefined;
+  /** Resolves when a new topic has settled, and the session has followed it. */
+  #settling: Promise<void> | undefined;
   #closed: Promise<unknown> | undefined;
 
   constructor(options: PartitionOptions, driver: Driver, workarounds: readonly Workaround[]) {
@@ -81,6 +83,9 @@ export class Session implements PartitionConsumer, SessionView {
       .finally(() => (this.isOpening = false));
     if (opened) {
       this.#activate(opened);
+      if (this.#settling) {
+        await unlessAborted(this.#settling, signal);
+      }
     } else {
       // The subscription exists and keeps its messages, so the caller need not wait for the stream.
       this.#recover((signal) => this.#attach(signal));
@@ -404,6 +409,12 @@ export class Session implements PartitionConsumer, SessionView {
     } else {
       this.driver.setMonitoring(!this.closing.isEnded);
     }
+    this.#settling = this.driver.settlesElsewhere(stream.owner)?.then(async (hasMoved) => {
+      if (hasMoved && !stream.result) {
+        stream.end({ kind: "moved" });
+        await this.#recovery;
+      }
+    });
   }
 
   /** Opens a new stream to replace one that has ended. */

@@ -3,7 +3,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import type { Target } from "../../cluster/connections/connection-pool.ts";
 import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
 import { checkLoaded } from "../../cluster/operations/log-queries.ts";
-import { retryOnOwner } from "../../cluster/operations/owner-retry.ts";
+import { findSettledOwner, retryOnOwner } from "../../cluster/operations/owner-retry.ts";
 import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
 import { createKeyedLock } from "../../lib/keyed-lock.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
@@ -84,7 +84,10 @@ export function createPresenceQueries(
       retryOnOwner(cluster, {
         topic,
         signal,
-        call: ({ target }) => probeSubscription(cluster, { target, topic, signal }, subscription, "loaded"),
+        needsSettledOwner: true,
+        // A topic without an owner may have been deleted, which its producer must find out without delay.
+        call: async ({ assigned, target }): Promise<SubscriptionState> =>
+          assigned ? probeSubscription(cluster, { target, topic, signal }, subscription, "loaded") : "unknown",
         classify: (reason, owner) => classifyConsumerError(owner ? "Subscribe" : "TopicLookup", reason, topic),
       });
     const state = await probe();
@@ -132,7 +135,7 @@ export async function prefetchSubscriptions(
 
   async function find(name: string, subscription: string): Promise<void> {
     const mayBeCached = ownership.latest(name) !== undefined;
-    const { assigned, isAuthoritative, target } = await ownership.owner(name, signal);
+    const { assigned, isAuthoritative, target } = await findSettledOwner(cluster, name, signal);
     if (!assigned) {
       return;
     }

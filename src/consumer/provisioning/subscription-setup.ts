@@ -1,5 +1,6 @@
 import { directTarget } from "../../cluster/connections/connection-pool.ts";
 import { recover } from "../../cluster/errors/recovery.ts";
+import { findSettledOwner } from "../../cluster/operations/owner-retry.ts";
 import { brokerTopicNames, partitionName } from "../../cluster/topics/partition-layout.ts";
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
@@ -8,7 +9,6 @@ import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import type { FirstSendChecks, ProducedTopic } from "../../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
-import { prefetchOwners } from "../../producer/setup/prefetch.ts";
 import { isLoaded, noSubscription, probeSubscription } from "../../protocol/subscription-probe.ts";
 import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { classifyConsumerError } from "../errors.ts";
@@ -22,7 +22,7 @@ import { createPresenceQueries } from "./subscription-presence.ts";
 export interface SubscriptionSetupContext extends ClientContext {
   readonly subscribe: Subscribe;
   /** The subscriptions that the client's producers are creating. Each promise resolves with whether it succeeded. */
-  readonly creations: Map<string, Promise<boolean>>;
+  readonly subscriptionCreations: Map<string, Promise<boolean>>;
 }
 
 /**
@@ -68,9 +68,9 @@ export async function checkSubscriptionSupport(
  * confirms that the subscription does not exist, or an interrupted `grow` may have left it out.
  */
 export async function createMissingSubscriptions(
-  { cluster, protocol, subscribe, creations }: SubscriptionSetupContext,
+  { cluster, protocol, subscribe, subscriptionCreations }: SubscriptionSetupContext,
   options: ResolvedProducerOptions,
-  { partitions, created, prefetched }: ProducedTopic,
+  { partitions, created, wasMissing, prefetched }: ProducedTopic,
   signal: AbortSignal,
 ): Promise<FirstSendChecks> {
   const { topic, subscriptions = [], grow, admin, createTimeoutMs } = options;
@@ -91,14 +91,22 @@ export async function createMissingSubscriptions(
     if (created.has(name)) {
       return !isLoaded(await loadState(name, spec.name, signal));
     }
+    if (wasMissing && spec.type !== "key-shared") {
+      // Another client has recreated the topic, perhaps without this subscription. The admin API is not queried,
+      // because it may still list the subscriptions of the deleted topic.
+      return !(await waitUntilLoaded(name, spec, signal));
+    }
     const isFound = prefetched.has(name, spec.name) || (await exists(name, spec.name, signal));
-    if (isFound === false && (await settle(name, signal))) {
-      return (await exists(name, spec.name, signal)) !== true;
+    if (isFound === false) {
+      cluster.topicCreations.markIncomplete(topic);
+      if (await settle(name, signal)) {
+        return (await exists(name, spec.name, signal)) !== true;
+      }
     }
     if (isFound !== undefined) {
       return !isFound;
     }
-    if (partitions > 0 && !grow) {
+    if (partitions > 0 && !grow && !wasMissing) {
       // A partition can stay idle through any number of starts. A Nack that precedes a publish never stays queued.
       deferred.set(name, [...(deferred.get(name) ?? []), spec]);
       return false;
@@ -117,10 +125,11 @@ export async function createMissingSubscriptions(
   async function settle(name: string, signal: AbortSignal): Promise<boolean> {
     cluster.newTopics.suspect(name, startedAt);
     if (!cluster.newTopics.mayChangeOwner(name)) {
-      cluster.markSettled(name);
+      cluster.settleAndCheckOwners(name);
       return false;
     }
-    await prefetchOwners(cluster, [name], signal);
+    // The next query repeats a failed lookup.
+    await findSettledOwner(cluster, name, signal).catch(() => {});
     return true;
   }
 
@@ -160,12 +169,12 @@ export async function createMissingSubscriptions(
    */
   async function createOnce(spec: ProducerSubscription, missing: number[]): Promise<void> {
     const key = `${topic} ${spec.name} ${missing}`;
-    const pending = creations.get(key);
+    const pending = subscriptionCreations.get(key);
     if (pending) {
       return (await unlessAborted(pending, signal)) ? undefined : createOnce(spec, missing);
     }
-    const creation = create(spec, missing).finally(() => creations.delete(key));
-    creations.set(
+    const creation = create(spec, missing).finally(() => subscriptionCreations.delete(key));
+    subscriptionCreations.set(
       key,
       creation.then(() => true).catch(() => false),
     );
@@ -186,7 +195,7 @@ export async function createMissingSubscriptions(
       return createSubscription({ subscribe }, consumer);
     }
     // A retry or another producer finds the subscription in place, and must still wait for the eviction.
-    const hold = () => cluster.creations.hold(topic, evictionWaitMs);
+    const hold = () => cluster.topicCreations.hold(topic, evictionWaitMs);
     hold();
     await subscribe(consumer)
       .then((subscription) => subscription.close())

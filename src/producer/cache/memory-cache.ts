@@ -38,8 +38,8 @@ export function createProducerMemoryCache(): ProducerMemoryCache {
   };
 }
 
-function keyOf({ topic, name, partitions, dispatch, access, subscriptions }: ResolvedProducerOptions): string {
-  return JSON.stringify([topic, name, partitions, dispatch, access, subscriptions]);
+function keyOf({ topic, name, partitions, dispatch, access, subscriptions, create }: ResolvedProducerOptions): string {
+  return JSON.stringify([topic, name, partitions, dispatch, access, subscriptions, create]);
 }
 
 function isValid({ state, addedAt, originalProducers }: Entry, options: ResolvedProducerOptions): boolean {

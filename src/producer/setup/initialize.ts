@@ -1,14 +1,14 @@
 import { findLayout } from "../../cluster/operations/find-layout.ts";
 import { type CallLimits, runWithTimeout } from "../../cluster/operations/operation-timeout.ts";
 import { brokerTopicNames, partitionCount } from "../../cluster/topics/partition-layout.ts";
+import type { SetupProgress, TopicPlan } from "../../cluster/topics/topic-creations.ts";
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, fullEntryRequiredError, isDanubeError } from "../../errors.ts";
 import { unlessAborted } from "../../lib/abort.ts";
-import { now } from "../../lib/time.ts";
 import { prepare } from "../../schema/encode.ts";
 import { latestGeneration } from "../../wire/generation.ts";
-import type { ProducerStateStore } from "../cache/snapshot.ts";
-import type { SubscriptionHooks } from "../hooks.ts";
+import type { ProducerStateStore, TopicProducersState } from "../cache/snapshot.ts";
+import type { FirstSendChecks, SubscriptionHooks } from "../hooks.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import { extendSubscriptions } from "./added-partitions.ts";
 import { applyIntent } from "./intents.ts";
@@ -21,23 +21,22 @@ import {
 } from "./partition-set.ts";
 import { prefetchOwners } from "./prefetch.ts";
 import { reliableTopicAdvice } from "./registration.ts";
+import { createSubscriptionGate } from "./subscription-gate.ts";
 
 export interface SetupContext extends ClientContext {
   /** The `cache` option of `connect`. */
   readonly cache: ProducerStateStore | undefined;
 }
 
-/** What earlier setups of the topic have left behind. */
-export interface SetupHistory {
-  /** A live set of the topic's partitions that this client has created. */
-  readonly created: ReadonlySet<string>;
+/** The circumstances of one setup. */
+export interface SetupAttempt {
   /** A setup that is finishing in the background. Its consumer must disconnect before a message is sent. */
-  readonly previous: Promise<void> | undefined;
+  readonly previous?: Promise<void> | undefined;
+  /** Whether the setup restores a topic that a running producer has found missing. */
+  readonly wasMissing?: boolean;
+  /** Whether the setup only completes the topic. Its producers will send nothing, so they skip the gate. */
+  readonly isTopicOnly?: boolean;
 }
-
-/** How long a pending `subscribe` may delay the producers of a new topic that has settled. */
-const consumerWaitMs = 1_000;
-const pollMs = 20;
 
 /**
  * Performs the broker calls for `createProducer`, which create the topic, its producers and any subscriptions.
@@ -46,75 +45,71 @@ export function setUpProducer(
   context: SetupContext,
   options: ResolvedProducerOptions,
   hooks: SubscriptionHooks | undefined,
-  { created, previous }: SetupHistory,
+  { previous, wasMissing = false, isTopicOnly }: SetupAttempt,
 ): Promise<TopicProducers> {
   const { cluster, protocol, registry } = context;
   const { topic, schema, subscriptions } = options;
+  const gateFor = ({ partitions }: TopicProducers) => createSubscriptionGate(cluster, topic, partitions, hooks);
 
-  return runWithTimeout(cluster, limitsOf(context, options), async (signal) => {
+  async function provision({ created, provided }: SetupProgress, signal: AbortSignal): Promise<TopicProducers> {
     const subscriber = subscriptions?.length ? requireConsumers(hooks) : undefined;
+
+    // 1. Prefetch, and check support.
     await unlessAborted(Promise.all([prepare(schema), previous]), signal);
     if (schema.subject !== undefined && protocol.generation() === latestGeneration) {
       registry.resolver.prefetch(schema.subject, signal);
     }
-    const topicProducers = subscriber
-      ? await setUpWithSubscriptions(context, options, subscriber, created, signal)
-      : await setUpTopic(context, options, created, signal);
-    const { partitions, all } = topicProducers;
-    if (!subscriptions && all[0]?.dispatch() === "reliable" && created.has(all[0].topic)) {
+    const prefetching = subscriber?.prefetchSubscriptions(options, signal);
+    await subscriber?.checkSupport(options, signal);
+
+    // 2. Register on the owners, once a new topic has settled.
+    const producers = await setUpTopic(context, options, created, signal).catch((error) => {
+      throw subscriber ? explainMismatch(error, topic) : error;
+    });
+    const { partitions, all } = producers;
+
+    // 3. Create the missing subscriptions. The application's consumers go first, or they would lose their streams.
+    if (subscriber && prefetching) {
+      const produced = { partitions, created, wasMissing, prefetched: await prefetching };
+      const checks = await gateFor(producers)
+        .waitForApplication(signal)
+        .then(() => subscriber.createMissing(options, produced, signal))
+        .catch(releaseAndRethrow(producers));
+      applyChecks(producers, checks);
+    } else if (
+      !subscriptions &&
+      provided.size === 0 &&
+      all[0]?.dispatch() === "reliable" &&
+      created.has(all[0].topic)
+    ) {
       hooks?.onTopicCreated(topic, partitions);
     }
-    if (hooks) {
-      await waitForConsumers(context, topic, topicProducers, hooks, signal).catch(releaseAndRethrow(topicProducers));
-    }
-    return topicProducers;
-  });
-}
-
-/**
- * Lets the client's consumers of a new topic connect first. Their wait for the topic ends together with the producer's,
- * so even a consumer that started much earlier would miss the first messages.
- */
-async function waitForConsumers(
-  { cluster: { newTopics, waits } }: SetupContext,
-  topic: string,
-  { all }: TopicProducers,
-  hooks: SubscriptionHooks,
-  signal: AbortSignal,
-): Promise<void> {
-  const deadline = Math.max(...all.map((producer) => newTopics.settledAt(producer.topic))) + consumerWaitMs;
-  while (now() < deadline && hooks.isSubscribing(topic)) {
-    await waits.until(topic, now() + pollMs, signal);
+    return producers;
   }
+
+  return runWithTimeout(cluster, limitsOf(context, options), async (signal) => {
+    const producers = await cluster.topicCreations.track(planOf(options), (progress) => provision(progress, signal));
+    // 4. Wait until the client's new subscriptions can receive. Not tracked, or two setups would wait for each other.
+    if (!isTopicOnly) {
+      await gateFor(producers).waitForAll(signal).catch(releaseAndRethrow(producers));
+    }
+    return producers;
+  });
 }
 
-async function setUpWithSubscriptions(
-  context: SetupContext,
-  options: ResolvedProducerOptions,
-  subscriber: SubscriptionHooks,
-  created: ReadonlySet<string>,
-  signal: AbortSignal,
-): Promise<TopicProducers> {
-  const { topic } = options;
-  const prefetching = subscriber.prefetchSubscriptions(options, signal);
-  void prefetchOwners(context.cluster, brokerTopicNames(topic, options.partitions), signal);
-  await subscriber.checkSupport(options, signal);
-  const topicProducers = await setUpTopic(context, options, created, signal).catch((error) => {
-    throw explainMismatch(error, topic);
-  });
-  const { partitions, all } = topicProducers;
-  const checks = await subscriber
-    .createMissing(options, { partitions, created, prefetched: await prefetching }, signal)
-    .catch(releaseAndRethrow(topicProducers));
+export function planOf({ topic, partitions, subscriptions = [] }: ResolvedProducerOptions): TopicPlan {
+  return { topic, partitions, subscriptions: subscriptions.map(({ name }) => name) };
+}
+
+function applyChecks({ all }: TopicProducers, checks: FirstSendChecks): void {
   for (const producer of all) {
-    // The checks may have found the topic new, and then another owner.
+    // The search for the subscriptions may have found the topic new, and then another owner.
     producer.followOwner();
     const check = checks.get(producer.topic);
     if (check) {
       producer.checkBeforeFirstSend(check);
     }
   }
-  return topicProducers;
 }
 
 /** Creates the producers, and the topic or partitions that are missing. */
@@ -139,24 +134,6 @@ async function setUpTopic(
   return producers;
 }
 
-/** Waits until a subscription that this client has just created can receive the producers' messages. */
-export async function waitForHold(
-  context: ClientContext,
-  options: ResolvedProducerOptions,
-  topicProducers: TopicProducers,
-): Promise<TopicProducers> {
-  const { cluster } = context;
-  const time = cluster.creations.heldUntil(options.topic);
-  if (time === undefined) {
-    return topicProducers;
-  }
-  await runWithTimeout(cluster, limitsOf(context, options), (signal) =>
-    cluster.waits.until(options.topic, time, signal),
-  ).catch(releaseAndRethrow(topicProducers));
-  // The hold may have been extended.
-  return waitForHold(context, options, topicProducers);
-}
-
 /** Returns a rejection handler that releases the producers and rethrows. */
 function releaseAndRethrow(topicProducers: TopicProducers): (error: unknown) => never {
   return (error) => {
@@ -169,7 +146,7 @@ function releaseAndRethrow(topicProducers: TopicProducers): (error: unknown) => 
 export async function createTopic(context: ClientContext, options: ResolvedProducerOptions): Promise<void> {
   // Bypasses the caches, which may remember a topic that was deleted.
   const topicProducers = await runWithTimeout(context.cluster, limitsOf(context, options), (signal) =>
-    createTopicProducers(context, options, signal),
+    createTopicProducers(context, { ...options, isTemporary: true }, signal),
   );
   releaseTopicProducers(topicProducers);
 }
@@ -180,12 +157,23 @@ async function loadOrCreate(
   signal: AbortSignal,
 ): Promise<TopicProducers> {
   const cached = await context.cache?.load(options, signal);
-  if (cached) {
+  if (cached && !(options.subscriptions?.length && (await mayBeMissing(context, options.topic, cached, signal)))) {
     return resumeTopicProducers(context, options, cached);
   }
   const topicProducers = await createTopicProducers(context, options, signal);
   context.cache?.save(options, stateOf(topicProducers));
   return topicProducers;
+}
+
+/** Whether a cached topic lacks an owner. The search for its subscriptions needs the same lookups. */
+async function mayBeMissing(
+  { cluster }: ClientContext,
+  topic: string,
+  { partitions }: TopicProducersState,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const owners = await prefetchOwners(cluster, brokerTopicNames(topic, partitions), signal);
+  return owners.some((owner) => owner?.assigned === false);
 }
 
 function limitsOf({ closing }: ClientContext, { topic, createTimeoutMs, signal }: ResolvedProducerOptions): CallLimits {

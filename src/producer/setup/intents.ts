@@ -23,13 +23,13 @@ export async function createWithIntent(
   signal: AbortSignal,
   validate?: () => Promise<void>,
 ): Promise<void> {
-  const { seeds, brokers, creations, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
+  const { seeds, brokers, topicCreations, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
   const alternative = `the closest alternative is dispatch: "${dispatchOfIntent(intent)}"`;
   const classify = createFeatureClassifier({ name: `the intent "${intent}"`, alternative });
   let validated: Promise<void> | undefined;
   // Create the highest-numbered partition first, because other clients derive the partition count from its index.
   for (const name of brokerTopicNames(topic, partitions).reverse()) {
-    const limits = { timeoutMs, signal, mayCreateTopic: true, onCreating: () => creations.markRequested(name) };
+    const limits = { timeoutMs, signal, mayCreateTopic: true, onCreating: () => topicCreations.markRequested(name) };
     const create = (url: string) =>
       brokers.unary(directTarget(url), createTopic, { name, intent }, limits).catch((reason) => {
         // Ignore the error if another client created the topic first.

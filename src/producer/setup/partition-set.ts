@@ -12,8 +12,9 @@ import { DanubeError, isDanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import type { TopicProducersState } from "../cache/snapshot.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
+import { createProducerCall } from "./create-call.ts";
 import { prefetchLayout, prefetchOwners, resolveLayout } from "./prefetch.ts";
-import { createProducerCall, TopicProducer, type TopicProducerOptions } from "./registration.ts";
+import { TopicProducer, type TopicProducerOptions } from "./registration.ts";
 
 /** The producers of a topic: one per partition, or a single one if the topic is not partitioned. */
 export interface TopicProducers {
@@ -103,6 +104,7 @@ function topicProducerFactory(
       retention,
       isNonPartitioned,
       ...(options.create === false && { mustExist: true }),
+      ...(options.isTemporary && { isTemporary: true }),
       ...overrides,
     });
     candidates.push(topicProducer);
@@ -120,7 +122,10 @@ async function attach(
   const { topic, partitions, dispatch } = options;
   const createProducer = topicProducerFactory(context, options, candidates);
   if (partitions === undefined) {
-    const layout = prefetchLayout(cluster, topic, signal);
+    // A topic that a broker has claimed under this name is not partitioned.
+    const layout = cluster.ownership.latest(topic)?.isAuthoritative
+      ? undefined
+      : prefetchLayout(cluster, topic, signal);
     const singleProducer = createProducer({ layout }, undefined);
     const register = () => singleProducer.get(signal).then(() => 0);
     const adoptedCount = await register().catch((reason) =>
@@ -198,7 +203,7 @@ export async function findMatchingLayout(
     return found;
   }
   // An interrupted creation may have left out the last partitions, unless it had an intent and began with the last.
-  const grow = options.grow || (!options.create && cluster.creations.plannedPartitions(topic) === partitions);
+  const grow = options.grow || (!options.create && cluster.topicCreations.plannedPartitions(topic) === partitions);
   const layout = grow ? found : await waitForPartitions(cluster, topic, found, partitions, signal);
   checkLayout(layout, { ...options, grow }, partitions);
   return layout;

@@ -2,10 +2,8 @@ import {
   HealthCheckResponse_ClientStatus as ClientStatus,
   HealthCheckRequest_ClientType as ClientType,
   healthCheck,
-  type SchemaReference,
 } from "../../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import type { Target } from "../../cluster/connections/connection-pool.ts";
 import { type Classification, classify } from "../../cluster/errors/error-table.ts";
 import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import { retryOnOwner } from "../../cluster/operations/owner-retry.ts";
@@ -17,23 +15,18 @@ import {
   recordFailure,
 } from "../../cluster/routing/failovers.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
+import { hasCreatedTopic } from "../../cluster/topics/topic-creations.ts";
 import { DanubeError, topicNotFound } from "../../errors.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { type SingleFlight, singleFlight } from "../../lib/single-flight.ts";
 import { now } from "../../lib/time.ts";
-import type { AbortableCallOptions, CreatedProducer, ProducerSettings } from "../../protocol/dialect.ts";
 import type { Dispatch, ReliableDispatch } from "../../protocol/dispatch.ts";
-import type { Protocol } from "../../protocol/protocol.ts";
-import type { RegistryClient } from "../../registry/registry-client.ts";
-import type { ResolvedSchema } from "../../registry/resolve.ts";
 import type { Codec } from "../../schema/encode.ts";
-import type { Schema } from "../../schema/schema.ts";
-import { CallFailure, isStatusFailure } from "../../transport/call-failure.ts";
-import * as Code from "../../wire/code.ts";
-import { latestGeneration } from "../../wire/generation.ts";
+import { CallFailure } from "../../transport/call-failure.ts";
 import type { MessageAddress } from "../message-encoder.ts";
 import type { Access } from "./access.ts";
+import type { CreateProducerCall } from "./create-call.ts";
 import { type PrefetchedLayout, resolveLayout } from "./prefetch.ts";
 
 /** A producer that is registered on the broker that owns the topic. */
@@ -57,6 +50,28 @@ export interface TopicProducerState {
   dispatch: Dispatch;
   /** Called when the producer has been recreated. */
   onChange?: (() => void) | undefined;
+  /** Set from when the topic is found missing until it is restored. All partitions have the same object. */
+  absence?: TopicAbsence | undefined;
+  /** Set if the topic was recreated without this partition. */
+  isRemoved?: boolean;
+}
+
+/** What was last seen of a topic that is being deleted or recreated. */
+export interface TopicAbsence {
+  /** The topic or its partitions, as far as they exist. */
+  names: readonly string[] | undefined;
+  /** When `names` last changed, on the monotonic clock. */
+  changedAt: number;
+}
+
+/** What the partitions of a running producer do together when they register again; see topic-restorer.ts. */
+export interface Restorer {
+  /** Whether a missing topic needs more than the CreateProducer call of one partition. */
+  readonly needsSetup: boolean;
+  /** Restores the topic that `partition` has found missing. `hasCreated` is set if its own call has recreated it. */
+  restore(partition: TopicProducer, signal: AbortSignal, hasCreated?: boolean): Promise<void>;
+  /** Waits while another producer of the client creates the topic's subscriptions. */
+  waitForSubscriptions(signal: AbortSignal): Promise<void>;
 }
 
 export interface TopicProducerOptions {
@@ -74,6 +89,7 @@ export interface TopicProducerOptions {
   /** The prefetched partition layout. Set only if `isNonPartitioned` is `true`. */
   layout?: PrefetchedLayout | undefined;
   mustExist?: boolean;
+  isTemporary?: boolean;
   /** Existing state to resume from. */
   state?: TopicProducerState | undefined;
 }
@@ -90,6 +106,8 @@ export class TopicProducer {
   readonly state: TopicProducerState;
   /** Releases the reference to the topic's owner when the producer closes. */
   readonly release: () => void;
+  /** Set once the setup has completed. */
+  restorer: Restorer | undefined;
   readonly #cluster: Cluster;
   readonly #createOnBroker: CreateProducerCall;
   readonly #options: TopicProducerOptions;
@@ -160,6 +178,13 @@ export class TopicProducer {
     }
   }
 
+  /** Holds messages back until the topic is restored, which includes the check for its subscriptions. */
+  markMissing(absence: TopicAbsence): void {
+    this.state.absence = absence;
+    this.state.current = undefined;
+    this.#firstSendCheck = undefined;
+  }
+
   /** Makes `get` register again if a lookup has since found another owner, even though the former one still works. */
   followOwner(): void {
     const latest = this.#cluster.ownership.latest(this.topic);
@@ -204,14 +229,20 @@ export class TopicProducer {
 
   async #attach(signal: AbortSignal): Promise<BrokerProducer> {
     const { topic, state } = this;
-    const result = await retryOnOwner(this.#cluster, {
-      topic,
-      signal,
-      call: (owner) => this.#createOnOwner(owner, signal),
-      classify: (reason, owner) =>
-        clarifyError(classify(owner ? "CreateProducer" : "TopicLookup", reason, topic), owner, state.dispatch),
-      onRetry: (error) => this.#recordError(error),
-    });
+    let result: BrokerProducer | undefined;
+    // Another partition may find the topic missing in the meantime.
+    while (!result || state.absence) {
+      result = await retryOnOwner(this.#cluster, {
+        topic,
+        signal,
+        needsSettledOwner: !this.#options.isTemporary,
+        call: (owner) => this.#createOrRestore(owner, signal),
+        classify: (reason, owner) =>
+          clarifyError(classify(owner ? "CreateProducer" : "TopicLookup", reason, topic), owner, state.dispatch),
+        onRetry: (error) => this.#recordError(error),
+      });
+      await this.restorer?.waitForSubscriptions(signal);
+    }
     if (this.#currentError && state.last) {
       const { url } = result.owner.target;
       this.#cluster.events.emit({ type: "recovered", topic, url, tookMs: this.#outageMs() });
@@ -224,13 +255,32 @@ export class TopicProducer {
     return result;
   }
 
+  /** Resolves with `undefined` if the topic had to be restored, after which its owner must be looked up again. */
+  async #createOrRestore(owner: Owner, signal: AbortSignal): Promise<BrokerProducer | undefined> {
+    const { restorer, state } = this;
+    const isMissing = state.absence !== undefined || (await this.#checkTopic(owner, signal)) === "missing";
+    if (isMissing && restorer?.needsSetup) {
+      await restorer.restore(this, signal);
+      return undefined;
+    }
+    try {
+      return await this.#createOnOwner(owner, signal);
+    } catch (reason) {
+      if (!restorer?.needsSetup || !hasCreatedTopic(reason)) {
+        throw reason;
+      }
+      // The topic was deleted between the lookup and the call.
+      await restorer.restore(this, signal, true);
+      return undefined;
+    }
+  }
+
   async #createOnOwner(owner: Owner, signal: AbortSignal): Promise<BrokerProducer> {
     const { topic, state } = this;
     try {
-      await this.#checkTopic(owner, signal);
       return owner.assigned
         ? await this.#create(owner, signal)
-        : await this.#cluster.creations.attempt(topic, () => this.#create(owner, signal), signal);
+        : await this.#cluster.topicCreations.attempt(topic, () => this.#create(owner, signal), signal);
     } catch (reason) {
       const isAdopting = this.#options.dispatch === undefined;
       if (isAdopting && classify("CreateProducer", reason, topic).error.code === "DISPATCH_MISMATCH") {
@@ -243,11 +293,13 @@ export class TopicProducer {
   }
 
   /** Rejects if CreateProducer could create or load a topic that it must not. */
-  async #checkTopic({ assigned, isAuthoritative }: Owner, signal: AbortSignal): Promise<void> {
+  async #checkTopic({ assigned, isAuthoritative }: Owner, signal: AbortSignal): Promise<"missing" | undefined> {
     const { topic, isNonPartitioned, mustExist, layout: prefetched } = this.#options;
     const mayBePartitioned = isNonPartitioned && !this.state.last && !isAuthoritative;
-    if (assigned && !mayBePartitioned && !mustExist) {
-      return;
+    // A redirect that its target has not confirmed may predate a deletion.
+    const mayBeDeleted = !isAuthoritative && this.restorer?.needsSetup;
+    if (assigned && !mayBePartitioned && !mustExist && !mayBeDeleted) {
+      return undefined;
     }
     const layout = await resolveLayout(this.#cluster, topic, mayBePartitioned ? prefetched : undefined, signal);
     if (layout.kind === "none" && mustExist) {
@@ -263,19 +315,21 @@ export class TopicProducer {
       // cluster/routing/redirects.ts.
       throw new CallFailure("refused", `${topic} exists, but no broker serves it`);
     }
+    return layout.kind === "none" ? "missing" : undefined;
   }
 
   async #create(owner: Owner, signal: AbortSignal): Promise<BrokerProducer> {
     const { topic, state } = this;
-    const { ownership, creations, newTopics, markSettled, attemptTimeoutMs } = this.#cluster;
+    const { ownership, topicCreations, newTopics, settleAndCheckOwners, attemptTimeoutMs } = this.#cluster;
     const options = this.#options;
     const settings = {
       ...options,
       dispatch: state.dispatch,
       isDispatchKnown: state.last?.isDispatchConfirmed ?? options.defaultDispatch !== undefined,
       isNew: !owner.assigned,
+      wasRegistered: state.last !== undefined,
     };
-    const onCreating = () => creations.markRequested(topic);
+    const onCreating = () => topicCreations.markRequested(topic);
     const limits = { timeoutMs: attemptTimeoutMs, signal, mayCreateTopic: settings.isNew, onCreating };
     const startedAt = now();
     const { producerId, schemaTag, codec, dispatch } = await this.#createOnBroker(owner.target, settings, limits);
@@ -290,11 +344,11 @@ export class TopicProducer {
         // A cluster accepts such a call only if another client has just created the topic.
         throw new CallFailure("refused", `${topic} is being created`);
       }
-      markSettled(topic);
+      settleAndCheckOwners(topic);
     }
     recordCreation(this.#record, producerId, now() - startedAt);
     const confirmed = ownership.confirm(owner);
-    creations.markServed(topic);
+    topicCreations.markServed(topic);
     const address = {
       topic,
       producerName: options.name,
@@ -320,7 +374,7 @@ export class TopicProducer {
 
 /** Says how to get a reliable topic in place of a non-reliable one. */
 export function reliableTopicAdvice(topic: string): string {
-  return `a topic's dispatch is fixed at creation, so use another name, or delete the topic (\`danube topics delete ${topic}\`) and create it again as reliable`;
+  return `a topic's dispatch is fixed at creation, so use another name, or stop its producers and consumers, delete the topic (\`danube topics delete ${topic}\`) and create it again as reliable`;
 }
 
 /** Replaces unclear broker errors with actionable messages. */
@@ -346,53 +400,4 @@ function clarifyError(
       ? withDetails(new DanubeError(error.code, message, { cause: error }), { options: ["dispatch"] })
       : error,
   };
-}
-
-/** Calls CreateProducer for a topic or partition, in the protocol version that the broker supports. */
-export type CreateProducerCall = (
-  target: Target,
-  settings: ProducerSettings,
-  limits: AbortableCallOptions,
-) => Promise<CreatedProducer>;
-
-/**
- * Returns a function that calls CreateProducer. If the brokers have a schema registry, the function resolves the schema
- * on first use and caches the result. Pass `registry` only if the schema has a subject.
- */
-export function createProducerCall(
-  protocol: Protocol,
-  schema: Schema<never, unknown>,
-  registry?: RegistryClient,
-): CreateProducerCall {
-  let cachedSchema: ResolvedSchema | undefined;
-  return (target, settings, limits) =>
-    protocol.withDialect(
-      target,
-      async ({ generation, createProducer }) => {
-        const create = (schemaRef?: SchemaReference) =>
-          createProducer(target, { ...settings, schema, schemaRef }, limits);
-        // The resolver merges concurrent lookups from several partitions into one registry request.
-        cachedSchema =
-          generation === latestGeneration
-            ? (cachedSchema ?? (await registry?.resolver.resolve(schema, limits.signal)))
-            : undefined;
-        const schemaTag = cachedSchema;
-        if (!schemaTag || !registry) {
-          return create();
-        }
-        try {
-          return {
-            ...(await registry.createProducer(schemaTag.reference, settings.topic, settings.isNew, create)),
-            schemaTag,
-          };
-        } catch (reason) {
-          // The registry may have been reset, in which case the schema must be registered again.
-          if (isStatusFailure(reason) && reason.status === Code.FailedPrecondition) {
-            cachedSchema = undefined;
-          }
-          throw reason;
-        }
-      },
-      limits.signal,
-    );
 }

@@ -3,9 +3,9 @@ import { now } from "../../lib/time.ts";
 import { waitFor } from "../../lib/timeout.ts";
 import type { SubscriptionHooks } from "../hooks.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
-import { type SetupContext, setUpProducer, waitForHold } from "./initialize.ts";
+import { type SetupAttempt, type SetupContext, setUpProducer } from "./initialize.ts";
 import { releaseTopicProducers, type TopicProducers } from "./partition-set.ts";
-import { cancelWithoutBroker } from "./unattended-setup.ts";
+import { runUnattended } from "./unattended-setup.ts";
 
 /**
  * Ensures that a topic that the client has created gets its `subscriptions`, even if the caller stops waiting. No other
@@ -14,6 +14,8 @@ import { cancelWithoutBroker } from "./unattended-setup.ts";
 export interface TopicSetups {
   /** Sets up a producer. If that is interrupted after it has created the topic, finishes the topic in the background. */
   run(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined): Promise<TopicProducers>;
+  /** Repeats the setup of a running producer, even while the client closes. See `runUnattended` for its errors. */
+  restore(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined): Promise<void>;
   /** Waits for the topics that are being finished, for a few seconds at most. Resolves with the unused time. */
   finish(timeoutMs?: number): Promise<number>;
 }
@@ -22,34 +24,35 @@ export interface TopicSetups {
 const interruptions: readonly string[] = ["CANCELED", "CLOSED", "TIMEOUT"];
 const closeTimeoutMs = 5_000;
 
+export function isInterruption(error: unknown): boolean {
+  return isDanubeError(error) && interruptions.includes(error.code);
+}
+
 export function createTopicSetups(context: SetupContext): TopicSetups {
-  const { creations, brokers, retries, closed } = context.cluster;
-  /** The setups with `subscriptions`, including their background work. */
+  const { topicCreations } = context.cluster;
+  /** The setups that a closing client waits for, including their background work. */
   const active = new Set<Promise<unknown>>();
   const backgroundByTopic = new Map<string, Promise<void>>();
 
-  function attempt(scope: SetupContext, options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined) {
-    const { topic, partitions, subscriptions = [] } = options;
-    const previous = backgroundByTopic.get(topic);
-    const plan = { topic, partitions, subscriptions: subscriptions.map(({ name }) => name) };
-    return creations.track(plan, (created) => setUpProducer(scope, options, hooks, { created, previous }));
+  function keepOpenUntil(setup: Promise<unknown>): void {
+    const settled: Promise<unknown> = setup.catch(() => {}).then(() => active.delete(settled));
+    active.add(settled);
+  }
+
+  function completeTopic(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined, wasMissing = false) {
+    const attempt: SetupAttempt = { previous: backgroundByTopic.get(options.topic), wasMissing, isTopicOnly: true };
+    // The cache still describes a topic that has gone missing.
+    const cache = wasMissing ? undefined : context.cache;
+    return runUnattended(context, options, (scope, limited) =>
+      setUpProducer({ ...scope, cache }, limited, hooks, attempt).then(releaseTopicProducers),
+    );
   }
 
   async function finishInBackground(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined) {
-    const controller = new AbortController();
-    const watch = retries.watch(options.topic, options.schema.subject);
-    const stopChecking = cancelWithoutBroker(brokers, watch, () => controller.abort());
-    // The caller's timeout may be what was too short.
-    const limits = { createTimeoutMs: Math.max(options.createTimeoutMs, closeTimeoutMs), signal: controller.signal };
     // If this fails too, the next attempt of this client creates the subscriptions.
-    const finished = attempt({ ...context, closing: closed }, { ...options, ...limits }, hooks).then(
-      releaseTopicProducers,
-      () => {},
-    );
+    const finished = completeTopic(options, hooks).catch(() => {});
     backgroundByTopic.set(options.topic, finished);
     await finished;
-    stopChecking();
-    watch.stop();
     if (backgroundByTopic.get(options.topic) === finished) {
       backgroundByTopic.delete(options.topic);
     }
@@ -57,16 +60,17 @@ export function createTopicSetups(context: SetupContext): TopicSetups {
 
   return {
     run(options, hooks) {
-      const result = attempt(context, options, hooks);
+      const result = setUpProducer(context, options, hooks, { previous: backgroundByTopic.get(options.topic) });
       if (options.subscriptions?.length) {
-        const isUnfinished = (error: unknown) =>
-          isDanubeError(error) && interruptions.includes(error.code) && creations.isUnfinished(options.topic);
-        const settled: Promise<unknown> = result
-          .catch((error) => (isUnfinished(error) ? finishInBackground(options, hooks) : undefined))
-          .then(() => active.delete(settled));
-        active.add(settled);
+        const isUnfinished = (error: unknown) => isInterruption(error) && topicCreations.isUnfinished(options.topic);
+        keepOpenUntil(result.catch((error) => (isUnfinished(error) ? finishInBackground(options, hooks) : undefined)));
       }
-      return result.then((topicProducers) => waitForHold(context, options, topicProducers));
+      return result;
+    },
+    restore(options, hooks) {
+      const result = completeTopic(options, hooks, true);
+      keepOpenUntil(result);
+      return result;
     },
     async finish(timeoutMs = closeTimeoutMs) {
       const startedAt = now();

@@ -1,5 +1,8 @@
+import { connect } from "@danube-messaging/client";
+import { connectAdmin } from "@danube-messaging/client/admin";
 import { startBroker } from "@danube-messaging/client/testing";
 import { expect, onTestFinished, test } from "vitest";
+import { texts } from "../../support/helpers.ts";
 import type { Step } from "./lazy-publisher.ts";
 import { startWorker } from "./workerd.ts";
 
@@ -21,3 +24,28 @@ test("a lazy producer at module scope serves every request, even after one that 
   expect(setupCalls()).toBe(before);
   expect([0, 1].map((partition) => broker.messages(`/default/orders-part-${partition}`).length)).toEqual([4, 4]);
 });
+
+test.each(["lazy", "shared"] as const)(
+  "concurrent requests restore the deleted topic of a %s producer",
+  async (kind) => {
+    const topic = "/default/orders";
+    await using broker = await startBroker({ generation: "0.19", brokers: 3 });
+    await using admin = connectAdmin(broker.adminUrl);
+    const worker = await startWorker("subscribing-publisher.ts", { bindings: { DANUBE_URL: broker.urls.join() } });
+    onTestFinished(() => worker.close());
+
+    await worker.request({ kind, text: "before" });
+    await admin.topics.delete(topic);
+    // This request ends while it waits to restore the topic.
+    await worker.request({ kind, text: "abandoned", abandonsAfterMs: 100 });
+    await Promise.all(["a", "b", "c"].map((text) => worker.request({ kind, text })));
+
+    await using danube = connect({ brokers: broker.urls });
+    expect(broker.topics()).toHaveLength(3);
+    expect((await texts(await danube.subscribe({ topic, subscription: "billing" }), 3)).sort()).toEqual([
+      "a",
+      "b",
+      "c",
+    ]);
+  },
+);

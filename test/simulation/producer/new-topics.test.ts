@@ -1,5 +1,5 @@
 import { describe, expect } from "vitest";
-import { failoverMs, ownerOf, setUp, warningsOf } from "../fixture.ts";
+import { failoverMs, ownerOf, setUp, texts, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -123,6 +123,69 @@ describe("the wait for a new topic", () => {
     await cluster.kill(ownerOf(cluster, topic));
     const creating = app.connect({ backoff: () => 50 }).createProducer({ topic });
     expect(await durationOf(sim, creating)).toBeLessThan(failoverMs + 700);
+  });
+});
+
+describe.each(["0.15", "0.19"] as const)("a consumer that creates its topic on Danube %s", (generation) => {
+  scenario.each([undefined, 3])("receives before the topic has settled (partitions: %s)", async (sim, partitions) => {
+    const { app, danube } = await setUp(sim, { generation, brokers: 3 });
+    const create = { dispatch: "non-reliable", partitions } as const;
+    const subscribing = danube.subscribe({ topic, subscription: "display", create });
+    await sim.sleep(400);
+    await (await app.connect().createProducer({ topic })).send("price");
+    expect(await texts(await subscribing, 1)).toEqual(["price"]);
+    expect(app.warnings()).toEqual([]);
+  });
+
+  scenario("moves to the owner on which the topic settles", async (sim) => {
+    const cluster = await sim.startCluster({ generation, brokers: 3, faults: ["overlapping-creations-assign-twice"] });
+    const apps = [sim.spawn(), sim.spawn()];
+    const create = { dispatch: "reliable" } as const;
+    // The first seed becomes the second owner, and from then on claims the topic itself.
+    const brokers = [...cluster.urls.slice(1), ...cluster.urls.slice(0, 1)];
+    const consumers = await Promise.all(
+      apps.map((app, i) => app.connect({ brokers }).subscribe({ topic, subscription: `s${i}`, create })),
+    );
+    await (await sim.spawn().connect({ brokers }).createProducer({ topic })).send("order");
+    expect(await Promise.all(consumers.map((consumer) => texts(consumer, 1)))).toEqual([["order"], ["order"]]);
+    expect([0, 1].map((broker) => cluster.calls("Subscribe", broker))).toEqual([2, 2]);
+    const codes = apps.flatMap((app) => app.warnings().map(({ code }) => code));
+    expect(new Set(codes)).toEqual(new Set(["AMBIGUOUS_OWNER"]));
+  });
+});
+
+describe("a client's second producer", () => {
+  scenario.each([
+    { brokers: 1, lateMs: 0, exists: false },
+    { brokers: 3, lateMs: 0, exists: false },
+    { brokers: 3, lateMs: 700, exists: false },
+    { brokers: 3, lateMs: 1_400, exists: false },
+    { brokers: 3, lateMs: 700, exists: true },
+  ])("waits for the subscriptions of the first: %j", async (sim, { brokers, lateMs, exists }) => {
+    const { cluster, danube } = await setUp(sim, { brokers, generation: exists ? "0.19" : "0.15" });
+    if (exists) {
+      await cluster.createTopic(topic, { dispatch: "reliable" });
+    }
+    cluster.fault({ rpc: "Subscribe", delayMs: 1_500 });
+    const first = danube.createProducer({ topic, subscriptions });
+    await sim.sleep(lateMs);
+    await (await danube.createProducer({ topic, dispatch: "reliable", createTimeoutMs: 500 })).send("order");
+    await first;
+    expect(await texts(await danube.subscribe({ topic, subscription: "billing" }), 1)).toEqual(["order"]);
+    expect(warningsOf(danube)).toEqual([]);
+  });
+
+  scenario("does not deadlock with a first that lists other subscriptions", async (sim) => {
+    const { danube } = await setUp(sim, { brokers: 3 });
+    const creating = ["billing", "audit"].map((name) => danube.createProducer({ topic, subscriptions: [{ name }] }));
+    expect(await durationOf(sim, Promise.all(creating))).toBeLessThan(1_500);
+  });
+
+  scenario("waits ten seconds at most for a first that hangs", async (sim) => {
+    const { cluster, danube } = await setUp(sim, { brokers: 3 });
+    cluster.fault({ rpc: "Subscribe", delayMs: 60_000, times: 100 });
+    danube.createProducer({ topic, subscriptions }).catch(() => {});
+    expect(await durationOf(sim, danube.createProducer({ topic, dispatch: "reliable" }))).toBeLessThan(10_300);
   });
 });
 

@@ -6,7 +6,7 @@ import { createProducer } from "../../../gen/danube/danube_api_wire.ts";
 import { ProducerRequestSchema as V04 } from "../../../gen/danube_0_4/danube_api_pb.ts";
 import { ProducerRequestSchema as V05 } from "../../../gen/danube_0_5/danube_api_pb.ts";
 import type { WarningEvent } from "../../../src/events.ts";
-import { createProducerCall } from "../../../src/producer/setup/registration.ts";
+import { createProducerCall } from "../../../src/producer/setup/create-call.ts";
 import type { ProducerSettings } from "../../../src/protocol/dialect.ts";
 import { reliable } from "../../../src/protocol/dispatch.ts";
 import { createRegistryClient } from "../../../src/registry/registry-client.ts";

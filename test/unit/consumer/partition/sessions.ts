@@ -89,6 +89,7 @@ export function newSession(
       }
     },
     isOwner: async () => true,
+    settlesElsewhere: () => undefined,
     forgetOwner: () => out.calls.push("forget"),
     livenessOf: () => new BrokerLiveness({ at: 0 }),
     failoverOf: () => undefined,

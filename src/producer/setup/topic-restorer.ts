@@ -1,0 +1,179 @@
+import { withoutPartition } from "../../cluster/names/topic-name.ts";
+import { findLayout } from "../../cluster/operations/find-layout.ts";
+import {
+  brokerTopicNames,
+  layoutOf,
+  listNames,
+  partitionCount,
+  type TopicLayout,
+} from "../../cluster/topics/partition-layout.ts";
+import type { ClientContext } from "../../context.ts";
+import { DanubeError } from "../../errors.ts";
+import { type SingleFlight, singleFlight } from "../../lib/single-flight.ts";
+import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
+import { CallFailure } from "../../transport/call-failure.ts";
+import type { InternalSubscription, SubscriptionHooks } from "../hooks.ts";
+import type { ResolvedProducerOptions } from "../options.ts";
+import { createTopic, planOf } from "./initialize.ts";
+import type { TopicProducers } from "./partition-set.ts";
+import type { Restorer, TopicAbsence, TopicProducer } from "./registration.ts";
+import { createSubscriptionGate } from "./subscription-gate.ts";
+import { isInterruption, type TopicSetups } from "./topic-setups.ts";
+import { runUnattended } from "./unattended-setup.ts";
+
+/** How long a missing topic must stay unchanged. Brokers delete partitions one by one, and unload them afterwards. */
+const quietMs = 1_000;
+const pollMs = 250;
+
+/** How a producer was set up. */
+export interface ProducerOrigin {
+  readonly context: ClientContext;
+  readonly setups: TopicSetups;
+  readonly options: ResolvedProducerOptions;
+  readonly hooks: SubscriptionHooks | undefined;
+  readonly subscription?: InternalSubscription | undefined;
+}
+
+/** Makes a running producer repeat its setup if it finds that its topic was deleted, or lost with a broker's data. */
+export function restoreWhenMissing(producers: TopicProducers, origin: ProducerOrigin): void {
+  const restorer = new TopicRestorer(producers, origin);
+  for (const producer of producers.all) {
+    producer.restorer = restorer;
+  }
+}
+
+/** Keeps its progress in the partitions' state, so that another request of a Worker can continue from there. */
+class TopicRestorer implements Restorer {
+  readonly #producers: TopicProducers;
+  readonly #origin: ProducerOrigin;
+  #singleFlight: SingleFlight<"restore", void> | undefined;
+  /** Outlives the messages that wait for it, so that short timeouts cannot restart it forever. */
+  #setup: Promise<void> | undefined;
+
+  constructor(producers: TopicProducers, origin: ProducerOrigin) {
+    this.#producers = producers;
+    this.#origin = origin;
+  }
+
+  get needsSetup(): boolean {
+    const { create } = this.#origin.options;
+    return create !== false && (Boolean(create) || this.#producers.partitions > 0 || this.#subscriptions().length > 0);
+  }
+
+  waitForSubscriptions(signal: AbortSignal): Promise<void> {
+    const { context, options, hooks } = this.#origin;
+    return createSubscriptionGate(context.cluster, options.topic, this.#producers.partitions, hooks).waitForAll(signal);
+  }
+
+  async restore(partition: TopicProducer, signal: AbortSignal, hasCreated = false): Promise<void> {
+    const { context, options } = this.#origin;
+    const { partitions, all } = this.#producers;
+    if (hasCreated) {
+      const plan = { ...planOf(options), partitions: partitions || undefined };
+      context.cluster.topicCreations.markCreated(plan, partition.topic);
+    } else if (partition.state.isRemoved && !partition.state.absence) {
+      await this.#rejectIfRemoved(partition, signal);
+    }
+    const absence = partition.state.absence ?? { names: undefined, changedAt: now() };
+    for (const producer of all) {
+      producer.markMissing(absence);
+    }
+    this.#singleFlight ??= singleFlight();
+    await this.#singleFlight("restore", (sharedSignal) => this.#setup ?? this.#restore(absence, sharedSignal), signal);
+  }
+
+  async #rejectIfRemoved(partition: TopicProducer, signal: AbortSignal): Promise<void> {
+    const { topic } = this.#origin.options;
+    const layout = await findLayout(this.#origin.context.cluster, topic, signal);
+    const count = partitionCount(layout);
+    if (layout.kind !== "none" && !brokerTopicNames(topic, count).includes(partition.topic)) {
+      const problem = `${partition.topic} no longer exists: ${topic} was recreated with ${count || "no"} partitions`;
+      throw new DanubeError("TOPIC_CONFLICT", `${problem}; create the producer again with the new layout`);
+    }
+  }
+
+  async #restore(absence: TopicAbsence, signal: AbortSignal): Promise<void> {
+    const { context, options } = this.#origin;
+    const subscriptions = this.#subscriptions();
+    if (!absence.names && subscriptions.length > 0) {
+      const problem = `${options.topic} was deleted or lost, together with its messages`;
+      const action = `restoring it with its subscriptions (${subscriptions.join(", ")})`;
+      const risk = "messages that other clients send meanwhile may be lost, so stop producers before deleting a topic";
+      context.cluster.events.warn("TOPIC_MISSING", `${problem}; ${action}; ${risk}`);
+    }
+    const layout = await this.#waitUntilQuiet(absence, signal);
+    signal.throwIfAborted();
+    this.#setup = this.#repeatSetup(layout).finally(() => (this.#setup = undefined));
+    await this.#setup;
+  }
+
+  /** Returns the topic's layout once its deletion, or another client's creation, has ended. */
+  async #waitUntilQuiet(absence: TopicAbsence, signal: AbortSignal): Promise<TopicLayout> {
+    const { topic } = this.#origin.options;
+    const { cluster } = this.#origin.context;
+    for (;;) {
+      const listed = await listNames(cluster, topic, signal);
+      const names = listed.filter((name) => name === topic || withoutPartition(name) === topic).sort();
+      if (names.join() !== absence.names?.join()) {
+        absence.names = names;
+        absence.changedAt = now();
+        for (const name of names) {
+          // Whatever outlasts the deletion is new, and has to settle.
+          cluster.newTopics.markMissing(name);
+        }
+      }
+      if (now() - absence.changedAt >= quietMs) {
+        return layoutOf(topic, names);
+      }
+      await sleep(pollMs, signal);
+    }
+  }
+
+  async #repeatSetup(layout: TopicLayout): Promise<void> {
+    const options = this.#optionsFor(layout);
+    const names = new Set(brokerTopicNames(options.topic, options.partitions));
+    await this.#setUp(options).catch((cause) => {
+      // The timeouts of the messages decide when to stop trying.
+      throw isInterruption(cause) ? new CallFailure("refused", `${options.topic} is being restored`, { cause }) : cause;
+    });
+    for (const { topic, state } of this.#producers.all) {
+      state.absence = undefined;
+      state.isRemoved = !names.has(topic);
+    }
+  }
+
+  /** A missing topic gets the layout and dispatch that it had. One that another client has created keeps its own. */
+  #optionsFor(layout: TopicLayout): ResolvedProducerOptions {
+    const { context, options } = this.#origin;
+    const { partitions, all } = this.#producers;
+    const isUnfinished = context.cluster.topicCreations.plannedPartitions(options.topic) === partitions;
+    const isOwn = layout.kind === "none" || isUnfinished;
+    return {
+      ...options,
+      partitions: (isOwn ? partitions : partitionCount(layout)) || undefined,
+      dispatch: isOwn ? all[0]?.dispatch() : options.dispatch,
+      // Without an intent, a setup completes this client's unfinished topic by itself.
+      grow: isUnfinished && Boolean(options.create),
+    };
+  }
+
+  #setUp(options: ResolvedProducerOptions): Promise<void> {
+    const { context, setups, hooks, subscription } = this.#origin;
+    if (!subscription) {
+      return setups.restore(options, hooks);
+    }
+    const plan = { ...planOf(options), subscriptions: [subscription.name] };
+    return runUnattended(context, options, (scope, limited) =>
+      context.cluster.topicCreations.track(plan, async () => {
+        await createTopic(scope, limited);
+        await subscription.create(limited.signal);
+      }),
+    );
+  }
+
+  #subscriptions(): readonly string[] {
+    const { options, subscription } = this.#origin;
+    return subscription ? [subscription.name] : planOf(options).subscriptions;
+  }
+}
