@@ -3,7 +3,7 @@ import { simulate } from "../harness/simulation.ts";
 import { applyEvent } from "./events.ts";
 import type { History } from "./history.ts";
 import { deadLetterTopic, idIn, scriptTopic } from "./messages.ts";
-import { monitor } from "./monitor.ts";
+import { monitor, sampleBugStalls } from "./monitor.ts";
 import { Publisher, plainPublisher } from "./publisher.ts";
 import { RequestReply } from "./requests.ts";
 import { isExclusive, type Scenario } from "./scenario.ts";
@@ -62,6 +62,8 @@ async function runScenario(stage: Stage): Promise<void> {
   const quietMs = idleMs + redeliveryDelayMs(scenario);
   await untilIdle(stage, quietMs);
   history.quietAt = sim.now();
+  // A stall can swallow one of the final messages, and thereby end before the next periodic sample.
+  sampleBugStalls(stage);
 
   await Promise.all([
     publishUntilReceived(stage),

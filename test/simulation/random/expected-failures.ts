@@ -46,7 +46,10 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
       ),
     );
     const lostBrokerFirst = ({ process: { events } }: ScriptRun) => {
-      const foundAt = events.find((event) => event.type === "owner-found" && event.topic === partition)?.at ?? 0;
+      // The owner on which the topic has settled is the last one before the subscriptions are created.
+      const ofPartition = events.filter((event) => "topic" in event && event.topic === partition);
+      const attachedAt = ofPartition.find(({ type }) => type === "attached")?.at ?? 0;
+      const foundAt = ofPartition.findLast(({ type, at }) => type === "owner-found" && at <= attachedAt)?.at ?? 0;
       return events
         .filter(({ at }) => at <= foundAt)
         .some((event) =>

@@ -33,7 +33,7 @@ function isCutOff({ cluster, unreachable }: Stage, { application, danube }: Acto
     );
 }
 
-function sampleBugStalls({ sim, cluster, history }: Stage): void {
+export function sampleBugStalls({ sim, cluster, history }: Stage): void {
   const now = sim.now();
   for (const stall of cluster.stalls()) {
     const ongoing = history.bugStalls.findLast(
