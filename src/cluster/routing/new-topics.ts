@@ -20,6 +20,7 @@ interface NewTopic {
   /** When the topic was first found loaded. */
   loadedAt: number | undefined;
   isSettled: boolean;
+  readonly wasMissing?: true;
 }
 
 /**
@@ -35,7 +36,8 @@ export class NewTopics {
   /** Records that the topic does not exist yet. If it had settled before, it has been deleted since. */
   markMissing(topic: string): void {
     this.#topics.delete(topic);
-    this.suspect(topic);
+    this.#dropExpired();
+    this.#topics.set(topic, { expiresAt: now() + signTtlMs, loadedAt: undefined, isSettled: false, wasMissing: true });
   }
 
   /** Records a sign that an existing topic is new. Further signs do not restart its wait. */
@@ -48,6 +50,11 @@ export class NewTopics {
   /** Whether the topic was recently found new, even if it has settled since. */
   has(topic: string): boolean {
     return this.#find(topic) !== undefined;
+  }
+
+  /** Like `has`, but excludes a topic that is only suspected to be new, and may have moved instead. */
+  wasMissing(topic: string): boolean {
+    return this.#find(topic)?.wasMissing === true;
   }
 
   isUnsettled(topic: string): boolean {
@@ -83,12 +90,16 @@ export class NewTopics {
   }
 
   #find(topic: string): NewTopic | undefined {
+    this.#dropExpired();
+    return this.#topics.get(topic);
+  }
+
+  #dropExpired(): void {
     for (const [name, { expiresAt }] of this.#topics) {
       if (expiresAt > now()) {
         break;
       }
       this.#topics.delete(name);
     }
-    return this.#topics.get(topic);
   }
 }

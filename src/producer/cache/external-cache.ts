@@ -98,18 +98,27 @@ function createStateStore(
 
   function write(key: string, identity: string, { partitions, producers }: TopicProducersState): void {
     const dispatch = producers[0]?.dispatch;
-    const value = JSON.stringify([identity, Date.now(), partitions, dispatch, producers.map(serializeProducer)]);
+    put(key, JSON.stringify([identity, Date.now(), partitions, dispatch, producers.map(serializeProducer)]));
+  }
+
+  function put(key: string, value: string): void {
     Promise.resolve()
       .then(() => store.put(key, value))
       .catch((error) => warnFailure("put", error));
   }
 
-  /** Rewrites the entry once all lost producers have been recreated. */
+  /** Rewrites the entry once all lost producers have been recreated, and clears it if the topic is missing. */
   function writeOnChange(key: string, identity: string, snapshot: TopicProducersState): void {
+    let isCleared = false;
     for (const state of snapshot.producers) {
       state.onChange = () => {
         if (snapshot.producers.every(({ current }) => current)) {
+          isCleared = false;
           write(key, identity, snapshot);
+        } else if (state.absence && !isCleared) {
+          // This client may end before it has restored the topic. Stores need not support deletion.
+          isCleared = true;
+          put(key, "[]");
         }
       };
     }

@@ -48,7 +48,7 @@ export interface TopicProducerState {
   /** The current or most recent producer. */
   last: BrokerProducer | undefined;
   dispatch: Dispatch;
-  /** Called when the producer has been recreated. */
+  /** Called when the producer has been recreated, or its topic is found missing. */
   onChange?: (() => void) | undefined;
   /** Set from when the topic is found missing until it is restored. All partitions have the same object. */
   absence?: TopicAbsence | undefined;
@@ -183,6 +183,7 @@ export class TopicProducer {
     this.state.absence = absence;
     this.state.current = undefined;
     this.#firstSendCheck = undefined;
+    this.state.onChange?.();
   }
 
   /** Makes `get` register again if a lookup has since found another owner, even though the former one still works. */
@@ -241,7 +242,9 @@ export class TopicProducer {
           clarifyError(classify(owner ? "CreateProducer" : "TopicLookup", reason, topic), owner, state.dispatch),
         onRetry: (error) => this.#recordError(error),
       });
-      await this.restorer?.waitForSubscriptions(signal);
+      if (this.#cluster.newTopics.wasMissing(topic)) {
+        await this.restorer?.waitForSubscriptions(signal);
+      }
     }
     if (this.#currentError && state.last) {
       const { url } = result.owner.target;

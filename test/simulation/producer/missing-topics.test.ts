@@ -264,6 +264,32 @@ scenario.each([undefined, 3])("a restored topic has its intent (partitions: %s)"
   expect(cluster.calls("CreateTopic")).toBe(2 * (partitions ?? 1));
 });
 
+scenario("a client that ends before it has restored a topic clears its cache entry", async (sim) => {
+  const { app, cluster, admin } = await setUp(sim);
+  const store = new Map<string, string>();
+  const cache = app.modules.cacheIn({ get: (key) => store.get(key), put: (key, value) => store.set(key, value) });
+  async function invoke(): Promise<void> {
+    await using danube = app.connect({ cache, sendTimeoutMs: 500 });
+    await (await danube.createProducer({ topic, partitions: 3 })).send("a");
+  }
+  await invoke();
+  await admin.topics.delete(topic);
+  await expect(invoke()).rejects.toMatchObject({ code: "TIMEOUT" });
+  await invoke();
+  expect(partsOf(cluster)).toHaveLength(3);
+});
+
+scenario("a producer that follows a move does not wait for another producer's new subscription", async (sim) => {
+  const { cluster, danube } = await setUp(sim, { brokers: 3 });
+  const { send } = await danube.createProducer({ topic, subscriptions });
+  await sim.sleep(11_000);
+  await cluster.moveTopic(topic, (ownerOf(cluster, topic) + 1) % 3);
+  const adding = danube.createProducer({ topic, subscriptions: [{ name: "workers", type: "key-shared" }] });
+  await sim.sleep(1_500);
+  await expect(send("a", { timeoutMs: 300 })).resolves.toMatchObject({ topic });
+  await adding;
+});
+
 scenario("a move causes no wait, setup or warning", async (sim) => {
   const { app, cluster, danube } = await setUp(sim, { brokers: 3 });
   const { send } = await danube.createProducer({ topic, subscriptions });
