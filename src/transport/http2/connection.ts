@@ -1,6 +1,6 @@
 import { isError } from "../../lib/cross-realm.ts";
 import { createCanceledStreams } from "./canceled-streams.ts";
-import { maxStreamId } from "./constants.ts";
+import { connectionReceiveWindow, maxStreamId, streamReceiveWindow } from "./constants.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError, StreamFailure, type StreamFailureKind } from "./failures.ts";
 import type { HeaderFields } from "./fields.ts";
@@ -129,7 +129,12 @@ export interface Http2ConnectionOptions<Head> {
 const progressBytes = 4_096;
 
 export function createConnection<Head>(options: Http2ConnectionOptions<Head>): Http2Connection<Head> {
-  const { streamWindow = 1 << 20, connectionWindow = 1 << 24, maxHeaderBytes = 1 << 16, now } = options;
+  const {
+    streamWindow = streamReceiveWindow,
+    connectionWindow = connectionReceiveWindow,
+    maxHeaderBytes = 1 << 16,
+    now,
+  } = options;
   const { allowsMarkers = true } = options;
   const settings = initialSettings();
   const guard = createFloodGuard(now);

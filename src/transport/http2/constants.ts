@@ -14,3 +14,7 @@ export const maxWindow = 0x7f_ff_ff_ff;
 
 /** Highest valid stream ID (§5.1.1). */
 export const maxStreamId = 0x7f_ff_ff_ff;
+
+/** The receive windows that the client advertises. A round trip carries one window at most. */
+export const streamReceiveWindow: number = 1 << 20;
+export const connectionReceiveWindow: number = 1 << 24;

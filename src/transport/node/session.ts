@@ -1,10 +1,12 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type OutgoingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
 import { unlessAborted } from "../../lib/abort.ts";
+import { isRuntimeBefore } from "../../lib/runtime-version.ts";
 import { CallFailure } from "../call-failure.ts";
 import { dialFailure } from "../dial/failure.ts";
 import { openSocket } from "../dial/node-socket.ts";
 import { formatCauses, notHttp2Hint } from "../error-causes.ts";
+import { connectionReceiveWindow, streamReceiveWindow } from "../http2/constants.ts";
 import type { DialOptions } from "../transport-options.ts";
 import { createResetScheduler } from "./reset-scheduler.ts";
 
@@ -52,6 +54,9 @@ interface ConnectedSession {
   readonly session: ClientHttp2Session;
   readonly registerStream: ReturnType<typeof createResetScheduler>;
 }
+
+/** Earlier versions of Bun hang after `setLocalWindowSize`. */
+const canResizeWindows: boolean = !isRuntimeBefore("Bun", "1.5.0");
 
 export function createNodeSession(url: string, options: DialOptions = {}): NodeSession {
   const { host } = new URL(url);
@@ -113,13 +118,20 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
 
     function attach(socket: Socket): void {
       // maxSessionMemory is in MB. With the default of 10, Node rejects large messages that are sent concurrently.
-      const session = connect(url, { createConnection: () => socket, maxSessionMemory: 1_000 });
+      const session = connect(url, {
+        createConnection: () => socket,
+        maxSessionMemory: 1_000,
+        ...(canResizeWindows && { settings: { initialWindowSize: streamReceiveWindow } }),
+      });
       const connected: ConnectedSession = { session, registerStream: createResetScheduler(session) };
       let failure: unknown;
       connection.session = session;
       socket.on("error", () => {});
       session.once("connect", () => {
         updateRef();
+        if (canResizeWindows && !session.destroyed) {
+          session.setLocalWindowSize(connectionReceiveWindow);
+        }
         resolve(connected);
       });
       // This listener is never removed, because an unhandled "error" event terminates the process.
