@@ -8,7 +8,7 @@ import type { BrokerTransportOptions, DialOptions, TransportOptions } from "./tr
  * - `"auto"`: the default transport for the runtime.
  * - `"socket"`: gRPC over this library's HTTP/2 implementation. Requires a runtime with TCP sockets.
  * - `"node"`: gRPC over `node:http2`. Available in Node, Deno and Bun.
- * - `"fetch"`: gRPC-Web over `fetch`. Requires a gRPC-Web proxy.
+ * - `"fetch"`: the runtime's `fetch`. Requires a gRPC-Web proxy, except on Deno, and on Bun 1.5 or later with TLS.
  */
 export type TransportName = "auto" | "node" | "socket" | "fetch";
 
@@ -18,10 +18,19 @@ export type TransportName = "auto" | "node" | "socket" | "fetch";
  *
  * @example
  * ```ts
- * import { createGrpcTransport } from "@connectrpc/connect-node";
+ * import { Buffer } from "node:buffer";
+ * import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
  *
- * const transport: TransportFactory = (baseUrl, { interceptors = [] }) =>
- *   createGrpcTransport({ baseUrl, interceptors });
+ * const toBuffer = (pem: string | Uint8Array) => Buffer.from(pem);
+ *
+ * const transport: TransportFactory = (baseUrl, { tls = {}, interceptors = [] }) => {
+ *   const sessionManager = new Http2SessionManager(baseUrl, undefined, {
+ *     ...(tls.ca && { ca: [tls.ca].flat().map(toBuffer) }),
+ *     ...(tls.cert && tls.key && { cert: toBuffer(tls.cert), key: toBuffer(tls.key), passphrase: tls.passphrase }),
+ *     ...(tls.serverName && { servername: tls.serverName }),
+ *   });
+ *   return { ...createGrpcTransport({ baseUrl, sessionManager, interceptors }), close: () => sessionManager.abort() };
+ * };
  * const danube = connect({ brokers: "http://localhost:6650", transport });
  * ```
  */

@@ -3,6 +3,8 @@ import { describe } from "../../lib/check.ts";
 import { syncResult } from "../../lib/user-callbacks.ts";
 import type { CreateStreamingTransport } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
+import { precedesHandshake, tcpFailure } from "../dial/failure.ts";
+import { findCause, messageOf } from "../error-causes.ts";
 import type { TransportFactory } from "../select-transport.ts";
 import type { TransportOptions } from "../transport-options.ts";
 import { type ConnectTransport, fromConnectTransport } from "./adapter.ts";
@@ -81,6 +83,36 @@ async function* translateStreamErrors<T>(
 /** Codes that transports generate locally. All other codes are assumed to come from the broker. */
 const localCodes: readonly Code[] = [Code.Canceled, Code.Unknown, Code.DeadlineExceeded, Code.Internal];
 
+function toCustomFailure(reason: unknown, url: string, signal: AbortSignal | undefined): CallFailure {
+  if (reason instanceof ConnectError && !signal?.aborted && isBrokerStatus(reason)) {
+    return new CallFailure("status", reason.rawMessage, {
+      status: reason.code,
+      metadata: reason.metadata,
+      cause: reason,
+    });
+  }
+  const isClassified = signal?.aborted || findCause(reason, (cause) => cause instanceof CallFailure);
+  return !isClassified && findCause(reason, isDialError)
+    ? tcpFailure(url, reason)
+    : toCallFailure(reason, { url, signal, hasReceivedHttp2: undefined });
+}
+
+/** connect-node also uses UNAVAILABLE and ABORTED for a refused stream, and for system errors, which become the cause. */
+function isBrokerStatus(error: ConnectError): boolean {
+  const isSystemError = (cause: unknown) => /^E[A-Z]/.test(String((cause as { code?: unknown }).code));
+  const isNetworkError =
+    (error.code === Code.Unavailable || error.code === Code.Aborted) &&
+    (findCause(error, isSystemError) !== undefined || error.rawMessage.includes("REFUSED_STREAM"));
+  return !isNetworkError && !localCodes.includes(error.code) && httpStatusOf(error) === undefined;
+}
+
+/** The `fetch` of Bun and Deno reports no system call. */
+function isDialError(error: unknown): boolean {
+  const { code } = error as { code?: unknown };
+  const isRefused = code === "ECONNREFUSED" || code === "ConnectionRefused";
+  return precedesHandshake(error) || isRefused || messageOf(error).includes("tcp connect error");
+}
+
 /**
  * Adapts a custom Connect transport, which does not need to implement `close` or use {@link CallFailure}. The `tls`
  * option is passed to the factory unchanged, so function-valued settings are not resolved here.
@@ -91,17 +123,7 @@ export function adaptCustomTransport(create: TransportFactory): CreateStreamingT
     if (typeof transport?.unary !== "function") {
       throw new TypeError(`"transport" must return a Connect transport, received ${describe(transport)}`);
     }
-    const toFailure = (reason: unknown, signal: AbortSignal | undefined) =>
-      reason instanceof ConnectError &&
-      !signal?.aborted &&
-      !localCodes.includes(reason.code) &&
-      httpStatusOf(reason) === undefined
-        ? new CallFailure("status", reason.rawMessage, {
-            status: reason.code,
-            metadata: reason.metadata,
-            cause: reason,
-          })
-        : toCallFailure(reason, { url, signal, hasReceivedHttp2: undefined });
+    const toFailure = (reason: unknown, signal: AbortSignal | undefined) => toCustomFailure(reason, url, signal);
     return fromConnectTransport({ ...translateErrors(transport, toFailure), close: () => transport.close?.() }, url);
   };
 }

@@ -22,7 +22,7 @@ export function tcpFailure(url: string, reason: unknown): CallFailure {
 }
 
 /** Whether the error comes from resolving the host or connecting to it. A host with several addresses has `errors`. */
-function precedesHandshake(error: unknown): boolean {
+export function precedesHandshake(error: unknown): boolean {
   const { syscall, errors } = Object(error) as { syscall?: unknown; errors?: unknown };
   return (
     syscall === "getaddrinfo" || syscall === "connect" || (Array.isArray(errors) && errors.some(precedesHandshake))
