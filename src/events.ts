@@ -52,6 +52,7 @@ export interface WarningEvent {
     | "MESSAGE_INVALID"
     | "RETENTION_IGNORED"
     | "CACHE_FAILED"
+    | "INTERCEPTOR_FAILED"
     | "TOPIC_MISSING"
     | "TOPIC_GROWN"
     | "FROM_IGNORED"
@@ -311,6 +312,7 @@ const repeatingCodes: ReadonlySet<WarningEvent["code"]> = new Set([
   "BROKER_UNTRUSTED",
   "CACHE_FAILED",
   "DEAD_LETTER_FAILED",
+  "INTERCEPTOR_FAILED",
   "MESSAGES_DROPPED",
   "MESSAGE_SET_ASIDE",
   "REPLIES_BEHIND",

@@ -129,8 +129,9 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
   /** Listener for all client events. If omitted, warnings are printed with `console.warn`. */
   onEvent?: ((event: DanubeEvent) => void) | undefined;
   /**
-   * Connect interceptors to apply to every broker call. If an interceptor throws, the client handles the error as a
-   * transport failure and may retry the call. The original error is not rethrown.
+   * Connect interceptors to apply to every broker call. If an interceptor throws after it has called `next`, the call's
+   * own result applies. An earlier error is retried, unless it is a `ConnectError` with the code `InvalidArgument`,
+   * `PermissionDenied`, `FailedPrecondition`, `OutOfRange` or `Unimplemented`. The original error is not rethrown.
    *
    * A custom `transport` function receives the interceptors in its options and must apply them itself.
    */

@@ -1,7 +1,10 @@
 import type { EventLog } from "../events.ts";
 import type { Backoff } from "../lib/backoff.ts";
+import { toPrintable } from "../lib/safe-text.ts";
 import { createSweeper, type Sweeper } from "../lib/timers.ts";
+import { errorText } from "../lib/user-callbacks.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
+import { guardInterceptors } from "../transport/guard-interceptors.ts";
 import { createApiKeyTokenProvider } from "./api-key.ts";
 import { type Credentials, createCredentials, type TokenProvider, toTokenProvider } from "./auth/credentials.ts";
 import { type ClientState, createClientState } from "./client-state.ts";
@@ -91,7 +94,7 @@ export function createCluster(
     transportOptions: {
       tls,
       proxy,
-      interceptors,
+      interceptors: interceptors?.length ? [guardInterceptors(interceptors, warnOfInterceptor)] : interceptors,
       onUnresponsive: () => outages.probe(),
       dialTimeoutMs: 0.5 * Math.min(attemptTimeoutMs, createTimeoutMs, sendTimeoutMs),
     },
@@ -104,6 +107,10 @@ export function createCluster(
     maxUnresponsiveMs: attemptTimeoutMs,
   });
   const outages = createOutageMonitor(seeds, brokers, events, options.sendTimeoutMs);
+  function warnOfInterceptor(method: string, error: unknown): void {
+    const text = toPrintable(credentials.redact(errorText(error)));
+    events.warn("INTERCEPTOR_FAILED", `an interceptor threw although ${method} succeeded: ${text}`);
+  }
   function createTokenProvider(): TokenProvider | undefined {
     const { token, apiKey } = options;
     if (apiKey !== undefined) {

@@ -21,6 +21,8 @@ export interface ErrorDetails {
   readonly unreachableUrl?: string;
   /** The status of an HTTP response that was not gRPC. */
   readonly httpStatus?: number;
+  /** Set if an interceptor has rejected the call, so that the status is not a broker's. */
+  readonly isIntercepted?: true;
   /** The error code of an RST_STREAM frame. */
   readonly resetCode?: number | undefined;
 }

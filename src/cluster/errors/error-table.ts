@@ -67,6 +67,8 @@ export interface ErrorRule<C extends string = CallName> {
   httpStatus?: number;
   /** The error code of an RST_STREAM frame. */
   resetCode?: number;
+  /** Restricts the rule to calls that an interceptor has rejected. */
+  isIntercepted?: true;
   code: DanubeErrorCode;
   /** The recovery action. Default `"fail"`. */
   action?: Action;
@@ -100,6 +102,11 @@ const commonRules: readonly ErrorRule[] = [
   { kind: "forbidden", httpStatus: 407, code: "UNAUTHENTICATED", outcome: "not-sent" },
   { kind: "forbidden", code: "PERMISSION_DENIED", outcome: "not-sent" },
   { kind: "garbled", code: "PROTOCOL" },
+
+  // Calls that an interceptor has rejected.
+  { isIntercepted: true, status: PermissionDenied, code: "PERMISSION_DENIED", outcome: "not-sent" },
+  { isIntercepted: true, status: Unimplemented, code: "UNSUPPORTED", outcome: "not-sent" },
+  { isIntercepted: true, code: "PROTOCOL", outcome: "not-sent" },
 
   // Any call: permissions and protocol mismatches.
   { status: Unauthenticated, code: "UNAUTHENTICATED" },
@@ -219,13 +226,14 @@ function namespaceHint(call: string, topic: string): string | undefined {
 export const classify: Classifier<CallName> = classifierFromRules([...commonRules, ...fallbackRules]);
 
 function matchesRule<C extends string>(rule: ErrorRule<C>, call: C, failure: CallFailure, message: string): boolean {
-  const { httpStatus, resetCode } = detailsOf(failure);
+  const { httpStatus, resetCode, isIntercepted } = detailsOf(failure);
   return (
     (rule.calls === undefined || rule.calls.includes(call)) &&
     (rule.kind === undefined ? failure.kind === "status" : rule.kind === failure.kind) &&
     (rule.status === undefined || rule.status === failure.status) &&
     (rule.httpStatus === undefined || rule.httpStatus === httpStatus) &&
     (rule.resetCode === undefined || rule.resetCode === resetCode) &&
+    (rule.isIntercepted === undefined || isIntercepted === true) &&
     (rule.text === undefined || rule.text.test(message))
   );
 }

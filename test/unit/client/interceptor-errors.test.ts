@@ -1,6 +1,10 @@
 import { Code, ConnectError, type Interceptor } from "@connectrpc/connect";
-import { expect, test } from "vitest";
+import { createGrpcTransport } from "@connectrpc/connect-node";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { connect, type TransportFactory } from "../../../src/entries/main.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 import { createFixture } from "../../support/fixture.ts";
+import { texts } from "../../support/helpers.ts";
 
 /** Sends a message through an interceptor that throws `thrown`, and returns the error with its chain of causes. */
 async function chainOf(thrown: Error): Promise<Error[]> {
@@ -28,4 +32,111 @@ test("omits an interceptor's ConnectError from the cause chain", async () => {
   const chain = await chainOf(new ConnectError("over quota", Code.ResourceExhausted));
   expect(chain.filter((error) => error instanceof ConnectError)).toEqual([]);
   expect(chain[0]?.message).toContain("over quota");
+});
+
+const topic = "/default/orders";
+const token = "a-long-secret-token";
+const only =
+  (method: string, interceptor: Interceptor): Interceptor =>
+  (next) =>
+  (request) =>
+    (request.method.name === method ? interceptor(next) : next)(request);
+
+describe.each(["socket", "node", "fetch", "custom"] as const)("with the %s transport", (name) => {
+  async function start(interceptor: Interceptor) {
+    const broker = await startBroker({ web: name === "fetch" });
+    const events: string[] = [];
+    const custom: TransportFactory = (baseUrl, { interceptors = [] }) => createGrpcTransport({ baseUrl, interceptors });
+    const danube = connect({
+      brokers: broker.webUrl ?? broker.urls,
+      transport: name === "custom" ? custom : name,
+      token,
+      interceptors: [interceptor],
+      onEvent: (event) => events.push(event.type === "warning" ? event.code : event.type),
+    });
+    onTestFinished(() => danube.close().then(() => broker.close()));
+    const { send } = await danube.createProducer({ topic, dispatch: "reliable", subscriptions: [] });
+    return { broker, danube, events, send, stored: () => broker.messages(topic).map(({ text }) => text) };
+  }
+
+  test.each<[string, Interceptor]>([
+    ["throws afterwards", (next) => (request) => next(request).then(() => Promise.reject(new Error(token)))],
+    ["throws meanwhile", (next) => (request) => Promise.race([next(request), Promise.reject(new Error(token))])],
+    ["returns nothing", (next) => (request) => next(request).then(() => undefined as never)],
+  ])("an acknowledged send resolves if an interceptor %s", async (_, interceptor) => {
+    const { danube, events, send, stored } = await start(only("SendMessage", interceptor));
+    await send("a");
+    await send("b");
+    expect(stored()).toEqual(["a", "b"]);
+    expect(danube.status().warnings).toMatchObject([
+      { code: "INTERCEPTOR_FAILED", message: expect.not.stringContaining(token) },
+    ]);
+    expect(events).not.toContain("disconnected");
+  });
+
+  test("a broker's status keeps its meaning if an interceptor replaces the error", async () => {
+    const { broker, danube, send } = await start(
+      (next) => (request) => next(request).catch(() => Promise.reject(new Error("failed"))),
+    );
+    broker.fault({ rpc: "SendMessage", code: Code.InvalidArgument, message: "exceeds maximum allowed" });
+    await expect(send("a")).rejects.toMatchObject({ code: "MESSAGE_TOO_LARGE", outcome: "rejected" });
+    expect(danube.status().warnings).toEqual([]);
+  });
+
+  test("a rejection before the call fails only that call", async () => {
+    const codes = [
+      Code.InvalidArgument,
+      Code.FailedPrecondition,
+      Code.OutOfRange,
+      Code.PermissionDenied,
+      Code.Unimplemented,
+    ];
+    const { events, send, stored } = await start(
+      only(
+        "SendMessage",
+        (next) => (request) =>
+          codes.length > 0 ? Promise.reject(new ConnectError("no", codes.shift())) : next(request),
+      ),
+    );
+    for (const code of ["PROTOCOL", "PROTOCOL", "PROTOCOL", "PERMISSION_DENIED", "UNSUPPORTED"]) {
+      await expect(send("a")).rejects.toMatchObject({ code, outcome: "not-sent", retryable: false });
+    }
+    await send("b");
+    expect(stored()).toEqual(["b"]);
+    expect(events).not.toContain("disconnected");
+    expect(events).not.toContain("retrying");
+  });
+
+  test("another error before the call is retried, and an interceptor may retry too", async () => {
+    const errors = [new Error("no token"), new ConnectError("no token", Code.Unavailable)];
+    const { broker, danube, send, stored } = await start(
+      only(
+        "SendMessage",
+        (next) => (request) =>
+          errors.length > 0 ? Promise.reject(errors.pop()) : next(request).catch(() => next(request)),
+      ),
+    );
+    broker.fault({ rpc: "SendMessage", code: Code.InvalidArgument, message: "exceeds maximum allowed" });
+    await send("a");
+    expect(stored()).toEqual(["a"]);
+    expect(danube.status().warnings).toEqual([]);
+  });
+
+  test("an error while reading a stream reopens it on the same connection", async () => {
+    let failures = 1;
+    async function* log<T>(messages: AsyncIterable<T>) {
+      for await (const message of messages) {
+        yield failures-- > 0 ? Promise.reject(new Error("the log is full")) : message;
+      }
+    }
+    const { danube, events, send } = await start((next) => async (request) => {
+      const response = await next(request);
+      return response.stream ? { ...response, message: log(response.message) } : response;
+    });
+    const billing = await danube.subscribe({ topic, subscription: "billing" });
+    await send("a");
+    expect(await texts(billing, 1)).toEqual(["a"]);
+    expect(events).toContain("INTERCEPTOR_FAILED");
+    expect(events).not.toContain("disconnected");
+  });
 });

@@ -1,0 +1,109 @@
+import type { ConnectError, Interceptor, StreamResponse, UnaryResponse } from "@connectrpc/connect";
+import { withDetails } from "../lib/error-details.ts";
+import * as Code from "../wire/code.ts";
+import { CallFailure } from "./call-failure.ts";
+import { isConnectError } from "./error-causes.ts";
+
+type Response = UnaryResponse | StreamResponse;
+
+/** The codes with which an interceptor rejects a call for good. Any other error, such as a token service's, is retried. */
+const finalCodes: readonly number[] = [
+  Code.InvalidArgument,
+  Code.PermissionDenied,
+  Code.FailedPrecondition,
+  Code.OutOfRange,
+  Code.Unimplemented,
+];
+
+/**
+ * Combines an application's interceptors into one whose errors cannot hide the result of a call. They would otherwise
+ * count as a lost connection, and an acknowledged message would be sent again.
+ *
+ * @param onError Receives the errors that interceptors throw although the call works.
+ */
+export function guardInterceptors(
+  interceptors: readonly Interceptor[],
+  onError: (method: string, error: unknown) => void,
+): Interceptor {
+  return (next) => async (request) => {
+    const method = request.method.name;
+    /** An interceptor may repeat the call, or answer it without one. */
+    const calls: Promise<Response>[] = [];
+    let acknowledged: Response | undefined;
+    let streamFailure: unknown;
+
+    const observedNext: typeof next = (forwarded) => {
+      if (forwarded.method.name !== method) {
+        return next(forwarded);
+      }
+      const call = next(forwarded).then((response) => {
+        streamFailure = undefined;
+        acknowledged = mapStreamError(response, (reason) => (streamFailure = reason));
+        return acknowledged;
+      });
+      calls.push(call);
+      return call;
+    };
+
+    function toStreamFailure(error: unknown): unknown {
+      if (streamFailure || !acknowledged || request.signal.aborted) {
+        return streamFailure ?? error;
+      }
+      // The stream is reopened rather than read directly, because the interceptor may be transforming its messages.
+      onError(method, error);
+      return new CallFailure("reset", "an interceptor failed while reading the stream", { cause: error });
+    }
+
+    try {
+      const chain = interceptors.reduceRight((inner, interceptor) => interceptor(inner), observedNext);
+      const response = await chain(request);
+      if (!response && calls.length > 0) {
+        throw new TypeError("the interceptor did not return the response");
+      }
+      return response && mapStreamError(response, toStreamFailure);
+    } catch (error) {
+      if (calls.length === 0) {
+        throw toRejection(error) ?? error;
+      }
+      const result = Promise.any(calls).catch(({ errors }: AggregateError) => Promise.reject(errors.at(-1)));
+      if (!acknowledged && isAbandonment(error)) {
+        result.catch(() => {});
+        throw error;
+      }
+      const response = await result;
+      onError(method, error);
+      return response;
+    }
+  };
+}
+
+function toRejection(error: unknown): CallFailure | undefined {
+  if (!isConnectError(error) || !finalCodes.includes((error as ConnectError).code)) {
+    return undefined;
+  }
+  const { code: status, rawMessage } = error as ConnectError;
+  const failure = new CallFailure("status", `an interceptor rejected the call: ${rawMessage}`, {
+    status,
+    cause: error,
+  });
+  return withDetails(failure, { isIntercepted: true });
+}
+
+/** Whether an interceptor has stopped waiting on purpose, or has classified the failure itself. */
+function isAbandonment(error: unknown): boolean {
+  const { name, code } = Object(error) as { name?: unknown; code?: unknown };
+  return (
+    error instanceof CallFailure || name === "TimeoutError" || (isConnectError(error) && code === Code.DeadlineExceeded)
+  );
+}
+
+function mapStreamError(response: Response, map: (error: unknown) => unknown): Response {
+  async function* read<T>(messages: AsyncIterable<T>): AsyncGenerator<T> {
+    try {
+      yield* messages;
+    } catch (error) {
+      throw map(error);
+    }
+  }
+  return response.stream ? { ...response, message: read(response.message) } : response;
+}
