@@ -104,6 +104,8 @@ export interface BrokerTransport {
    * is not reported as unresponsive.
    */
   silentMs?(): number;
+  /** Whether calls may use separate sockets, so that a response on one says nothing about the others. */
+  isPooled?(): boolean;
   /** Whether the link is making progress with a backlog. Implemented by transports that pace their calls. */
   isTransferring?(): boolean;
   /**

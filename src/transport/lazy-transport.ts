@@ -71,6 +71,7 @@ export function lazyTransport(
         const stream = startCall<MessageStream>((transport) => transport.stream(call, listener), listener);
         return { cancel: stream.cancel, release: (bytes) => stream.running?.release(bytes) };
       },
+      isPooled: () => instance?.isPooled?.() ?? false,
       close() {
         closed = true;
         // A custom transport may close asynchronously or fail, so the caller inspects the result.

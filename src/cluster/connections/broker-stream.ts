@@ -92,6 +92,7 @@ interface AttemptListener {
 class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, BrokerStream, LongLivedStream {
   readonly target: Target;
   readonly timeoutMs: number;
+  responsesAtLastMessage = 0;
   readonly #rpc: RpcMethod<I, O>;
   readonly #request: Partial<I>;
   readonly #listener: BrokerStreamListener<O>;
@@ -230,6 +231,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
       return;
     }
     this.#connection?.recordResponse();
+    this.responsesAtLastMessage = this.#connection?.responseCount ?? 0;
     // A listener of the "connected" event may have canceled the stream.
     if (!this.#isEnded) {
       this.#listener.onMessage(message, bytes.length);

@@ -40,6 +40,8 @@ interface CallTiming {
 export interface LongLivedStream {
   /** Moves the stream off a connection that is over capacity. Has no effect if the stream is already open. */
   move(): void;
+  /** The value of {@link Lease.responseCount} after the stream's latest message. */
+  readonly responsesAtLastMessage?: number;
 }
 
 /** A transport to a broker, and its state. */
@@ -157,6 +159,25 @@ export function openConnection<T extends { url: string }>(
   }
 
   /**
+   * Whether a timeout suggests dead sockets in a pool whose other sockets respond. Only its own messages show that a
+   * stream is alive.
+   */
+  function mayHaveDeadSockets({ kind }: CallFailure, { timeoutMs, responsesBefore }: CallTiming): boolean {
+    if (kind !== "deadline" || !transport.isPooled?.() || timeoutMs < Math.min(probeThresholdMs, maxUnresponsiveMs)) {
+      return false;
+    }
+    // A backlog can outlast a short timeout.
+    if (timeoutMs < maxUnresponsiveMs && isTransferring()) {
+      return false;
+    }
+    const streams = [...connection.streams];
+    return (
+      streams.length === 0 ||
+      streams.some(({ responsesAtLastMessage = 0 }) => responsesAtLastMessage <= responsesBefore)
+    );
+  }
+
+  /**
    * Handles a failed call. A dead connection is replaced, because not all runtimes reconnect a failed transport. The
    * remaining calls on that connection are left to finish, since they may still succeed. Consumers detect the
    * replacement by checking whether the connection of their stream is still current.
@@ -169,6 +190,9 @@ export function openConnection<T extends { url: string }>(
         const error = new DanubeError("UNAVAILABLE", message, { cause: failure });
         events.emit({ type: "disconnected", url, error });
       }
+    } else if (connection.current && call && mayHaveDeadSockets(failure, call)) {
+      // The broker still responds, so this is not reported as a disconnection.
+      replace(connection);
     }
     // A broker that is restarting behind a forwarded port also accepts connections without responding, so only warn if
     // the address has never worked.

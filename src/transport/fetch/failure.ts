@@ -14,6 +14,8 @@ const tlsErrorPattern =
 const notHttpPattern = /not match the HTTP|HPE_|invalid HTTP version|Malformed_HTTP_Response/i;
 
 const proxyRequiredHint = `fetch requires an Envoy proxy with gRPC-Web in front of the brokers, which support only HTTP/2 (see examples/edge/envoy.yaml)${bunBuildHint}`;
+const brokerOrProxyHint =
+  "check that the server is a broker or an Envoy proxy with gRPC-Web; if it requires TLS, use an https:// URL";
 /** Browser globals, if present. */
 const browserGlobals = globalThis as {
   location?: { origin: string; protocol: string };
@@ -40,8 +42,10 @@ function describePossibleCauses(url: string): string {
 
 /**
  * Classifies a rejection from `fetch`, other than an abort. `hasResponded` is true if the server has ever responded.
+ * `canBeDirect` is true if the runtime could reach a broker at this URL without a proxy.
  */
-export function fetchFailure(reason: unknown, url: string, hasResponded: boolean): CallFailure {
+export function fetchFailure(reason: unknown, url: string, hasResponded: boolean, canBeDirect: boolean): CallFailure {
+  const hint = canBeDirect ? brokerOrProxyHint : proxyRequiredHint;
   const detail = formatCauses(reason);
   const failure = (kind: CallFailure["kind"], message: string) => new CallFailure(kind, message, { cause: reason });
   // Remove the host name, which could match the patterns below.
@@ -56,7 +60,7 @@ export function fetchFailure(reason: unknown, url: string, hasResponded: boolean
     return failure("unreachable", `cannot connect to ${url}: ${detail}`);
   }
   if (notHttpPattern.test(textWithoutHost)) {
-    return failure("garbled", `${url} did not respond with HTTP/1.1 (${detail}); ${proxyRequiredHint}`);
+    return failure("garbled", `${url} did not respond with HTTP/1.1 (${detail}); ${hint}`);
   }
   const { cause, code } = reason as { cause?: unknown; code?: unknown };
   const hasDetails = cause !== undefined || code !== undefined;
@@ -65,10 +69,12 @@ export function fetchFailure(reason: unknown, url: string, hasResponded: boolean
   }
   return hasResponded
     ? failure("lost", `the connection to ${url} was lost: ${detail}`)
-    : failure(
-        "silent",
-        `no response from ${url} (${detail}); ${hasDetails ? proxyRequiredHint : describePossibleCauses(url)}`,
-      );
+    : failure("silent", `no response from ${url} (${detail}); ${hasDetails ? hint : describePossibleCauses(url)}`);
+}
+
+/** Whether the connection was closed, as opposed to carrying another protocol. */
+export function isCut({ kind, cause }: CallFailure): boolean {
+  return (kind === "silent" || kind === "lost") && /reset|closed|broken pipe/i.test(formatCauses(cause));
 }
 
 /** Creates the failure for an error while reading the response body. */
@@ -78,12 +84,17 @@ export function interruptedFailure(reason: unknown, url: string): CallFailure {
   });
 }
 
-/** Returns a failure if the response is not gRPC-Web. `bodyText` is its plain-text body, if any. */
-export function detectNonGrpcWeb(url: string, response: Response, bodyText: string): CallFailure | undefined {
+/** Returns a failure if the response is neither gRPC-Web nor expected gRPC. `bodyText` is its plain-text body. */
+export function detectNonGrpcWeb(
+  url: string,
+  response: Response,
+  bodyText: string,
+  isGrpc: boolean,
+): CallFailure | undefined {
   const { status, headers } = response;
   const type = headers.get("content-type") ?? "";
   const isWeb = /^application\/grpc-web(\+proto(buf)?)? *(;|$)/i.test(type);
-  if (isWeb && (response.ok || headers.has("grpc-status"))) {
+  if ((isWeb || isGrpc) && (response.ok || headers.has("grpc-status"))) {
     return detectUnknownEncoding(url, headers.get("grpc-encoding"));
   }
   const expectedProtocol = "gRPC-Web";

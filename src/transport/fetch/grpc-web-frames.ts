@@ -11,6 +11,8 @@ const maxTrailerBytes = 64 * 1024;
 export interface WebFrameParser {
   /** Consumes a chunk of the body and returns the frames that it completes. */
   push(chunk: Uint8Array): Uint8Array[];
+  /** Whether the chunks so far end with a complete frame. */
+  isAtBoundary(): boolean;
   /** Signals the end of the body. Throws if the response is incomplete. */
   end(): void;
 }
@@ -60,6 +62,7 @@ export function createWebFrameParser(url: string, maxBytes: number, hasStatus: b
       splitter.push(chunk);
       return frames;
     },
+    isAtBoundary: () => splitter.isAtBoundary(),
     end() {
       if (!splitter.isAtBoundary()) {
         throw malformedFailure(`has a truncated ${hasTrailer ? "trailer" : "message"}; a proxy may have cut it off`);

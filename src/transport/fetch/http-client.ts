@@ -11,7 +11,7 @@ export interface FetchHttpClient {
   close(): void;
 }
 
-export function createFetchHttpClient(post: GrpcWebClient): FetchHttpClient {
+export function createFetchHttpClient(client: GrpcWebClient): FetchHttpClient {
   const activeCalls = new Set<AbortController>();
   let closed = false;
 
@@ -54,7 +54,7 @@ export function createFetchHttpClient(post: GrpcWebClient): FetchHttpClient {
         }
         // Browsers control the `user-agent` header. Browsers that allow overriding it require CORS permission to do so.
         header.delete("user-agent");
-        const response = await post({
+        const response = await client.post({
           path: new URL(url).pathname,
           header,
           body: concat(chunks),
@@ -81,6 +81,7 @@ export function createFetchHttpClient(post: GrpcWebClient): FetchHttpClient {
       for (const controller of activeCalls) {
         controller.abort();
       }
+      client.close();
     },
   };
 }

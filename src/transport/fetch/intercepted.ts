@@ -4,15 +4,21 @@ import { type ConnectTransport, fromConnectTransport } from "../connect/adapter.
 import { protocolOptions } from "../connect/protocol-options.ts";
 import { withCallFailures } from "../connect/translate.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";
-import { createGrpcWebClient } from "./grpc-web-client.ts";
+import { createGrpcWebClient, type GrpcWebClient } from "./grpc-web-client.ts";
 import { createFetchHttpClient } from "./http-client.ts";
 
 /** Creates a Connect gRPC-Web transport that uses the runtime's `fetch`. */
-export function createFetchConnectTransport(url: string, options: BrokerTransportOptions): ConnectTransport {
-  const { send, close } = createFetchHttpClient(createGrpcWebClient(url, maxReceiveBytes));
+export function createFetchConnectTransport(
+  url: string,
+  options: BrokerTransportOptions,
+  client: GrpcWebClient = createGrpcWebClient(url, maxReceiveBytes),
+): ConnectTransport {
+  const { send, close } = createFetchHttpClient(client);
   return withCallFailures(createTransport(protocolOptions(url, send, options)), url, { close });
 }
 
 /** The `"fetch"` transport, with interceptors applied to every call. */
-export const interceptedFetch: CreateStreamingTransport = (url, options) =>
-  fromConnectTransport(createFetchConnectTransport(url, options), url);
+export const interceptedFetch: CreateStreamingTransport = (url, options) => {
+  const client = createGrpcWebClient(url, maxReceiveBytes);
+  return { ...fromConnectTransport(createFetchConnectTransport(url, options, client), url), isPooled: client.isPooled };
+};

@@ -8,10 +8,10 @@ import { isTrailer } from "./grpc-web-frames.ts";
 import { failureOf } from "./grpc-web-trailer.ts";
 import { createFetchUnary } from "./unary.ts";
 
-/** Creates a streaming gRPC-Web transport that uses `fetch`. The runtime and the proxy control idle timeouts. */
+/** Creates a streaming transport that uses `fetch`. The runtime and the proxy control idle timeouts. */
 export const streamingFetchTransport: CreateStreamingTransport = (url) => {
-  const post = createGrpcWebClient(url, maxReceiveBytes);
-  const unary = createFetchUnary(post, url, maxReceiveBytes);
+  const client = createGrpcWebClient(url, maxReceiveBytes);
+  const unary = createFetchUnary(client, url, maxReceiveBytes);
   const openStreams = new Set<AsyncMessageStream>();
   let closed = false;
   const failAsClosed = ({ fail }: AsyncMessageStream) =>
@@ -21,7 +21,7 @@ export const streamingFetchTransport: CreateStreamingTransport = (url) => {
     ...unary,
     stream(request, listener) {
       const stream = createAsyncStream(url, request.timeoutMs, listener, (sink) =>
-        read(post, url, request, sink).finally(() => openStreams.delete(stream)),
+        read(client, url, request, sink).finally(() => openStreams.delete(stream)),
       );
       openStreams.add(stream);
       if (closed) {
@@ -38,7 +38,7 @@ export const streamingFetchTransport: CreateStreamingTransport = (url) => {
 };
 
 async function read(
-  post: GrpcWebClient,
+  client: GrpcWebClient,
   url: string,
   { rpc, request, header, timeoutMs }: StreamRequest,
   { signal, onOpen, onMessage }: StreamSink,
@@ -46,7 +46,7 @@ async function read(
   try {
     // Copy the body, because workerd does not copy it, and a proxy may respond before the whole body has been sent.
     const body = request.slice();
-    const response = await post({ path: rpc.path, header: webRequestHeader(header, timeoutMs), body, signal });
+    const response = await client.post({ path: rpc.path, header: webRequestHeader(header, timeoutMs), body, signal });
     let isOpen = !response.header.has("grpc-status");
     if (isOpen) {
       onOpen();

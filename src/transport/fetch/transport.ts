@@ -4,10 +4,7 @@ import type { BuiltInTransport } from "../select-transport.ts";
 import { createGrpcWebClient } from "./grpc-web-client.ts";
 import { createFetchUnary } from "./unary.ts";
 
-/**
- * Creates a gRPC-Web transport that uses `fetch`, for runtimes without sockets. Requires a gRPC-Web proxy. The runtime
- * manages the connections.
- */
+/** Creates a transport that uses `fetch`: gRPC-Web through a proxy, or gRPC where the runtime supports HTTP/2. */
 export const fetchTransport: CreateTransport = (url) =>
   createFetchUnary(createGrpcWebClient(url, maxReceiveBytes), url, maxReceiveBytes);
 

@@ -15,7 +15,7 @@ interface FetchCall extends DeadlineItem<FetchCall> {
 }
 
 /** Creates a transport for unary calls to one URL. Responses larger than `maxBytes` are rejected. */
-export function createFetchUnary(post: GrpcWebClient, url: string, maxBytes: number): BrokerTransport {
+export function createFetchUnary(client: GrpcWebClient, url: string, maxBytes: number): BrokerTransport {
   const deadlines = createDeadlines<FetchCall>(({ fail }) =>
     fail(new CallFailure("deadline", `${url} did not respond in time`)),
   );
@@ -35,7 +35,7 @@ export function createFetchUnary(post: GrpcWebClient, url: string, maxBytes: num
   async function send({ rpc, request, header, timeoutMs }: UnaryRequest, signal: AbortSignal): Promise<Uint8Array> {
     // Copy the body, because workerd does not copy it, and a proxy may respond before the whole body has been sent.
     const body = request.slice();
-    const response = await post({ path: rpc.path, header: headerOf(header, timeoutMs), body, signal });
+    const response = await client.post({ path: rpc.path, header: headerOf(header, timeoutMs), body, signal });
     const receivedFrames: Uint8Array[] = [];
     let length = 0;
     for await (const frames of response.frames) {
@@ -91,12 +91,14 @@ export function createFetchUnary(post: GrpcWebClient, url: string, maxBytes: num
       );
       return { cancel };
     },
+    isPooled: client.isPooled,
     close() {
       closed = true;
       for (const call of [...activeCalls]) {
         call.fail(closedFailure());
       }
       deadlines.close();
+      client.close();
     },
   };
 }
