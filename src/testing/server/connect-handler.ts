@@ -41,7 +41,7 @@ export function createConnectHandler(
       contextValues: createContextValues().set(exchangeKey, exchange),
     };
     handler(request)
-      .then((response) => send(exchange, response))
+      .then((response) => send(exchange, response, handler.method.methodKind === "unary"))
       .catch((reason) => {
         if (ConnectError.from(reason).code !== Code.Aborted) {
           console.error(`the embedded broker failed to handle ${path}`, reason);
@@ -54,15 +54,29 @@ async function* toAsyncIterable(body: Uint8Array): AsyncGenerator<Uint8Array> {
   yield body;
 }
 
-async function send(exchange: Exchange, { status, header, body, trailer }: UniversalServerResponse): Promise<void> {
+async function send(exchange: Exchange, response: UniversalServerResponse, isUnary: boolean): Promise<void> {
+  const { status, header, body, trailer } = response;
   const fields = [":status", String(status), ...(header ? toFields(header) : [])];
   if (!body && !trailer) {
     exchange.respond(fields, true);
     return;
   }
-  exchange.respond(fields);
+  let hasSentHeaders = !isUnary;
+  if (hasSentHeaders) {
+    exchange.respond(fields);
+  }
   for await (const bytes of body ?? []) {
+    if (!hasSentHeaders) {
+      hasSentHeaders = true;
+      exchange.respond(fields);
+    }
     exchange.write(bytes);
   }
-  exchange.end(trailer ? toFields(trailer) : []);
+  const trailerFields = trailer ? toFields(trailer) : [];
+  if (hasSentHeaders) {
+    exchange.end(trailerFields);
+  } else {
+    // Like tonic, report a failed unary call in the headers, where `fetch` can read its status.
+    exchange.respond([...fields, ...trailerFields], true);
+  }
 }
