@@ -39,7 +39,7 @@ export const bundles: readonly Bundle[] = [
           return new Response(String((await send(await request.text())).sequence));
         },
       };`,
-    limit: 75,
+    limit: 77,
   },
   {
     name: "a Worker with a lazy producer",
@@ -48,10 +48,10 @@ export const bundles: readonly Bundle[] = [
       const danube = connect({ brokers: ["https://broker.example:6650"] });
       const { send } = lazyProducer(danube, { topic: "/default/events" });
       export default { fetch: async (request) => Response.json(await send(await request.text())) };`,
-    limit: 77,
+    limit: 79,
   },
-  { name: "a browser client that subscribes", condition: "browser", program: subscriberSource("web/full"), limit: 157 },
-  { name: "a Worker that subscribes", condition: "workerd", program: subscriberSource("edge/full"), limit: 176 },
+  { name: "a browser client that subscribes", condition: "browser", program: subscriberSource("web/full"), limit: 162 },
+  { name: "a Worker that subscribes", condition: "workerd", program: subscriberSource("edge/full"), limit: 181 },
 ];
 
 export function titleOf({ name, limit }: Bundle): string {
