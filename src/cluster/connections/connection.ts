@@ -229,7 +229,7 @@ export function openConnection<T extends { url: string }>(
       return withDetails(new CallFailure("unreachable", message, { cause }), detailsOf(failure));
     },
     release(reason, call) {
-      if (reason instanceof CallFailure) {
+      if (reason instanceof CallFailure && !detailsOf(reason).isIntercepted) {
         if (reason.kind !== "status") {
           handleFailure(reason, call);
         } else if (isBrokerLost(reason)) {
