@@ -1,5 +1,6 @@
 import type { ConnectError, Interceptor, StreamResponse, UnaryResponse } from "@connectrpc/connect";
 import { withDetails } from "../lib/error-details.ts";
+import { waitFor } from "../lib/timeout.ts";
 import * as Code from "../wire/code.ts";
 import { CallFailure } from "./call-failure.ts";
 import { isConnectError } from "./error-causes.ts";
@@ -15,6 +16,9 @@ const finalCodes: readonly number[] = [
   Code.Unimplemented,
 ];
 
+/** How long a call may still take after its interceptor has thrown, which may have been a timeout of its own. */
+const pendingCallWaitMs = 1_000;
+
 /**
  * Combines an application's interceptors into one whose errors cannot hide the result of a call. They would otherwise
  * count as a lost connection, and an acknowledged message would be sent again.
@@ -29,6 +33,7 @@ export function guardInterceptors(
     const method = request.method.name;
     /** An interceptor may repeat the call, or answer it without one. */
     const calls: Promise<Response>[] = [];
+    const failures: unknown[] = [];
     let acknowledged: Response | undefined;
     let streamFailure: unknown;
 
@@ -41,6 +46,7 @@ export function guardInterceptors(
         acknowledged = mapStreamError(response, (reason) => (streamFailure = reason));
         return acknowledged;
       });
+      call.catch((reason) => failures.push(reason));
       calls.push(call);
       return call;
     };
@@ -51,7 +57,7 @@ export function guardInterceptors(
       }
       // The stream is reopened rather than read directly, because the interceptor may be transforming its messages.
       onError(method, error);
-      return new CallFailure("reset", "an interceptor failed while reading the stream", { cause: error });
+      return new CallFailure("reset", "an interceptor failed on an open stream", { cause: error });
     }
 
     try {
@@ -65,14 +71,18 @@ export function guardInterceptors(
       if (calls.length === 0) {
         throw toRejection(error) ?? error;
       }
-      const result = Promise.any(calls).catch(({ errors }: AggregateError) => Promise.reject(errors.at(-1)));
       if (!acknowledged && isAbandonment(error)) {
-        result.catch(() => {});
         throw error;
       }
-      const response = await result;
+      await waitFor(Promise.any(calls), pendingCallWaitMs);
+      if (!acknowledged) {
+        throw failures.length === calls.length ? failures.at(-1) : error;
+      }
+      if (acknowledged.stream) {
+        throw toStreamFailure(error);
+      }
       onError(method, error);
-      return response;
+      return acknowledged;
     }
   };
 }

@@ -51,6 +51,8 @@ export interface DialOptions {
 
 /** Options for the built-in transports. */
 export interface BrokerTransportOptions extends DialOptions {
+  /** Whether an earlier transport of this client to the same URL has failed. */
+  isReplacement?: boolean | undefined;
   /** Connect interceptors to apply to every call. */
   interceptors?: Interceptor[] | undefined;
 }

@@ -81,7 +81,7 @@ export function createConnectionPool(options: ConnectionPoolOptions): Connection
   // All open connections, including replaced ones that still have calls in flight.
   const openConnections = new Set<PooledConnection>();
   const isTransferring = () => [...current.values()].some(({ transport }) => transport.isTransferring?.());
-  const poolContext = { verifiedUrls: new Set<string>(), replace, end, isTransferring };
+  const poolContext = { verifiedUrls: new Set<string>(), failedUrls: new Set<string>(), replace, end, isTransferring };
 
   // Caches connections by target object, which avoids building a key when consecutive calls use the same object.
   let byTarget = new WeakMap<Target, PooledConnection>();

@@ -76,6 +76,8 @@ export interface ConnectionOptions {
 interface PoolContext<T> {
   /** Addresses that have responded at least once and are therefore known to be brokers. */
   verifiedUrls: Set<string>;
+  /** Addresses with a connection that had to be replaced. */
+  failedUrls: Set<string>;
   /** Routes future calls over another connection. */
   replace(connection: Connection<T>): void;
   /** Closes a replaced connection. Called when the connection's last call has ended. */
@@ -95,12 +97,13 @@ const timerToleranceMs = 500;
 export function openConnection<T extends { url: string }>(
   target: T,
   { createTransport, transportOptions, events, lastResponses, maxUnresponsiveMs }: ConnectionOptions,
-  { verifiedUrls, replace, end, isTransferring }: PoolContext<T>,
+  { verifiedUrls, failedUrls, replace, end, isTransferring }: PoolContext<T>,
 ): Connection<T> {
   const { url } = target;
   const lastResponse = lastResponseOf(lastResponses, target);
   const baseTransport = createTransport(url, {
     ...transportOptions,
+    isReplacement: failedUrls.has(url),
     onMaxStreams(count) {
       connection.maxStreams = count;
       connection.onMaxStreams?.();
@@ -185,6 +188,7 @@ export function openConnection<T extends { url: string }>(
   function handleFailure(failure: CallFailure, call: CallTiming | undefined): void {
     const { kind, message } = failure;
     if (connection.current && isConnectionDead(failure, call)) {
+      failedUrls.add(url);
       replace(connection);
       if (connection.responseCount > 0) {
         const error = new DanubeError("UNAVAILABLE", message, { cause: failure });
@@ -192,6 +196,7 @@ export function openConnection<T extends { url: string }>(
       }
     } else if (connection.current && call && mayHaveDeadSockets(failure, call)) {
       // The broker still responds, so this is not reported as a disconnection.
+      failedUrls.add(url);
       replace(connection);
     }
     // A broker that is restarting behind a forwarded port also accepts connections without responding, so only warn if

@@ -31,8 +31,8 @@ export interface GrpcWebClient {
  * Creates a client that uses the runtime's `fetch`. It presents a broker's gRPC responses as gRPC-Web. Response
  * messages larger than `maxBytes` are rejected.
  */
-export function createGrpcWebClient(url: string, maxBytes: number): GrpcWebClient {
-  const negotiator = createNegotiator(url);
+export function createGrpcWebClient(url: string, maxBytes: number, isReplacement: boolean = false): GrpcWebClient {
+  const negotiator = createNegotiator(url, isReplacement);
 
   async function* read(response: Response, isGrpc: boolean, signal: AbortSignal): AsyncGenerator<Uint8Array[], void> {
     const hasStatus = response.headers.has("grpc-status");

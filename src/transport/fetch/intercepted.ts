@@ -19,6 +19,6 @@ export function createFetchConnectTransport(
 
 /** The `"fetch"` transport, with interceptors applied to every call. */
 export const interceptedFetch: CreateStreamingTransport = (url, options) => {
-  const client = createGrpcWebClient(url, maxReceiveBytes);
+  const client = createGrpcWebClient(url, maxReceiveBytes, options.isReplacement);
   return { ...fromConnectTransport(createFetchConnectTransport(url, options, client), url), isPooled: client.isPooled };
 };

@@ -2,7 +2,7 @@ import { runtimeVersion } from "../../lib/runtime-version.ts";
 import { prefixBytes } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import { fetchFailure, isCut } from "./failure.ts";
-import { createFetchPool, supportsHttp2 } from "./pool.ts";
+import { createFetchPool, globalPool, supportsHttp2 } from "./pool.ts";
 
 /** A request with gRPC-Web headers. */
 export interface FetchRequest {
@@ -36,11 +36,13 @@ export function isGrpcResponse({ headers }: Response): boolean {
 }
 
 /** Starts with gRPC-Web, so that a proxy costs no extra round trip, and probes for gRPC only if that fails. */
-export function createNegotiator(url: string): Negotiator {
+export function createNegotiator(url: string, isReplacement: boolean): Negotiator {
   const base = url.replace(/\/+$/, "");
   const canBeDirect = supportsHttp2(url);
+  // After a failure, the global pool may hold dead connections.
+  const webPool = isReplacement ? createFetchPool("any") : globalPool;
   // Both stay open until `close`, because calls may be in flight on one when the other is selected.
-  const web = { pool: createFetchPool("any"), isGrpc: false };
+  const web = { pool: webPool, isGrpc: false };
   const http2 = { pool: createFetchPool("http2"), isGrpc: true };
   type Route = typeof web;
   let current = http2Urls.has(url) ? http2 : web;

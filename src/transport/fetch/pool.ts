@@ -14,6 +14,9 @@ export interface FetchPool extends Closable {
   fetch(url: string, init: RequestInit): Promise<Response>;
 }
 
+/** Short-lived clients share these connections, and need not be closed. */
+export const globalPool: FetchPool = { fetch: (url, init) => fetch(url, init), close() {} };
+
 /** Whether the runtime's `fetch` can be restricted to HTTP/2 for this URL. */
 export function supportsHttp2(url: string): boolean {
   return Boolean(

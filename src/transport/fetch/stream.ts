@@ -9,8 +9,8 @@ import { failureOf } from "./grpc-web-trailer.ts";
 import { createFetchUnary } from "./unary.ts";
 
 /** Creates a streaming transport that uses `fetch`. The runtime and the proxy control idle timeouts. */
-export const streamingFetchTransport: CreateStreamingTransport = (url) => {
-  const client = createGrpcWebClient(url, maxReceiveBytes);
+export const streamingFetchTransport: CreateStreamingTransport = (url, options) => {
+  const client = createGrpcWebClient(url, maxReceiveBytes, options.isReplacement);
   const unary = createFetchUnary(client, url, maxReceiveBytes);
   const openStreams = new Set<AsyncMessageStream>();
   let closed = false;

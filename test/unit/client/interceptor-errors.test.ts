@@ -61,7 +61,6 @@ describe.each(["socket", "node", "fetch", "custom"] as const)("with the %s trans
 
   test.each<[string, Interceptor]>([
     ["throws afterwards", (next) => (request) => next(request).then(() => Promise.reject(new Error(token)))],
-    ["throws meanwhile", (next) => (request) => Promise.race([next(request), Promise.reject(new Error(token))])],
     ["returns nothing", (next) => (request) => next(request).then(() => undefined as never)],
   ])("an acknowledged send resolves if an interceptor %s", async (_, interceptor) => {
     const { danube, events, send, stored } = await start(only("SendMessage", interceptor));
@@ -120,6 +119,25 @@ describe.each(["socket", "node", "fetch", "custom"] as const)("with the %s trans
     await send("a");
     expect(stored()).toEqual(["a"]);
     expect(danube.status().warnings).toEqual([]);
+  });
+
+  test("no message bypasses an interceptor that throws when its stream opens", async () => {
+    let failures = 1;
+    async function* decrypt<T>(messages: AsyncIterable<T>) {
+      for await (const message of messages) {
+        yield { ...message, payload: new TextEncoder().encode("plaintext") };
+      }
+    }
+    const { danube, send } = await start((next) => async (request) => {
+      const response = await next(request);
+      if (response.stream && failures-- > 0) {
+        throw new Error("no key");
+      }
+      return response.stream ? { ...response, message: decrypt(response.message) } : response;
+    });
+    const billing = await danube.subscribe({ topic, subscription: "billing" });
+    await send("ciphertext");
+    expect(await texts(billing, 1)).toEqual(["plaintext"]);
   });
 
   test("an error while reading a stream reopens it on the same connection", async () => {

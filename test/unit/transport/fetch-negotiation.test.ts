@@ -42,14 +42,14 @@ describe.each(["create", "createIntercepted"] as const)("fetch negotiation (%s)"
         return pool;
       },
     });
-    vi.stubGlobal("fetch", async (target: string, { client }: { client: { http1?: boolean } }) => {
-      calls.push(`${client.http1 === false ? "h2" : "web"} ${target.split("/").at(-1)}`);
+    vi.stubGlobal("fetch", async (target: string, { client }: { client?: { http1?: boolean } }) => {
+      calls.push(`${client?.http1 === false ? "h2" : client ? "private web" : "web"} ${target.split("/").at(-1)}`);
       return replies.shift()?.();
     });
     const { fetchWithConnect } = await import("../../../src/transport/tables/with-connect.ts");
     /** Sends a message on a new transport, and resolves to "ok" or the kind of failure. */
-    async function send(): Promise<string> {
-      const transport = fetchWithConnect[variant]?.(url, {});
+    async function send(isReplacement = false): Promise<string> {
+      const transport = fetchWithConnect[variant]?.(url, { isReplacement });
       const result = await new Promise<string>((resolve) => {
         transport?.unary(
           { rpc: sendMessage, request: new Uint8Array(5), header: [], timeoutMs: 5_000 },
@@ -67,6 +67,12 @@ describe.each(["create", "createIntercepted"] as const)("fetch negotiation (%s)"
     const { calls, send } = await setUp([web]);
     expect(await send()).toBe("ok");
     expect(calls).toEqual(["web SendMessage"]);
+  });
+
+  test("leaves the global pool only after a failure", async () => {
+    const { calls, send } = await setUp([web, web]);
+    expect([await send(), await send(true)]).toEqual(["ok", "ok"]);
+    expect(calls).toEqual(["web SendMessage", "private web SendMessage"]);
   });
 
   test("remembers HTTP/2 until another server takes over the address", async () => {
