@@ -39,6 +39,8 @@ export interface ClientScopes {
 }
 
 /** Returns the property that holds a client's scopes. Spread it into the client. */
-export function withScopes(scopes: ClientScopes): object {
-  return { [scopesKey]: scopes };
+export function withScopes({ options, current, find }: ClientScopes): object {
+  // Logging a client prints this property, and the other options include its secrets.
+  const { createTimeoutMs, sendTimeoutMs, maxMessageBytes } = options;
+  return { [scopesKey]: { options: { createTimeoutMs, sendTimeoutMs, maxMessageBytes }, current, find } };
 }
