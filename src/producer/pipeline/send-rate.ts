@@ -16,7 +16,7 @@ export const shortQueueMs = 4_000;
 /** The exception is a sorted import, which sends only as many keys concurrently as its queue holds. */
 const sortedQueueMs = 5_000;
 /** Messages count as sorted if on average this many in a row have the same partition and key. */
-const minSortedRunLength = 4;
+const minSortedRunLength = 16;
 /** The allowance without evidence of the rate: a number of messages, and what a link of 128 kbit/s carries. */
 const initialMessages = 64;
 const initialSortedMessages = 800;

@@ -185,6 +185,19 @@ scenario.each([
   },
 );
 
+scenario("ready() does not take one busy key for a sorted import", async (sim) => {
+  await sim.startCluster({ generation: "0.19" });
+  const danube = sim.spawn({ rttMs: 25 }).connect();
+  const { ready, send } = await danube.createProducer({ topic, partitions: 3 });
+  const errors: unknown[] = [];
+  for (let i = 0; i < 1_200; i++) {
+    await ready();
+    send("event", { key: i % 10 ? "big-tenant" : `tenant-${i}` }).catch((error) => errors.push(error));
+  }
+  await danube.close({ timeoutMs: 10_000 });
+  expect(errors.length).toBe(0);
+});
+
 scenario("writable() takes rows no faster than a distant broker accepts them", async (sim) => {
   const cluster = await sim.startCluster({ generation: "0.19" });
   const danube = sim.spawn({ rttMs: 400 }).connect();
