@@ -1,6 +1,6 @@
 import { cargoBuild } from "./cargo.ts";
 import { type Connect, loadConnect, toOtherCheckoutRow } from "./checkout.ts";
-import { consumerRow } from "./consumer-rows.ts";
+import { batchesRow, consumerRow } from "./consumer-rows.ts";
 import { type Feeder, withFeeder } from "./feed.ts";
 import { measureLatencies, printLatencies } from "./latency.ts";
 import { withNats } from "./nats.ts";
@@ -62,7 +62,7 @@ function brokerRows(
   path: string | undefined,
   otherConnect: Connect | undefined,
 ): Row[] {
-  return [1, 8].flatMap((partitions) => {
+  const loopRows = [1, 8].flatMap((partitions) => {
     const label = partitions === 1 ? "1 partition" : `${partitions} partitions`;
     const rustRowName = `rust client, ${label}`;
     const clientRow: Row = { ...consumerRow(server, label, feeder, partitions), baselines: [rustRowName] };
@@ -72,6 +72,8 @@ function brokerRows(
       ...(path ? [rustConsumerRow(path, server, rustRowName, feeder, partitions)] : []),
     ];
   });
+  const otherBatches = otherConnect ? [toOtherCheckoutRow(batchesRow(server, feeder, otherConnect))] : [];
+  return [...loopRows, { ...batchesRow(server, feeder), baselines: [] }, ...otherBatches];
 }
 
 async function compare(

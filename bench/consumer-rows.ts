@@ -1,8 +1,9 @@
-import { connect, type Danube, type Subscription } from "../src/entries/main.ts";
+import { connect, type Danube, type Message, type Subscription } from "../src/entries/main.ts";
 import type { Connect } from "./checkout.ts";
 import type { Feed, Feeder } from "./feed.ts";
 import { measure, type Row } from "./row.ts";
 import type { Server } from "./servers.ts";
+import { startShapedLink } from "./shaped-link.ts";
 import { type Load, payload, uniqueTopic } from "./workloads.ts";
 
 /** For a server that generates its own messages. */
@@ -37,18 +38,48 @@ export function consumerRow(
   };
 }
 
-function startConsuming(subscription: Subscription, feed: Feed): Load {
+/** A row that reads `batches()` over a distant link, where the rate depends on how much of the window a batch uses. */
+export function batchesRow({ name: server, brokers }: Server, feeder: Feeder, connectClient: Connect = connect): Row {
+  const rttMs = 20;
+  return {
+    server,
+    name: `batches, ${rttMs} ms`,
+    inFlight: 0,
+    async run(seconds) {
+      using link = await startShapedLink(brokers, { mbit: 100, rttMs });
+      const relays = brokers.map(link.urlOf);
+      const mapBrokerUrl = (url: string) => (relays.includes(url) ? url : link.urlOf(url));
+      await using danube = connectClient({ brokers: relays, mapBrokerUrl });
+      const topic = uniqueTopic();
+      const feed = await feeder.feed(topic, 1);
+      const subscription = await danube.subscribe({ topic, subscription: "bench" });
+      feed.start();
+      return await measure(startConsuming(subscription, feed, readBatches), seconds);
+    },
+  };
+}
+
+async function readMessages(subscription: Subscription, handle: (message: Message) => void): Promise<void> {
+  for await (const message of subscription) {
+    handle(message);
+  }
+}
+
+async function readBatches(subscription: Subscription, handle: (message: Message) => void): Promise<void> {
+  for await (const batch of subscription.batches()) {
+    batch.forEach(handle);
+  }
+}
+
+function startConsuming(subscription: Subscription, feed: Feed, read = readMessages): Load {
   let acknowledged = 0;
   let bytes = 0;
-  const loop = async () => {
-    for await (const message of subscription) {
-      // Read the payload, as a real handler would.
-      bytes += message.payload.length;
-      acknowledged++;
-      feed.recordAck();
-    }
-  };
-  const ended = loop();
+  const ended = read(subscription, (message) => {
+    // Read the payload, as a real handler would.
+    bytes += message.payload.length;
+    acknowledged++;
+    feed.recordAck();
+  });
   // stop() reports the error. Until then, prevent an unhandled rejection.
   ended.catch(() => {});
   return {

@@ -38,6 +38,8 @@ export class Acknowledger {
    */
   #held: AckCall | undefined;
   #heldOffset = 0;
+  /** The Ack that was held last, until it has completed. */
+  #late: AckCall | undefined;
   /** Includes the held Ack. */
   #inFlightCount = 0;
   #lastSequence = 0;
@@ -65,10 +67,16 @@ export class Acknowledger {
     const isNewest = this.#session.messages?.ledger.unacked.size === 0 && !this.#held;
     if (isNewest && this.#inFlightCount > 1 && this.#mayHold()) {
       this.#held = call;
+      this.#late = call;
       this.#heldOffset = offset;
     } else {
       this.#enqueue(call);
     }
+  }
+
+  /** Whether an Ack is a round trip behind the others, and so still occupies a slot of the broker's window. */
+  hasLateAck(): boolean {
+    return this.#late !== undefined;
   }
 
   #mayHold(): boolean {
@@ -121,6 +129,9 @@ export class Acknowledger {
       this.#warnOfUnconfirmedAck();
     } else if (!failure) {
       this.#hasWarned = false;
+    }
+    if (call === this.#late) {
+      this.#late = undefined;
     }
     if (--this.#inFlightCount === 1) {
       this.#releaseHeld();

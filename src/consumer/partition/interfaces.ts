@@ -175,6 +175,8 @@ export interface Driver extends AttachCalls {
   nack(owner: Owner, message: DeliveredMessage, delayMs: number): Promise<unknown>;
   /** Calls `onConfirmed` if the broker accepts the acknowledgement. */
   acknowledge(owner: Owner, message: DeliveredMessage, onConfirmed?: () => void): void;
+  /** Whether a held acknowledgement still occupies a slot of the delivery window. */
+  hasLateAck(): boolean;
   /** Resolves when all acknowledgements sent so far have completed. */
   flush(): Promise<void>;
   /** Starts or stops periodic calls to the session's `tick` and `check`. */

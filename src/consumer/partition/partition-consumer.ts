@@ -209,6 +209,10 @@ class BrokerDriver implements Driver {
     this.#acknowledger.send(target, message, onEnd, onConfirmed);
   }
 
+  hasLateAck() {
+    return this.#acknowledger?.hasLateAck() ?? false;
+  }
+
   async flush() {
     await this.#acknowledger?.flush();
   }

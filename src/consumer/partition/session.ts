@@ -131,7 +131,8 @@ export class Session implements PartitionConsumer, SessionView {
   }
 
   isFull(): boolean {
-    return this.messages !== undefined && this.messages.ledger.unacked.size >= this.messages.ledger.windowSize();
+    const ledger = this.messages?.ledger;
+    return ledger !== undefined && ledger.unacked.size + (this.driver.hasLateAck() ? 1 : 0) >= ledger.windowSize();
   }
 
   blockingDeliveries(ms: number): Delivery[] {

@@ -39,6 +39,25 @@ scenario("holds back only one Ack of the broker's window of ten", async (sim) =>
   expect(sim.now() - startedAt).toBeLessThan((450 / 9 + 2) * 50);
 });
 
+scenario.each([10, 20, 50])(
+  "a batch does not wait for the held Ack's slot at a round trip of %i ms",
+  async (sim, rttMs) => {
+    const { cluster } = await setUp(sim);
+    await cluster.createTopic(topic);
+    const billing = await sim.spawn({ rttMs }).connect().subscribe({ topic, subscription: "billing" });
+    await Promise.all(Array.from({ length: 450 }, () => cluster.publish(topic, "order")));
+    const startedAt = sim.now();
+    let count = 0;
+    for await (const batch of billing.batches()) {
+      count += batch.length;
+      if (count === 450) {
+        break;
+      }
+    }
+    expect(sim.now() - startedAt).toBeLessThan((450 / 9 + 5) * rttMs);
+  },
+);
+
 scenario.each([2, 3, 5])("%i replicas of a shared subscription use the whole window", async (sim, replicas) => {
   const { cluster } = await setUp(sim);
   await cluster.createTopic(topic);

@@ -1,5 +1,5 @@
 import { describe, expect } from "vitest";
-import { setUp } from "../fixture.ts";
+import { setUp, texts } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -88,3 +88,16 @@ describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
     expect(await letters.run(() => {}, { forMs: 120_000 })).toMatchObject({ handled: 12 });
   });
 });
+
+scenario.each(["exclusive", "failover", "key-shared"])(
+  "dead letters reach an existing %s subscription",
+  async (sim, type) => {
+    const { app, cluster, danube } = await setUp(sim);
+    const create = { dispatch: "reliable" } as const;
+    const reader = await app.connect().subscribe({ topic: deadLetter, subscription: "dead-letters", type, create });
+    const orders = await danube.subscribe({ ...billing, create });
+    await cluster.publish(topic, "order");
+    await orders.run(reject, { retries: 0, forMs: 5_000 });
+    expect(await texts(reader, 1)).toEqual(["order"]);
+  },
+);

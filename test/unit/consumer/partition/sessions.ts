@@ -90,6 +90,7 @@ export function newSession(
     },
     isOwner: async () => true,
     settlesElsewhere: () => undefined,
+    hasLateAck: () => false,
     forgetOwner: () => out.calls.push("forget"),
     livenessOf: () => new BrokerLiveness({ at: 0 }),
     failoverOf: () => undefined,
