@@ -247,7 +247,8 @@ export interface AdminSubscriptions {
   failurePolicy(topic: string, subscription: string): Promise<FailurePolicy | undefined>;
   /**
    * Sets the failure policy of a subscription. Omitted settings are reset to their defaults. Brokers read the policy
-   * when the first consumer connects, so call this method before subscribing.
+   * when the first consumer connects, so call this method before anything creates the subscription, including a
+   * producer's `subscriptions`. A later change applies when the broker next loads the topic.
    *
    * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist. Rejects with `DISPATCH_MISMATCH` if the topic is
    * non-reliable.

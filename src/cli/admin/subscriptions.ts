@@ -89,7 +89,7 @@ export const create: WithSummary<Command> = {
     name: "subscriptions create",
     arguments: ["TOPIC", "SUBSCRIPTION"],
     description: `Create a subscription on a reliable topic before its first consumer connects, so that brokers retain messages published from now on.
-Does not affect an existing subscription or its consumers.
+Does not affect an existing subscription or its consumers. To set a failure policy, run "subscriptions policy" first.
 
   danube topics create /default/sales --reliable
   danube subscriptions create /default/sales audit --type exclusive`,
@@ -220,23 +220,28 @@ const policyOptions = {
   },
 } as const;
 
+const policyTiming =
+  "A change takes effect when the subscription is created or, if it already exists, when the broker next loads the topic (after an unload or a restart).";
+
 export const policy: WithSummary<Command> = {
   summary: "show or set the failure policy of a subscription",
   ...defineCommand({
     name: "subscriptions policy",
     arguments: ["TOPIC", "SUBSCRIPTION"],
     description: `Show or set how the broker handles unacknowledged messages of a subscription on a reliable topic. Omitted settings keep their current values.
-Set the policy before the first consumer connects, because brokers read the policy only at that time.
+Set the policy before "subscriptions create", a producer or a consumer creates the subscription.
+${policyTiming}
 
   danube subscriptions policy /default/orders billing --ack-timeout-ms 600000`,
     options: { ...policyOptions, ...adminOptions },
     async run(values, [topic = "", subscription = ""]) {
       const changes = parsePolicyChanges(values);
+      const hasChanges = Object.keys(changes).length > 0;
       const failurePolicy = await withAdmin(values, async (admin) => {
         // Check that the topic exists, because brokers report "no policy" instead of an error for a missing topic.
         await admin.topics.describe(topic);
         const current = await admin.subscriptions.failurePolicy(topic, subscription);
-        if (Object.keys(changes).length === 0) {
+        if (!hasChanges) {
           return current;
         }
         await admin.subscriptions.setFailurePolicy(topic, subscription, { ...current, ...changes });
@@ -253,6 +258,9 @@ Set the policy before the first consumer connects, because brokers read the poli
             ? formatTable(["SETTING", "VALUE"], rows)
             : noPolicyMessage,
       );
+      if (hasChanges && !values.json) {
+        print(`\n${policyTiming}`);
+      }
       return 0;
     },
   }),

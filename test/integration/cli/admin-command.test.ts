@@ -183,6 +183,12 @@ describe("subscriptions", () => {
     expect(await outputOf("subscriptions", "policy", topic, "s")).toMatch(/^ack timeout ms +600000$/m);
   });
 
+  test("subscriptions policy says when a change takes effect", async () => {
+    const policy = ["subscriptions", "policy", await subscribedTopic("billing"), "billing"];
+    expect(await outputOf(...policy, "--redeliveries", "9")).toMatch(/takes effect .* next loads the topic/);
+    expect(await outputOf(...policy)).not.toContain("takes effect");
+  });
+
   test("subscriptions backlog reads the consumer lag from broker metrics", async () => {
     const topic = await subscribedTopic("billing");
     const lag = (topicName: string, subscription: string, value: number) =>
