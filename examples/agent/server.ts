@@ -1,11 +1,12 @@
 // Serves a web page that starts jobs, shows their progress, and cancels them.
 // Run it with: node examples/agent/server.ts
+import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import process from "node:process";
 import { text } from "node:stream/consumers";
-import { connect } from "@danube-messaging/client";
+import { connect, isDanubeError } from "@danube-messaging/client";
 import { brokers, type Job, jobs, type Progress, progress } from "./jobs.ts";
 
 const danube = connect(brokers);
@@ -47,13 +48,22 @@ async function route(request: IncomingMessage, response: ServerResponse): Promis
 }
 
 const server = createServer((request, response) => {
-  route(request, response).catch((error) => response.writeHead(500).end(error.message));
+  // During shutdown, a keep-alive connection would bring more requests.
+  response.on("finish", () => server.listening || request.socket.end());
+  route(request, response).catch((error) => response.writeHead(isDanubeError(error) ? 503 : 500).end(error.message));
 });
 server.listen(Number(process.env["PORT"] ?? 3000), "127.0.0.1", () => {
   console.log(`open http://127.0.0.1:${(server.address() as AddressInfo).port}`);
 });
-process.once("SIGTERM", reports.stop);
+process.once("SIGTERM", () => reports.stop({ timeoutMs: 1_000 }));
 
 await reports.run(({ json }) => show(json<Progress>()));
-server.close().closeAllConnections();
-await danube.close();
+for (const page of pages) {
+  page.destroy();
+}
+// Active requests still need the client, so drain the server first.
+server.close();
+await once(server, "close", { signal: AbortSignal.timeout(15_000) }).catch(() => console.error("drain timed out"));
+await danube.close({ timeoutMs: 5_000 });
+// End stalled uploads, after the last responses are sent.
+setTimeout(() => server.closeAllConnections(), 1_000).unref();

@@ -5,6 +5,7 @@
 //
 // Set DANUBE_URL=http://a:6650,http://b:6650 to change the brokers (default: http://127.0.0.1:6650), and PORT to
 // change the port.
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type DanubeErrorCode, isDanubeError, lazyProducer } from "@danube-messaging/client";
 
 const danube = connect({ brokers: process.env.DANUBE_URL ?? "http://127.0.0.1:6650" });
@@ -51,7 +52,9 @@ const server = Bun.serve({
 console.log(`POST ${server.url}events publishes to /default/events`);
 
 process.once("SIGTERM", async () => {
-  // Stop accepting requests, finish the active ones, then flush pending messages.
-  await server.stop();
-  await danube.close();
+  // Active requests still need the client, so drain the server first.
+  await Promise.race([server.stop(), sleep(15_000, undefined, { ref: false })]);
+  await danube.close({ timeoutMs: 5_000 });
+  // End stalled uploads, after the last responses are sent.
+  setTimeout(() => server.stop(true), 1_000).unref();
 });

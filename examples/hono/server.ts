@@ -1,6 +1,8 @@
 // Streams live messages to a web page using server-sent events. Run it with: node examples/hono/server.ts
+import { once } from "node:events";
+import type { Server } from "node:http";
 import process from "node:process";
-import { connect, lazyProducer } from "@danube-messaging/client";
+import { connect, isDanubeError, lazyProducer } from "@danube-messaging/client";
 import { serve } from "@hono/node-server";
 import { Hono } from "hono";
 import { streamSSE } from "hono/streaming";
@@ -18,14 +20,26 @@ const page = `<!doctype html><html lang="en"><meta name="viewport" content="widt
   events.onmessage = ({ data }) => (document.querySelector("ul").appendChild(document.createElement("li")).textContent = data);
 </script>`;
 
+const stopping = new AbortController();
 const app = new Hono();
+app.use(async (c, next) => {
+  await next();
+  // A keep-alive connection would delay the shutdown. An event stream sends its headers before that is known.
+  if (stopping.signal.aborted || c.res.headers.get("content-type") === "text/event-stream") {
+    c.header("connection", "close");
+  }
+});
+app.onError((error, c) => {
+  console.error(error);
+  return c.body(null, isDanubeError(error) ? 503 : 500);
+});
 app.get("/", (c) => c.html(page));
 app.post("/messages", async (c) => {
   await send(String((await c.req.formData()).get("text")));
   return c.body(null, 204);
 });
 app.get("/messages", async (c) => {
-  const { signal } = c.req.raw;
+  const signal = AbortSignal.any([c.req.raw.signal, stopping.signal]);
   const subscription = `page-${crypto.randomUUID()}`;
   const chat = await danube.subscribe({ topic, subscription, temporary: true, create: { dispatch: "reliable" } });
   return streamSSE(c, async (stream) => {
@@ -36,5 +50,14 @@ app.get("/messages", async (c) => {
 const server = serve(
   { fetch: app.fetch, hostname: "127.0.0.1", port: Number(process.env["PORT"] ?? 3000) },
   ({ port }) => console.log(`Ready on http://127.0.0.1:${port}`),
-);
-process.once("SIGTERM", () => danube.close().then(() => server.close()));
+) as Server;
+
+process.once("SIGTERM", async () => {
+  stopping.abort();
+  // Active requests still need the client, so drain the server first.
+  server.close();
+  await once(server, "close", { signal: AbortSignal.timeout(15_000) }).catch(() => console.error("drain timed out"));
+  await danube.close({ timeoutMs: 5_000 });
+  // End stalled uploads, after the last responses are sent.
+  setTimeout(() => server.closeAllConnections(), 1_000).unref();
+});

@@ -30,12 +30,13 @@ const server = createServer((request, response) => {
   response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(health));
 });
 server.listen(Number(process.env["PORT"] ?? 8080));
-process.once("SIGTERM", orders.stop);
+process.once("SIGTERM", () => orders.stop({ timeoutMs: 15_000 }));
 console.log("waiting for orders");
 
 // Messages sent from a handler join the trace of the message being handled.
 await orders.run((order) => invoices.send(`invoice for ${order.text()}`), { concurrency: 8 });
 
-server.close();
-await danube.close({ timeoutMs: 20_000 });
+// Probes do not publish, so the server needs no drain.
+server.close().closeAllConnections();
+await danube.close({ timeoutMs: 5_000 });
 await sdk.shutdown();
