@@ -136,7 +136,7 @@ export interface Danube {
   status(): DanubeStatus;
   /**
    * Closes subscriptions, requesters, producers and connections, in that order. Calling this method more than once is
-   * safe.
+   * safe. Drain an HTTP server first, because its active requests still need to publish.
    *
    * Rejects only if the options are invalid. In that case, the error is a `TypeError`.
    *

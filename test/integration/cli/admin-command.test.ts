@@ -184,7 +184,7 @@ describe("subscriptions", () => {
   });
 
   test("subscriptions policy says when a change takes effect", async () => {
-    const policy = ["subscriptions", "policy", await subscribedTopic("billing"), "billing"];
+    const policy = ["subscriptions", "policy", await subscribedTopic("billing"), "billing"] as const;
     expect(await outputOf(...policy, "--redeliveries", "9")).toMatch(/takes effect .* next loads the topic/);
     expect(await outputOf(...policy)).not.toContain("takes effect");
   });
