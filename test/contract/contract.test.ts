@@ -20,6 +20,11 @@ test("the list of contract cases is complete and has no duplicate names", () => 
   expect(cases.filter((testCase) => !selected.has(testCase))).toEqual([]);
 });
 
+// Overlapping cases hang a real Danube 0.4 for good.
+const mayOverlap = fixture.broker !== "real" || generation !== "0.4";
+
 for (const testCase of casesFor(cases, versionOf(generation))) {
-  test(testCase.name, { concurrent: isConcurrent(testCase.name) }, () => runCase(testCase, fixture, nodeInstruments));
+  test(testCase.name, { concurrent: mayOverlap && isConcurrent(testCase.name) }, () =>
+    runCase(testCase, fixture, nodeInstruments),
+  );
 }

@@ -3,7 +3,7 @@ import { validateTrailer } from "@connectrpc/connect/protocol-grpc";
 import { CallFailure } from "../call-failure.ts";
 import { toConnectError } from "../connect/connect-errors.ts";
 import { createMessageSplitter } from "../grpc/messages.ts";
-import { detectUnknownEncoding } from "../grpc/status.ts";
+import { detectUnknownEncoding, isUntypedError } from "../grpc/status.ts";
 import { grpcContentTypePattern } from "./unary-response.ts";
 
 /** Buffers an HTTP/2 response, which Connect reads at its own pace. */
@@ -63,7 +63,7 @@ export function createIncomingResponse(url: string, cancel: () => void): Incomin
       if (!detectUnknownEncoding(url, header.get("grpc-encoding"))) {
         header.delete("grpc-encoding");
       }
-      if (grpcContentTypePattern.test(header.get("content-type") ?? "")) {
+      if (grpcContentTypePattern.test(header.get("content-type") ?? "") || isUntypedError((name) => header.get(name))) {
         header.set("content-type", "application/grpc");
       }
       return { status, header, body: readBody(header, onConsumed), trailer };
