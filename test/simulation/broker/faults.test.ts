@@ -224,6 +224,6 @@ describe.each(trials)("$fault", (trial) => {
 });
 
 test("covers the bugs of Danube 0.15.1", () => {
-  // Two more are in test/unit/testing/consumers/cursors.test.ts.
+  // Two more are in redelivery.test.ts and test/unit/testing/consumers/cursors.test.ts.
   expect(resolveFaults("0.15.1", "0.19").size).toBe(trials.filter(({ version }) => !version).length + 2);
 });

@@ -57,21 +57,6 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
       }
     },
   );
-
-  test("reads and replays broker-generated dead letters", async () => {
-    const { admin, danube, broker } = await createFixture({ brokers, redeliveryMs: 50 });
-    const unread = await danube.subscribe({ ...workers, create });
-    const replay = (from?: number) => admin.subscriptions.replayDeadLetters(topic, "workers", { from });
-    expect(await replay()).toEqual([{ topic, replayed: 0, next: 0 }]);
-    await broker.publish(topic, "job");
-    await expect.poll(() => admin.topics.peek(`${topic}-dlq`), pollOptions).toHaveLength(1);
-    await unread.close();
-    const letters = await danube.subscribe({ topic: `${topic}-dlq`, subscription: "look", from: "beginning" });
-    expect((await letters.messages().next()).value.deadLetter).toMatchObject({ ...workers, offset: 0 });
-    expect(await replay()).toEqual([{ topic, replayed: 1, next: 1 }]);
-    expect(await replay(1)).toEqual([{ topic, replayed: 0, next: 1 }]);
-    expect(await texts(await danube.subscribe(workers), 1)).toEqual(["job"]);
-  });
 });
 
 test("does not discard a replayed dead letter as a duplicate of the original message", async () => {

@@ -17,7 +17,7 @@ test.each<[string, string[], (number | undefined)[]]>([
   const running = { urls: ["http://a"], adminUrl: "http://b", close: async () => {} };
   start.mockResolvedValue(running as unknown as Awaited<ReturnType<typeof startBroker>>);
   const ended = broker.run(args);
-  await vi.waitFor(() => expect(log).toHaveBeenCalled());
+  await expect.poll(() => log).toHaveBeenCalled();
   process.emit("SIGINT");
   expect(await ended).toBe(0);
   expect(start.mock.calls.map(([options]) => options?.adminPort)).toEqual(expected);

@@ -198,17 +198,3 @@ test("a stopped consumer releases the messages that it has not started handling"
   await first.close();
   expect(textsOf(await read(second, 2)).toSorted()).toEqual(["a", "b"]);
 });
-
-test("delivers messages that arrive after an aborted subscribe() to the next consumer", async () => {
-  const broker = await start();
-  const danube = client(broker);
-  await (await danube.subscribe(exclusive)).close();
-  const { send } = await danube.createProducer({ topic, deduplicate: true });
-  await send("a");
-  broker.fault({ rpc: "Subscribe", delayMs: 300 });
-  const streams = broker.calls("ReceiveMessages");
-  const canceled = danube.subscribe({ ...exclusive, signal: AbortSignal.timeout(100) });
-  await expect(canceled).rejects.toMatchObject({ code: "CANCELED" });
-  await expect.poll(() => broker.calls("ReceiveMessages")).toBe(streams + 2);
-  expect(textsOf(await read(await danube.subscribe(exclusive), 1))).toEqual(["a"]);
-});

@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import { iterateBatches, iterateMessages } from "../../../src/consumer/dispatch/loops.ts";
 import type { BatchOptions, ReadOptions } from "../../../src/consumer/subscription.ts";
 import { DanubeError } from "../../../src/errors.ts";
@@ -23,7 +23,7 @@ describe("a message loop", () => {
     expect((await messages.next()).value.payload).toBe("m1");
     expect(partition.handled).toEqual([0]);
     const third = messages.next();
-    await vi.waitFor(() => expect(partition.handled).toEqual([0, 1]));
+    await expect.poll(() => partition.handled).toEqual([0, 1]);
     deliver(2);
     expect((await third).value.payload).toBe("m2");
   });

@@ -1,4 +1,4 @@
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { type ConnectOptions, connect, type DanubeEvent, type ProducerOptions } from "../../../src/entries/main.ts";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
@@ -259,9 +259,7 @@ describe("SUBSCRIPTION_MISSING warning for a new reliable topic without subscrip
     const producer = await danube.createProducer({ topic, dispatch });
     expect(warnings()).toEqual([]);
     await producer.send("a");
-    await vi.waitFor(() =>
-      expect(warnings()).toEqual([expect.stringMatching(/^SUBSCRIPTION_MISSING: .*subscriptions: \[/)]),
-    );
+    await expect.poll(() => warnings()).toEqual([expect.stringMatching(/^SUBSCRIPTION_MISSING: .*subscriptions: \[/)]);
     await producer.send("b");
     await (await danube.createProducer({ topic, dispatch, name: "second" })).send("c");
     expect(warnings()).toHaveLength(1);

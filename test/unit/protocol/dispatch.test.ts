@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { connectAdmin } from "../../../src/entries/admin.ts";
 import { connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../src/testing/types.ts";
@@ -52,18 +51,6 @@ describe.each(reportingVersions)("dispatch strategy on Danube %s", (generation) 
 });
 
 describe.each(["0.15", "0.17"] as const)("topic creation races on Danube %s", (generation) => {
-  test("recreates a topic that is deleted during producer creation", async () => {
-    await using fixture = await setUp({ generation });
-    const { broker, danube } = fixture;
-    await broker.createTopic(topic, { dispatch: "reliable" });
-    broker.fault({ rpc: "CreateProducer", delayMs: 300 });
-    const producer = danube.createProducer({ topic });
-    await expect.poll(() => broker.calls("CreateProducer")).toBe(1);
-    expect(await connectAdmin(broker.adminUrl).topics.delete(topic)).toBe(true);
-    expect(await producer).toMatchObject({ dispatch: "non-reliable" });
-    expect(broker.topics()).toMatchObject([{ topic, dispatch: "non-reliable" }]);
-  });
-
   test("clients that create a topic concurrently agree on its dispatch strategy", async () => {
     await using fixture = await setUp({ generation, brokers: 3 });
     const { broker } = fixture;

@@ -100,7 +100,7 @@ test("applies backpressure to an unread stream without blocking other streams", 
   expect(onSent).not.toHaveBeenCalled();
   let length = 0;
   long.on("data", (chunk: Buffer) => (length += chunk.length));
-  await vi.waitFor(() => expect([length, onSent.mock.calls.length]).toEqual([70_000, 1]));
+  await expect.poll(() => [length, onSent.mock.calls.length]).toEqual([70_000, 1]);
 });
 
 test("notifies the handler when the client resets the stream or disconnects", async () => {
@@ -112,9 +112,9 @@ test("notifies the handler when the client resets the stream or disconnects", as
   const [first, second] = ["first", "second"].map((id) => request(undefined, { "x-id": id }));
   await Promise.all([once(first as ClientHttp2Stream, "response"), once(second as ClientHttp2Stream, "response")]);
   first?.close(constants.NGHTTP2_CANCEL);
-  await vi.waitFor(() => expect(disconnected).toEqual(["first true"]));
+  await expect.poll(() => disconnected).toEqual(["first true"]);
   session.destroy();
-  await vi.waitFor(() => expect(disconnected).toEqual(["first true", "second true"]));
+  await expect.poll(() => disconnected).toEqual(["first true", "second true"]);
 });
 
 test("reset() closes the stream, and cut() closes the connection", async () => {

@@ -1,5 +1,5 @@
 import { Code } from "@connectrpc/connect";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import {
   type HealthCheckRequest_ClientType,
   TopicLookupResponse_LookupType,
@@ -84,7 +84,7 @@ test.each(["0.4", "0.5", "0.6", "0.7"] as const)(
       const response = await callsWith({ at }).discovery.topicLookup({ topic: topicName });
       return [response.responseType, response.connectUrl, response.brokerUrl, response.proxy];
     };
-    await vi.waitFor(async () => expect(await lookup(owner)).toEqual([Connect, host, "", false]));
+    await expect.poll(() => lookup(owner)).toEqual([Connect, host, "", false]);
     expect(await lookup(1 - owner)).toEqual([Redirect, `http://broker.internal:${port}`, "", false]);
   },
 );

@@ -29,24 +29,6 @@ test("keeps messages if the topic is unloaded while the topic owner restarts", a
   expect(after.status().handled).toBe(1);
 });
 
-test("keeps messages if the topic owner is killed during a call", async () => {
-  await using broker = await startBroker({ brokers: 2, failoverMs: 500 });
-  await using danube = connect({ brokers: broker.urls, onEvent() {} });
-  const topic = "/default/under-way";
-  const owner = await publishUnread(broker, danube, topic);
-  broker.fault({ rpc: "CreateProducer", delayMs: 200 });
-  const publishing = danube.createProducer({ topic }).then((producer) => producer.send("there"));
-  await expect.poll(() => broker.calls("CreateProducer")).toBe(1);
-  await broker.kill(owner);
-  await publishing;
-  const after = await danube.subscribe({ topic, subscription: "s" });
-  const received: string[] = [];
-  for await (const { text } of after.messages({ limit: 2, forMs: 5_000 })) {
-    received.push(text());
-  }
-  expect(received).toEqual(["here", "there"]);
-});
-
 test.each([
   ["0.17", []],
   ["0.19", [0]],

@@ -4,9 +4,7 @@ import { connect } from "../../../../src/entries/main.ts";
 import { startBroker } from "../../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../../src/testing/types.ts";
 import { denied } from "../../../support/fixture.ts";
-import { connection, eventually, numbered, publisher, sleep, subscriber, useBroker } from "./fixture.ts";
-
-useBroker();
+import { connection, eventually, numbered, sleep, subscriber } from "./fixture.ts";
 
 const topic = "/default/orders";
 
@@ -54,24 +52,6 @@ test("blocks the topic on Danube 0.15.1 if the stored cursor is beyond the end o
   }
   expect([acknowledged, fixture.stream.texts()]).toEqual([33, []]);
 });
-
-test.each([
-  [0, 40],
-  [3, 32],
-])(
-  "on a topic with %i existing messages, responds to %i of 40 nacks from a new subscription",
-  async (count, expected) => {
-    const { topic, send } = await publisher();
-    await send(...numbered(count));
-    const conn = connection();
-    const stream = (await subscriber({ topic, over: conn })).receive();
-    await stream.accepted;
-    await sleep(1_500);
-    const request = { subscriptionName: "s", msgId: { topicName: topic, topicOffset: 99n } };
-    const nacks = await Promise.allSettled(numbered(40).map(() => conn.consumers.nack(request, { timeoutMs: 2_000 })));
-    expect(nacks.filter(({ status }) => status === "fulfilled")).toHaveLength(expected);
-  },
-);
 
 test.each([
   ["0.17", 10],

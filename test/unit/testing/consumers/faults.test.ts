@@ -37,6 +37,7 @@ test("emulates unread-stream-blocks-subscription", async () => {
     for (const text of texts) {
       await broker.publish(topic, text);
     }
+    await stream.count(faults.length === 0 ? 30 : 1);
     await sleep(500);
     expect(stream.texts()).toEqual(faults.length === 0 ? texts.filter((_, i) => i % 2 === 1) : expected);
     session.destroy();

@@ -1,27 +1,17 @@
 // Fixtures for testing consumer-side broker behavior with plain gRPC calls. The embedded broker emulates the bugs of a
-// real one, with shorter timeouts. Set DANUBE_TEST_URL to a standalone broker to run the same tests against it; some
-// then take minutes:
+// real one. Set DANUBE_TEST_URL to a standalone broker to run the same tests against it:
 //
 //   DANUBE_TEST_URL=http://127.0.0.1:6650 npm test -- testing/consumers
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { afterAll, beforeAll, expect, vi } from "vitest";
 import { DispatchStrategy } from "../../../../gen/danube/danube_api_pb.ts";
 import { startBroker } from "../../../../src/testing/start.ts";
-import type { BrokerOptions } from "../../../../src/testing/types.ts";
 import * as grpc from "../../../support/grpc-consumers.ts";
 import { realBrokers } from "../../../support/real-brokers.ts";
 
 export { failure, numbered, type Stream, type Subscriber } from "../../../support/grpc-consumers.ts";
 
 export const realUrl: string | undefined = realBrokers?.urls[0];
-
-/** Speed-up factor of the embedded broker's redelivery timers. */
-let speed = 1;
-
-/** Scales a real broker's duration to the broker under test. */
-export function brokerMs(ms: number): number {
-  return ms / speed;
-}
 
 export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
@@ -34,13 +24,12 @@ export function eventually<T>(read: () => T | Promise<T>, expected: T, timeout =
 
 let url = realUrl;
 
-/** Starts the broker for a test file. `times` speeds up redeliveries. */
-export function useBroker({ times = 1, ...options }: BrokerOptions & { times?: number } = {}): void {
+/** Starts the broker for a test file. */
+export function useBroker(): void {
   if (realUrl) {
     return;
   }
-  speed = times;
-  const starting = startBroker({ faults: "0.15.1", ...options, redeliveryMs: brokerMs(30_000) });
+  const starting = startBroker({ faults: "0.15.1", redeliveryMs: 30_000 });
   beforeAll(async () => {
     url = (await starting).urls[0];
   });
@@ -82,10 +71,18 @@ export interface Publisher {
   ): Promise<void>;
 }
 
+interface PublisherOptions {
+  over?: grpc.Connection;
+  topic?: string;
+  wallClock?: () => number;
+}
+
 /** Creates a topic and a producer on it. */
-export async function publisher(dispatch: "reliable" | "non-reliable" = "reliable"): Promise<Publisher> {
-  const { producers } = connection();
-  const topic = newTopicName();
+export async function publisher(
+  dispatch: "reliable" | "non-reliable" = "reliable",
+  { over = connection(), topic = newTopicName(), wallClock = Date.now }: PublisherOptions = {},
+): Promise<Publisher> {
+  const { producers } = over;
   const dispatchStrategy = dispatch === "reliable" ? DispatchStrategy.Reliable : DispatchStrategy.NonReliable;
   const { producerId } = await producers.createProducer({ producerName: "p", topicName: topic, dispatchStrategy });
   const sendOne: Publisher["sendOne"] = async (text, { key, timeoutMs = 20_000, attributes = {} } = {}) => {
@@ -93,7 +90,7 @@ export async function publisher(dispatch: "reliable" | "non-reliable" = "reliabl
       {
         msgId: { producerId, topicName: topic, brokerAddr: "here" },
         payload: encoder.encode(text),
-        publishTime: BigInt(Date.now()),
+        publishTime: BigInt(wallClock()),
         producerName: "p",
         attributes,
         ...(key !== undefined && { routingKey: key }),

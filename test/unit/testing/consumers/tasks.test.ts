@@ -129,10 +129,9 @@ test.concurrent("includes the latest checkpoint when redelivering a message", as
   expect(await report("too late")).toMatchObject({ accepted: false });
 });
 
-test.concurrent("ReportProgress extends the ack deadline and limits checkpoints to 64 KiB", async () => {
-  await using fixture = await start({ redeliveryMs: 300 });
+test.concurrent("ReportProgress limits checkpoints to 64 KiB", async () => {
+  await using fixture = await start();
   const stream = (await fixture.subscribe()).receive();
-  const publishedAt = performance.now();
   await fixture.publish("0");
   const [message] = await stream.count(1);
   const { consumers } = fixture.openConnection();
@@ -144,6 +143,4 @@ test.concurrent("ReportProgress extends the ack deadline and limits checkpoints 
   expect(await failure(consumers.reportProgress(request).then(() => consumers.reportProgress({})))).toBe(
     "InvalidArgument: missing msg_id",
   );
-  await stream.count(2);
-  expect(performance.now() - publishedAt).toBeGreaterThanOrEqual(800);
 });

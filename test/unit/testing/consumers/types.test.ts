@@ -1,16 +1,6 @@
 import { expect, test } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
-import {
-  brokerMs,
-  connection,
-  eventually,
-  numbered,
-  publisher,
-  type Stream,
-  sleep,
-  subscriber,
-  useBroker,
-} from "./fixture.ts";
+import { connection, eventually, numbered, publisher, type Stream, sleep, subscriber, useBroker } from "./fixture.ts";
 
 useBroker();
 
@@ -140,7 +130,7 @@ test.concurrent("key-shared: reassigns the keys of a disconnected consumer", asy
   const [a, b] = consumers;
   a?.over.cut();
   await a?.stream.ended;
-  await sleep(brokerMs(4_500));
+  await sleep(4_500);
   await sendAll("y");
   await eventually(() => b?.stream.texts().filter((text) => text.endsWith("y")).length, 8);
 });

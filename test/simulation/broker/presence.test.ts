@@ -1,21 +1,27 @@
-import { expect, test } from "vitest";
-import { ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
-import { type BrokerGeneration, startBroker } from "../../../../src/entries/testing.ts";
-import { connection, eventually, sleep, subscriber } from "./fixture.ts";
+import { expect } from "vitest";
+import { ConsumerRequest_SubscriptionType as Type } from "../../../gen/danube/danube_api_pb.ts";
+import type { BrokerGeneration } from "../../../src/entries/testing.ts";
+import { subscriber } from "../../support/grpc-consumers.ts";
+import { connectGrpc } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
 
 // When each emulated broker version considers a consumer connected.
 
 const topic = "/default/orders";
 
-async function start(generation: BrokerGeneration, dispatch: "reliable" | "non-reliable" = "reliable") {
-  const broker = await startBroker({ generation });
+async function start(
+  sim: Simulation,
+  generation: BrokerGeneration,
+  dispatch: "reliable" | "non-reliable" = "reliable",
+) {
+  const broker = await sim.startCluster({ generation });
   await broker.createTopic(topic, { dispatch });
-  const openConnection = () => connection(broker.urls[0]);
+  const openConnection = () => connectGrpc(sim, broker.urls[0]);
   return {
     broker,
     openConnection,
     subscribe: (type: Type = Type.Exclusive, name = "c") => subscriber({ topic, type, name, over: openConnection() }),
-    [Symbol.asyncDispose]: () => broker.close(),
   };
 }
 
@@ -24,14 +30,14 @@ const types = [
   ["shared", Type.Shared],
 ] as const;
 
-test.concurrent.each(types)(
+scenario.each(types)(
   "%s: Danube 0.17 or later redelivers unacknowledged messages on each new stream",
-  async (_, type) => {
+  async (sim, _, type) => {
     for (const [generation, texts] of [
       ["0.15", []],
       ["0.17", ["0", "1"]],
     ] as const) {
-      await using fixture = await start(generation);
+      const fixture = await start(sim, generation);
       const consumer = await fixture.subscribe(type);
       const first = consumer.receive();
       await fixture.broker.publish(topic, "0");
@@ -40,19 +46,19 @@ test.concurrent.each(types)(
       const second = consumer.receive(fixture.openConnection());
       expect(await first.ended).toBe("end");
       await second.accepted;
-      await sleep(200);
+      await sim.sleep(200);
       expect(second.texts()).toEqual(texts);
     }
   },
 );
 
-test.concurrent.each([
+scenario.each([
   ["0.15", ["early", "late"], "CLOSE"],
   ["0.17", ["late"], "OK"],
 ] as const)(
   "emulates how Danube %s treats a consumer that has no open stream",
-  async (generation, expected, health) => {
-    await using fixture = await start(generation, "non-reliable");
+  async (sim, generation, expected, health) => {
+    const fixture = await start(sim, generation, "non-reliable");
     const consumer = await fixture.subscribe();
     await fixture.broker.publish(topic, "early");
     const stream = consumer.receive();
@@ -62,8 +68,8 @@ test.concurrent.each([
     expect(stream.texts()).toEqual(expected);
     stream.leave();
     await stream.ended;
-    await eventually(consumer.health, health);
-    await sleep(100);
+    await sim.eventually(async () => expect(await consumer.health()).toBe(health), 20_000);
+    await sim.sleep(100);
     expect(await consumer.health()).toBe(health);
   },
 );
