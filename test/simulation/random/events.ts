@@ -52,8 +52,11 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
       return pick(services, event.service).crash(forMs);
     case "pause-process":
       return stage.pause(pick([...stage.actors], event.process), forMs);
-    case "hang-link":
-      return endAfterDelay(pick([...stage.actors], event.process).application.link.hang());
+    case "hang-link": {
+      const { application, record } = pick([...stage.actors], event.process);
+      record.linkHungAt ??= sim.now();
+      return endAfterDelay(application.link.hang());
+    }
     case "reset-link": {
       const { link } = pick([...stage.actors], event.process).application;
       return repeat(event.times, repeatAfterMs.reset, () => link.reset());

@@ -3,7 +3,7 @@ import { simulate } from "../harness/simulation.ts";
 import { applyEvent } from "./events.ts";
 import type { History } from "./history.ts";
 import { deadLetterTopic, idIn, scriptTopic } from "./messages.ts";
-import { monitor, sampleBugStalls } from "./monitor.ts";
+import { monitor, sampleBugStalls, sampleMs } from "./monitor.ts";
 import { Publisher, plainPublisher } from "./publisher.ts";
 import { RequestReply } from "./requests.ts";
 import { isExclusive, type Scenario } from "./scenario.ts";
@@ -27,6 +27,8 @@ const maxBackoffMs = 60_000;
 const resumeLimitMs = 90_000;
 /** How long the services may stay busy after the last fault and the last message. */
 const drainLimitMs = 3_600_000;
+/** How long a process may take to reconnect after the final messages have unblocked its subscription. */
+const reconnectLimitMs = 5_000;
 
 export async function execute(scenario: Scenario, programs?: Programs): Promise<Execution> {
   const options = { seed: scenario.seed, limitMs: 4 * drainLimitMs, ...(programs && { programs }) };
@@ -72,6 +74,7 @@ async function runScenario(stage: Stage): Promise<void> {
     script?.readAll(),
   ]);
   await untilIdle(stage, isEverythingHandled(stage) ? 2_000 : quietMs);
+  await untilReconnected(stage);
   history.endedAt = sim.now();
 
   await Promise.all(services.map((service) => service.stop()));
@@ -103,6 +106,14 @@ async function untilIdle(stage: Stage, quietMs: number): Promise<void> {
     }
   }
   history.isStillBusy = true;
+}
+
+/** Gives unready processes time to recover from a broker stall that has only just ended. */
+async function untilReconnected({ sim, history, actors }: Stage): Promise<void> {
+  const deadline = Math.max(...history.bugStalls.map(({ to }) => to)) + reconnectLimitMs;
+  while (sim.now() < deadline && [...actors].some(({ record }) => record.samples.at(-1)?.ready === false)) {
+    await sim.sleep(sampleMs);
+  }
 }
 
 function isEverythingHandled({ history: { sends, attempts }, scenario }: Stage): boolean {

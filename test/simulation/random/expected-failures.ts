@@ -1,9 +1,17 @@
-import type { ScriptRun } from "./history.ts";
+import { settleMs } from "../../../src/cluster/routing/new-topics.ts";
+import type { History, ProcessRecord, ScriptRun } from "./history.ts";
 import type { Analysis, Violation } from "./invariants/analysis.ts";
+import { logOf, windowSize } from "./invariants/handling.ts";
 import { warningsOf } from "./invariants/health.ts";
+import { sampleMs } from "./monitor.ts";
 import { isExclusive, links } from "./scenario.ts";
 
 type Matcher = (violation: Violation, analysis: Analysis) => boolean;
+
+/** Whether a replica has exited behind a dropped connection, so that the broker still counts it as connected. */
+function hasVanished({ wasLinkDropped = false, stoppedAt }: ProcessRecord, { quietAt }: History): boolean {
+  return wasLinkDropped && stoppedAt !== undefined && stoppedAt < quietAt;
+}
 
 /**
  * Known bugs and limits of the client, by name. Each predicate recognizes the violations that one of them causes, and
@@ -25,7 +33,10 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
         .map(({ at }) => at);
     const wasAcceptedAsCreation = (topic: string) =>
       history.scriptRuns.some((run) => {
-        const [acceptedAt = Number.NaN] = timesOf(run, topic, /^owner-found$|is being created/);
+        // A creator finds the owner just as early, but with a lookup.
+        const isCreator = timesOf(run, topic, /metadata was created/).length > 0;
+        const acceptance = isCreator ? /is being created/ : /^owner-found$|is being created/;
+        const [acceptedAt = Number.NaN] = timesOf(run, topic, acceptance);
         return history.scriptRuns
           .flatMap((other) => (other === run ? [] : timesOf(other, topic, /metadata was created/)))
           .some((createdAt) => Math.abs(acceptedAt - createdAt) <= windowMs);
@@ -37,7 +48,7 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
    * Two creations overlap, and one of the two owners is down when the clients look for it. They do not warn, and a
    * later consumer can reach that owner.
    */
-  "outage-hides-second-owner": ({ kind, id }, { history }) => {
+  "outage-hides-second-owner": ({ kind, id }, { scenario, history }) => {
     const partition = history.scriptStored.find((stored) => stored.id === id)?.topic;
     const creators = history.scriptRuns.filter(({ process }) =>
       process.events.some(
@@ -49,9 +60,12 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
       // The owner on which the topic has settled is the last one before the subscriptions are created.
       const ofPartition = events.filter((event) => "topic" in event && event.topic === partition);
       const attachedAt = ofPartition.find(({ type }) => type === "attached")?.at ?? 0;
-      const foundAt = ofPartition.findLast(({ type, at }) => type === "owner-found" && at <= attachedAt)?.at ?? 0;
+      const found = ofPartition.filter(({ type, at }) => type === "owner-found" && at <= attachedAt);
+      // The lookup that settles the topic emits no event if it confirms the first owner.
+      const lookupMs = 2 * (links[scenario.script?.link ?? "lan"].rttMs ?? 1);
+      const settledAt = Math.max(...found.map(({ at }, index) => (index === 0 ? at + settleMs + lookupMs : at)));
       return events
-        .filter(({ at }) => at <= foundAt)
+        .filter(({ at }) => at <= Math.min(settledAt, attachedAt))
         .some((event) =>
           event.type === "retrying" ? /cannot reach broker/.test(event.error.message) : event.type === "disconnected",
         );
@@ -60,17 +74,20 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
   },
 
   /**
-   * A canceled lookup makes a client prefer its next seed, so that short timeouts get past a hung one. If a topic has two
-   * owners, that seed can name the other owner. The client warns.
+   * A lookup that the application aborts makes a client prefer its next seed, so that short timeouts get past a hung
+   * one. If a topic has two owners, that seed can name the other owner. The client warns.
    */
-  "abort-changes-the-seed": ({ kind, id }, { scenario, history }) => {
+  "abort-changes-the-seed": ({ kind, id }, { history }) => {
     const partition = history.scriptStored.find((stored) => stored.id === id)?.topic;
     const run = history.scriptRuns.find(({ sends }) => sends.some((send) => send.id === id));
     const warnings = run ? warningsOf(run.process) : [];
-    const { disruption, abortAfterMs } = scenario.script ?? {};
+    const foundOwnerAfterAbort = ({ process, canceledAt = Number.POSITIVE_INFINITY }: ScriptRun) =>
+      process.events.some(
+        (event) => event.type === "owner-found" && event.topic === partition && event.at >= canceledAt,
+      );
     return (
       kind === "listed subscription missed a message" &&
-      (disruption?.kind === "abort" || Boolean(abortAfterMs)) &&
+      history.scriptRuns.some(foundOwnerAfterAbort) &&
       warnings.some(({ code, message }) => code === "AMBIGUOUS_OWNER" && message.startsWith(`${partition} `))
     );
   },
@@ -79,19 +96,30 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
    * Before 0.17, a replica probes for another reader. If its link is saturated, the active one reclaims the stream too
    * late, so the partition changes hands several times, and each change repeats a window.
    */
-  "slow-replicas-trade-a-partition": ({ kind, subscription, send }, { scenario, services }) => {
+  "slow-replicas-trade-a-partition": ({ kind, subscription, send }, analysis) => {
+    const { scenario, services } = analysis;
     const service = services.find((entry) => entry.subscription === subscription);
     if (kind !== "duplicate without a fault" || !service || !send || scenario.cluster.generation !== "0.15") {
       return false;
     }
-    const handlers = new Set(service.attemptsById.get(send.id)?.map(({ process }) => process));
+    const log = logOf(analysis, send.id);
+    const successes = service.attempts.filter(({ id, result }) => result === "succeeded" && log.includes(id));
+    const copies = successes.filter(({ id }) => id === send.id);
+    const isOncePerReplica = new Set(copies.map(({ process }) => process)).size === copies.length;
+    const isInFirstWindow = copies.slice(1).every((repeat) =>
+      successes
+        .slice(0, successes.indexOf(repeat))
+        .slice(-windowSize)
+        .some(({ process }) => process !== repeat.process),
+    );
     const isSaturated = service.spec.link === "mobile" && service.spec.admin && send.spec.bytes >= 8_192;
-    return isExclusive(service.spec) && isSaturated && handlers.size > 1;
+    return isExclusive(service.spec) && isSaturated && isOncePerReplica && isInFirstWindow;
   },
 
   /**
-   * On Danube 0.17, the end of a long backlog has only the keys of another replica. The idle replica takes those
-   * messages for undelivered.
+   * On Danube 0.17, the end of a long backlog has only the keys of another replica, or has expired. The idle replica
+   * takes those messages for undelivered. A lone exclusive consumer gets the same false alarm when its last message
+   * expires, which this entry does not excuse.
    */
   "idle-key-shared-replica-suspects-lag": ({ kind, message, subscription }, { scenario, services }) =>
     kind === "healthy application warned SUBSCRIPTION_SUSPECT" &&
@@ -105,42 +133,83 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
    * After a takeover, the broker gives the new replica a newer message before the unacknowledged ones. Resubscribing at
    * the first message would restore the order, but loses messages on a real broker.
    */
-  "takeover-starts-with-a-newer-message": ({ kind, subscription, send, overtaken }, { services }) => {
+  "takeover-starts-with-a-newer-message": ({ kind, subscription, send, overtaken }, { services, storedById }) => {
     const service = services.find((entry) => entry.subscription === subscription);
     if (kind !== "handling order" || !service || !isExclusive(service.spec) || service.processes.length < 2) {
       return false;
     }
     const [from, to] = [overtaken?.startedAt ?? 0, service.attemptsById.get(send?.id ?? "")?.[0]?.startedAt ?? 0];
-    return service.processes.some(({ events }) =>
-      events.some(({ type, at }) => ["attached", "recovered", "connected"].includes(type) && from <= at && at <= to),
+    const partition = storedById.get(send?.id ?? "")?.[0]?.topic;
+    const attachments = service.processes
+      .flatMap((process) =>
+        process.events
+          .filter((event) => event.type === "attached" && event.topic === partition)
+          .map(({ at }) => ({ process, at })),
+      )
+      .sort((a, b) => a.at - b.at);
+    const takeovers = attachments.filter(
+      ({ process }, index) => index > 0 && process !== attachments[index - 1]?.process,
     );
+    return takeovers.some(({ at }) => from <= at && at <= to);
   },
 
   /**
    * A shared replica vanishes behind a dropped connection. The broker keeps sending it messages, and each waits for the
    * acknowledgement timeout of ten minutes that `admin` has set.
    */
-  "vanished-replica-delays-its-messages": ({ kind, subscription }, { scenario, services, history }) =>
-    history.isStillBusy &&
-    ["services still busy", "message stalled", "message lost"].includes(kind) &&
-    scenario.cluster.generation === "0.15" &&
-    scenario.events.some((event) => event.kind === "drop-link") &&
-    services.some(
-      ({ spec, subscription: name }) => name === (subscription ?? name) && spec.admin && !isExclusive(spec),
-    ),
-
-  /** The network drops the connection of a key-shared replica as it exits. The broker keeps assigning keys to it. */
-  "vanished-replica-keeps-its-keys": ({ kind, subscription, send }, { services, history }) => {
-    const service = services.find((entry) => entry.subscription === subscription);
+  "vanished-replica-delays-its-messages": ({ kind, subscription, send }, { scenario, services, history }) => {
+    const isStillOnBroker = kind === "message lost" && !history.consumedAt.has(`${subscription} ${send?.id}`);
     return (
-      kind === "message lost" &&
-      service?.spec.type === "key-shared" &&
-      !history.consumedAt.has(`${subscription} ${send?.id}`) &&
-      service.processes.some(
-        ({ wasLinkDropped, stoppedAt = history.quietAt }) => wasLinkDropped && stoppedAt < history.quietAt,
+      history.isStillBusy &&
+      (kind === "services still busy" || kind === "message stalled" || isStillOnBroker) &&
+      scenario.cluster.generation === "0.15" &&
+      services.some(
+        ({ spec, subscription: name, processes }) =>
+          name === (subscription ?? name) &&
+          spec.admin &&
+          !isExclusive(spec) &&
+          processes.some((process) => hasVanished(process, history)),
       )
     );
   },
+
+  /**
+   * The network drops the connection of a key-shared replica as it exits. The broker keeps assigning keys to it. Once
+   * their messages fill the window, the other keys of the partition stall too.
+   */
+  "vanished-replica-keeps-its-keys": ({ kind, subscription, send }, analysis) => {
+    const { services, history, sendsById } = analysis;
+    const service = services.find((entry) => entry.subscription === subscription);
+    const vanishedAt = service?.processes.findLast((process) => hasVanished(process, history))?.stoppedAt;
+    if (kind !== "message lost" || service?.spec.type !== "key-shared" || !send || vanishedAt === undefined) {
+      return false;
+    }
+    const log = logOf(analysis, send.id);
+    const backlog = log.filter((id) => !history.consumedAt.has(`${subscription} ${id}`));
+    const window = backlog.slice(0, windowSize);
+    const blockers = window.includes(send.id) ? [send.id] : window;
+    // A replica that leaves can pass its keys to the vanished one, so only those that stay to the end count.
+    const servedKeys = service.attempts
+      .filter(({ id, process: { stoppedAt = 0 } }) => stoppedAt >= history.quietAt && log.includes(id))
+      .filter(({ id }) => (sendsById.get(id)?.startedAt ?? 0) > vanishedAt)
+      .map(({ id }) => sendsById.get(id)?.key);
+    return backlog.includes(send.id) && blockers.every((id) => !servedKeys.includes(sendsById.get(id)?.key));
+  },
+
+  /**
+   * A replica starts while its subscription is blocked until the next publish. `subscribe` should resolve and warn, but
+   * can time out instead.
+   */
+  "blocked-subscription-fails-subscribe": ({ kind, message, subscription, at = Number.NaN }, { history }) =>
+    kind === "subscribe failed with TIMEOUT" &&
+    history.bugStalls.some(
+      (stall) =>
+        stall.bug === "redelivery-waits-for-publish" &&
+        stall.subscription === subscription &&
+        message.includes(`Subscribe for ${stall.topic}: `) &&
+        stall.from <= at &&
+        at <= stall.to + sampleMs,
+    ),
 
   /**
    * Danube 0.17 stops a subscription 256 messages into its backlog. An exclusive consumer checks for that only if it has

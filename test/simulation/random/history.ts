@@ -51,6 +51,8 @@ export interface ProcessRecord {
   readonly pauses: { from: number; to: number }[];
   /** Whether the network has silently dropped its connections. An idle one stays in use until a call reveals that. */
   wasLinkDropped?: boolean;
+  /** When its link first hung. */
+  linkHungAt?: number;
   /** One sample per second, from `runningAt` to `stoppedAt`, except while the process is paused. */
   readonly samples: Sample[];
   /** Number of timers and sockets that were still open after `close()`. */
@@ -94,6 +96,8 @@ export interface ScriptRun {
   close?: { earlier: readonly ScriptSend[]; calledAt: number; timeoutMs: number | null; resolvedAt?: number };
   /** The messages that were still queued when a stream had closed. */
   queuedAfterStream?: number;
+  /** When an abort by the application first canceled one of its calls. */
+  canceledAt?: number;
   wasKilled: boolean;
 }
 

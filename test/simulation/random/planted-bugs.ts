@@ -90,6 +90,11 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     original: 'activeStream.end({ kind: "moved", mayBeProbe: !this.options.isNameUnique });',
     replacement: "",
   },
+  "every-fifth-message-is-discarded": {
+    file: "consumer/deduplication/duplicate-filter.ts",
+    original: "this.#deliver(delivery);",
+    replacement: "++this.count % 5 === 0 ? source.markHandled(delivery) : this.#deliver(delivery);",
+  },
   "handled-ids-are-not-recorded": {
     file: "consumer/deduplication/duplicate-filter.ts",
     original: "this.#handledIds.add(delivery, id);",

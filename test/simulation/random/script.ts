@@ -192,7 +192,9 @@ class ScriptProcess {
     }
     for (let attempt = 0; attempt < maxCreations; attempt++) {
       const { signal } = this.#controller;
-      const producer = await danube.createProducer({ ...options, signal }).catch(() => undefined);
+      const producer = await danube
+        .createProducer({ ...options, signal })
+        .catch((error: DanubeError) => this.#recordIfCanceled(error));
       if (producer) {
         return producer;
       }
@@ -220,6 +222,13 @@ class ScriptProcess {
       (error: DanubeError) => (record.error = error),
     );
     record.settledAt = sim.now();
+    this.#recordIfCanceled(record.error);
+  }
+
+  #recordIfCanceled(error: DanubeError | undefined): undefined {
+    if (error?.code === "CANCELED") {
+      this.#record.canceledAt ??= this.#stage.sim.now();
+    }
   }
 
   /** A stream reports no result for each message. If it closes without an error, all of them were acknowledged. */

@@ -3,7 +3,8 @@ import { basename } from "node:path";
 import { expect, test } from "vitest";
 import { check, describe } from "./check.ts";
 import { expectedFailures } from "./expected-failures.ts";
-import type { Scenario } from "./scenario.ts";
+import { plant } from "./planted-bugs.ts";
+import type { Scenario, ServiceSpec } from "./scenario.ts";
 
 const folder = new URL("scenarios/", import.meta.url);
 const names = readdirSync(folder).map((file) => basename(file, ".json"));
@@ -21,4 +22,34 @@ for (const name of Object.keys(expectedFailures)) {
       name,
     );
   });
+}
+
+test.each(["shared", "key-shared"] as const)(
+  "a vanished %s replica does not excuse discarded messages",
+  async (type) => {
+    const { history, violations, expectedFailures } = await check(
+      withVanishedReplica(type),
+      await plant("every-fifth-message-is-discarded"),
+    );
+    const discarded = history.sends
+      .map(({ id }) => id)
+      .filter(
+        (id) => history.consumedAt.has(`service-0 ${id}`) && !history.attempts.some((attempt) => attempt.id === id),
+      );
+
+    expect([...expectedFailures.keys()]).toEqual([expect.stringMatching(/^vanished-replica/)]);
+    expect(discarded).not.toEqual([]);
+    expect(violations.filter(({ kind }) => kind === "message lost").map(({ send }) => send?.id)).toEqual(discarded);
+  },
+);
+
+function withVanishedReplica(type: ServiceSpec["type"]): Scenario {
+  const scenario = load("vanished-replica-delays-its-messages");
+  return {
+    ...scenario,
+    publishers: scenario.publishers.map((publisher) => ({ ...publisher, keys: 50 })),
+    services: scenario.services.map((service) => ({ ...service, type })),
+    // The successor must attach before the vanished replica's messages fill the window.
+    events: scenario.events.map((event) => (event.kind === "crash-replica" ? { ...event, forS: 0 } : event)),
+  };
 }

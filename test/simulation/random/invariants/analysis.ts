@@ -19,6 +19,8 @@ export interface Violation {
   readonly overtaken?: Send;
   /** The ID of the message concerned, if it is one of the script. */
   readonly id?: string;
+  /** When the call concerned failed, if any. */
+  readonly at?: number;
 }
 
 export type Invariant = (analysis: Analysis) => Iterable<Violation>;

@@ -4,7 +4,7 @@ import { isExclusive } from "../scenario.ts";
 import { type Analysis, type ServiceHistory, seconds, type Violation } from "./analysis.ts";
 
 /** The number of unacknowledged messages that brokers allow per partition. */
-const windowSize = 10;
+export const windowSize = 10;
 
 /** Without a fault, no message is handled twice. With a deduplication ID, not even with a fault, in one process. */
 export function* messagesAreHandledOnce(analysis: Analysis): Iterable<Violation> {
@@ -55,7 +55,7 @@ function takeoverOf(analysis: Analysis, { attempts, attemptsById }: ServiceHisto
 }
 
 /** The IDs of all messages in the partition of a message. */
-function logOf({ history, storedById }: Analysis, id: string): string[] {
+export function logOf({ history, storedById }: Analysis, id: string): string[] {
   const partition = storedById.get(id)?.[0]?.topic;
   return history.stored.filter(({ topic }) => topic === partition).map((stored) => stored.id);
 }

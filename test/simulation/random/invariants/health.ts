@@ -111,11 +111,22 @@ export function* applicationsAreReady({ history, isHealthy }: Analysis): Iterabl
 }
 
 /** Subscriptions outlast every fault. Without a fault, every other call succeeds too. */
-export function* callsDoNotFail({ history, isHealthy }: Analysis): Iterable<Violation> {
+export function* callsDoNotFail({ history, hasFaults }: Analysis): Iterable<Violation> {
   for (const { process, call, error, at } of history.errors) {
-    if (call === "consume" || isHealthy) {
+    if (call === "consume" || !hasFaults) {
       const message = `${process.name} at ${seconds(at)}: ${error.message}`;
-      yield { kind: `${call} failed with ${error.code ?? error.name}`, process, message };
+      const isBlocked =
+        call !== "consume" &&
+        error.code === "TIMEOUT" &&
+        history.bugStalls.some(({ subscription, from, to }) => !subscription && from <= at && at <= to + 1_000);
+      yield {
+        kind: `${call} failed with ${error.code ?? error.name}`,
+        process,
+        subscription: process.subscription,
+        at,
+        message,
+        exception: isBlocked ? "unread-stream-blocks-topic" : undefined,
+      };
     }
   }
 }

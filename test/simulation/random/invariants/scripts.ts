@@ -1,5 +1,5 @@
 import { type ExceptionName, isException } from "../exceptions.ts";
-import { isAcknowledged, type ScriptRun, type ScriptSend } from "../history.ts";
+import { isAcknowledged, type ProcessRecord, type ScriptRun, type ScriptSend } from "../history.ts";
 import { listedSubscriptions, scriptTopic } from "../messages.ts";
 import { links } from "../scenario.ts";
 import { type Analysis, pausedMs, seconds, slackMs, type Violation } from "./analysis.ts";
@@ -54,13 +54,38 @@ function excuseLoss(
   if (isSplit && run.process.events.some(({ type, at }) => type === "disconnected" && at <= settledAt)) {
     return "an outage sends clients to different owners";
   }
-  // A process that exits because it has run out of time is as good as dead. To its replica, so is a frozen one.
+  // A process that exits because it has run out of time or lost its broker is as good as dead. To its replica, so is a
+  // frozen one.
   const hasDied = ({ wasKilled, close, process }: ScriptRun) =>
-    wasKilled || close?.timeoutMs === 0 || hasFaults || pausedMs(process, run.process.startedAt, settledAt) > 0;
+    wasKilled ||
+    close?.timeoutMs === 0 ||
+    (hasFaults && wasCutOff(process, settledAt)) ||
+    pausedMs(process, run.process.startedAt, settledAt) > 0;
   const isReported = warningsOf(run.process).some(({ code }) => code === "SUBSCRIPTION_MISSING");
-  return isReported && history.scriptRuns.slice(0, history.scriptRuns.indexOf(run)).some(hasDied)
+  const earlierRuns = history.scriptRuns.slice(0, history.scriptRuns.indexOf(run));
+  return isReported && earlierRuns.some((earlier) => hasDied(earlier) && !hasPublished(earlier, settledAt))
     ? "the process died between the topic and its subscriptions"
     : undefined;
+}
+
+/** Whether a send was acknowledged before `time`, which shows that the producer had been created. */
+function hasPublished({ sends }: ScriptRun, time: number): boolean {
+  return sends.some((send) => isAcknowledged(send) && (send.settledAt ?? time) < time);
+}
+
+/** Whether a fault kept this very process from a broker before `time`. */
+function wasCutOff(
+  { events, wasLinkDropped, linkHungAt = Number.POSITIVE_INFINITY }: ProcessRecord,
+  time: number,
+): boolean {
+  const outage = /cannot reach broker|did not respond|upstream|token/;
+  return (
+    wasLinkDropped ||
+    linkHungAt < time ||
+    events
+      .filter(({ at }) => at < time)
+      .some((event) => (event.type === "retrying" ? outage.test(event.error.message) : event.type === "disconnected"))
+  );
 }
 
 /** Each send settles in time, with a true outcome. It fails only for a reason that the script or a fault gave it. */
@@ -91,8 +116,10 @@ export function* scriptSendsSettle(analysis: Analysis): Iterable<Violation> {
 /** The client never cancels a creation, but the death of its process does. */
 function excuseFailure({ scenario, history }: Analysis, { error }: ScriptSend): ExceptionName | undefined {
   const isOrphaned = scenario.cluster.bugs && error?.message.includes("exists, but no broker serves it");
+  // One partition can be loaded while another is still being created.
   const diedWhileCreating = ({ wasKilled, process }: ScriptRun) =>
-    wasKilled && !process.events.some(({ type }) => type === "owner-found");
+    wasKilled &&
+    !process.events.some((event) => event.type === "owner-found" && error?.message.includes(`${event.topic} exists`));
   return isOrphaned && history.scriptRuns.some(diedWhileCreating)
     ? "the process died while creating the topic"
     : undefined;
@@ -101,7 +128,7 @@ function excuseFailure({ scenario, history }: Analysis, { error }: ScriptSend): 
 function hasReasonToFail({ scenario, hasFaults }: Analysis, run: ScriptRun, send: ScriptSend): boolean {
   const { process, close } = run;
   const { startedAt, settledAt = 0, timeoutMs, error } = send;
-  const { link = "lan", createTimeoutMs, style, messages = 0 } = scenario.script ?? {};
+  const { link = "lan", isLazy = false, createTimeoutMs, style, messages = 0 } = scenario.script ?? {};
   switch (error?.code) {
     case "CANCELED":
       return send.abortedAt !== undefined;
@@ -114,7 +141,14 @@ function hasReasonToFail({ scenario, hasFaults }: Analysis, run: ScriptRun, send
       const isStarting = startedAt - process.startedAt - pausedMs(process, 0, startedAt) < creationMs;
       const neededMs = (links[link].rttMs ?? 1) * (style === "await" ? 2.5 : messages + 2);
       const isTooShort = isStarting || timeoutMs < neededMs || pausedMs(process, startedAt, settledAt) > 0;
-      return hasFaults || createTimeoutMs !== null || (settledAt - startedAt >= timeoutMs - 1 && isTooShort);
+      // A lazy producer passes the timeout of its creation to the waiting sends, and starts again with the next send.
+      const isCreating = isLazy && createTimeoutMs !== null && !hasPublished(run, settledAt);
+      const hasCreationTimedOut = error.message.includes(
+        `createProducer for ${scriptTopic} timed out after ${createTimeoutMs} ms`,
+      );
+      const hasSendTimedOut = settledAt - startedAt >= timeoutMs - 1;
+      const isNotCreated = hasCreationTimedOut || (hasSendTimedOut && error.message.includes("was not created yet"));
+      return hasFaults || (isCreating && isNotCreated) || (hasSendTimedOut && isTooShort);
     }
     default:
       return hasFaults && (error?.code === "UNAVAILABLE" || error?.code === "UNAUTHENTICATED");
