@@ -1,7 +1,7 @@
 import { unlessAborted } from "../../lib/abort.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";
-import { now } from "../../lib/time.ts";
-import { sleep } from "../../lib/timers.ts";
+import { clearInterval, now, setInterval } from "../../lib/time.ts";
+import { sleep, unrefTimer } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { classify } from "../errors/error-table.ts";
 import { withoutPartition } from "../names/topic-name.ts";
@@ -68,8 +68,8 @@ export interface SetupProgress {
 interface TopicSetup extends SetupProgress {
   readonly created: Set<string>;
   readonly provided: Set<string>;
-  /** A plan stays here if its Worker request ends, so a wait for it must be bounded. */
-  readonly running: Set<TopicPlan>;
+  /** The running setups with subscriptions, and their latest heartbeats. A Worker request can end without cleanup. */
+  readonly running: Map<TopicPlan, number>;
   isIncomplete?: boolean;
   /** The subscriptions that are still owed. */
   readonly subscriptions: Set<string>;
@@ -98,12 +98,17 @@ const pollMs = 50;
 /** How long a new topic's metadata may take to reach the other brokers. */
 const replicationMs = 1_000;
 const minSweepSize = 16;
+const heartbeatMs = 250;
+/** After this time without a heartbeat, the Worker request of a setup counts as ended. */
+const heartbeatTimeoutMs = 1_500;
 
 export function createTopicCreations(
   newTopics: NewTopics,
   { locks, setups, holds }: CreationState = createCreationState(),
 ): TopicCreations {
   const inFlight = new Map<string, Promise<unknown>>();
+  /** These need no heartbeat, which a pause of the process would interrupt. */
+  const ownPlans = new Set<TopicPlan>();
 
   // The map size at which expired entries are removed. Removing them on every call would be slow when many topics are
   // created concurrently.
@@ -134,7 +139,7 @@ export function createTopicCreations(
     const setup: TopicSetup = setups.get(topic) ?? {
       created: new Set(),
       provided: new Set(),
-      running: new Set(),
+      running: new Map(),
       subscriptions: new Set(),
     };
     setBounded(setups, topic, setup, maxSetups);
@@ -145,6 +150,19 @@ export function createTopicCreations(
       setup.subscriptions.add(name);
     }
     return setup;
+  }
+
+  /** Lists a setup as running until the returned function is called. */
+  function markRunning({ running }: TopicSetup, plan: TopicPlan): () => void {
+    const timer = setInterval(() => ownPlans.has(plan) && running.set(plan, now()), heartbeatMs);
+    unrefTimer(timer);
+    running.set(plan, now());
+    ownPlans.add(plan);
+    return () => {
+      clearInterval(timer);
+      running.delete(plan);
+      ownPlans.delete(plan);
+    };
   }
 
   return {
@@ -213,7 +231,9 @@ export function createTopicCreations(
       if (!setup || !(setup.isIncomplete || isUnfinished(topic))) {
         return false;
       }
-      return [...setup.running].some(({ subscriptions }) => subscriptions.some((name) => !setup.provided.has(name)));
+      return [...setup.running]
+        .filter(([plan, heartbeatAt]) => ownPlans.has(plan) || now() - heartbeatAt < heartbeatTimeoutMs)
+        .some(([{ subscriptions }]) => subscriptions.some((name) => !setup.provided.has(name)));
     },
     hold: (topic, ms) => setBounded(holds, topic, now() + ms, maxSetups),
     isHeld(topic) {
@@ -224,8 +244,8 @@ export function createTopicCreations(
     },
     async track(plan, setUp) {
       const setup = register(plan);
-      setup.running.add(plan);
-      const result = await setUp(setup).finally(() => setup.running.delete(plan));
+      const markEnded = plan.subscriptions.length > 0 ? markRunning(setup, plan) : undefined;
+      const result = await setUp(setup).finally(markEnded);
       for (const name of plan.subscriptions) {
         setup.subscriptions.delete(name);
         setup.provided.add(name);
