@@ -118,7 +118,7 @@ function expectBytes(actual: Uint8Array, expected: Uint8Array): void {
   expect(Buffer.compare(actual, expected)).toBe(0);
 }
 
-describe.each(sizes)("random tables: %s", { timeout: 120_000 }, (_, size, runs) => {
+describe.each(sizes)("random tables: %s", (_, size, runs) => {
   const forTables = (assert: (table: ReturnType<typeof randomTable>) => void) =>
     check(
       fc.property(fc.noShrink(fc.integer()), (seed) => assert(randomTable(seeded(seed), size))),

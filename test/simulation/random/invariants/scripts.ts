@@ -143,8 +143,9 @@ function hasReasonToFail({ scenario, hasFaults }: Analysis, run: ScriptRun, send
       const isTooShort = isStarting || timeoutMs < neededMs || pausedMs(process, startedAt, settledAt) > 0;
       // A lazy producer passes the timeout of its creation to the waiting sends, and starts again with the next send.
       const isCreating = isLazy && createTimeoutMs !== null && !hasPublished(run, settledAt);
-      const hasCreationTimedOut = error.message.includes(
-        `createProducer for ${scriptTopic} timed out after ${createTimeoutMs} ms`,
+      // After a freeze, the consumer that creates a listed subscription can reach the same timeout first.
+      const hasCreationTimedOut = ["createProducer for", "subscribe to"].some((call) =>
+        error.message.includes(`${call} ${scriptTopic} timed out after ${createTimeoutMs} ms`),
       );
       const hasSendTimedOut = settledAt - startedAt >= timeoutMs - 1;
       const isNotCreated = hasCreationTimedOut || (hasSendTimedOut && error.message.includes("was not created yet"));
