@@ -19,8 +19,8 @@ export async function deleteFromCluster(
   topic: string,
   parts: readonly TopicSummary[],
 ): Promise<void> {
-  // Keep the subscriptions if the topic is likely to remain: brokers delete neither a single partition, nor one that has
-  // no owner.
+  // Keep the subscriptions if the topic is likely to remain: brokers delete neither a single partition, nor one that
+  // has no owner.
   const isDeletable = !topic.includes("-part-") && parts.every(({ broker }) => broker !== undefined);
   const reliableParts = parts.filter(({ dispatch }) => dispatch === "reliable");
   const removed = isDeletable ? await tryUnsubscribeAll(calls, reliableParts) : [];

@@ -49,8 +49,8 @@ function withOwnerHint({ code, message, cause, retryable }: DanubeError): Danube
 }
 
 /**
- * Deletes as many subscriptions of `parts` as the brokers allow within a time limit. Never rejects. Returns the names of
- * the subscriptions that were deleted from at least one partition.
+ * Deletes as many subscriptions of `parts` as the brokers allow within a time limit. Never rejects. Returns the names
+ * of the subscriptions that were deleted from at least one partition.
  */
 export async function tryUnsubscribeAll(adminCalls: AdminCalls, parts: readonly TopicSummary[]): Promise<string[]> {
   const limit = timeLimit(baseLimitMs + limitPerPartitionMs * parts.length);

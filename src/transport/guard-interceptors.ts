@@ -7,7 +7,7 @@ import { isConnectError } from "./error-causes.ts";
 
 type Response = UnaryResponse | StreamResponse;
 
-/** The codes with which an interceptor rejects a call for good. Any other error, such as a token service's, is retried. */
+/** The codes with which an interceptor rejects a call for good. Others, such as a token service's, are retried. */
 const finalCodes: readonly number[] = [
   Code.InvalidArgument,
   Code.PermissionDenied,

@@ -97,7 +97,7 @@ function toCustomFailure(reason: unknown, url: string, signal: AbortSignal | und
     : toCallFailure(reason, { url, signal, hasReceivedHttp2: undefined });
 }
 
-/** connect-node also uses UNAVAILABLE and ABORTED for a refused stream, and for system errors, which become the cause. */
+/** connect-node also uses UNAVAILABLE and ABORTED for a refused stream, and for system errors in `cause`. */
 function isBrokerStatus(error: ConnectError): boolean {
   const isSystemError = (cause: unknown) => /^E[A-Z]/.test(String((cause as { code?: unknown }).code));
   const isNetworkError =
