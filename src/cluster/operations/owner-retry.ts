@@ -50,9 +50,9 @@ export async function findSettledOwner(
   topic: string,
   signal: AbortSignal,
 ): Promise<Owner> {
-  for (;;) {
+  for (let isRecheck = false; ; isRecheck = true) {
     const startedAt = now();
-    const owner = await ownership.owner(topic, signal);
+    const owner = await ownership.owner(topic, signal, isRecheck);
     if (!owner.assigned || !newTopics.mayChangeOwner(topic)) {
       return owner;
     }

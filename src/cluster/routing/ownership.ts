@@ -40,8 +40,10 @@ export interface Ownership {
    *
    * A cached owner is used for only one second. A former owner that serves a topic with the same name prefix would
    * accept a new producer and reclaim the lost topic (see redirects.ts).
+   *
+   * @param isRecheck Whether this is the second look at a new topic, which the counters treat as part of the first.
    */
-  owner(topic: string, signal?: AbortSignal): Promise<Owner>;
+  owner(topic: string, signal?: AbortSignal, isRecheck?: boolean): Promise<Owner>;
   /** Returns the owner that was found last, however long ago. */
   latest(topic: string): Owner | undefined;
   /** Records an owner that no broker has confirmed. `owner()` still performs a lookup for the topic. */
@@ -93,8 +95,10 @@ export function createOwnership(
     return entry;
   }
 
-  async function find(topic: string, signal: AbortSignal): Promise<Owner> {
-    events.tally.lookups++;
+  async function find(topic: string, signal: AbortSignal, isRecheck: boolean): Promise<Owner> {
+    if (!isRecheck) {
+      events.tally.lookups++;
+    }
     const evictionsBefore = topics.get(topic)?.evictions;
     const owner = await lookup(topic, signal, topics.get(topic));
     signal.throwIfAborted();
@@ -132,12 +136,12 @@ export function createOwnership(
   }
 
   return {
-    async owner(topic, signal) {
+    async owner(topic, signal, isRecheck = false) {
       const entry = topics.get(topic);
       const isFresh = entry !== undefined && now() - entry.foundAt < ownerTtlMs && !mayChangeOwner(topic);
       return isFresh && entry.owner
         ? entry.owner
-        : shareLookup(topic, (sharedSignal) => find(topic, sharedSignal), signal);
+        : shareLookup(topic, (sharedSignal) => find(topic, sharedSignal, isRecheck), signal);
     },
     latest: (topic) => topics.get(topic)?.owner,
     assume(owner) {
