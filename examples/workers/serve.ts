@@ -4,7 +4,7 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { startBroker } from "@danube-messaging/client/testing";
 import { build } from "esbuild";
-import { Miniflare } from "miniflare";
+import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 
 const examples: Record<string, { path: string; durableObjects?: Record<string, string> }> = {
   webhooks: { path: "hooks/github" },
@@ -34,14 +34,16 @@ const { outputFiles } = await build({
 
 const broker = process.env["DANUBE_URL"] === undefined ? await startBroker() : undefined;
 const brokers = process.env["DANUBE_URL"] ?? (broker?.urls.join(",") as string);
-const miniflare = new Miniflare({
-  modules: true,
-  script: outputFiles[0]?.text ?? "",
-  compatibilityDate: "2026-07-01",
-  port: Number(process.env["PORT"] ?? 8787),
-  bindings: { DANUBE_URL: brokers },
-  ...more,
-});
+const miniflare = new Miniflare(
+  convertV4MiniflareOptions({
+    modules: true,
+    script: outputFiles[0]?.text ?? "",
+    compatibilityDate: "2026-07-01",
+    port: Number(process.env["PORT"] ?? 8787),
+    bindings: { DANUBE_URL: brokers },
+    ...more,
+  }),
+);
 const url = await miniflare.ready;
 console.log(`publishes to ${brokers}${broker ? " (the embedded broker; set DANUBE_URL to use another)" : ""}`);
 console.log(`try: curl -i ${new URL(path, url)} -d hello`);

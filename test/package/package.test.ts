@@ -3,8 +3,8 @@
 import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { Miniflare } from "miniflare";
-import { afterAll, beforeAll, describe, test } from "vitest";
+import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
 import { pack } from "../../scripts/pack.ts";
 import { expectOutput, run, runOrThrow } from "../../scripts/run.ts";
@@ -80,6 +80,14 @@ describe.each([
 test.each(["esbuild-page", "vite7-page", "vite8-page"])("bundles for browsers with %s", async (bundler) => {
   await bundle(plainProject, bundler, "page.js");
 });
+
+test.each(["esbuild-worker", "vite7-worker", "vite8-worker"])(
+  "%s needs only cloudflare:sockets as an external module",
+  async (bundler) => {
+    const files = globSync(join(await bundle(plainProject, bundler, "page.js"), "**/*.js"));
+    expect(files.filter((file) => readFileSync(file, "utf8").includes('"cloudflare:workers"'))).toHaveLength(1);
+  },
+);
 
 async function install(): Promise<void> {
   // Cached between runs, like node_modules.
@@ -263,11 +271,13 @@ async function onWorkers(project: Project): Promise<void> {
   const wrangler = join(tools, "wrangler/bin/wrangler.js");
   const env = { WRANGLER_SEND_METRICS: "false" };
   await runOrThrow("node", [wrangler, "deploy", "--dry-run", "--outdir", out], { cwd: project.folder, env });
-  const worker = new Miniflare({
-    modules: [{ type: "ESModule", path: "worker.js", contents: readFileSync(join(out, "worker.js"), "utf8") }],
-    compatibilityDate: "2026-07-01",
-    bindings: { DANUBE_URL: broker.urls.join() },
-  });
+  const worker = new Miniflare(
+    convertV4MiniflareOptions({
+      modules: [{ type: "ESModule", path: "worker.js", contents: readFileSync(join(out, "worker.js"), "utf8") }],
+      compatibilityDate: "2026-07-01",
+      bindings: { DANUBE_URL: broker.urls.join() },
+    }),
+  );
   try {
     const body = await (await worker.dispatchFetch("http://worker.invalid/")).text();
     if (body !== expected(project)) {

@@ -4,7 +4,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { build } from "esbuild";
-import { Miniflare } from "miniflare";
+import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { expect, onTestFinished, test } from "vitest";
 import { commandOf, type Runtime, runOn } from "../../../scripts/runtimes.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
@@ -83,13 +83,15 @@ async function worker(folder: string, brokerUrl: string): Promise<number[]> {
     external: ["cloudflare:*"],
     write: false,
   });
-  const miniflare = new Miniflare({
-    modules: true,
-    script: outputFiles[0]?.text ?? "",
-    compatibilityDate: "2026-07-01",
-    bindings: { DANUBE_URL: brokerUrl },
-    cf: false,
-  });
+  const miniflare = new Miniflare(
+    convertV4MiniflareOptions({
+      modules: true,
+      script: outputFiles[0]?.text ?? "",
+      compatibilityDate: "2026-07-01",
+      bindings: { DANUBE_URL: brokerUrl },
+      cf: false,
+    }),
+  );
   onTestFinished(() => miniflare.dispose());
   return postAll(await miniflare.ready);
 }

@@ -1,5 +1,5 @@
 // Usage, in the user's project: node bundle.mjs BUNDLER FILE OUT. Bundles FILE and its dependencies with minimal
-// configuration: for Node into OUT/main.mjs or OUT/main.cjs, or for browsers into OUT.
+// configuration: for Node into OUT/main.mjs or OUT/main.cjs, or for browsers or Workers into OUT.
 import { join, resolve } from "node:path";
 import process from "node:process";
 
@@ -23,6 +23,10 @@ const forNode = {
   build: { ssr: file, outDir: out, emptyOutDir: true, rollupOptions: { output: { entryFileNames: "main.mjs" } } },
 };
 const page = { build: { outDir: out, emptyOutDir: true } };
+const worker = {
+  ssr: { noExternal: true, target: "webworker", resolve: { conditions: ["workerd"] } },
+  build: { ssr: file, outDir: out, emptyOutDir: true, rollupOptions: { external: ["cloudflare:sockets"] } },
+};
 
 const bundlers = {
   "esbuild-cjs": () => byEsbuild({ platform: "node", format: "cjs", outfile: join(out, "main.cjs") }),
@@ -33,6 +37,10 @@ const bundlers = {
   vite8: async () => byVite(await import("vite8"), forNode),
   "vite7-page": async () => byVite(await import("vite7"), page),
   "vite8-page": async () => byVite(await import("vite8"), page),
+  "esbuild-worker": () =>
+    byEsbuild({ format: "esm", conditions: ["workerd"], external: ["cloudflare:sockets"], outdir: out }),
+  "vite7-worker": async () => byVite(await import("vite7"), worker),
+  "vite8-worker": async () => byVite(await import("vite8"), worker),
   async rollup() {
     const { rollup } = await import("rollup");
     const { nodeResolve } = await import("@rollup/plugin-node-resolve");

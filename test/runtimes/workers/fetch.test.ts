@@ -54,14 +54,14 @@ test("reports a refused connection as UNAVAILABLE without browser-specific hints
 test("suggests an Envoy proxy when fetch connects directly to a broker", async () => {
   const broker = await startBroker();
   closing.push(broker.close);
-  expect(await failureAt(broker.urls[0] as string)).toMatch(/^UNAVAILABLE: .* it is not an Envoy proxy with gRPC-Web/);
+  expect(await failureAt(broker.urls[0] as string)).toMatch(/^PROTOCOL: .* did not respond with HTTP\/1\.1 .*Envoy/);
 });
 
-test("lists an untrusted certificate as a possible cause of a failed HTTPS call", async () => {
+test("reports an untrusted certificate as the cause of a failed HTTPS call", async () => {
   // Issued by a trusted CA, but for another host.
   const broker = await startBroker({ tls: { cert: pem("client.pem"), key: pem("client.key") } });
   closing.push(broker.close);
-  expect(await failureAt(broker.urls[0] as string)).toMatch(/^UNAVAILABLE: .* its certificate is not trusted/);
+  expect(await failureAt(broker.urls[0] as string)).toMatch(/^PROTOCOL: .* TLS handshake .* invalid peer certificate/);
 });
 
 test("fails with PROTOCOL on an HTML response", async () => {

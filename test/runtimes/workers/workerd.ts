@@ -1,5 +1,4 @@
 import { readFileSync } from "node:fs";
-import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { type Bundle, bundle as bundleFor } from "../../support/bundle.ts";
 
@@ -38,21 +37,19 @@ export async function startWorker(file: string, bindings: Bindings = {}): Promis
 export async function serveWorker(code: string, bindings: Bindings = {}): Promise<Worker> {
   // miniflare reads this variable when it is imported.
   process.env["NODE_EXTRA_CA_CERTS"] = fileURLToPath(new URL("ca.pem", certificates));
-  const { Miniflare } = await import("miniflare");
+  const { convertV4MiniflareOptions, Miniflare } = await import("miniflare");
   let errorOutput = "";
-  const miniflare = new Miniflare({
-    modules: true,
-    script: code,
-    compatibilityDate: "2026-07-01",
-    ...bindings,
-    handleRuntimeStdio(stdout: Readable, stderr: Readable) {
-      for (const stream of [stdout, stderr]) {
-        stream.on("data", (chunk: Buffer) => {
-          errorOutput += chunk.toString();
-        });
-      }
-    },
-  });
+  const miniflare = new Miniflare(
+    convertV4MiniflareOptions({
+      modules: true,
+      script: code,
+      compatibilityDate: "2026-07-01",
+      ...bindings,
+      handleStructuredLogs({ message }) {
+        errorOutput += `${message}\n`;
+      },
+    }),
+  );
   await miniflare.ready;
   const fetch = async (init: { method: string; body?: string; signal?: AbortSignal }, path = "/") => {
     const response = await miniflare.dispatchFetch(`http://worker.test${path}`, init);
