@@ -27,10 +27,12 @@ export interface FrameWriter {
 }
 
 /**
- * Size of the write buffer. It is larger than the typical output of one event loop turn, which is 64 messages of 1 KiB
+ * Full size of the write buffer. It is larger than the typical output of one event loop turn, which is 64 messages of 1 KiB
  * plus framing.
  */
 const arenaBytes = 131_072;
+/** The buffer starts small, because each request of a Worker has its own connection. */
+const initialArenaBytes = 8_192;
 
 export interface FrameWriterOptions {
   /** Sends bytes, and may retain them until `isFlushed()` is true. */
@@ -59,7 +61,7 @@ export function createFrameWriter({ send, isFlushed, schedule }: FrameWriterOpti
   /** Reserves the given number of bytes in the write buffer and schedules a flush. */
   function reserve(bytes: number): void {
     // Reuse the write buffer once it is free, to reduce garbage collection. An oversized buffer is not reused.
-    if (flushedOffset === offset && offset > 0 && arena.length === arenaBytes && isFlushed()) {
+    if (flushedOffset === offset && offset > 0 && arena.length <= arenaBytes && isFlushed()) {
       flushedOffset = 0;
       offset = 0;
     }
@@ -67,7 +69,7 @@ export function createFrameWriter({ send, isFlushed, schedule }: FrameWriterOpti
       const wasScheduled = scheduled;
       flush();
       scheduled = wasScheduled;
-      arena = new Uint8Array(Math.max(arenaBytes, bytes));
+      arena = new Uint8Array(Math.max(initialArenaBytes, Math.min(arenaBytes, 2 * arena.length), bytes));
       flushedOffset = 0;
       offset = 0;
     }

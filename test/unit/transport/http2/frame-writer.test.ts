@@ -48,3 +48,19 @@ test("does not reuse a buffer that the socket has not consumed", () => {
   // About 15 MB was written, in arenas of 64 KiB.
   expect(buffers.size).toBeLessThan(150);
 });
+
+test("keeps a small buffer until one turn needs more", () => {
+  const buffers = new Set<ArrayBufferLike>();
+  const writer = createFrameWriter({ send: ({ buffer }) => buffers.add(buffer), isFlushed: () => true, schedule() {} });
+  function writeTurns(framesPerTurn: number): number[] {
+    for (let i = 1; i <= 100 * framesPerTurn; i++) {
+      writer.data(1, new Uint8Array(1_024), 0, 1_024, false);
+      if (i % framesPerTurn === 0) {
+        writer.flush();
+      }
+    }
+    return [...buffers].map(({ byteLength }) => byteLength / 1_024);
+  }
+  expect(writeTurns(1)).toEqual([8]);
+  expect(writeTurns(64)).toEqual([8, 16, 32, 64, 128]);
+});
