@@ -46,7 +46,10 @@ export function createClient(setup: ClientSetup): Client {
 
   // Workers need no leak warnings, because clients and producers end with their request.
   const leakWarnings = memoryCache ? undefined : createLeakWarnings(options, events, status);
-  const cluster = createCluster(options, setup.createTransport, clientState, leakWarnings?.onConnect);
+  const cluster = createCluster(options, setup.createTransport, clientState, {
+    onConnect: leakWarnings?.onConnect,
+    waitUntil: setup.waitUntil,
+  });
   const { brokers } = cluster;
   const protocol = build.createProtocol({
     brokers,

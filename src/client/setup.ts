@@ -1,4 +1,5 @@
 import { type ClientState, createClientState } from "../cluster/client-state.ts";
+import type { WaitUntil } from "../cluster/options.ts";
 import type { ProducerMemoryCache } from "../producer/cache/memory-cache.ts";
 import { openCache, type ProducerStateStore } from "../producer/cache/snapshot.ts";
 import { createGrowthWatchers, type WatchGrowth } from "../producer/diagnostics/growth-watcher.ts";
@@ -26,6 +27,7 @@ export interface ClientSetup {
   readonly telemetry: ClientTelemetry | undefined;
   /** Producers set up by earlier requests. Set only in Workers, which create one client per request. */
   readonly memoryCache?: ProducerMemoryCache;
+  readonly waitUntil?: WaitUntil | undefined;
 }
 
 /** Resolves the arguments of `connect`. Throws a `TypeError` if an option is invalid or unsupported in this build. */

@@ -12,7 +12,7 @@ import { type BrokerClient, createBrokerClient } from "./connections/broker-clie
 import { RetryWatches } from "./errors/retry-watches.ts";
 import { createOutageMonitor, type OutageMonitor } from "./health/outage-monitor.ts";
 import { createStallMonitor, type StallMonitor } from "./health/stall-monitor.ts";
-import type { ClusterOptions } from "./options.ts";
+import type { ClusterOptions, WaitUntil } from "./options.ts";
 import type { FailoverRecords } from "./routing/failovers.ts";
 import { createLookups, type Lookups } from "./routing/lookup.ts";
 import type { NewTopics } from "./routing/new-topics.ts";
@@ -45,6 +45,8 @@ export interface Cluster {
   readonly sweeper: Sweeper;
   readonly backoff: Backoff;
   readonly attemptTimeoutMs: number;
+  /** Set only in Workers. */
+  readonly waitUntil?: WaitUntil | undefined;
   /** Aborted by `close`. Ends the work that deliberately outlasts its caller. */
   readonly closed: AbortSignal;
   /** Closes all connections and stops the cluster's timers. Idempotent. */
@@ -54,15 +56,18 @@ export interface Cluster {
 /** Interval between sweeps for unused resources, in milliseconds. */
 const sweepIntervalMs = 60_000;
 
-/**
- * Creates a {@link Cluster} without performing I/O. The requests of a Cloudflare Worker share `clientState`.
- * `onConnect` is called before each new connection is opened.
- */
+interface ClusterHooks {
+  /** Called before each new connection is opened. */
+  readonly onConnect?: (() => void) | undefined;
+  readonly waitUntil?: WaitUntil | undefined;
+}
+
+/** Creates a {@link Cluster} without performing I/O. The requests of a Cloudflare Worker share `clientState`. */
 export function createCluster(
   options: ClusterOptions,
   createTransport: CreateTransport,
   clientState: ClientState = createClientState(options),
-  onConnect?: () => void,
+  { onConnect, waitUntil }: ClusterHooks = {},
 ): Cluster {
   const { tls, proxy, interceptors, backoff, attemptTimeoutMs, createTimeoutMs, sendTimeoutMs } = options;
   const { seeds, lastResponses, tokenState, addressing, tokenFormat: format, creationState } = clientState;
@@ -102,6 +107,7 @@ export function createCluster(
     events,
     lastResponses,
     sweeper,
+    waitUntil,
     // A call that is canceled before the attempt timeout never reaches the deadline that reveals a dead connection, so
     // connections also track the total time without a response.
     maxUnresponsiveMs: attemptTimeoutMs,
@@ -154,6 +160,7 @@ export function createCluster(
     sweeper,
     backoff,
     attemptTimeoutMs,
+    waitUntil,
     closed: closed.signal,
     close() {
       closed.abort();

@@ -146,7 +146,7 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     await waitFor(drainBackgroundTasks(), Math.max(minCleanupMs, remainingMs() ?? defaultCleanupMs));
   }
 
-  const setup = { ...client, subscribe: sharedContext.subscribe, subscriptionCreations: new Map() };
+  const setup = { ...client, subscribe: sharedContext.subscribe };
   return {
     subscribe,
     subscriptionHooks: {

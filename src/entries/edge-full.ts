@@ -11,6 +11,7 @@ import type { ConnectOptions } from "../client/options.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
 import { captureRequest } from "../client/workers/current-request.ts";
 import { connectShared } from "../client/workers/shared-client.ts";
+import { waitUntil } from "../client/workers/wait-until.ts";
 import { fullWorkerdTransports } from "../transport/tables/workerd-full.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
 
@@ -38,5 +39,5 @@ export * from "./public.ts";
  * ```
  */
 export function connect(options: (ConnectOptions<TlsSource> & TelemetryOptions) | string | readonly string[]): Danube {
-  return connectShared(options, fullBuild(fullWorkerdTransports), captureRequest);
+  return connectShared(options, fullBuild(fullWorkerdTransports), captureRequest, waitUntil);
 }

@@ -9,6 +9,7 @@ import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
 import { captureRequest } from "../client/workers/current-request.ts";
 import { connectShared } from "../client/workers/shared-client.ts";
+import { waitUntil } from "../client/workers/wait-until.ts";
 import { workerdTransports } from "../transport/tables/workerd.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
 
@@ -45,5 +46,6 @@ export function connect(options: ConnectOptions<TlsSource> | string | readonly s
     options,
     publishOnlyBuild(workerdTransports, "@danube-messaging/client/edge/full"),
     captureRequest,
+    waitUntil,
   );
 }

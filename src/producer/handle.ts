@@ -151,6 +151,10 @@ export function createProducerHandle<T>(
     const id = new MessageIdConstructor(topic, partition, name, session, sequence);
     const settled = queue.add(message, queuedAt, timeoutMs, signal, sender, id);
     progress.onSend();
+    if (sender.counts.added === 1) {
+      // If every caller of a Worker hangs up early, only a send that outlasts its request can find a new owner.
+      cluster.waitUntil?.(queue.flush());
+    }
     if (sequence === 1) {
       onFirstSend?.(topic);
     }

@@ -136,7 +136,7 @@ test("evicts the oldest cached producer when there are more than 1,000", () => {
   const schema = {};
   const optionsOf = (i: number) => ({ topic: `/default/t${i}`, schema }) as ResolvedProducerOptions;
   for (const i of range(1_001)) {
-    knownProducers.add(optionsOf(i), { partitions: 0, producers: [] });
+    knownProducers.add(optionsOf(i), { partitions: 0, producers: [{ current: {} } as never] });
   }
   expect([0, 1, 1_000].map((i) => knownProducers.find(optionsOf(i)) !== undefined)).toEqual([false, true, true]);
 });

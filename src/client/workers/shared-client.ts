@@ -1,3 +1,4 @@
+import type { WaitUntil } from "../../cluster/options.ts";
 import type { RequestDeduplication } from "../../consumer/deduplication/duplicate-filter.ts";
 import { closedError, withOutcome } from "../../errors.ts";
 import { createProducerMemoryCache } from "../../producer/cache/memory-cache.ts";
@@ -27,9 +28,18 @@ import { createSharedProducer } from "./shared-producer.ts";
  *
  * @param captureRequest Captures the current request, and returns a function that checks whether that request is current.
  */
-export function connectShared(argument: ConnectArgument, build: Build, captureRequest: () => () => boolean): Danube {
+export function connectShared(
+  argument: ConnectArgument,
+  build: Build,
+  captureRequest: CaptureRequest,
+  waitUntil?: WaitUntil,
+): Danube {
   const requestBuild = perRequestBuild(build, captureRequest);
-  const setup: ClientSetup = { ...createSetup(argument, requestBuild), memoryCache: createProducerMemoryCache() };
+  const setup: ClientSetup = {
+    ...createSetup(argument, requestBuild),
+    memoryCache: createProducerMemoryCache(),
+    waitUntil,
+  };
   const requests = createRequestContexts<Client>({ captureRequest, createResource: () => createClient(setup) });
   let state: DanubeStatus["state"] = "open";
   let latest: RequestContext<Client> | undefined;

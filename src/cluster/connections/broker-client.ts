@@ -3,6 +3,7 @@ import { CallFailure } from "../../transport/call-failure.ts";
 import { frameMessage } from "../../transport/grpc/messages.ts";
 import type { RpcMethod } from "../../wire/rpc.ts";
 import type { Credentials } from "../auth/credentials.ts";
+import type { WaitUntil } from "../options.ts";
 import { BrokerCall, type BrokerCallRequest, type CallContext, runAbortable } from "./broker-call.ts";
 import {
   type ConnectionPoolOptions,
@@ -45,17 +46,19 @@ export interface BrokerClient {
 export interface BrokerClientOptions extends Omit<ConnectionPoolOptions, "lastResponses"> {
   credentials: Credentials;
   lastResponses?: LastResponses;
+  waitUntil?: WaitUntil | undefined;
 }
 
 export function createBrokerClient({
   credentials,
   lastResponses = new Map(),
+  waitUntil,
   ...options
 }: BrokerClientOptions): BrokerClient {
   const pool = createConnectionPool({ ...options, lastResponses });
   let closed = false;
   const context: CallContext = { pool, credentials, headers: createHeaders(), isClosed: () => closed };
-  const uninterruptedCalls = createUninterruptedCalls();
+  const uninterruptedCalls = createUninterruptedCalls(waitUntil);
 
   function unary<I, O>(
     target: Target,

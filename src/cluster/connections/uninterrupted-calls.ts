@@ -2,6 +2,7 @@ import { onAbort } from "../../lib/abort.ts";
 import { expireAfter } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
+import type { WaitUntil } from "../options.ts";
 
 // A workaround for `canceled-creation-orphans-topic`. A broker creates a topic with several metadata writes, and stops
 // between two of them if the call is reset or its deadline expires. The topic then exists, but no broker serves it.
@@ -27,7 +28,7 @@ export interface UninterruptedCalls {
   close(): void;
 }
 
-export function createUninterruptedCalls(): UninterruptedCalls {
+export function createUninterruptedCalls(waitUntil?: WaitUntil): UninterruptedCalls {
   const inFlight = new Map<AbortController, Promise<unknown>>();
   return {
     run: (url, { timeoutMs, signal }, start) =>
@@ -49,6 +50,7 @@ export function createUninterruptedCalls(): UninterruptedCalls {
             stopTimer();
           });
         inFlight.set(controller, call);
+        waitUntil?.(call);
       }),
     finish(timeoutMs = closeTimeoutMs) {
       if (inFlight.size === 0 || timeoutMs === 0) {

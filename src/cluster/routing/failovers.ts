@@ -1,7 +1,7 @@
 import type { DanubeError } from "../../errors.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
-import { classifyDisruption } from "../errors/disruption.ts";
+import { classifyDisruption, type Disruption } from "../errors/disruption.ts";
 
 /** An outage after which the broker no longer knew a producer, and therefore none of the topic's consumers either. */
 export interface Failover {
@@ -21,6 +21,10 @@ export interface FailoverRecord {
   /** The failures since the producer was last created. */
   failures: { readonly since: number; latestAt: number; isBrokerLost: boolean } | undefined;
   latest: Failover | undefined;
+  /** The producer whose sends have been ending without a response, and the end of the first such send. */
+  timeoutStreak?: { readonly producerId: bigint; readonly since: number } | undefined;
+  /** The producer that was last found lost. A cache may still list it. */
+  lostProducerId?: bigint | undefined;
 }
 
 /** A client's records, by topic and producer name. */
@@ -47,7 +51,32 @@ export function recordFailure(record: FailoverRecord, error: DanubeError, attemp
     return;
   }
   // An unresponsive broker was already down while the call waited for it.
-  const since = now() - (error.code === "TIMEOUT" ? attemptTimeoutMs : 0);
+  recordDisruption(record, disruption, now() - (error.code === "TIMEOUT" ? attemptTimeoutMs : 0));
+}
+
+/**
+ * Records a send whose caller has stopped waiting for the response. Returns whether the broker counts as lost, because
+ * it has acknowledged nothing in the `attemptTimeoutMs` since the first such send.
+ */
+export function recordTimeout(record: FailoverRecord, producerId: bigint, attemptTimeoutMs: number): boolean {
+  if (record.timeoutStreak?.producerId !== producerId) {
+    record.timeoutStreak = { producerId, since: now() };
+  }
+  const { since } = record.timeoutStreak;
+  const isLost = now() - since >= attemptTimeoutMs;
+  if (isLost) {
+    recordDisruption(record, "lost-broker", since);
+  }
+  return isLost;
+}
+
+export function endTimeoutStreak(record: FailoverRecord, producerId: bigint): void {
+  if (record.timeoutStreak?.producerId === producerId) {
+    record.timeoutStreak = undefined;
+  }
+}
+
+function recordDisruption(record: FailoverRecord, disruption: Disruption, since: number): void {
   const failures = recentFailures(record) ?? { since, latestAt: 0, isBrokerLost: false };
   failures.latestAt = now();
   failures.isBrokerLost ||= disruption === "lost-broker";
@@ -63,6 +92,10 @@ export function recordCreation(record: FailoverRecord, producerId: bigint, round
   }
   record.producerId = producerId;
   record.failures = undefined;
+  endTimeoutStreak(record, producerId);
+  if (record.lostProducerId === producerId) {
+    record.lostProducerId = undefined;
+  }
 }
 
 function recentFailures({ failures }: FailoverRecord): FailoverRecord["failures"] {

@@ -1,7 +1,7 @@
 import { unlessAborted } from "../../lib/abort.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";
-import { clearInterval, now, setInterval } from "../../lib/time.ts";
-import { sleep, unrefTimer } from "../../lib/timers.ts";
+import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { classify } from "../errors/error-table.ts";
 import { withoutPartition } from "../names/topic-name.ts";
@@ -36,9 +36,12 @@ export interface TopicCreations {
   markIncomplete(topic: string): void;
   /** Whether a running setup has yet to create subscriptions that the topic lacks. */
   isCreatingSubscriptions(topic: string): boolean;
-  /** Makes the topic's new producers wait for `ms` milliseconds from now. */
-  hold(topic: string, ms: number): void;
-  isHeld(topic: string): boolean;
+  /**
+   * Holds `key` for `ms` milliseconds from now, or until the returned function is called. A topic's hold makes its new
+   * producers wait, and that of a topic and subscription makes other setups wait for the subscription's creation.
+   */
+  hold(key: string, ms: number): () => void;
+  isHeld(key: string): boolean;
   /**
    * Runs the setup of a topic, whose progress it shares with concurrent setups. If the setup fails, later setups
    * continue from that progress, until each of its subscriptions has been part of a successful one.
@@ -63,13 +66,15 @@ export interface SetupProgress {
   readonly created: ReadonlySet<string>;
   /** The subscriptions that have been part of a successful setup since then. */
   readonly provided: ReadonlySet<string>;
+  /** When the first of the setups began to look for subscriptions, on the monotonic clock. */
+  searchedSince?: number;
 }
 
 interface TopicSetup extends SetupProgress {
   readonly created: Set<string>;
   readonly provided: Set<string>;
-  /** The running setups with subscriptions, and their latest heartbeats. A Worker request can end without cleanup. */
-  readonly running: Map<TopicPlan, number>;
+  /** A plan stays here if its Worker request ends, so a wait for it must be bounded. */
+  readonly running: Set<TopicPlan>;
   isIncomplete?: boolean;
   /** The subscriptions that are still owed. */
   readonly subscriptions: Set<string>;
@@ -82,7 +87,7 @@ export interface CreationState {
   readonly locks: Map<string, number>;
   /** The setups that have started and not succeeded, by topic. */
   readonly setups: Map<string, TopicSetup>;
-  /** Maps each topic to the end of its hold, on the monotonic clock. */
+  /** Maps each key to the end of its hold, on the monotonic clock. */
   readonly holds: Map<string, number>;
 }
 
@@ -93,22 +98,17 @@ export function createCreationState(): CreationState {
 /** Bounds memory if the setups of ever new topics fail. */
 const maxSetups = 10_000;
 /** Maximum duration of a creation lock, because a Cloudflare Worker request may end without releasing its lock. */
-const maxLockMs = 10_000;
+export const maxLockMs = 10_000;
 const pollMs = 50;
 /** How long a new topic's metadata may take to reach the other brokers. */
 const replicationMs = 1_000;
 const minSweepSize = 16;
-const heartbeatMs = 250;
-/** After this time without a heartbeat, the Worker request of a setup counts as ended. */
-const heartbeatTimeoutMs = 1_500;
 
 export function createTopicCreations(
   newTopics: NewTopics,
   { locks, setups, holds }: CreationState = createCreationState(),
 ): TopicCreations {
   const inFlight = new Map<string, Promise<unknown>>();
-  /** These need no heartbeat, which a pause of the process would interrupt. */
-  const ownPlans = new Set<TopicPlan>();
 
   // The map size at which expired entries are removed. Removing them on every call would be slow when many topics are
   // created concurrently.
@@ -139,7 +139,7 @@ export function createTopicCreations(
     const setup: TopicSetup = setups.get(topic) ?? {
       created: new Set(),
       provided: new Set(),
-      running: new Map(),
+      running: new Set(),
       subscriptions: new Set(),
     };
     setBounded(setups, topic, setup, maxSetups);
@@ -150,19 +150,6 @@ export function createTopicCreations(
       setup.subscriptions.add(name);
     }
     return setup;
-  }
-
-  /** Lists a setup as running until the returned function is called. */
-  function markRunning({ running }: TopicSetup, plan: TopicPlan): () => void {
-    const timer = setInterval(() => ownPlans.has(plan) && running.set(plan, now()), heartbeatMs);
-    unrefTimer(timer);
-    running.set(plan, now());
-    ownPlans.add(plan);
-    return () => {
-      clearInterval(timer);
-      running.delete(plan);
-      ownPlans.delete(plan);
-    };
   }
 
   return {
@@ -231,21 +218,28 @@ export function createTopicCreations(
       if (!setup || !(setup.isIncomplete || isUnfinished(topic))) {
         return false;
       }
-      return [...setup.running]
-        .filter(([plan, heartbeatAt]) => ownPlans.has(plan) || now() - heartbeatAt < heartbeatTimeoutMs)
-        .some(([{ subscriptions }]) => subscriptions.some((name) => !setup.provided.has(name)));
+      return [...setup.running].some(({ subscriptions }) => subscriptions.some((name) => !setup.provided.has(name)));
     },
-    hold: (topic, ms) => setBounded(holds, topic, now() + ms, maxSetups),
-    isHeld(topic) {
-      if ((holds.get(topic) ?? 0) <= now()) {
-        holds.delete(topic);
+    hold(key, ms) {
+      const endsAt = now() + ms;
+      setBounded(holds, key, endsAt, maxSetups);
+      return () => {
+        // An expired hold may have a successor.
+        if (holds.get(key) === endsAt) {
+          holds.delete(key);
+        }
+      };
+    },
+    isHeld(key) {
+      if ((holds.get(key) ?? 0) <= now()) {
+        holds.delete(key);
       }
-      return holds.has(topic);
+      return holds.has(key);
     },
     async track(plan, setUp) {
       const setup = register(plan);
-      const markEnded = plan.subscriptions.length > 0 ? markRunning(setup, plan) : undefined;
-      const result = await setUp(setup).finally(markEnded);
+      setup.running.add(plan);
+      const result = await setUp(setup).finally(() => setup.running.delete(plan));
       for (const name of plan.subscriptions) {
         setup.subscriptions.delete(name);
         setup.provided.add(name);

@@ -2,11 +2,12 @@ import { directTarget } from "../../cluster/connections/connection-pool.ts";
 import { recover } from "../../cluster/errors/recovery.ts";
 import { findSettledOwner } from "../../cluster/operations/owner-retry.ts";
 import { brokerTopicNames, partitionName } from "../../cluster/topics/partition-layout.ts";
+import { maxLockMs } from "../../cluster/topics/topic-creations.ts";
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
-import { unlessAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
+import { sleep } from "../../lib/timers.ts";
 import type { FirstSendChecks, ProducedTopic } from "../../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
 import { isLoaded, noSubscription, probeSubscription } from "../../protocol/subscription-probe.ts";
@@ -21,8 +22,6 @@ import { createPresenceQueries } from "./subscription-presence.ts";
 
 export interface SubscriptionSetupContext extends ClientContext {
   readonly subscribe: Subscribe;
-  /** The subscriptions that the client's producers are creating. Each promise resolves with whether it succeeded. */
-  readonly subscriptionCreations: Map<string, Promise<boolean>>;
 }
 
 /**
@@ -39,6 +38,7 @@ const otherProducerWaitMs = 2_000;
 /** On a distant link, that producer also needs these round trips, which extend the wait up to twice its length. */
 const otherProducerRoundTrips = 6;
 const pollMs = 100;
+const holdPollMs = 20;
 
 /** Rejects if the client lacks permission to consume, or if the brokers would retain no messages. */
 export async function checkSubscriptionSupport(
@@ -68,12 +68,13 @@ export async function checkSubscriptionSupport(
  * confirms that the subscription does not exist, or an interrupted `grow` may have left it out.
  */
 export async function createMissingSubscriptions(
-  { cluster, protocol, subscribe, subscriptionCreations }: SubscriptionSetupContext,
+  { cluster, protocol, subscribe }: SubscriptionSetupContext,
   options: ResolvedProducerOptions,
-  { partitions, created, wasMissing, prefetched }: ProducedTopic,
+  { partitions, created, wasMissing, searchedSince, prefetched }: ProducedTopic,
   signal: AbortSignal,
 ): Promise<FirstSendChecks> {
   const { topic, subscriptions = [], grow, admin, createTimeoutMs } = options;
+  const names = brokerTopicNames(topic, partitions);
   const startedAt = now();
   if (protocol.generation() === "0.4") {
     const message = "Danube versions before 0.5 do not retain messages for a subscription without a consumer";
@@ -138,7 +139,7 @@ export async function createMissingSubscriptions(
     let state = await loadState(name, spec.name, signal);
     const roundTripMs = now() - queriedAt;
     const waitMs = otherProducerWaitMs + Math.min(otherProducerWaitMs, otherProducerRoundTrips * roundTripMs);
-    while (state === "absent" && now() < startedAt + waitMs) {
+    while (state === "absent" && now() < searchedSince + waitMs) {
       await Promise.all([settle(name, signal), cluster.waits.until(name, now() + pollMs, signal, roundTripMs)]);
       state = await loadState(name, spec.name, signal);
     }
@@ -156,29 +157,31 @@ export async function createMissingSubscriptions(
     return applies && isLoaded(await loadState(first, spec.name, signal));
   }
 
-  async function prepare(spec: ProducerSubscription): Promise<void> {
-    const results = await Promise.all(brokerTopicNames(topic, partitions).map((name) => isMissing(name, spec)));
-    const missing = results.flatMap((isAbsent, i) => (isAbsent ? [i] : []));
-    if (missing.length > 0) {
-      await createOnce(spec, missing);
-    }
+  /** Returns the indexes among `candidates` whose partitions lack the subscription. */
+  async function findMissing(spec: ProducerSubscription, candidates: number[]): Promise<number[]> {
+    const results = await Promise.all(candidates.map((index) => isMissing(names[index] as string, spec)));
+    return candidates.filter((_, i) => results[i]);
   }
 
   /**
-   * Concurrent producers share one creation, because each would take the stream from a consumer that has just started.
+   * One setup at a time creates a subscription, because overlapping first Subscribe calls can replace each other's
+   * subscription. The others poll, because a Worker must not await a promise of another request.
    */
-  async function createOnce(spec: ProducerSubscription, missing: number[]): Promise<void> {
-    const key = `${topic} ${spec.name} ${missing}`;
-    const pending = subscriptionCreations.get(key);
-    if (pending) {
-      return (await unlessAborted(pending, signal)) ? undefined : createOnce(spec, missing);
+  async function prepare(spec: ProducerSubscription): Promise<void> {
+    const { hold, isHeld } = cluster.topicCreations;
+    const key = `${topic} ${spec.name}`;
+    let missing = await findMissing(spec, [...names.keys()]);
+    while (isHeld(key)) {
+      await sleep(holdPollMs, signal);
+      signal.throwIfAborted();
+      if (!isHeld(key)) {
+        missing = await findMissing(spec, missing);
+      }
     }
-    const creation = create(spec, missing).finally(() => subscriptionCreations.delete(key));
-    subscriptionCreations.set(
-      key,
-      creation.then(() => true).catch(() => false),
-    );
-    await creation;
+    if (missing.length > 0) {
+      const release = hold(key, maxLockMs);
+      await create(spec, missing).finally(release);
+    }
   }
 
   async function create({ name: subscription, type = "shared" }: ProducerSubscription, missing: number[]) {

@@ -2,6 +2,7 @@ import type { ClientState } from "../../cluster/client-state.ts";
 import { directTarget } from "../../cluster/connections/connection-pool.ts";
 import type { ClusterOptions } from "../../cluster/options.ts";
 import { type AdvertisedAddress, advertisedNameOf } from "../../cluster/routing/address-resolver.ts";
+import { failoverRecordOf } from "../../cluster/routing/failovers.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { maxPartitions, partitionName } from "../../cluster/topics/partition-layout.ts";
 import { unlessAborted } from "../../lib/abort.ts";
@@ -36,7 +37,7 @@ export interface CacheStore {
 
 /** The parts of a client that the cache uses. */
 type Options = Pick<ClusterOptions, "seeds" | "gateway">;
-type CacheContext = Pick<ClientState, "addressing" | "events">;
+type CacheContext = Pick<ClientState, "addressing" | "events" | "failovers">;
 
 /** The serialized form of one producer in a cache entry. */
 type SerializedProducer = [
@@ -76,7 +77,7 @@ export function cacheIn(store: CacheStore): ProducerCache {
 function createStateStore(
   store: CacheStore,
   { seeds, gateway }: Options,
-  { addressing, events }: CacheContext,
+  { addressing, events, failovers }: CacheContext,
 ): ProducerStateStore {
   const warnFailure = (method: string, error: unknown) =>
     events.warn("CACHE_FAILED", `cache ${method}() failed: ${toPrintable(errorText(error), 200)}`);
@@ -107,18 +108,29 @@ function createStateStore(
       .catch((error) => warnFailure("put", error));
   }
 
-  /** Rewrites the entry once all lost producers have been recreated, and clears it if the topic is missing. */
+  /**
+   * Rewrites the entry once all lost producers have been recreated. Clears it if the topic is missing, or if a broker
+   * that it specifies does not respond, because this client may end before it has recovered.
+   */
   function writeOnChange(key: string, identity: string, snapshot: TopicProducersState): void {
     let isCleared = false;
+
+    function clear(): void {
+      if (!isCleared) {
+        isCleared = true;
+        // Stores need not support deletion.
+        put(key, "[]");
+      }
+    }
+
     for (const state of snapshot.producers) {
+      state.onTimeout = clear;
       state.onChange = () => {
         if (snapshot.producers.every(({ current }) => current)) {
           isCleared = false;
           write(key, identity, snapshot);
-        } else if (state.absence && !isCleared) {
-          // This client may end before it has restored the topic. Stores need not support deletion.
-          isCleared = true;
-          put(key, "[]");
+        } else if (state.absence) {
+          clear();
         }
       };
     }
@@ -163,7 +175,9 @@ function createStateStore(
           ? deserializeProducer(record, partitionName(topic, i), `${name}-${i}`, schema)
           : deserializeProducer(record, topic, name, schema);
       const producer = { ...restored, isDispatchConfirmed: isDispatchTrusted && restored.isDispatchConfirmed };
-      return { current: producer, last: producer, dispatch };
+      // The store may not have the replacement of a lost producer yet.
+      const { lostProducerId } = failoverRecordOf(failovers, producer.address.topic, producer.address.producerName);
+      return { current: producer.producerId === lostProducerId ? undefined : producer, last: producer, dispatch };
     });
     return { partitions, producers };
   }

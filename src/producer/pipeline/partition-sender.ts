@@ -51,6 +51,9 @@ interface SenderCounts {
   responses: number;
 }
 
+/** Far longer than a usual round trip. Below a second, because a signal of one second starts before its send. */
+const overdueAfterMs = 900;
+
 export function createPartitionSender(
   cluster: Cluster,
   topicProducer: TopicProducer,
@@ -60,8 +63,6 @@ export function createPartitionSender(
   const topic = destination.name;
   const { brokers, events, backoff } = cluster;
   const timeoutMs = Math.min(maxTimeoutMs, cluster.attemptTimeoutMs);
-  // The producer whose in-flight messages are timing out, and the time of the first timeout. Reset on acknowledgment.
-  let timeoutStreak: { producer: BrokerProducer; since: number } | undefined;
   const counts: SenderCounts = { added: 0, settled: 0, responses: 0 };
   const window = createInFlightWindow<QueueEntry>({ order, maxInFlight, keyOf: (entry) => entry.key, start });
   const latency = new SendLatency();
@@ -93,7 +94,7 @@ export function createPartitionSender(
   }
 
   function onAcknowledged(entry: QueueEntry): void {
-    timeoutStreak = undefined;
+    topicProducer.onAcknowledged(entry.producer as BrokerProducer);
     progress.advancedAt = latency.onAcknowledged(entry) ?? progress.advancedAt;
     entry.call = undefined;
     entry.isPending = false;
@@ -136,8 +137,8 @@ export function createPartitionSender(
     }
     // Remove the entry now, so that it is not retained until the messages ahead of it complete.
     window.remove(entry);
-    if (error?.code === "TIMEOUT" && entry.outcome === "unknown") {
-      recordTimeout(error);
+    if (error && (entry.isInFlight() || entry.outcome === "unknown")) {
+      recordIfUnanswered(entry, error);
     }
     entry.settle(error);
     const { call } = entry;
@@ -150,20 +151,17 @@ export function createPartitionSender(
     }
   }
 
-  /**
-   * Invalidates the producer if its messages keep timing out. This detects an unresponsive broker when the message
-   * timeout is shorter than the attempt timeout.
-   */
-  function recordTimeout(error: DanubeError): void {
-    const producer = topicProducer.current();
+  /** A signal or `close()` can limit a send like a timeout, but a quick cancellation says nothing about the broker. */
+  function recordIfUnanswered({ producer, deadline, limitMs }: QueueEntry, error: DanubeError): void {
     if (!producer) {
       return;
     }
-    if (timeoutStreak?.producer !== producer) {
-      timeoutStreak = { producer, since: now() };
-    } else if (now() - timeoutStreak.since >= timeoutMs) {
-      timeoutStreak = undefined;
-      topicProducer.invalidate(producer, error);
+    const waitedMs = Math.round(now() - (deadline - limitMs));
+    if (error.code === "TIMEOUT") {
+      topicProducer.onTimeout(producer, error);
+    } else if ((error.code === "CANCELED" || error.code === "CLOSED") && waitedMs >= overdueAfterMs) {
+      const message = `message to ${topic} was not acknowledged within ${waitedMs} ms: no response from the broker`;
+      topicProducer.onTimeout(producer, new DanubeError("TIMEOUT", message));
     }
   }
 
@@ -199,7 +197,7 @@ export function createPartitionSender(
         entry.attemptListener = { onAcknowledged: resolve, onFailed: (_, reason) => reject(reason) };
         return createCall(entry);
       });
-      timeoutStreak = undefined;
+      topicProducer.onAcknowledged(producer);
       progress.advancedAt = now();
       if (entry.failure) {
         progress.recoveredAt = progress.advancedAt;

@@ -117,6 +117,11 @@ export class QueueEntry implements InFlightItem, DeadlineItem<QueueEntry>, Broke
     this.#outcome = outcome;
   }
 
+  /** Whether an attempt has started and not failed. A hung broker may never read all of a large message. */
+  isInFlight(): boolean {
+    return this.#attempt !== undefined;
+  }
+
   /** Whether the first attempt is waiting for a slow link rather than for the broker. */
   isDelayed(): boolean {
     return !this.failure && this.#attempt?.isDelayed?.() === true;

@@ -5,6 +5,7 @@ import type { SetupProgress, TopicPlan } from "../../cluster/topics/topic-creati
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, fullEntryRequiredError, isDanubeError } from "../../errors.ts";
 import { unlessAborted } from "../../lib/abort.ts";
+import { now } from "../../lib/time.ts";
 import { prepare } from "../../schema/encode.ts";
 import { latestGeneration } from "../../wire/generation.ts";
 import type { ProducerStateStore, TopicProducersState } from "../cache/snapshot.ts";
@@ -51,7 +52,8 @@ export function setUpProducer(
   const { topic, schema, subscriptions } = options;
   const gateFor = ({ partitions }: TopicProducers) => createSubscriptionGate(cluster, topic, partitions, hooks);
 
-  async function provision({ created, provided }: SetupProgress, signal: AbortSignal): Promise<TopicProducers> {
+  async function provision(progress: SetupProgress, signal: AbortSignal): Promise<TopicProducers> {
+    const { created, provided } = progress;
     const subscriber = subscriptions?.length ? requireConsumers(hooks) : undefined;
 
     // 1. Prefetch, and check support.
@@ -73,7 +75,11 @@ export function setUpProducer(
       const produced = { partitions, created, wasMissing, prefetched: await prefetching };
       const checks = await gateFor(producers)
         .waitForApplication(signal)
-        .then(() => subscriber.createMissing(options, produced, signal))
+        .then(() => {
+          // Continue an interrupted wait, so that callers with a short limit cannot restart it forever.
+          progress.searchedSince = wasMissing ? now() : (progress.searchedSince ?? now());
+          return subscriber.createMissing(options, { ...produced, searchedSince: progress.searchedSince }, signal);
+        })
         .catch(releaseAndRethrow(producers));
       applyChecks(producers, checks);
     } else if (
@@ -145,10 +151,11 @@ function releaseAndRethrow(topicProducers: TopicProducers): (error: unknown) => 
 /** Creates a missing topic by creating a temporary producer, which is how brokers create topics without an intent. */
 export async function createTopic(context: ClientContext, options: ResolvedProducerOptions): Promise<void> {
   // Bypasses the caches, which may remember a topic that was deleted.
-  const topicProducers = await runWithTimeout(context.cluster, limitsOf(context, options), (signal) =>
+  const creation = runWithTimeout(context.cluster, limitsOf(context, options), (signal) =>
     createTopicProducers(context, { ...options, isTemporary: true }, signal),
   );
-  releaseTopicProducers(topicProducers);
+  context.cluster.waitUntil?.(creation);
+  releaseTopicProducers(await creation);
 }
 
 async function loadOrCreate(
@@ -157,7 +164,7 @@ async function loadOrCreate(
   signal: AbortSignal,
 ): Promise<TopicProducers> {
   const cached = await context.cache?.load(options, signal);
-  if (cached && !(options.subscriptions?.length && (await mayBeMissing(context, options.topic, cached, signal)))) {
+  if (cached && (await canResume(context, options, cached, signal))) {
     return resumeTopicProducers(context, options, cached);
   }
   const topicProducers = await createTopicProducers(context, options, signal);
@@ -165,15 +172,19 @@ async function loadOrCreate(
   return topicProducers;
 }
 
-/** Whether a cached topic lacks an owner. The search for its subscriptions needs the same lookups. */
-async function mayBeMissing(
+/** Whether cached producers can replace a setup. A partition whose producer is lost registers again at its next send. */
+async function canResume(
   { cluster }: ClientContext,
-  topic: string,
-  { partitions }: TopicProducersState,
+  { topic, subscriptions }: ResolvedProducerOptions,
+  { partitions, producers }: TopicProducersState,
   signal: AbortSignal,
 ): Promise<boolean> {
+  if (!subscriptions?.length) {
+    return producers.some(({ current }) => current);
+  }
+  // A topic without an owner may have been deleted. The search for its subscriptions needs the same lookups.
   const owners = await prefetchOwners(cluster, brokerTopicNames(topic, partitions), signal);
-  return owners.some((owner) => owner?.assigned === false);
+  return producers.every(({ current }, i) => current && owners[i]?.assigned !== false);
 }
 
 function limitsOf({ closing }: ClientContext, { topic, createTimeoutMs, signal }: ResolvedProducerOptions): CallLimits {

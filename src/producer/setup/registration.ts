@@ -8,11 +8,13 @@ import { type Classification, classify } from "../../cluster/errors/error-table.
 import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import { retryOnOwner } from "../../cluster/operations/owner-retry.ts";
 import {
+  endTimeoutStreak,
   type Failover,
   type FailoverRecord,
   failoverRecordOf,
   recordCreation,
   recordFailure,
+  recordTimeout,
 } from "../../cluster/routing/failovers.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { hasCreatedTopic } from "../../cluster/topics/topic-creations.ts";
@@ -50,6 +52,8 @@ export interface TopicProducerState {
   dispatch: Dispatch;
   /** Called when the producer has been recreated, or its topic is found missing. */
   onChange?: (() => void) | undefined;
+  /** Called when a send has ended without a response. */
+  onTimeout?: (() => void) | undefined;
   /** Set from when the topic is found missing until it is restored. All partitions have the same object. */
   absence?: TopicAbsence | undefined;
   /** Set if the topic was recreated without this partition. */
@@ -173,9 +177,27 @@ export class TopicProducer {
   invalidate(producer: BrokerProducer, cause: DanubeError): void {
     if (this.state.current === producer) {
       this.state.current = undefined;
+      this.#record.lostProducerId = producer.producerId;
       this.#recordError(cause);
       this.#cluster.ownership.invalidate(producer.owner, cause);
     }
+  }
+
+  /**
+   * Invalidates `producer` if its sends keep ending without a response. This detects an unresponsive broker when callers
+   * wait for less than the attempt timeout.
+   */
+  onTimeout(producer: BrokerProducer, cause: DanubeError): void {
+    if (this.state.current === producer) {
+      this.state.onTimeout?.();
+      if (recordTimeout(this.#record, producer.producerId, this.#cluster.attemptTimeoutMs)) {
+        this.invalidate(producer, cause);
+      }
+    }
+  }
+
+  onAcknowledged({ producerId }: BrokerProducer): void {
+    endTimeoutStreak(this.#record, producerId);
   }
 
   /** Holds messages back until the topic is restored, which includes the check for its subscriptions. */

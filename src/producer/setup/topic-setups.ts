@@ -29,7 +29,7 @@ export function isInterruption(error: unknown): boolean {
 }
 
 export function createTopicSetups(context: SetupContext): TopicSetups {
-  const { topicCreations } = context.cluster;
+  const { topicCreations, waitUntil } = context.cluster;
   /** The setups that a closing client waits for, including their background work. */
   const active = new Set<Promise<unknown>>();
   const backgroundByTopic = new Map<string, Promise<void>>();
@@ -61,6 +61,7 @@ export function createTopicSetups(context: SetupContext): TopicSetups {
   return {
     run(options, hooks) {
       const result = setUpProducer(context, options, hooks, { previous: backgroundByTopic.get(options.topic) });
+      waitUntil?.(result);
       if (options.subscriptions?.length) {
         const isUnfinished = (error: unknown) => isInterruption(error) && topicCreations.isUnfinished(options.topic);
         keepOpenUntil(result.catch((error) => (isUnfinished(error) ? finishInBackground(options, hooks) : undefined)));

@@ -18,13 +18,15 @@ export async function runUnattended(
   options: ResolvedProducerOptions,
   setUp: (context: ClientContext, options: ResolvedProducerOptions & { signal: AbortSignal }) => Promise<void>,
 ): Promise<void> {
-  const { brokers, retries, closed } = context.cluster;
+  const { brokers, retries, closed, waitUntil } = context.cluster;
   const controller = new AbortController();
   const watch = retries.watch(options.topic, options.schema.subject);
   const stopChecking = cancelWithoutBroker(brokers, watch, () => controller.abort());
   const limits = { createTimeoutMs: Math.max(options.createTimeoutMs, minTimeoutMs), signal: controller.signal };
   try {
-    await setUp({ ...context, closing: closed }, { ...options, ...limits });
+    const setup = setUp({ ...context, closing: closed }, { ...options, ...limits });
+    waitUntil?.(setup);
+    await setup;
   } finally {
     stopChecking();
     watch.stop();

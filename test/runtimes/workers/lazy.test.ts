@@ -14,6 +14,9 @@ test("a lazy producer at module scope serves every request, even after one that 
   const request = (step: Step) => worker.request<number[]>(step);
 
   await request({ texts: ["abandoned"], abandons: true });
+  const stored = () => [0, 1].map((partition) => broker.messages(`/default/orders-part-${partition}`).length);
+  // The setup and the first send outlast their request.
+  await expect.poll(() => stored().toSorted()).toEqual([0, 1]);
   const concurrent = await Promise.all(["a", "b", "c"].map((name) => request({ texts: [`${name} 1`, `${name} 2`] })));
   expect(concurrent.flat().toSorted()).toEqual([0, 0, 0, 1, 1, 1]);
 
@@ -22,7 +25,7 @@ test("a lazy producer at module scope serves every request, even after one that 
   const laterResults = [...(await request({ texts: ["d"] })), ...(await request({ texts: ["e"] }))];
   expect(laterResults.toSorted()).toEqual([0, 1]);
   expect(setupCalls()).toBe(before);
-  expect([0, 1].map((partition) => broker.messages(`/default/orders-part-${partition}`).length)).toEqual([4, 4]);
+  expect(stored().toSorted()).toEqual([4, 5]);
 });
 
 test.each(["lazy", "shared"] as const)(
@@ -42,8 +45,9 @@ test.each(["lazy", "shared"] as const)(
 
     await using danube = connect({ brokers: broker.urls });
     expect(broker.topics()).toHaveLength(3);
-    expect((await texts(await danube.subscribe({ topic, subscription: "billing" }), 3)).sort()).toEqual([
+    expect((await texts(await danube.subscribe({ topic, subscription: "billing" }), 4)).sort()).toEqual([
       "a",
+      "abandoned",
       "b",
       "c",
     ]);

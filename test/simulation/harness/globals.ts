@@ -27,8 +27,8 @@ export type Globals = Record<(typeof globalNames)[number], unknown>;
 const maxTimerMs = 2 ** 31 - 1;
 
 /** Creates the globals of a process. `output` collects what the process prints. */
-export function createGlobals(loop: EventLoop, random: Random, output: string[]): Globals {
-  const { clock } = loop;
+export function createGlobals(currentLoop: () => EventLoop, random: Random, output: string[]): Globals {
+  const { clock } = currentLoop();
   const startedAt = clock.now;
   // Node treats a delay that is out of range as 1 ms.
   const delayOf = (ms = 1) => (ms >= 1 && ms <= maxTimerMs ? Math.trunc(ms) : 1);
@@ -36,9 +36,9 @@ export function createGlobals(loop: EventLoop, random: Random, output: string[])
   const print = (...values: unknown[]) => void output.push(format(...values));
   const globals: Globals = {
     globalThis: undefined,
-    setTimeout: (callback: () => void, ms?: number) => new Timer(loop, callback, delayOf(ms)),
-    setInterval: (callback: () => void, ms?: number) => new Timer(loop, callback, delayOf(ms), true),
-    setImmediate: (callback: () => void) => new Timer(loop, callback, 0),
+    setTimeout: (callback: () => void, ms?: number) => new Timer(currentLoop(), callback, delayOf(ms)),
+    setInterval: (callback: () => void, ms?: number) => new Timer(currentLoop(), callback, delayOf(ms), true),
+    setImmediate: (callback: () => void) => new Timer(currentLoop(), callback, 0),
     clearTimeout: clear,
     clearInterval: clear,
     performance: { now: () => clock.now - startedAt },

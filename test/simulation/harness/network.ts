@@ -7,6 +7,12 @@ import type { EventLoop } from "./event-loop.ts";
 import type { Link } from "./link.ts";
 import { Socket } from "./socket.ts";
 
+export interface NetModule {
+  isIP: typeof isIP;
+  connect(target: { host: string; port: number; onread?: OnReadOpts }): Socket;
+  createServer(onConnection: (socket: Socket) => void): object;
+}
+
 /** An in-memory network. Servers are identified by their port alone. */
 export class Network {
   /** A checksum of every segment that was delivered, and of the time of its delivery. */
@@ -19,10 +25,10 @@ export class Network {
   }
 
   /** Returns the `node:net` module of a process. */
-  moduleFor(loop: EventLoop, link: Link): object {
+  moduleFor(loop: EventLoop, link: Link): NetModule {
     return {
       isIP,
-      connect: (target: { host: string; port: number; onread?: OnReadOpts }) => {
+      connect: (target) => {
         const connection = this.#open(link, target.port);
         return new Socket({ loop, incoming: connection.down, outgoing: connection.up, target }).once("close", () => {
           // The link must keep a connection whose last segments it is holding up.
@@ -31,7 +37,7 @@ export class Network {
           }
         });
       },
-      createServer: (onConnection: (socket: Socket) => void) => new Server(loop, this.#servers, onConnection),
+      createServer: (onConnection) => new Server(loop, this.#servers, onConnection),
     };
   }
 

@@ -31,7 +31,10 @@ export class Process<Modules> {
   constructor(program: Program<Modules>, { clock, network, random }: Environment) {
     this.loop = new EventLoop(clock);
     this.link = new Link(clock);
-    this.modules = program(createGlobals(this.loop, random, this.output), network.moduleFor(this.loop, this.link));
+    this.modules = program(
+      createGlobals(() => this.loop, random, this.output),
+      network.moduleFor(this.loop, this.link),
+    );
   }
 
   get state(): EventLoop["state"] {

@@ -21,7 +21,11 @@ export type ClientModules = typeof main &
     /** Creates a Connect transport on the process's link, for plain gRPC calls and custom transports. */
     createTransport(url: string): ConnectTransport;
     /** `connect` as in a Worker, with a separate client for each value that `currentRequest` returns. */
-    connectInWorker(options: main.ConnectOptions, currentRequest: () => unknown): main.Danube;
+    connectInWorker(
+      options: main.ConnectOptions,
+      currentRequest: () => unknown,
+      waitUntil?: (work: Promise<unknown>) => void,
+    ): main.Danube;
   };
 type BrokerModules = typeof start;
 
@@ -55,11 +59,11 @@ export async function buildPrograms(plugins: Plugin[] = []): Promise<Programs> {
     import { fullBuild } from "./client/builds/full.ts";
     import { connectShared } from "./client/workers/shared-client.ts";
     import { nodeTransports } from "./transport/tables/node.ts";
-    export const connectInWorker = (options, currentRequest) =>
+    export const connectInWorker = (options, currentRequest, waitUntil) =>
       connectShared(options, fullBuild(nodeTransports), () => {
         const request = currentRequest();
         return () => request === currentRequest();
-      });`;
+      }, waitUntil);`;
   return {
     client: await compile("client", client, plugins),
     broker: await compile("broker", 'export * from "./testing/start.ts";', []),

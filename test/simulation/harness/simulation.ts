@@ -8,6 +8,7 @@ import { Network } from "./network.ts";
 import { type Addresses, Application, type Environment, Process } from "./process.ts";
 import { currentPrograms, type Programs } from "./programs.ts";
 import { TokenService } from "./token-service.ts";
+import { Worker } from "./worker.ts";
 
 export interface SimulationOptions {
   /** Default: 1. */
@@ -89,6 +90,13 @@ export class Simulation {
     });
     application.link.shape(link);
     return application;
+  }
+
+  /** Starts an isolate of a Cloudflare Worker. */
+  startWorker(link: LinkShape = {}): Worker {
+    const worker = new Worker(this.#programs.client, this.#environment());
+    worker.link.shape(link);
+    return worker;
   }
 
   startTokenService(lifetimeMs: number): TokenService {

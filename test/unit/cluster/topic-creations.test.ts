@@ -1,5 +1,5 @@
 import { Code } from "@connectrpc/connect";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { NewTopics } from "../../../src/cluster/routing/new-topics.ts";
 import { createCreationState, createTopicCreations } from "../../../src/cluster/topics/topic-creations.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
@@ -109,22 +109,3 @@ async function settling<T>(promise: Promise<T>): Promise<unknown> {
   await vi.advanceTimersByTimeAsync(100);
   return outcome;
 }
-
-test("a setup counts for other Worker requests only while its own request is alive", async () => {
-  vi.useFakeTimers();
-  onTestFinished(() => void vi.useRealTimers());
-  const state = createCreationState();
-  const own = createTopicCreations(new NewTopics(), state);
-  const other = createTopicCreations(new NewTopics(), state);
-  const plan = { topic: "/default/orders", partitions: undefined, subscriptions: ["billing"] };
-  void own.track(plan, () => new Promise(() => {}));
-  own.markRequested(plan.topic);
-  await vi.advanceTimersByTimeAsync(5_000);
-  expect(other.isCreatingSubscriptions(plan.topic)).toBe(true);
-
-  // A request's timers end with it. Clearing them also resets the fake clock.
-  vi.clearAllTimers();
-  await vi.advanceTimersByTimeAsync(5_000 + 1_500);
-  expect(other.isCreatingSubscriptions(plan.topic)).toBe(false);
-  expect(own.isCreatingSubscriptions(plan.topic)).toBe(true);
-});
