@@ -53,9 +53,22 @@ function startupChunkOf(id, graph) {
   return isLoaded ? Object.keys(startupChunks).find((name) => startupChunks[name].has(id)) : undefined;
 }
 
+/**
+ * tsc wraps the specifier in client/workers/wait-until.ts in a helper. Bundlers could then neither read its comments
+ * nor reduce it to the literal that Miniflare requires.
+ */
+const unwrapWorkersImport = {
+  name: "unwrap-workers-import",
+  transform: (code, id) =>
+    nameOf(id) === "src/client/workers/wait-until"
+      ? code.replace(/import\(__rewriteRelativeImportExtension\((.*?)\)\)/, "import($1)")
+      : undefined,
+};
+
 export default {
   input: Object.fromEntries([...entries.map(nameOf), versionCheck].map((name) => [name, `dist/modules/${name}.js`])),
   external: (id, importer, isResolved) => importer !== undefined && !isResolved && !id.startsWith("."),
+  plugins: [unwrapWorkersImport],
   treeshake: { moduleSideEffects: (id) => nameOf(id) === versionCheck },
   // tsc's helpers reference the top-level `this`.
   context: "globalThis",

@@ -10,7 +10,8 @@ test("the package resolves to the full client in a Worker", async () => {
   const entries = files.filter((file) => file.includes("dist/src/entries/"));
   expect(entries.map((file) => file.split("/").at(-1))).toEqual(["edge-full.js"]);
   expect(files.filter((file) => /connect-node|node\.js$/.test(file))).toEqual([]);
-  expect(imports).toEqual(["cloudflare:sockets"]);
+  // Miniflare 4 and earlier reject an import that the bundler could not reduce to a literal.
+  expect(imports.toSorted()).toEqual(["cloudflare:sockets", "cloudflare:workers"]);
 });
 
 /** Starts a Worker whose handler is a program of the README. */

@@ -54,7 +54,10 @@ test("reports a refused connection as UNAVAILABLE without browser-specific hints
 test("suggests an Envoy proxy when fetch connects directly to a broker", async () => {
   const broker = await startBroker();
   closing.push(broker.close);
-  expect(await failureAt(broker.urls[0] as string)).toMatch(/^PROTOCOL: .* did not respond with HTTP\/1\.1 .*Envoy/);
+  // workerd reports the HTTP/2 response or the closed connection, whichever it notices first.
+  expect(await failureAt(broker.urls[0] as string)).toMatch(
+    /^(PROTOCOL: .* requires|UNAVAILABLE: .* it is not) an Envoy proxy with gRPC-Web/,
+  );
 });
 
 test("reports an untrusted certificate as the cause of a failed HTTPS call", async () => {
