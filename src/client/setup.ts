@@ -1,5 +1,5 @@
 import { type ClientState, createClientState } from "../cluster/client-state.ts";
-import type { WaitUntil } from "../cluster/options.ts";
+import type { WaitUntil } from "../lib/event-loop.ts";
 import type { ProducerMemoryCache } from "../producer/cache/memory-cache.ts";
 import { openCache, type ProducerStateStore } from "../producer/cache/snapshot.ts";
 import { createGrowthWatchers, type WatchGrowth } from "../producer/diagnostics/growth-watcher.ts";

@@ -1,5 +1,6 @@
 import type { EventLog } from "../events.ts";
 import type { Backoff } from "../lib/backoff.ts";
+import type { WaitUntil } from "../lib/event-loop.ts";
 import { toPrintable } from "../lib/safe-text.ts";
 import { createSweeper, type Sweeper } from "../lib/timers.ts";
 import { errorText } from "../lib/user-callbacks.ts";
@@ -12,7 +13,7 @@ import { type BrokerClient, createBrokerClient } from "./connections/broker-clie
 import { RetryWatches } from "./errors/retry-watches.ts";
 import { createOutageMonitor, type OutageMonitor } from "./health/outage-monitor.ts";
 import { createStallMonitor, type StallMonitor } from "./health/stall-monitor.ts";
-import type { ClusterOptions, WaitUntil } from "./options.ts";
+import type { ClusterOptions } from "./options.ts";
 import type { FailoverRecords } from "./routing/failovers.ts";
 import { createLookups, type Lookups } from "./routing/lookup.ts";
 import type { NewTopics } from "./routing/new-topics.ts";

@@ -23,6 +23,3 @@ export interface ClusterOptions {
   onEvent: ((event: DanubeEvent) => void) | undefined;
   interceptors: Interceptor[];
 }
-
-/** Keeps the current request of a Worker running until `work` settles, even after its response or cancellation. */
-export type WaitUntil = (work: Promise<unknown>) => void;

@@ -49,3 +49,6 @@ export function createEventLoopRef(apply: (shouldRef: boolean) => void): (isNeed
     }
   };
 }
+
+/** Keeps the current request of a Worker running until `work` settles, even after its response or cancellation. */
+export type WaitUntil = (work: Promise<unknown>) => void;

@@ -1,6 +1,6 @@
-import type { WaitUntil } from "../../cluster/options.ts";
 import type { RequestDeduplication } from "../../consumer/deduplication/duplicate-filter.ts";
 import { closedError, withOutcome } from "../../errors.ts";
+import type { WaitUntil } from "../../lib/event-loop.ts";
 import { createProducerMemoryCache } from "../../producer/cache/memory-cache.ts";
 import { type ClientScope, withScopes } from "../../producer/lazy/client-scope.ts";
 import { checkCloseOptions, type ProducerOptions } from "../../producer/options.ts";

@@ -1,9 +1,9 @@
+import type { WaitUntil } from "../../lib/event-loop.ts";
 import { type Metadata, maxTimeoutMs, prefixBytes } from "../../transport/broker-transport.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { frameMessage } from "../../transport/grpc/messages.ts";
 import type { RpcMethod } from "../../wire/rpc.ts";
 import type { Credentials } from "../auth/credentials.ts";
-import type { WaitUntil } from "../options.ts";
 import { BrokerCall, type BrokerCallRequest, type CallContext, runAbortable } from "./broker-call.ts";
 import {
   type ConnectionPoolOptions,

@@ -1,8 +1,8 @@
 import { onAbort } from "../../lib/abort.ts";
+import type { WaitUntil } from "../../lib/event-loop.ts";
 import { expireAfter } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
-import type { WaitUntil } from "../options.ts";
 
 // A workaround for `canceled-creation-orphans-topic`. A broker creates a topic with several metadata writes, and stops
 // between two of them if the call is reset or its deadline expires. The topic then exists, but no broker serves it.
