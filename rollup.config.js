@@ -54,15 +54,13 @@ function startupChunkOf(id, graph) {
 }
 
 /**
- * tsc wraps the specifier in client/workers/wait-until.ts in a helper. Bundlers could then neither read its comments
- * nor reduce it to the literal that Miniflare requires.
+ * tsc wraps the specifier in client/workers/wait-until.ts in a helper, which hides its comments from bundlers. They leave
+ * this expression unresolved, and all of them, even Rollup, reduce it to the literal that Miniflare 4 requires.
  */
 const unwrapWorkersImport = {
   name: "unwrap-workers-import",
-  transform: (code, id) =>
-    nameOf(id) === "src/client/workers/wait-until"
-      ? code.replace(/import\(__rewriteRelativeImportExtension\((.*?)\)\)/, "import($1)")
-      : undefined,
+  renderChunk: (code) =>
+    code.replace(/__rewriteRelativeImportExtension\((.*)"cloudflare:" \+ "workers"\)/, '$1"" || "cloudflare:workers"'),
 };
 
 export default {

@@ -21,7 +21,7 @@ import { createTopic } from "./setup/initialize.ts";
 import { releaseTopicProducers, resumeTopicProducers, stateOf, type TopicProducers } from "./setup/partition-set.ts";
 import { purposeOf } from "./setup/purpose.ts";
 import { restoreWhenMissing } from "./setup/topic-restorer.ts";
-import { createTopicSetups } from "./setup/topic-setups.ts";
+import { createTopicSetups, isInterruption } from "./setup/topic-setups.ts";
 import { createProducerTracker } from "./tracker.ts";
 import type { ProducerStatus } from "./types.ts";
 
@@ -110,7 +110,14 @@ export function createProducers(
     if (state) {
       return resumeTopicProducers(context, options, state);
     }
-    const topicProducers = await sendStalls.trackCreation(options, () => setups.run(options, hooks));
+    const topicProducers = await sendStalls
+      .trackCreation(options, () => setups.run(options, hooks))
+      .catch((error) => {
+        if (memoryCache && isInterruption(error)) {
+          setups.continueWait(options, hooks, (producers) => memoryCache.add(options, stateOf(producers)));
+        }
+        throw error;
+      });
     memoryCache?.add(options, stateOf(topicProducers));
     return topicProducers;
   }

@@ -44,8 +44,6 @@ export interface ProducedTopic {
   readonly created: ReadonlySet<string>;
   /** Whether a running producer has found the topic missing, so that it is new even if another client created it. */
   readonly wasMissing: boolean;
-  /** When the client began to look for the subscriptions, perhaps in a setup that was interrupted. */
-  readonly searchedSince: number;
   readonly prefetched: PrefetchedSubscriptions;
 }
 

@@ -66,8 +66,6 @@ export interface SetupProgress {
   readonly created: ReadonlySet<string>;
   /** The subscriptions that have been part of a successful setup since then. */
   readonly provided: ReadonlySet<string>;
-  /** When the first of the setups began to look for subscriptions, on the monotonic clock. */
-  searchedSince?: number;
 }
 
 interface TopicSetup extends SetupProgress {

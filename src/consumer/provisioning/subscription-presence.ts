@@ -8,7 +8,7 @@ import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
 import { createKeyedLock } from "../../lib/keyed-lock.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import type { PrefetchedSubscriptions } from "../../producer/hooks.ts";
-import type { ResolvedProducerOptions } from "../../producer/options.ts";
+import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
 import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
 import { awaitOptional, optionalTimeoutMs } from "../../protocol/optional-query.ts";
 import { isLoaded, probeSubscription, type SubscriptionState } from "../../protocol/subscription-probe.ts";
@@ -20,8 +20,8 @@ import { classifyConsumerError } from "../errors.ts";
 
 /** Queries about a subscription in the topic or partition `name`. */
 export interface PresenceQueries {
-  /** Resolves with `undefined` if no admin API is available, or if its query fails. */
-  exists(name: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined>;
+  /** Resolves with `undefined` if no admin API is available, or if its query fails or is inconclusive. */
+  exists(name: string, spec: ProducerSubscription, signal: AbortSignal): Promise<boolean | undefined>;
   /** Whether the owner has loaded the subscription. */
   loadState(name: string, subscription: string, signal: AbortSignal): Promise<SubscriptionState>;
 }
@@ -63,7 +63,12 @@ export function createPresenceQueries(
     }).catch((error) => (signal.aborted ? Promise.reject(error) : undefined));
   }
 
-  async function existsInAdmin(client: Admin, name: string, subscription: string, signal: AbortSignal) {
+  async function existsInAdmin(
+    client: Admin,
+    name: string,
+    { name: subscription, type }: ProducerSubscription,
+    signal: AbortSignal,
+  ) {
     const query = client.subscriptions.exists(name, subscription);
     const limitMs = Math.ceil(adminTimeoutFraction * createTimeoutMs);
     const exists = await awaitOptional(query, limitMs, signal).catch((error) => {
@@ -75,33 +80,47 @@ export function createPresenceQueries(
       );
       return undefined;
     });
+    if (exists && subscription.includes("/")) {
+      // Such a name may have only a failure policy. It may also have a backlog, which a key-shared consumer would lose.
+      const isAbsent = (await loadState(name, subscription, signal)) === "absent";
+      return isAbsent && type === "key-shared" ? undefined : !isAbsent;
+    }
     // The admin API may lag behind a consumer that has just connected.
     return exists === false ? isLoaded(await loadState(name, subscription, signal)) : exists;
   }
 
   async function loadState(topic: string, subscription: string, signal: AbortSignal): Promise<SubscriptionState> {
-    const probe = () =>
-      retryOnOwner(cluster, {
-        topic,
-        signal,
-        needsSettledOwner: true,
-        // A topic without an owner may have been deleted, which its producer must find out without delay.
-        call: async ({ assigned, target }): Promise<SubscriptionState> =>
-          assigned ? probeSubscription(cluster, { target, topic, signal }, subscription, "loaded") : "unknown",
-        classify: (reason, owner) => classifyConsumerError(owner ? "Subscribe" : "TopicLookup", reason, topic),
-      });
+    const probe = () => probeOwner(cluster, topic, subscription, signal);
     const state = await probe();
     // The probes of the other subscriptions may have held the topic's lock.
     return state === "unknown" && subscriptions.length > 1 ? lock(topic, signal, probe) : state;
   }
 
   return {
-    async exists(name, subscription, signal) {
-      const exists = hasAdminApi ? await existsOnOwner(name, subscription, signal) : undefined;
-      return exists ?? (admin && !hasAdminFailed ? existsInAdmin(admin, name, subscription, signal) : undefined);
+    async exists(name, spec, signal) {
+      const exists = hasAdminApi ? await existsOnOwner(name, spec.name, signal) : undefined;
+      return exists ?? (admin && !hasAdminFailed ? existsInAdmin(admin, name, spec, signal) : undefined);
     },
     loadState,
   };
+}
+
+/** Queries whether the owner of a topic or partition has loaded a subscription. */
+export function probeOwner(
+  cluster: Cluster,
+  topic: string,
+  subscription: string,
+  signal: AbortSignal,
+): Promise<SubscriptionState> {
+  return retryOnOwner(cluster, {
+    topic,
+    signal,
+    needsSettledOwner: true,
+    // A topic without an owner may have been deleted, which its producer must find out without delay.
+    call: async ({ assigned, target }): Promise<SubscriptionState> =>
+      assigned ? probeSubscription(cluster, { target, topic, signal }, subscription, "loaded") : "unknown",
+    classify: (reason, owner) => classifyConsumerError(owner ? "Subscribe" : "TopicLookup", reason, topic),
+  });
 }
 
 /**

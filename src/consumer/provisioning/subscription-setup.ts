@@ -1,5 +1,6 @@
 import { directTarget } from "../../cluster/connections/connection-pool.ts";
 import { recover } from "../../cluster/errors/recovery.ts";
+import { findLayout } from "../../cluster/operations/find-layout.ts";
 import { findSettledOwner } from "../../cluster/operations/owner-retry.ts";
 import { brokerTopicNames, partitionName } from "../../cluster/topics/partition-layout.ts";
 import { maxLockMs } from "../../cluster/topics/topic-creations.ts";
@@ -33,12 +34,17 @@ export function noRetentionError(subscription: string): DanubeError {
   return new DanubeError("UNSUPPORTED", message);
 }
 
+export const slashAdvice =
+  "brokers do not distinguish a subscription with a slash in its name from its failure policy, which retains no messages; start its consumers before the producers, or use a name without a slash";
+
 /** How long to wait for another producer that has just created the topic to create its subscriptions. */
 const otherProducerWaitMs = 2_000;
 /** On a distant link, that producer also needs these round trips, which extend the wait up to twice its length. */
 const otherProducerRoundTrips = 6;
 const pollMs = 100;
 const holdPollMs = 20;
+/** How long to wait for another setup's consumer to leave a subscription that it has created. */
+const disconnectWaitMs = 1_000;
 
 /** Rejects if the client lacks permission to consume, or if the brokers would retain no messages. */
 export async function checkSubscriptionSupport(
@@ -58,6 +64,8 @@ export async function checkSubscriptionSupport(
   });
   const shared = subscriptions.find(({ type = "shared" }) => !isSingleConsumer(type));
   if (shared && state === "unsupported") {
+    // An admin port lacks Nack too. This query then fails with the real cause.
+    await findLayout(cluster, topic, signal);
     throw noRetentionError(shared.name);
   }
 }
@@ -70,7 +78,7 @@ export async function checkSubscriptionSupport(
 export async function createMissingSubscriptions(
   { cluster, protocol, subscribe }: SubscriptionSetupContext,
   options: ResolvedProducerOptions,
-  { partitions, created, wasMissing, searchedSince, prefetched }: ProducedTopic,
+  { partitions, created, wasMissing, prefetched }: ProducedTopic,
   signal: AbortSignal,
 ): Promise<FirstSendChecks> {
   const { topic, subscriptions = [], grow, admin, createTimeoutMs } = options;
@@ -97,11 +105,11 @@ export async function createMissingSubscriptions(
       // because it may still list the subscriptions of the deleted topic.
       return !(await waitUntilLoaded(name, spec, signal));
     }
-    const isFound = prefetched.has(name, spec.name) || (await exists(name, spec.name, signal));
+    const isFound = prefetched.has(name, spec.name) || (await exists(name, spec, signal));
     if (isFound === false) {
       cluster.topicCreations.markIncomplete(topic);
       if (await settle(name, signal)) {
-        return (await exists(name, spec.name, signal)) !== true;
+        return (await exists(name, spec, signal)) !== true;
       }
     }
     if (isFound !== undefined) {
@@ -139,7 +147,7 @@ export async function createMissingSubscriptions(
     let state = await loadState(name, spec.name, signal);
     const roundTripMs = now() - queriedAt;
     const waitMs = otherProducerWaitMs + Math.min(otherProducerWaitMs, otherProducerRoundTrips * roundTripMs);
-    while (state === "absent" && now() < searchedSince + waitMs) {
+    while (state === "absent" && now() < startedAt + waitMs) {
       await Promise.all([settle(name, signal), cluster.waits.until(name, now() + pollMs, signal, roundTripMs)]);
       state = await loadState(name, spec.name, signal);
     }
@@ -171,7 +179,8 @@ export async function createMissingSubscriptions(
     const { hold, isHeld } = cluster.topicCreations;
     const key = `${topic} ${spec.name}`;
     let missing = await findMissing(spec, [...names.keys()]);
-    while (isHeld(key)) {
+    const checkedAt = now();
+    while (isHeld(key) && (missing.length > 0 || now() - checkedAt < disconnectWaitMs)) {
       await sleep(holdPollMs, signal);
       signal.throwIfAborted();
       if (!isHeld(key)) {
@@ -222,6 +231,9 @@ function formatMissingWarning(
   { topic, admin }: ResolvedProducerOptions,
   { name: subscription, type = "shared" }: ProducerSubscription,
 ): string {
+  if (admin && type === "key-shared" && subscription.includes("/")) {
+    return `cannot verify that subscription ${subscription} exists on ${topic}: ${slashAdvice}`;
+  }
   const command = `danube subscriptions create ${topic} ${subscription}${type === "shared" ? "" : ` --type ${type}`}`;
   const alternative = admin ? "" : ' or pass "admin" to createProducer()';
   return `cannot verify that subscription ${subscription} exists on the existing topic ${topic}; no messages are retained for a missing subscription; to create the subscription, run \`${command}\`${alternative}`;

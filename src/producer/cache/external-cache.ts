@@ -47,6 +47,7 @@ type SerializedProducer = [
   brokerUrl: string,
   producerId: string,
   sure: boolean,
+  isLost?: true,
 ];
 
 /**
@@ -88,18 +89,25 @@ function createStateStore(
     return { identity, key: `danube:1:${hashModulo(identity, 2 ** 48).toString(16)}:${topic.slice(0, 200)}` };
   }
 
-  function serializeProducer({ last }: TopicProducerState): SerializedProducer {
+  function serializeProducer({ last }: TopicProducerState, isLost: boolean): SerializedProducer {
     const { owner, producerId, isDispatchConfirmed } = last as BrokerProducer;
     const { target, brokerUrl } = owner;
     const { url, behindProxy, advertised } = target;
     const proxy = behindProxy !== undefined && !gateway;
     const seed = advertised === undefined ? url : "";
-    return [seed, advertised ?? "", proxy, brokerUrl, String(producerId), isDispatchConfirmed];
+    const fields = [seed, advertised ?? "", proxy, brokerUrl, String(producerId), isDispatchConfirmed] as const;
+    return isLost ? [...fields, true] : [...fields];
   }
 
-  function write(key: string, identity: string, { partitions, producers }: TopicProducersState): void {
+  function write(
+    key: string,
+    identity: string,
+    { partitions, producers }: TopicProducersState,
+    lost?: ReadonlySet<TopicProducerState>,
+  ): void {
+    const records = producers.map((state) => serializeProducer(state, lost?.has(state) === true));
     const dispatch = producers[0]?.dispatch;
-    put(key, JSON.stringify([identity, Date.now(), partitions, dispatch, producers.map(serializeProducer)]));
+    put(key, JSON.stringify([identity, Date.now(), partitions, dispatch, records]));
   }
 
   function put(key: string, value: string): void {
@@ -109,28 +117,27 @@ function createStateStore(
   }
 
   /**
-   * Rewrites the entry once all lost producers have been recreated. Clears it if the topic is missing, or if a broker
-   * that it specifies does not respond, because this client may end before it has recovered.
+   * Rewrites the entry once all lost producers have been recreated. This client may end before then, so it also marks a
+   * producer whose broker does not respond, and clears the entry if the topic is missing.
    */
   function writeOnChange(key: string, identity: string, snapshot: TopicProducersState): void {
+    const marked = new Set(snapshot.producers.filter(({ current }) => !current));
     let isCleared = false;
-
-    function clear(): void {
-      if (!isCleared) {
-        isCleared = true;
-        // Stores need not support deletion.
-        put(key, "[]");
-      }
-    }
-
     for (const state of snapshot.producers) {
-      state.onTimeout = clear;
+      state.onTimeout = () => {
+        if (!marked.has(state) && !isCleared) {
+          write(key, identity, snapshot, marked.add(state));
+        }
+      };
       state.onChange = () => {
-        if (snapshot.producers.every(({ current }) => current)) {
+        marked.delete(state);
+        if (snapshot.producers.every((other) => other.current || marked.has(other))) {
           isCleared = false;
-          write(key, identity, snapshot);
-        } else if (state.absence) {
-          clear();
+          write(key, identity, snapshot, marked);
+        } else if (state.absence && !isCleared) {
+          // Stores need not support deletion.
+          isCleared = true;
+          put(key, "[]");
         }
       };
     }
@@ -177,7 +184,8 @@ function createStateStore(
       const producer = { ...restored, isDispatchConfirmed: isDispatchTrusted && restored.isDispatchConfirmed };
       // The store may not have the replacement of a lost producer yet.
       const { lostProducerId } = failoverRecordOf(failovers, producer.address.topic, producer.address.producerName);
-      return { current: producer.producerId === lostProducerId ? undefined : producer, last: producer, dispatch };
+      const isLost = record[6] === true || producer.producerId === lostProducerId;
+      return { current: isLost ? undefined : producer, last: producer, dispatch };
     });
     return { partitions, producers };
   }

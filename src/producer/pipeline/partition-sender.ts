@@ -156,7 +156,7 @@ export function createPartitionSender(
     if (!producer) {
       return;
     }
-    const waitedMs = Math.round(now() - (deadline - limitMs));
+    const waitedMs = Math.round(now() - Math.max(deadline - limitMs, progress.advancedAt));
     if (error.code === "TIMEOUT") {
       topicProducer.onTimeout(producer, error);
     } else if ((error.code === "CANCELED" || error.code === "CLOSED") && waitedMs >= overdueAfterMs) {

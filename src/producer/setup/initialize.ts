@@ -5,7 +5,6 @@ import type { SetupProgress, TopicPlan } from "../../cluster/topics/topic-creati
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, fullEntryRequiredError, isDanubeError } from "../../errors.ts";
 import { unlessAborted } from "../../lib/abort.ts";
-import { now } from "../../lib/time.ts";
 import { prepare } from "../../schema/encode.ts";
 import { latestGeneration } from "../../wire/generation.ts";
 import type { ProducerStateStore, TopicProducersState } from "../cache/snapshot.ts";
@@ -52,8 +51,7 @@ export function setUpProducer(
   const { topic, schema, subscriptions } = options;
   const gateFor = ({ partitions }: TopicProducers) => createSubscriptionGate(cluster, topic, partitions, hooks);
 
-  async function provision(progress: SetupProgress, signal: AbortSignal): Promise<TopicProducers> {
-    const { created, provided } = progress;
+  async function provision({ created, provided }: SetupProgress, signal: AbortSignal): Promise<TopicProducers> {
     const subscriber = subscriptions?.length ? requireConsumers(hooks) : undefined;
 
     // 1. Prefetch, and check support.
@@ -75,11 +73,7 @@ export function setUpProducer(
       const produced = { partitions, created, wasMissing, prefetched: await prefetching };
       const checks = await gateFor(producers)
         .waitForApplication(signal)
-        .then(() => {
-          // Continue an interrupted wait, so that callers with a short limit cannot restart it forever.
-          progress.searchedSince = wasMissing ? now() : (progress.searchedSince ?? now());
-          return subscriber.createMissing(options, { ...produced, searchedSince: progress.searchedSince }, signal);
-        })
+        .then(() => subscriber.createMissing(options, produced, signal))
         .catch(releaseAndRethrow(producers));
       applyChecks(producers, checks);
     } else if (

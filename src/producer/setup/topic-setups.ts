@@ -14,6 +14,15 @@ import { runUnattended } from "./unattended-setup.ts";
 export interface TopicSetups {
   /** Sets up a producer. If that is interrupted after it has created the topic, finishes the topic in the background. */
   run(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined): Promise<TopicProducers>;
+  /**
+   * Repeats an interrupted setup in the background, if it was waiting for the subscriptions of an existing topic. Each
+   * request of a Worker would otherwise restart that wait, and none with a short limit could publish after a restart.
+   */
+  continueWait(
+    options: ResolvedProducerOptions,
+    hooks: SubscriptionHooks | undefined,
+    onReady: (producers: TopicProducers) => void,
+  ): void;
   /** Repeats the setup of a running producer, even while the client closes. See `runUnattended` for its errors. */
   restore(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined): Promise<void>;
   /** Waits for the topics that are being finished, for a few seconds at most. Resolves with the unused time. */
@@ -29,7 +38,7 @@ export function isInterruption(error: unknown): boolean {
 }
 
 export function createTopicSetups(context: SetupContext): TopicSetups {
-  const { topicCreations, waitUntil } = context.cluster;
+  const { topicCreations, newTopics, waitUntil } = context.cluster;
   /** The setups that a closing client waits for, including their background work. */
   const active = new Set<Promise<unknown>>();
   const backgroundByTopic = new Map<string, Promise<void>>();
@@ -67,6 +76,16 @@ export function createTopicSetups(context: SetupContext): TopicSetups {
         keepOpenUntil(result.catch((error) => (isUnfinished(error) ? finishInBackground(options, hooks) : undefined)));
       }
       return result;
+    },
+    continueWait(options, hooks, onReady) {
+      const { topic, subscriptions } = options;
+      if (subscriptions?.length && newTopics.has(topic) && !newTopics.wasMissing(topic)) {
+        runUnattended(context, options, async (scope, limited) => {
+          const producers = await setUpProducer({ ...context, ...scope }, limited, hooks, {});
+          onReady(producers);
+          releaseTopicProducers(producers);
+        }).catch(() => {});
+      }
     },
     restore(options, hooks) {
       const result = completeTopic(options, hooks, true);

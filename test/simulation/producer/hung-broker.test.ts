@@ -87,15 +87,35 @@ scenario("a client per request stops using the cache entry of a hung broker", as
   expect(cluster.messages(topic)).toHaveLength(2);
 });
 
-scenario("a Worker keeps publishing to the other partitions until the failover", async (sim) => {
-  const { cluster } = await setUp(sim, { brokers: 3, failoverMs: 120_000 });
-  const worker = sim.startWorker();
-  const { send } = worker.modules.lazyProducer(worker.connect({ brokers: cluster.urls }), { topic, partitions: 3 });
-  await worker.request(() => send("before"));
-  cluster.suspend(ownerOf(cluster, `${topic}-part-0`));
-  let failed = 0;
-  for (let i = 0; i < 45; i++) {
-    await worker.request(() => send("order", { timeoutMs: 2_000 })).catch(() => failed++);
-  }
-  expect(failed).toBe(15);
+scenario.each(["isolate", "request"])(
+  "a client per %s keeps using the other partitions until the failover",
+  async (sim, scope) => {
+    const { cluster } = await setUp(sim, { brokers: 3, failoverMs: 120_000 });
+    const worker = sim.startWorker();
+    const options = { brokers: cluster.urls, cache: worker.modules.cacheIn(createStore()) };
+    const shared = scope === "isolate" ? worker.connect(options) : undefined;
+    const publish = (i: number) =>
+      worker.request(() => {
+        const settings = { topic, partitions: 3, route: () => i % 3, sendTimeoutMs: 2_000 };
+        return worker.modules.lazyProducer(shared ?? worker.connect(options), settings).send("order");
+      });
+    await publish(0);
+    cluster.suspend(ownerOf(cluster, `${topic}-part-0`));
+    let failed = 0;
+    for (let i = 0; i < 45; i++) {
+      await publish(i).catch(() => failed++);
+    }
+    expect(failed).toBe(15);
+  },
+);
+
+scenario("canceling a backlog that is advancing does not change the cache", async (sim) => {
+  const { app } = await setUp(sim);
+  app.link.shape({ rttMs: 20 });
+  let writes = 0;
+  const cache = app.modules.cacheIn({ get: () => undefined, put: () => writes++ });
+  const { send } = await app.connect({ cache }).createProducer({ topic });
+  const signal = app.timeoutSignal(1_510);
+  await Promise.allSettled(Array.from({ length: 200 }, () => send("order", { signal })));
+  expect(writes).toBe(1);
 });

@@ -119,3 +119,19 @@ scenario("a request that aborts its creation of a topic does not leave the topic
   expect(cluster.topics().length).toBeGreaterThan(10);
   expect(cluster.topics().filter(({ owner }) => owner === undefined)).toEqual([]);
 });
+
+scenario("a producer with create: false adopts a recreated topic after one failed request", async (sim) => {
+  const { cluster, admin } = await setUp(sim);
+  await cluster.createTopic(topic, { partitions: 3 });
+  const worker = sim.startWorker();
+  const danube = worker.connect({ brokers: cluster.urls });
+  const publish = () => worker.request(async () => (await danube.createProducer({ topic, create: false })).send("a"));
+  await publish();
+  await admin.topics.delete(topic);
+  await cluster.createTopic(topic, { partitions: 2 });
+  let failed = 0;
+  for (let i = 0; i < 12; i++) {
+    await publish().catch(() => failed++);
+  }
+  expect(failed).toBe(1);
+});
