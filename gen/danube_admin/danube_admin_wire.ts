@@ -338,9 +338,11 @@ export const GetSubscriptionFailurePolicyRequest: wire.MessageType<GetSubscripti
  */
 export interface GetSubscriptionFailurePolicyResponse {
   failurePolicy?: SubscriptionFailurePolicy | undefined;
+  subscriptionType: number;
 }
 export const GetSubscriptionFailurePolicyResponse: wire.MessageType<GetSubscriptionFailurePolicyResponse> = /* @__PURE__ */ wire.messageType<GetSubscriptionFailurePolicyResponse>({
   failurePolicy: /* @__PURE__ */ wire.message(1, SubscriptionFailurePolicy),
+  subscriptionType: /* @__PURE__ */ wire.uint32(2),
 });
 
 /**

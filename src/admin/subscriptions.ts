@@ -39,10 +39,11 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
   async function hasSubscription(topic: string, subscription: string): Promise<boolean> {
     const { subscriptions } = await call(listSubscriptions, { name: topic }, topic);
     const hasPolicy = async () => (await fetchPolicy(topic, subscription)) !== undefined;
-    if (subscription.includes("/")) {
-      return hasPolicy();
+    const [listedName] = subscription.split("/");
+    if (listedName !== subscription && !(await hasPolicy())) {
+      return false;
     }
-    const occurrences = subscriptions.filter((name) => name === subscription).length;
+    const occurrences = subscriptions.filter((name) => name === listedName).length;
     if (occurrences !== 1) {
       return occurrences > 1;
     }

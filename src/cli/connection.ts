@@ -123,10 +123,15 @@ export function resolveConnectOptions(values: ConnectionValues): ConnectOptions 
   };
 }
 
+/** Whether every URL says `http://`. */
+export function arePlaintext(urls: readonly string[]): boolean {
+  return urls.flatMap(splitAddresses).every((url) => /^http:/i.test(url));
+}
+
 /** Resolves the credentials and TLS settings for the servers at `urls`. */
 export function resolveAccess(values: Values<typeof accessOptions>, urls: readonly string[]): AccessSettings {
   // TLS environment variables apply to every invocation, so ignore them for plaintext brokers.
-  const isPlaintext = urls.flatMap(splitAddresses).every((url) => /^http:/i.test(url));
+  const isPlaintext = arePlaintext(urls);
   const loadPem = (option: "tls-ca" | "tls-cert" | "tls-key") => {
     const variable = `DANUBE_${option.toUpperCase().replace("-", "_")}`;
     const file = values[option];

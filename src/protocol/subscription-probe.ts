@@ -92,8 +92,9 @@ async function findRecord(
 ): Promise<"in use" | "listed" | "none"> {
   const query: RpcInvoker = (rpc, request) => brokers.unary(target, rpc, request, { timeoutMs, signal });
   if (subscription.includes("/")) {
-    // The broker cannot look up such a name.
-    return (await query(getSubscriptionFailurePolicy, { topic, subscription })).failurePolicy ? "in use" : "none";
+    // The broker cannot look up such a name. It stores a type with the first consumer, but that of exclusive is 0.
+    const { failurePolicy, subscriptionType } = await query(getSubscriptionFailurePolicy, { topic, subscription });
+    return subscriptionType !== 0 ? "in use" : failurePolicy ? "listed" : "none";
   }
   const explain = () => query(explainConsumerStall, { topic, subscription });
   // This call always fails if the owner lacks offset 0, so its result is awaited only where it is needed.

@@ -2,7 +2,14 @@ import process from "node:process";
 import type { Admin } from "../../admin/admin.ts";
 import { createAdmin } from "../../admin/connect-admin.ts";
 import type { GrowthListener } from "../../admin/grow-topic.ts";
-import { accessOptions, adminUrlOption, configuredBrokers, resolveAccess, resolveBrokerUrls } from "../connection.ts";
+import {
+  accessOptions,
+  adminUrlOption,
+  arePlaintext,
+  configuredBrokers,
+  resolveAccess,
+  resolveBrokerUrls,
+} from "../connection.ts";
 import { toCliMessage } from "../error-messages.ts";
 import type { Values } from "../options.ts";
 import { parseInteger, UsageError, withUsageErrors } from "../usage.ts";
@@ -54,7 +61,9 @@ function createAdminClient(
   const access = resolveAccess(values, brokers ?? [url ?? "http://127.0.0.1"]);
   try {
     const urls = brokers ? resolveBrokerUrls(values, brokers, access).join() : (url ?? "127.0.0.1");
-    return createAdmin({ url: urls, timeoutMs, ...access }, onGrowth);
+    // A broker with TLS may keep its admin port in plaintext. The TLS flags then describe only the client port.
+    const tls = url !== undefined && arePlaintext([url]) ? undefined : access.tls;
+    return createAdmin({ url: urls, timeoutMs, ...access, tls }, onGrowth);
   } catch (error) {
     const urlSource = brokers ? "--broker" : values.admin === undefined ? "DANUBE_ADMIN_URL" : "--admin";
     throw error instanceof TypeError ? new UsageError(toCliMessage(error, { url: urlSource })) : error;

@@ -1,20 +1,20 @@
 import process from "node:process";
 import type { Admin, FailurePolicy } from "../../admin/admin.ts";
-import { isUnavailableFeature } from "../../cluster/operations/admin-query.ts";
 import { formatAdvice } from "../../consumer/diagnostics/explain.ts";
 import { createSubscription } from "../../consumer/provisioning/create-subscription.ts";
 import { ignoreExclusiveConflict, noRetentionError } from "../../consumer/provisioning/subscription-setup.ts";
-import { DanubeError, isDanubeError } from "../../errors.ts";
+import { isDanubeError } from "../../errors.ts";
 import { isSingleConsumer, subscriptionTypes } from "../../protocol/subscription-type.ts";
 import { type Command, defineCommand, type WithSummary } from "../command.ts";
 import { withCompanionAdmin } from "../companion-admin.ts";
 import { configuredBrokers, connectClient, resolveAccess } from "../connection.ts";
 import type { Values } from "../options.ts";
-import { print, printError, toJson } from "../output.ts";
+import { print, toJson } from "../output.ts";
 import { formatTable, toSingleLine } from "../table.ts";
 import { parseInteger, UsageError } from "../usage.ts";
 import { readBacklogs } from "./backlog.ts";
 import { adminOptions, withAdmin } from "./connection.ts";
+import { findPartitionsToCreate } from "./missing-subscription.ts";
 import { remove, removeOptions } from "./remove.ts";
 
 export const list: WithSummary<Command> = {
@@ -108,8 +108,7 @@ Does not affect an existing subscription or its consumers. To set a failure poli
         throw new UsageError("--broker is required: subscriptions are created on the client port, not the admin port");
       }
       const created = await withCompanionAdmin({ ...values, adminTimeoutMs: values["timeout-ms"] }, async (admin) => {
-        const missing = await findMissingPartitions(admin, topic, subscription);
-        const unconfirmed = missing.length === 0 ? await findUnconfirmedPartitions(admin, topic, subscription) : [];
+        const { missing, unconfirmed } = await findPartitionsToCreate(admin, values, { topic, subscription, type });
         const toCreate = [...missing, ...unconfirmed];
         if (toCreate.length === 0) {
           return false;
@@ -123,7 +122,7 @@ Does not affect an existing subscription or its consumers. To set a failure poli
           await createSubscription(
             danube,
             toCreate[0] === undefined ? options : { ...options, partitions: toCreate as number[] },
-          ).catch((error) => (unconfirmed.length > 0 ? ignoreExclusiveConflict(error) : Promise.reject(error)));
+          ).catch(ignoreExclusiveConflict);
         } finally {
           await danube.close();
         }
@@ -135,49 +134,6 @@ Does not affect an existing subscription or its consumers. To set a failure poli
     },
   }),
 };
-
-/** Returns the partitions on which the subscription does not exist. `undefined` represents a non-partitioned topic. */
-async function findMissingPartitions(
-  admin: Admin,
-  topic: string,
-  subscription: string,
-): Promise<(number | undefined)[]> {
-  const { dispatch, partitions } = await admin.topics.describe(topic);
-  if (dispatch !== "reliable") {
-    throw new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable and does not store messages`);
-  }
-  const existence = await Promise.all(
-    partitions.map((partition) => admin.subscriptions.exists(partition.topic, subscription)),
-  );
-  return existence.flatMap((exists, i) => (exists ? [] : [partitions[i]?.topic === topic ? undefined : i]));
-}
-
-/**
- * Returns the empty partitions on which the subscription may still need to be created. Danube 0.17 or later lists a
- * subscription even if only its failure policy exists, in which case no messages are retained. For a non-empty
- * partition, this function only prints a warning, because creating the subscription there could deliver a message.
- */
-async function findUnconfirmedPartitions(
-  admin: Admin,
-  topic: string,
-  subscription: string,
-): Promise<(number | undefined)[]> {
-  const [diagnoses, ranges] = await Promise.all([
-    admin.subscriptions.explain(topic, subscription),
-    admin.topics.timeRange(topic),
-  ]).catch((error) => (isUnavailableFeature(error) ? [[], []] : Promise.reject(error)));
-  return diagnoses.flatMap(({ topic: name, status, consumers, backlog }, i) => {
-    const last = ranges[i]?.last;
-    if (status === "unknown" || consumers > 0) {
-      return [];
-    }
-    if (last && backlog > last.offset) {
-      const hint = "if the subscription has only a failure policy, no messages are retained until a consumer connects";
-      printError(`danube: ${name} reports no cursor for ${subscription}: ${hint}`);
-    }
-    return last ? [] : [name === topic ? undefined : i];
-  });
-}
 
 /** Rejects if the broker is older than Danube 0.10. Such brokers are detected by their lack of failure policies. */
 async function checkRetainsBacklog(admin: Admin, topic: string, subscription: string): Promise<void> {

@@ -1,5 +1,3 @@
-import { create } from "@bufbuild/protobuf";
-import { WireType } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { SubscriptionPoisonPolicy as Poison, TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import { resolvePolicy } from "../consumers/failure-policy.ts";
@@ -105,16 +103,8 @@ export function registerSubscriptions(
     intercept("GetSubscriptionFailurePolicy", context, () => {
       const record = metadata.topics.get(name);
       const resolved = record?.policies.get(subscription);
-      const response = create(
-        method.getSubscriptionFailurePolicy.output,
-        resolved && { failurePolicy: resolved.policy },
-      );
-      const type = record?.subscriptionTypes.get(subscription);
-      if (type) {
-        // Field 2 is `subscription_type`, which the client's Protobuf definitions omit.
-        response.$unknown = [{ no: 2, wireType: WireType.Varint, data: Uint8Array.of(type) }];
-      }
-      return response;
+      const subscriptionType = record?.subscriptionTypes.get(subscription) ?? 0;
+      return { ...(resolved && { failurePolicy: resolved.policy }), subscriptionType };
     }),
   );
   if (hasFeature(clusterContext.version, "adminOnClientPort")) {

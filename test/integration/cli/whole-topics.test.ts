@@ -26,11 +26,20 @@ test.each([
   ]);
 });
 
-test("subscriptions create warns if the broker reports no cursor for an existing subscription", async () => {
+test("subscriptions create warns if the broker reports no cursor for a key-shared subscription", async () => {
   const { broker, admin } = await createFixture();
   await broker.createTopic(topic);
   await broker.publish(topic, "a");
   await admin.subscriptions.setFailurePolicy(topic, "billing", { ackTimeoutMs: 60_000 });
-  const { code, stderr } = await run(["subscriptions", "create", topic, "billing", "-b", broker.adminUrl]);
+  const { code, stderr } = await run([
+    "subscriptions",
+    "create",
+    topic,
+    "billing",
+    "--type",
+    "key-shared",
+    "-b",
+    broker.adminUrl,
+  ]);
   expect([code, stderr]).toEqual([0, expect.stringContaining("reports no cursor for billing")]);
 });
