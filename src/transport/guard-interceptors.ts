@@ -3,7 +3,7 @@ import { withDetails } from "../lib/error-details.ts";
 import { waitFor } from "../lib/timeout.ts";
 import * as Code from "../wire/code.ts";
 import { CallFailure } from "./call-failure.ts";
-import { isConnectError } from "./error-causes.ts";
+import { findCause, isConnectError, messageOf } from "./error-causes.ts";
 
 type Response = UnaryResponse | StreamResponse;
 
@@ -31,6 +31,7 @@ export function guardInterceptors(
 ): Interceptor {
   return (next) => async (request) => {
     const method = request.method.name;
+    const hasClientToken = request.header.has("authorization");
     /** An interceptor may repeat the call, or answer it without one. */
     const calls: Promise<Response>[] = [];
     const failures: unknown[] = [];
@@ -71,6 +72,9 @@ export function guardInterceptors(
       if (calls.length === 0) {
         throw toRejection(error) ?? error;
       }
+      if (!hasClientToken && failures.length === calls.length && isFailedRefresh(error, failures)) {
+        throw new CallFailure("refused", "an interceptor failed after the broker rejected its token", { cause: error });
+      }
       if (!acknowledged && isAbandonment(error)) {
         throw error;
       }
@@ -97,6 +101,19 @@ function toRejection(error: unknown): CallFailure | undefined {
     cause: error,
   });
   return withDetails(failure, { isIntercepted: true });
+}
+
+/** Whether an interceptor has failed while replacing a rejected token, rather than passing on the rejection. */
+function isFailedRefresh(error: unknown, failures: readonly unknown[]): boolean {
+  if (!failures.every(isUnauthenticated) || toRejection(error)) {
+    return false;
+  }
+  const quotesFailure = failures.some(({ rawMessage, message }) => messageOf(error).includes(rawMessage || message));
+  return !quotesFailure && !findCause(error, isUnauthenticated);
+}
+
+function isUnauthenticated(error: unknown): error is ConnectError {
+  return isConnectError(error) && (error as ConnectError).code === Code.Unauthenticated;
 }
 
 /** Whether an interceptor has stopped waiting on purpose, or has classified the failure itself. */

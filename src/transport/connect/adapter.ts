@@ -80,7 +80,9 @@ export function fromConnectTransport(transport: ConnectTransport, url: string): 
         const method = methodOf<DescMethodServerStreaming>(rpc);
         const messages = [decodeRequest(method.input, request)];
         const backstopMs = timeoutMs === undefined ? undefined : withTimeoutMargin(timeoutMs);
-        const response = await transport.stream(method, signal, backstopMs, [...header], createAsyncIterable(messages));
+        // An interceptor that repeats the call, for example with a new token, reads the request again.
+        const input = { [Symbol.asyncIterator]: () => createAsyncIterable(messages)[Symbol.asyncIterator]() };
+        const response = await transport.stream(method, signal, backstopMs, [...header], input);
         onOpen();
         for await (const message of response.message) {
           timers.onMessage();

@@ -77,6 +77,15 @@ export function createNegotiator(url: string, isReplacement: boolean): Negotiato
     return result;
   }
 
+  function selectHttp2(): void {
+    current = http2;
+    hasResponded = true;
+    if (http2Urls.size >= maxHttp2Urls) {
+      http2Urls.clear();
+    }
+    http2Urls.add(url);
+  }
+
   /** Handles a gRPC-Web request that failed in a way that a broker could have caused. */
   async function tryHttp2(request: FetchRequest, original: Response | CallFailure): Promise<Response | CallFailure> {
     const isUnprocessed = !(original instanceof CallFailure) || ["garbled", "untrusted"].includes(original.kind);
@@ -89,12 +98,7 @@ export function createNegotiator(url: string, isReplacement: boolean): Negotiato
     if (!isGrpcResponse(probed) || (!isUnprocessed && !((await probe(web, request)) instanceof CallFailure))) {
       return original;
     }
-    current = http2;
-    hasResponded = true;
-    if (http2Urls.size >= maxHttp2Urls) {
-      http2Urls.clear();
-    }
-    http2Urls.add(url);
+    selectHttp2();
     // Only the producer may decide to resend a message that might have arrived.
     return isUnprocessed || !isMessage(request)
       ? post(http2, request)
@@ -112,9 +116,15 @@ export function createNegotiator(url: string, isReplacement: boolean): Negotiato
     } else if (mayRequireHttp2(result)) {
       discard(result);
       result = await tryHttp2(request, result);
-    } else if (!(result instanceof CallFailure) && isGrpcResponse(result) && url.startsWith("https:")) {
-      // TLS has negotiated HTTP/2, and Danube ignores the content type, so it has already processed the call.
-      current = { pool: web.pool, isGrpc: true };
+    } else if (isGrpcResult(result)) {
+      // Danube ignores the content type, so it has already processed the call.
+      if (url.startsWith("https:")) {
+        // TLS has negotiated HTTP/2.
+        current = { pool: web.pool, isGrpc: true };
+      } else if (isGrpcResult(await probe(http2, request))) {
+        // A proxy has forwarded HTTP/1.1, which would need a connection per call.
+        selectHttp2();
+      }
     }
     if (result instanceof CallFailure) {
       throw result;
@@ -133,6 +143,10 @@ export function createNegotiator(url: string, isReplacement: boolean): Negotiato
       http2.pool.close();
     },
   };
+}
+
+function isGrpcResult(result: Response | CallFailure): boolean {
+  return !(result instanceof CallFailure) && isGrpcResponse(result);
 }
 
 function mayRequireHttp2(result: Response | CallFailure): boolean {

@@ -92,6 +92,12 @@ describe.each(["create", "createIntercepted"] as const)("fetch negotiation (%s)"
     expect(calls).toHaveLength(1);
   });
 
+  test("moves to HTTP/2, without repeating the message, if a proxy forwards HTTP/1.1 to a broker", async () => {
+    const { calls, send } = await setUp([grpc, grpc, grpc]);
+    expect([await send(), await send()]).toEqual(["ok", "ok"]);
+    expect(calls).toEqual(["web SendMessage", "h2 HealthCheck", "h2 SendMessage"]);
+  });
+
   test("keeps gRPC-Web after a cut connection to a proxy that also supports gRPC", async () => {
     const { calls, send } = await setUp([cut, grpc, web, web]);
     expect([await send(), await send()]).toEqual(["silent", "ok"]);
