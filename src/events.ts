@@ -48,6 +48,7 @@ export interface WarningEvent {
     | "SCHEMA_DIFFERS"
     | "SCHEMA_BREAKS"
     | "FIELD_LEFT_OUT"
+    | "BYTES_IN_JSON"
     | "DATE_AMBIGUOUS"
     | "MESSAGE_INVALID"
     | "RETENTION_IGNORED"
@@ -283,6 +284,7 @@ const adviceCodes: ReadonlySet<WarningEvent["code"]> = new Set([
   "ATTRIBUTES_FORWARDED",
   "BROKER_ADDRESS",
   "BROKER_SILENT",
+  "BYTES_IN_JSON",
   "CLOSE_WAITS",
   "CONCURRENCY_UNUSED",
   "DATE_AMBIGUOUS",

@@ -1,6 +1,7 @@
 import { closedError, withOutcome } from "../errors.ts";
 import { createEventLog } from "../events.ts";
 import { checkFunction } from "../lib/check.ts";
+import { nextTurn } from "../lib/event-loop.ts";
 import { capturePayload } from "../producer/lazy/capture-payload.ts";
 import { type ClientScope, type ClientScopes, scopesKey } from "../producer/lazy/client-scope.ts";
 import { createScopedProducer, type ScopedProducer } from "../producer/lazy/scoped-producer.ts";
@@ -14,6 +15,7 @@ import {
 } from "../producer/options.ts";
 import { createSharedRoutes } from "../producer/routing.ts";
 import type { CreateProducer, Producer } from "../producer/types.ts";
+import { withWarnings } from "../schema/encode.ts";
 import type { BinaryData } from "../schema/primitives.ts";
 import { checkRegistryProperties, type Schema } from "../schema/schema.ts";
 import type { Danube } from "./danube.ts";
@@ -72,11 +74,12 @@ export function lazyProducer<T>(danube: Pick<Danube, "createProducer">, options:
 
   function createForScope(scope: ClientScope): ScopedProducer<T> {
     const { topic, schema } = resolved;
-    const withWarnings = (schema.warning?.(schema, scope.cluster.events.warn) ?? schema) as Schema<T, unknown>;
+    const { warn } = scope.cluster.events;
+    const boundSchema = (schema.warning?.(schema, warn) ?? schema) as Schema<T, unknown>;
     return createScopedProducer(scope, {
       options: resolved,
       maxMessageBytes: scopes.options.maxMessageBytes,
-      capture: (payload) => capturePayload(withWarnings, payload, isPrepared),
+      capture: (payload) => withWarnings(warn, () => capturePayload(boundSchema, payload, isPrepared)),
       async create(signal) {
         // Many short-lived processes would otherwise all start at partition 0.
         scope.routeFor(topic, Math.floor(Math.random() * 2 ** 30));
@@ -127,7 +130,8 @@ export function lazyProducer<T>(danube: Pick<Danube, "createProducer">, options:
       try {
         await current().ready();
       } catch {
-        // The next `send` reports the reason.
+        // The next `send` reports the reason. A loop that ignores it must not block the event loop.
+        await nextTurn();
       }
     },
     flush: async () => find()?.flush(),

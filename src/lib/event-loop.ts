@@ -1,4 +1,4 @@
-import { getRealGlobal } from "./time.ts";
+import { getRealGlobal, setTimeout } from "./time.ts";
 
 const settled = Promise.resolve();
 
@@ -22,6 +22,13 @@ const nativeSetImmediate = getRealGlobal("setImmediate" as keyof typeof globalTh
 export const endOfTurn: (callback: () => void) => void = nativeSetImmediate
   ? (callback) => void nativeSetImmediate(callback)
   : nextMicrotask;
+
+/** Resolves after timers and I/O have had a turn, on every runtime. Never rejects. */
+export function nextTurn(): Promise<void> {
+  const schedule = nativeSetImmediate ?? ((callback: () => void) => setTimeout(callback, 0));
+  // A Worker cannot schedule anything outside a request.
+  return new Promise<void>((resolve) => schedule(resolve)).catch(() => {});
+}
 
 /**
  * Returns a function that sets whether the process is kept alive. The `apply` callback performs the ref or unref.

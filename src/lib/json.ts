@@ -92,3 +92,15 @@ function hasHiddenContent(instance: object, keyCount: number): boolean {
   const members = Object.values(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(instance)));
   return kind !== "Object" || members.some(({ get }) => get);
 }
+
+/** Whether `text`, the result of serializing `value`, has a `Buffer` or another typed array as an object of numbers. */
+export function hasSerializedBytes(value: unknown, text: string): boolean {
+  return /\{"(?:0":|type":"Buffer")/.test(text) && containsBytes(value);
+}
+
+function containsBytes(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) {
+    return false;
+  }
+  return ArrayBuffer.isView(value) || (!("toJSON" in value) && Object.values(value).some(containsBytes));
+}

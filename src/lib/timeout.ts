@@ -94,11 +94,12 @@ export function createTimeLimit(
   };
 }
 
-/** Waits until `promise` settles, for at most `ms` milliseconds. Never rejects. */
-export async function waitFor(promise: Promise<unknown>, ms: number): Promise<void> {
+/** Waits until `promise` settles, for at most `ms` milliseconds. Resolves with whether it did. Never rejects. */
+export async function waitFor(promise: Promise<unknown>, ms: number): Promise<boolean> {
   const limit = timeLimit(ms);
   await unlessAborted(promise, limit.signal).catch(() => {});
   limit.end();
+  return !limit.isExpired();
 }
 
 /**

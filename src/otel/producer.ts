@@ -40,16 +40,14 @@ export function instrumentProducer<T, Context>(
     if (!existingSpanContext) {
       api.propagation.inject(operation.context, carrier);
     }
+    const customId = options?.deduplicationId;
     const tracker = new SendTracker(outbox);
     return producer.send(payload, { ...options, attributes: tracker.attachTo({ ...carrier, ...userAttributes }) }).then(
       (id) => {
         const end = tracker.end(undefined, id.partition);
         // Without deduplication, the message ID is based on the offset, which brokers do not return to producers.
-        operation.end(
-          deduplicates
-            ? { ...end, details: { ...end.details, "messaging.message.id": `${id.session}-${id.sequence}` } }
-            : end,
-        );
+        const messageId = customId ?? (deduplicates ? `${id.session}-${id.sequence}` : undefined);
+        operation.end(messageId ? { ...end, details: { ...end.details, "messaging.message.id": messageId } } : end);
         return id;
       },
       (reason: unknown) => {

@@ -1,8 +1,9 @@
 import { closedError, withOutcome } from "../errors.ts";
 import { makeSerializable } from "../lib/bigint-json.ts";
+import { nextTurn } from "../lib/event-loop.ts";
 import { now } from "../lib/time.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
-import { type Codec, encode } from "../schema/encode.ts";
+import { type Codec, encode, withWarnings } from "../schema/encode.ts";
 import { customIdAttribute, generatedIdAttribute } from "./deduplication-id.ts";
 import { resolveAttributes } from "./diagnostics/forwarded-attributes.ts";
 import { checkGrowth, type GrowthWatcher } from "./diagnostics/growth-watcher.ts";
@@ -113,7 +114,8 @@ export function createProducerHandle<T>(
     const partition = partitions === 0 ? undefined : partitionOf({ key, attributes: attributes ?? noAttributes });
     const topicProducer = topicProducers[partition ?? 0] as TopicProducer;
     const { address, codec } = topicProducer.latest();
-    const bytes = encodedPayloadOf(sendOptions) ?? encode(codec as Codec<T>, payload);
+    const bytes =
+      encodedPayloadOf(sendOptions) ?? withWarnings(cluster.events.warn, encode<T>, codec as Codec<T>, payload);
     const queuedAt = now();
     // Check before sending, so that the response arrives before a Worker's request ends with its send.
     if (growth && (queuedAt >= growth.dueAt || !growth.hasSent)) {
@@ -209,7 +211,8 @@ export function createProducerHandle<T>(
 
   function ready(): Promise<void> {
     if (pendingClose) {
-      return Promise.resolve();
+      // A loop that ignores rejected sends must not keep the queued messages from being sent.
+      return nextTurn();
     }
     const { limit, progress } = ensurePipeline();
     progress.onPaced();

@@ -2,7 +2,7 @@ import { DanubeError, isDanubeError } from "../errors.ts";
 import { asBytes, isTypeError } from "../lib/cross-realm.ts";
 import { errorMessage, errorText, syncResult } from "../lib/user-callbacks.ts";
 import { isStackOverflow, stackLimitMessage } from "./limits.ts";
-import type { Schema } from "./schema.ts";
+import type { Schema, WarningListener } from "./schema.ts";
 
 /** Encodes the values passed to `send`. */
 export type Codec<T = never> = Pick<Schema<T, unknown>, "subject" | "encode" | "decode"> & {
@@ -44,6 +44,26 @@ export async function prepare(schema: Pick<Schema<never, unknown>, "prepare">): 
       : new DanubeError("UNSUPPORTED", `the schema could not be prepared: ${errorText(cause)}`, { cause });
   }
 }
+
+/** Receives the warnings for the value that is being encoded. `Schema.encode` has no parameter for it. */
+let listener: WarningListener | undefined;
+
+/** Runs `encodeValue`, and passes its warnings to `onWarning`. Takes its arguments, so that a send needs no closure. */
+export function withWarnings<A extends unknown[], R>(
+  onWarning: WarningListener,
+  encodeValue: (...args: A) => R,
+  ...args: A
+): R {
+  const outer = listener;
+  listener = onWarning;
+  try {
+    return encodeValue(...args);
+  } finally {
+    listener = outer;
+  }
+}
+
+export const warnWhileEncoding: WarningListener = (code, message) => listener?.(code, message);
 
 /** Encodes a payload. The result may share memory with the caller's data. */
 export function encode<T>(schema: Codec<T>, payload: T): Uint8Array {

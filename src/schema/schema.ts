@@ -193,11 +193,21 @@ function checkRegister(register: unknown): void {
   }
 }
 
+/** Says how to get a schema in place of `value`. */
+export function schemaHint(value: unknown): string {
+  return "~standard" in Object(value)
+    ? "wrap a Zod, Valibot or ArkType schema in json(subject, { schema })"
+    : "use text(subject) for strings, or json(subject) for JSON";
+}
+
 /** Validates the `schema` option of `createProducer`, built-in or custom. Throws `TypeError`. */
 export function checkSchema(schema: unknown): asserts schema is Schema<unknown, unknown> {
   const { encode, decode, prepare } = Object(schema) as Partial<Schema<unknown, unknown>>;
   if (typeof encode !== "function" || !("subject" in (schema as object))) {
-    throw optionError("schema", `must be a built-in schema or an object with a "subject" and an "encode" function`);
+    throw optionError(
+      "schema",
+      `must be a built-in schema or an object with a "subject" and an "encode" function; ${schemaHint(schema)}`,
+    );
   }
   checkIfDefined(checkFunction, { "schema.decode": decode, "schema.prepare": prepare });
 }

@@ -1,4 +1,5 @@
 import { closedError, withOutcome } from "../../errors.ts";
+import { nextTurn } from "../../lib/event-loop.ts";
 import type { ProducerHandle } from "../../producer/handle.ts";
 import type { MessageId } from "../../producer/message.ts";
 import { checkCloseOptions, type SendOptions } from "../../producer/options.ts";
@@ -61,7 +62,8 @@ export function createSharedProducer<T>(
       // Concurrent callers must reserve capacity even before the request's first send.
       return getOrCreateProducer().ready();
     } catch {
-      // The next `send` reports the reason.
+      // The next `send` reports the reason. A loop that ignores it must not block the event loop.
+      await nextTurn();
     }
   }
 

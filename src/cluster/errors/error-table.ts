@@ -117,6 +117,8 @@ const commonRules: readonly ErrorRule[] = [
   { status: OutOfRange, text: /message length too large/i, code: "MESSAGE_TOO_LARGE" },
   { calls: ["Authenticate"], status: InvalidArgument, text: /api key/i, code: "UNAUTHENTICATED" },
   { calls: ["Authenticate"], status: Unimplemented, code: "UNSUPPORTED", hint: 'Danube 0.11 or later requires a JWT as "token"', options: ["token"] },
+  // Every broker version serves these calls on its client port.
+  { calls: ["TopicLookup", "TopicPartitions", "HealthCheck"], status: Unimplemented, code: "UNSUPPORTED", hint: "this address may be an admin port; use the broker's client port (6650 by default)" },
   { status: Internal, text: decodeErrorPattern, code: "PROTOCOL" },
   { calls: ["TopicLookup", "TopicPartitions", "CreateProducer"], status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
 

@@ -6,7 +6,7 @@ import { DanubeError } from "../../errors.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
 import { hasRegistry } from "../../protocol/registry-probe.ts";
 import { isStackOverflow, stackLimitMessage } from "../../schema/limits.ts";
-import type { PayloadDecoder, Schema, WarningListener } from "../../schema/schema.ts";
+import { type PayloadDecoder, type Schema, schemaHint, type WarningListener } from "../../schema/schema.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { WriterSchemas } from "./writer-schemas.ts";
 
@@ -34,9 +34,11 @@ export function createPayloadDecoder<T>(
     } catch (cause) {
       const schemaLabel = schema.subject === undefined ? "the schema" : `schema ${schema.subject}`;
       const problem = `message ${id} does not match ${schemaLabel}`;
+      // A bare Zod schema has a `decode` function too, which receives the bytes.
+      const hint = "~standard" in schema ? `; if the messages are JSON, ${schemaHint(schema)}` : "";
       throw isStackOverflow(cause)
         ? new DanubeError("SCHEMA_REJECTED", `${problem}: ${stackLimitMessage}`)
-        : new DanubeError("SCHEMA_REJECTED", `${problem}: ${errorMessage(cause)}`, { cause });
+        : new DanubeError("SCHEMA_REJECTED", `${problem}: ${errorMessage(cause)}${hint}`, { cause });
     }
   };
 }
@@ -44,7 +46,7 @@ export function createPayloadDecoder<T>(
 export function checkDecoder(schema: unknown, name: string = "schema"): void {
   const { decode, prepare } = (typeof schema === "object" && schema !== null ? schema : {}) as PayloadDecoder<unknown>;
   if (typeof decode !== "function") {
-    throw new TypeError(`"${name}" must have a "decode" function to read messages`);
+    throw new TypeError(`"${name}" must have a "decode" function to read messages; ${schemaHint(schema)}`);
   }
   if (prepare !== undefined && typeof prepare !== "function") {
     throw new TypeError(`"${name}.prepare" must be a function`);

@@ -1,5 +1,6 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { makeSerializable } from "../../lib/bigint-json.ts";
+import { nextTurn } from "../../lib/event-loop.ts";
 import { now } from "../../lib/time.ts";
 import { countdown, expireAfter } from "../../lib/timeout.ts";
 import type { MessageId } from "../message.ts";
@@ -118,7 +119,8 @@ export function createScopedProducer<T>(
         // The timer of a reservation would outlive `close()`.
         .catch((error) => (isDanubeError(error) && error.code === "CLOSED" ? undefined : limit.ready()));
     }
-    return producer?.ready();
+    // A creation can fail without any I/O, for example in a closed client.
+    return producer ? producer.ready() : nextTurn();
   }
 
   async function flush(): Promise<void> {

@@ -1,7 +1,7 @@
 import avsc from "avsc";
 import { checkBoolean, checkInteger, checkOneOf } from "../../lib/check.ts";
 import { withDetails } from "../../lib/error-details.ts";
-import { schemaRejectedError } from "../encode.ts";
+import { schemaRejectedError, warnWhileEncoding, withWarnings } from "../encode.ts";
 import { isStackOverflow, LimitError, stackLimitMessage } from "../limits.ts";
 import { parseExact } from "../long-numbers.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions, type WarningListener } from "../schema.ts";
@@ -170,19 +170,16 @@ export function avro<T = unknown>(subject: string, avroOptions: AvroOptions): Sc
   };
 }
 
-/** Receives the warnings for the value that is currently being encoded. */
-let warn: WarningListener | undefined;
-
 function warnOfOmittedField(subject: string, { record, field }: UnknownField): void {
   const name = JSON.stringify(field.slice(0, 100));
-  warn?.(
+  warnWhileEncoding(
     "FIELD_LEFT_OUT",
     `unknown field ${name} omitted from ${record} (schema ${subject}); set the strict option to reject unknown fields`,
   );
 }
 
 function warnOfLocalDay(subject: string, field: string): void {
-  warn?.(
+  warnWhileEncoding(
     "DATE_AMBIGUOUS",
     `${field} (schema ${subject}) is a Date whose local day differs from its UTC day, and is encoded in UTC; pass an ISO 8601 string without a time zone to specify the day`,
   );
@@ -190,17 +187,7 @@ function warnOfLocalDay(subject: string, field: string): void {
 
 /** Binds the schema to one client's warning listener. */
 function withWarningListener(schema: Schema<never, unknown>, onWarning: WarningListener): Schema<never, unknown> {
-  return {
-    ...schema,
-    encode(value) {
-      warn = onWarning;
-      try {
-        return schema.encode(value);
-      } finally {
-        warn = undefined;
-      }
-    },
-  };
+  return { ...schema, encode: (value) => withWarnings(onWarning, () => schema.encode(value)) };
 }
 
 interface Encoding {

@@ -1,9 +1,9 @@
 import { utf8 } from "../../lib/bytes.ts";
 import { checkBoolean } from "../../lib/check.ts";
 import { withDetails } from "../../lib/error-details.ts";
-import { checkNoContentLost, parseJson, stringifyWithBigints } from "../../lib/json.ts";
+import { checkNoContentLost, hasSerializedBytes, parseJson, stringifyWithBigints } from "../../lib/json.ts";
 import { legacyDefinitions } from "../definitions.ts";
-import { schemaRejectedError, snapshots } from "../encode.ts";
+import { schemaRejectedError, snapshots, warnWhileEncoding } from "../encode.ts";
 import {
   createValidationBudget,
   createWarningBudget,
@@ -147,6 +147,11 @@ export function json(
   function serialize(value: unknown): string {
     const text = stringify(value, standard !== undefined);
     checkNoContentLost("payload", value, text);
+    if (hasSerializedBytes(value, text)) {
+      const problem = `a message for schema ${subject} contains a Buffer or typed array, which JSON stores as an object of numbers`;
+      const fix = "parse JSON bytes before sending them, encode other bytes as a string, or use bytes() as the schema";
+      warnWhileEncoding("BYTES_IN_JSON", `${problem}; ${fix}`);
+    }
     return text;
   }
 

@@ -334,7 +334,11 @@ test("connect() validates the telemetry option", async () => {
   expect(() => connect({ brokers: broker.urls, telemetry: {} as never })).toThrow(/"telemetry" must/);
 });
 
-test("sets the message ID on send, receive, process and ack spans", async () => {
+test.each([
+  { deduplicate: true, deduplicationId: undefined },
+  { deduplicate: true, deduplicationId: "order-7" },
+  { deduplicate: false, deduplicationId: "order-8" },
+])("sets the message ID on send, receive, process and ack spans: %j", async ({ deduplicate, deduplicationId }) => {
   const { topic, orders } = await subscribed("first");
   await orders.run(() => {}, { limit: 1 });
   await orders.flush();
@@ -345,7 +349,7 @@ test("sets the message ID on send, receive, process and ack spans", async () => 
     atStart.push(...(name.endsWith(topic) ? [options?.attributes?.["server.port"]] : []));
     return start(name, options, context);
   });
-  await (await danube.createProducer({ topic, deduplicate: true })).send("second");
+  await (await danube.createProducer({ topic, deduplicate })).send("second", { deduplicationId });
   let id: unknown;
   for await (const message of orders.messages({ limit: 1 })) {
     id = message.id;
