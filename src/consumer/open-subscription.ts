@@ -17,7 +17,7 @@ import { createDeadLetterPublisher } from "./dead-letters/publisher.ts";
 import { createPayloadDecoder, resolveDecoder } from "./decoding/payload-decoder.ts";
 import { createWriterSchemas, type WriterSchemas } from "./decoding/writer-schemas.ts";
 import type { RequestDeduplication } from "./deduplication/duplicate-filter.ts";
-import type { Delivery } from "./delivery.ts";
+import { type Delivery, offsetOf } from "./delivery.ts";
 import { explain } from "./diagnostics/explain.ts";
 import { collectFindings } from "./diagnostics/findings.ts";
 import { type Outages, ReceiveStallDetector } from "./diagnostics/receive-stall.ts";
@@ -27,6 +27,7 @@ import {
   createConcurrencyCheck,
   createKeyCheck,
   warnIfCloseTimedOut,
+  warnOfUnconfirmedAcks,
 } from "./diagnostics/usage-warnings.ts";
 import { getCallerMessages } from "./dispatch/caller-context.ts";
 import { Dispatcher } from "./dispatch/dispatcher.ts";
@@ -92,12 +93,15 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
   readonly options: ResolvedSubscribeOptions;
   readonly temporary: TemporarySubscription | undefined;
   readonly onAckConfirmed: PartitionListener["onAckConfirmed"];
+  hasOffsets = false;
   readonly #consumers = new PartitionSet(this);
   readonly #dispatcher: Dispatcher<T>;
   readonly #stallDetector = new ReceiveStallDetector(() => this.#unexplainedOutages());
   readonly #writerSchemas: WriterSchemas | undefined;
   readonly #checkKey: ((delivery: Delivery) => void) | undefined;
   #cancellationPoller: CancellationPoller | undefined;
+  #onFirstDelivery: (() => void) | undefined;
+  readonly #firstDelivery = new Promise<void>((resolve) => (this.#onFirstDelivery = resolve));
   #receivedCount = 0;
   #missedCount = 0;
   #closed: Promise<void> | undefined;
@@ -193,14 +197,17 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
 
   createConsumer(partition: number | undefined): PartitionConsumer {
     const { cluster, lock, clientClosing, onAcknowledge, isDisposable, createRepairedConsumer } = this.context;
-    const { topic, subscription, isNameUnique, type, keys, admin } = this.options;
+    const { topic, subscription, isNameUnique, type, keys, admin, create } = this.options;
     const topicName = brokerTopicName(topic, partition);
     const name = partition === undefined ? this.options.name : `${this.options.name}-${partition}`;
     const names = { topic, partition, topicName, subscription, name };
     const options = {
       isNameUnique,
       isDisposable,
-      needsSettledOwner: this.context.isInternal,
+      // A producer that finds its subscription in place takes the topic for settled.
+      needsSettledOwner: this.context.isInternal || create?.dispatch === "reliable",
+      firstDelivery: this.#firstDelivery,
+      backOff: this.#consumers.backOff,
       hasAdmin: admin !== undefined,
       type,
       keys,
@@ -220,7 +227,10 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
   }
 
   onDelivery(delivery: Delivery): void {
-    this.#receivedCount++;
+    if (this.#receivedCount++ === 0) {
+      this.#onFirstDelivery?.();
+    }
+    this.hasOffsets ||= offsetOf(delivery.message) > 0;
     recordReceived(delivery.message.attributes);
     this.#checkKey?.(delivery);
     this.#cancellationPoller ??= this.context.tasks.createCancellationPoller();
@@ -345,7 +355,10 @@ export class OpenSubscription<T> implements PartitionListener, ConditionSource {
     await this.#waitForHandlers(timeoutMs);
     this.#dispatcher.stop("halt");
     const flushed = this.#consumers.runOnAll((consumer) => consumer.flush());
-    await waitFor(flushed, Math.max(minCloseStepMs, deadline - now()));
+    const isFlushed = await waitFor(flushed, Math.max(minCloseStepMs, deadline - now()));
+    if (!isFlushed && timeoutMs > 0 && !this.context.isInternal) {
+      warnOfUnconfirmedAcks(this.events, this.options);
+    }
     const closed = this.#consumers.close();
     this.#dispatcher.abortResumeSignal();
     await waitFor(closed, minCloseStepMs);

@@ -3,7 +3,7 @@ import { isBrokerLost } from "../cluster/errors/disruption.ts";
 import { findLayout, hasNewPartition, suspectNew, waitForPartitions } from "../cluster/operations/find-layout.ts";
 import { partitionCount, type TopicLayout } from "../cluster/topics/partition-layout.ts";
 import { DanubeError } from "../errors.ts";
-import { LazyAbortController } from "../lib/abort.ts";
+import { LazyAbortController, onAbort } from "../lib/abort.ts";
 import { withDetails } from "../lib/error-details.ts";
 import type { KeyedLock } from "../lib/keyed-lock.ts";
 import { now } from "../lib/time.ts";
@@ -36,11 +36,15 @@ const createTimeoutFraction = 0.95;
 const maxConcurrentCreations = 20;
 let creationCount = 0;
 
+type CreateOptions = NonNullable<ResolvedSubscribeOptions["create"]>;
+
 /** The consumers' view of the subscription. */
 interface PartitionSetHost {
   readonly context: { cluster: Cluster; producers: Producers; lock: KeyedLock };
   readonly options: ResolvedSubscribeOptions;
   readonly temporary: TemporarySubscription | undefined;
+  /** Whether a message had an offset above 0, which only a reliable topic assigns. */
+  readonly hasOffsets: boolean;
   createConsumer(partition: number | undefined): PartitionConsumer;
 }
 
@@ -52,8 +56,12 @@ export class PartitionSet {
   #consumers: { partition: number | undefined; consumer: PartitionConsumer; isAdding?: boolean }[] = [];
   #state: "opening" | "open" | "restoring" = "opening";
   #isBrokerLost = false;
+  /** The partition count of the whole topic when it was last seen, or 0 if it is not partitioned. */
+  #partitionCount = 0;
   /** The added partitions that could not be opened so far, by name. */
   #openFailures: Map<string, Outage> | undefined;
+  /** Aborted when this subscription has recreated its topic. */
+  #recreation: AbortController | undefined;
 
   constructor(host: PartitionSetHost) {
     this.#host = host;
@@ -97,6 +105,17 @@ export class PartitionSet {
       this.#isBrokerLost = false;
     }
   }
+
+  /** Ends early once the topic is recreated, because it retains no messages until the consumers are back. */
+  readonly backOff = async (ms: number, signal?: AbortSignal): Promise<void> => {
+    this.#recreation ??= new AbortController();
+    const ended = new AbortController();
+    const cleanups = [signal, this.#recreation.signal].map((source) => onAbort(source, () => ended.abort()));
+    await sleep(ms, ended.signal);
+    for (const cleanup of cleanups) {
+      cleanup?.();
+    }
+  };
 
   all(): PartitionConsumer[] {
     return this.#consumers.map(({ consumer }) => consumer);
@@ -207,11 +226,13 @@ export class PartitionSet {
         if (!isOpening) {
           warn("and its messages were lost in a broker restart; recreating the topic");
         }
-        const { intent, ...wanted } = { ...create, topic };
+        const { intent, ...wanted } = { ...(isOpening ? create : this.#asLastSeen(create)), topic };
         const options = { ...wanted, signal, createTimeoutMs: Math.ceil(createTimeoutFraction * createTimeoutMs) };
         await this.#limitCreations(signal, () =>
           intent ? createWithIntent(cluster, { ...wanted, intent }, signal) : producers.createTopic(options),
         );
+        this.#recreation?.abort();
+        this.#recreation = undefined;
         missingSince = undefined;
         continue;
       }
@@ -226,6 +247,13 @@ export class PartitionSet {
     throw withDetails(new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist${fix}`), {
       options: ["create"],
     });
+  }
+
+  /** Running producers would reject a recreated topic with another layout or dispatch. */
+  #asLastSeen(create: CreateOptions): CreateOptions {
+    const partitions = this.#partitionCount || undefined;
+    const mustBeReliable = this.#host.hasOffsets && create.dispatch !== "reliable";
+    return mustBeReliable ? { dispatch: "reliable", partitions } : { ...create, partitions };
   }
 
   /** Runs a creation when it is its turn. The next one starts once this topic is assigned and only has to be loaded. */
@@ -244,6 +272,7 @@ export class PartitionSet {
 
   /** Creates and returns a consumer for each selected partition that does not have one yet. */
   #addConsumers(layout: TopicLayout): PartitionConsumer[] {
+    this.#partitionCount = partitionCount(layout);
     const existing = new Set(this.#consumers.map(({ partition }) => partition));
     const isAdding = this.#state !== "opening";
     const added = selectPartitions(layout, this.#host.options)

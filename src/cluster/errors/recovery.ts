@@ -25,6 +25,8 @@ export interface RecoveryOptions {
   invalidateRoute?(error: DanubeError): void;
   /** Called before each backoff delay. */
   onRetry?: ((error: DanubeError) => void) | undefined;
+  /** Waits for a backoff delay, and may end it early. */
+  wait?: typeof sleep | undefined;
 }
 
 /**
@@ -32,7 +34,7 @@ export interface RecoveryOptions {
  * Rejects with the last failure, a {@link DanubeError}.
  */
 export async function recover<T>(attempt: () => Promise<T>, options: RecoveryOptions): Promise<T> {
-  const { backoff, events, topic, signal, classify, invalidateRoute, onRetry } = options;
+  const { backoff, events, topic, signal, classify, invalidateRoute, onRetry, wait = sleep } = options;
   let retries = 0;
   let windowStartedAt: number | undefined;
   let lastError: DanubeError | undefined;
@@ -62,7 +64,7 @@ export async function recover<T>(attempt: () => Promise<T>, options: RecoveryOpt
       const delayMs = backoffDelayMs(backoff, failures);
       onRetry?.(error);
       events.emit({ type: "retrying", topic, attempt: failures, delayMs, error });
-      await sleep(delayMs, signal);
+      await wait(delayMs, signal);
       if (signal.aborted) {
         throw error;
       }

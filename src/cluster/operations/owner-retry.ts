@@ -2,11 +2,11 @@ import type { DanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Classification } from "../errors/error-table.ts";
-import { recover } from "../errors/recovery.ts";
+import { type RecoveryOptions, recover } from "../errors/recovery.ts";
 import type { Owner } from "../routing/ownership.ts";
 
 /** A call that only a topic's owner can handle. */
-export interface OwnerCall<T> {
+export interface OwnerCall<T> extends Pick<RecoveryOptions, "wait"> {
   /** Name of the topic or partition. */
   topic: string;
   /** Stops the retries when aborted. */
@@ -24,7 +24,7 @@ export interface OwnerCall<T> {
 /** Calls the topic's owner and retries transient failures, following the topic if it moves. */
 export function retryOnOwner<T>(
   cluster: Cluster,
-  { topic, signal, needsSettledOwner, call, classify, onRetry }: OwnerCall<T>,
+  { topic, signal, needsSettledOwner, call, classify, onRetry, wait }: OwnerCall<T>,
 ): Promise<T> {
   const { ownership, backoff, events } = cluster;
   let owner: Owner | undefined;
@@ -41,6 +41,7 @@ export function retryOnOwner<T>(
     classify: (reason) => classify(reason, owner),
     invalidateRoute: (error) => owner && ownership.invalidate(owner, error),
     onRetry,
+    wait,
   });
 }
 

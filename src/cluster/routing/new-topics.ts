@@ -7,8 +7,8 @@ import { now } from "../../lib/time.ts";
 // | State   | Entered when                                    | Effect in a cluster                               |
 // | ------- | ----------------------------------------------- | ------------------------------------------------- |
 // | missing | There is a sign that the topic is new           | Its owner is not cached                           |
-// | loaded  | An owner first claims the topic                 | The application's consumers attach                |
-// | settled | A lookup starts `settleMs` after that, or later | Producers register, and consumers move if need be |
+// | loaded  | An owner first claims the topic                 | Consumers without a reliable `create` attach      |
+// | settled | A lookup starts `settleMs` after that, or later | Producers register, and consumers attach or move  |
 
 /** How long the assignment of a new topic may still change after an owner has loaded it. */
 export const settleMs = 1_000;

@@ -93,3 +93,10 @@ export function warnIfCloseTimedOut<T>(
     : '; increase "timeoutMs" for slow handlers, and exit loops with break or stop() before calling close()';
   events.warn("CLOSE_WAITS", `${problem}${apiHint}`, { apiHint });
 }
+
+export function warnOfUnconfirmedAcks(events: EventLog, { topic, subscription }: ResolvedSubscribeOptions): void {
+  const problem = `closing subscription ${subscription} on ${topic} timed out before the broker confirmed all acknowledgements, so handled messages may be redelivered`;
+  const fix =
+    "if the broker is running, the subscription may be blocked until the next publish; to avoid that, give each replica its own partitions";
+  events.warn("CLOSE_WAITS", `${problem}; ${fix}`);
+}

@@ -26,7 +26,7 @@ import type { OffsetGaps } from "./offset-gaps.ts";
 export interface PartitionConsumer {
   /**
    * Opens the stream, and reopens it as needed until `close`. Resolves when the first stream is open, and a new topic
-   * has settled.
+   * has settled or has delivered a message.
    */
   open(signal: AbortSignal): Promise<void>;
   status(): SubscribedPartition;
@@ -83,8 +83,12 @@ export interface PartitionOptions extends Pick<DeliverySource, "topic" | "partit
   isNameUnique?: boolean;
   /** Whether the caller replaces the subscription when it fails with an error that is marked `isStranded`. */
   isDisposable?: boolean | undefined;
-  /** Whether the consumer of a new topic attaches only once the topic has settled, rather than once it is loaded. */
+  /** Whether `open` attaches to a new topic only once it has settled, rather than once it is loaded. */
   needsSettledOwner?: boolean;
+  /** Waits for the backoff delay between two attempts to attach. */
+  backOff?(ms: number, signal?: AbortSignal): Promise<void>;
+  /** Resolves at the subscription's first message from any partition, which ends the wait of `open` for a new topic. */
+  firstDelivery?: Promise<void>;
   keys?: readonly string[] | undefined;
   /** Ensures that a client's consumers with the same name open their streams one at a time. */
   lock: KeyedLock;

@@ -70,7 +70,9 @@ class BrokerDriver implements Driver {
   }
 
   callOwner<T>(operation: (owner: Owner) => Promise<T>, signal: AbortSignal) {
-    const { topicName: topic, type, needsSettledOwner } = this.session.options;
+    const { topicName: topic, type, backOff: wait } = this.session.options;
+    // Running producers do not wait for a recreated topic to settle, so running consumers must not either.
+    const needsSettledOwner = this.session.isOpening && this.session.options.needsSettledOwner;
     const { brokers, outages } = this.#cluster;
     // From here on, the lookups follow the topic.
     this.#failoverWatcher.stop();
@@ -91,7 +93,7 @@ class BrokerDriver implements Driver {
     const classify = (reason: unknown, owner?: Owner) =>
       classifyConsumerError(owner ? this.#currentCall : "TopicLookup", reason, topic);
     const onRetry = (error: DanubeError) => this.session.onRetry(error);
-    return retryOnOwner(this.#cluster, { topic, signal, needsSettledOwner, call, classify, onRetry }).finally(
+    return retryOnOwner(this.#cluster, { topic, signal, needsSettledOwner, call, classify, onRetry, wait }).finally(
       outages.trackOperation(0),
     );
   }
@@ -119,7 +121,7 @@ class BrokerDriver implements Driver {
   settlesElsewhere({ topic, brokerUrl }: Owner) {
     const { newTopics } = this.#cluster;
     // A topic that has settled counts too, because that may have happened after `owner` was looked up.
-    if (!newTopics.isCluster || !newTopics.has(topic) || this.session.options.needsSettledOwner) {
+    if (!newTopics.isCluster || !newTopics.has(topic)) {
       return undefined;
     }
     const call = async (settled: Owner) => settled.isAuthoritative && settled.brokerUrl !== brokerUrl;

@@ -84,7 +84,8 @@ export class Session implements PartitionConsumer, SessionView {
     if (opened) {
       this.#activate(opened);
       if (this.#settling) {
-        await unlessAborted(this.#settling, signal);
+        // The application must start reading, or a burst would exceed the broker's backlog limit.
+        await unlessAborted(Promise.race([this.#settling, this.options.firstDelivery ?? this.#settling]), signal);
       }
     } else {
       // The subscription exists and keeps its messages, so the caller need not wait for the stream.

@@ -137,10 +137,21 @@ describe.each(["0.15", "0.19"] as const)("a consumer that creates its topic on D
     expect(app.warnings()).toEqual([]);
   });
 
-  scenario("moves to the owner on which the topic settles", async (sim) => {
+  scenario("resolves at the first delivery from any partition", async (sim) => {
+    const { cluster, danube } = await setUp(sim, { generation, brokers: 3 });
+    const subscribing = danube.subscribe({ topic, subscription: "display", create: { partitions: 3 } });
+    await sim.sleep(600);
+    await cluster.publish(`${topic}-part-1`, "price");
+    expect(await durationOf(sim, subscribing)).toBeLessThan(50);
+  });
+
+  scenario.each([
+    ["moves to", "non-reliable", [2, 2]],
+    ["waits for", "reliable", [0, 2]],
+  ])("%s the owner on which a %s topic settles", async (sim, _, dispatch, subscribeCalls) => {
     const cluster = await sim.startCluster({ generation, brokers: 3, faults: ["overlapping-creations-assign-twice"] });
     const apps = [sim.spawn(), sim.spawn()];
-    const create = { dispatch: "reliable" } as const;
+    const create = { dispatch };
     // The first seed becomes the second owner, and from then on claims the topic itself.
     const brokers = [...cluster.urls.slice(1), ...cluster.urls.slice(0, 1)];
     const consumers = await Promise.all(
@@ -148,7 +159,7 @@ describe.each(["0.15", "0.19"] as const)("a consumer that creates its topic on D
     );
     await (await sim.spawn().connect({ brokers }).createProducer({ topic })).send("order");
     expect(await Promise.all(consumers.map((consumer) => texts(consumer, 1)))).toEqual([["order"], ["order"]]);
-    expect([0, 1].map((broker) => cluster.calls("Subscribe", broker))).toEqual([2, 2]);
+    expect([0, 1].map((broker) => cluster.calls("Subscribe", broker))).toEqual(subscribeCalls);
     const codes = apps.flatMap((app) => app.warnings().map(({ code }) => code));
     expect(new Set(codes)).toEqual(new Set(["AMBIGUOUS_OWNER"]));
   });

@@ -22,6 +22,13 @@ const caughtUpMs = 2_000;
  */
 const maxPauseMs = 15_000;
 
+/** The number of uneven gaps that replicas are unlikely to cause by joining and leaving. */
+const minUnevenGaps = 6;
+/** The number of messages without an uneven gap after which earlier gaps are unrelated to the next. */
+const maxEvenRun = 64;
+/** The most offsets that follow a burst's last gap. Unlike `lagLimit.max`, it needs no tolerance for latency. */
+const maxOffsetsAfterGap = 261;
+
 /** Measures how many messages, starting at `offset`, had been published when the measurement began. */
 interface LagMeasurement {
   readonly trigger: "start" | "small jump" | "large jump";
@@ -38,6 +45,7 @@ interface LagMeasurement {
  * Danube 0.16 and earlier keep the newest 256 messages for a lagging subscription and skip the rest. Offset gaps do not
  * reveal the loss at the start of a stream or in a shared subscription. However, publish times show that delivery has
  * resumed 256 messages behind the newest message. The session then reports that the backlog may be lost.
+ * The messages of a burst share their publish time, so `UnevenGaps` looks at the offsets alone.
  */
 export class LagIsLost implements Workaround {
   suspicion: Suspicion | undefined;
@@ -45,6 +53,7 @@ export class LagIsLost implements Workaround {
   /** The offset that is expected next on this stream. */
   #nextOffset: number | undefined;
   #measurement: LagMeasurement | undefined;
+  #gaps: UnevenGaps | undefined;
   #samplesAtLimit = 0;
   /** The publish time of the last message before the losses that have not been reported yet. */
   #atLimitSince: number | undefined;
@@ -55,6 +64,7 @@ export class LagIsLost implements Workaround {
   onOpen(): void {
     this.#openedAt = Date.now();
     this.#nextOffset = undefined;
+    this.#gaps = undefined;
   }
 
   onMessage(session: SessionView, message: DeliveredMessage): undefined {
@@ -66,6 +76,10 @@ export class LagIsLost implements Workaround {
     this.#nextOffset = Math.max(this.#nextOffset ?? 0, offset + 1);
     if (this.#measurement) {
       this.#measure(session, this.#measurement, offset, message.publishTime);
+    }
+    if (!isFirst && !isSingleConsumer(session.options.type)) {
+      this.#gaps ??= new UnevenGaps();
+      this.#gaps.record(jump, previousPublishTime);
     }
     // A consumer that receives all messages detects later jumps as offset gaps and reports them as confirmed losses.
     if (jump <= 0 || (!isFirst && isSingleConsumer(session.options.type))) {
@@ -93,6 +107,9 @@ export class LagIsLost implements Workaround {
       if (ledger.idleMs() >= (isAtLimit ? caughtUpMs : maxPauseMs)) {
         this.#finishMeasurement(session, measurement, measurement.lastOffset);
       }
+    }
+    if (this.#gaps?.endAtLagLimit() && ledger?.unacked.size === 0 && ledger.idleMs() >= caughtUpMs) {
+      this.#suspectLoss(session, this.#gaps.since);
     }
     if (this.suspicion && now() >= this.#suspicionExpiresAt) {
       this.suspicion = undefined;
@@ -127,10 +144,16 @@ export class LagIsLost implements Workaround {
     // The loss may have begun at the first of the consecutive measurements.
     this.#atLimitSince = this.#samplesAtLimit === 1 ? previousPublishTime : this.#atLimitSince;
     if (this.#samplesAtLimit >= (trigger === "small jump" ? minSamplesAtLimit : 1)) {
-      const loss = { count: 0, ...rangeBetween(this.#atLimitSince) };
+      this.#suspectLoss(session, this.#atLimitSince);
       this.#atLimitSince = lastPublishTime;
-      session.closing.withSignal((signal) => this.#reportIfAffected(session, loss, signal)).catch(() => {});
     }
+  }
+
+  /** @param since The publish time of the last message before the loss. */
+  #suspectLoss(session: SessionView, since: number | undefined): void {
+    const loss = { count: 0, ...rangeBetween(since) };
+    this.#gaps = undefined;
+    session.closing.withSignal((signal) => this.#reportIfAffected(session, loss, signal)).catch(() => {});
   }
 
   async #reportIfAffected(session: SessionView, loss: Loss, signal: AbortSignal): Promise<void> {
@@ -145,10 +168,45 @@ export class LagIsLost implements Workaround {
     const problem = `subscription ${options.subscription} may have lost messages from ${options.topicName}`;
     const cause = "the subscription was 256 messages behind, which is the most that Danube 0.16 and earlier retain";
     const prevention =
-      "keep consumers running and caught up, increase max_unacked_messages, or upgrade to Danube 0.18 or later";
+      "keep consumers running, publish no faster than they consume, or upgrade to Danube 0.18 or later";
     const message = `${problem}: ${cause}; ${republishAdvice(loss)}; to prevent this, ${prevention}`;
     this.suspicion = { code: "BACKLOG_SUSPECT", message };
     this.#suspicionExpiresAt = now() + lossReportTtlMs;
     driver.events.warn("BACKLOG_SUSPECT", message);
+  }
+}
+
+/**
+ * Recognizes a burst that has outrun a shared subscription. Replicas take messages in turn, so the gaps between one
+ * consumer's offsets are even. While the broker skips messages, the gaps vary, until only the last 256 remain.
+ */
+class UnevenGaps {
+  /** The publish time of a message near the first gap. */
+  since: number | undefined;
+  #count = 0;
+  #lastJump = 0;
+  /** Number of consecutive messages with the jump `#lastJump`. */
+  #runLength = 0;
+
+  /** @param jump The number of offsets that precede a message and were not received. Negative for a redelivery. */
+  record(jump: number, previousPublishTime: number | undefined): void {
+    if (jump !== this.#lastJump) {
+      // A redelivery shows that a replica has left.
+      if (jump < 0 || this.#runLength > maxEvenRun) {
+        this.#count = 0;
+      } else if (this.#runLength === 1 && this.#lastJump > Math.min(jump, minLargeJump)) {
+        this.since = this.#count === 0 ? previousPublishTime : this.since;
+        // A fast burst leaves only a few gaps, which are too large for replicas.
+        this.#count += this.#lastJump > minLargeJump ? minUnevenGaps / 2 : 1;
+      }
+      this.#lastJump = jump;
+      this.#runLength = 0;
+    }
+    this.#runLength++;
+  }
+
+  endAtLagLimit(): boolean {
+    const offsets = this.#runLength * (this.#lastJump + 1);
+    return this.#count >= minUnevenGaps && offsets >= lagLimit.min && offsets <= maxOffsetsAfterGap;
   }
 }
