@@ -5,10 +5,13 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import process from "node:process";
 
+const tarballVersion = /(?<=danube-messaging-client-)[\w.-]+(?=\.tgz)/g;
+
 /** The files that repeat the version, with a pattern that matches it. */
 const versionPatterns: Readonly<Record<string, RegExp>> = {
   "deno.json": /(?<=^ {2}"version": ")[^"]+/m,
-  "README.md": /(?<=danube-messaging-client-)[\w.-]+(?=\.tgz)/g,
+  "README.md": tarballVersion,
+  "docs/install.md": tarballVersion,
   "src/cli/version.ts": /(?<=^export const version = ")[^"]+/m,
 };
 

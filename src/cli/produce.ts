@@ -89,7 +89,7 @@ failure, reports which lines were published and how to resume.
   danube produce /default/sales -m '{"id":1}'
   danube produce /default/imports orders.csv --header --key-from csv:customer
   danube produce /default/sales export.json --format json
-  tail -f app.log | danube produce /default/logs --order none
+  tail -f app.log | danube produce /default/logs
 
 CSV and TSV: Quotes can be escaped as "" or \\". In TSV, quotes are literal unless they enclose the whole cell. Line
 endings inside quotes are published unchanged, and count in line numbers. A header, or a record that is converted to an

@@ -118,7 +118,7 @@ function describeStuckKey<T>({ reader }: DispatcherSnapshot<T>, blocking: readon
   }
   const key = JSON.stringify(waiting.at(-1)?.message.routingKey);
   const timeoutHint = reader?.hasHandlerTimeout ? "" : ', or set "handlerTimeoutMs" in run() if a handler hangs';
-  const fix = `to avoid this, increase max_unacked_messages on the brokers${timeoutHint}`;
+  const fix = `to avoid this, shorten the handler, or spread the keys over more partitions${timeoutHint}`;
   return `with ${waiting.length} queued behind a handler for the same key (for example ${key}); ${fix}`;
 }
 

@@ -44,16 +44,16 @@ export function createClone(folder: string): string {
   return clone;
 }
 
-/** Creates a Deno project next to the clone, with the `deno.json` of the README and the programs of `npmProject`. */
+/** Creates a Deno project next to the clone, with the `deno.json` of docs/install.md and the programs of `npmProject`. */
 export function createDenoProject(folder: string, npmProject: string, version: string): string {
   const project = join(folder, `deno-${version}`);
   mkdirSync(project);
   for (const file of globSync(["*.mjs", "released/*/*.js"], { cwd: npmProject })) {
     cpSync(join(npmProject, file), join(project, file));
   }
-  const [, text = ""] = /```json\n(.*?)```/s.exec(readFileSync("README.md", "utf8")) ?? [];
+  const [, text = ""] = /```json\n(.*?)```/s.exec(readFileSync("docs/install.md", "utf8")) ?? [];
   const config = JSON.parse(isBefore(version, "2.3.6") ? text.replace('"links"', '"patch"') : text);
-  // Pinned, whereas the README allows any release of Zod 4.
+  // Pinned, whereas the manual allows any release of Zod 4.
   config.imports.zod = `npm:zod@${devDependencies.zod}`;
   writeFileSync(join(project, "deno.json"), JSON.stringify(config));
   return project;

@@ -220,7 +220,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
       symlinkSync(executable, join(bin, runtime));
       symlinkSync("/bin/sh", join(bin, "sh"));
       const minimalEnv = { ...env, PATH: bin };
-      const commands = readFileSync("README.md", "utf8").match(/^.* quickstart$/gm);
+      const commands = readFileSync("docs/install.md", "utf8").match(/^.* quickstart$/gm);
       const command = String(commands?.find((line) => line.startsWith(runtime)));
       const running = run("sh", ["-c", command], { cwd: createClone(bin), env: minimalEnv });
       expect(await succeeds(running)).toContain("every line arrived, once and in order");
@@ -286,7 +286,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
       await succeeds(exec(["check", "everything.ts"]));
     });
 
-    test("the README's task runs the CLI, with the admin API and the optional Avro package", async () => {
+    test("the documented task runs the CLI, with the admin API and the optional Avro package", async () => {
       await using broker = await startBroker({ generation: "0.19" });
       // The task must find this version of Deno.
       const PATH = [dirname(executable), process.env["PATH"]].join(delimiter);
