@@ -39,13 +39,14 @@ export interface Client {
 /** Assembles a client. Does no I/O. */
 export function createClient(setup: ClientSetup): Client {
   const { build, options, state: clientState, cache, routeFor, watchGrowth, telemetry, memoryCache } = setup;
+  const { isPerRequest = false } = setup;
   const { events, protocolState } = clientState;
   const { seeds, attemptTimeoutMs } = options;
   const closing = new AbortController();
   let state: DanubeStatus["state"] = "open";
 
   // Workers need no leak warnings, because clients and producers end with their request.
-  const leakWarnings = memoryCache ? undefined : createLeakWarnings(options, events, status);
+  const leakWarnings = isPerRequest ? undefined : createLeakWarnings(options, events, status);
   const cluster = createCluster(options, setup.createTransport, clientState, {
     onConnect: leakWarnings?.onConnect,
     waitUntil: setup.waitUntil,
@@ -64,6 +65,7 @@ export function createClient(setup: ClientSetup): Client {
   const createTracedProducer = telemetry?.createProducer ?? createProducer;
   const producers = createProducers(context, {
     cache,
+    isPerRequest,
     memoryCache,
     routeFor,
     outages: setup.sendOutages,

@@ -25,7 +25,9 @@ export interface ClientSetup {
   readonly sendOutages: SendOutages;
   readonly watchGrowth: WatchGrowth;
   readonly telemetry: ClientTelemetry | undefined;
-  /** Producers set up by earlier requests. Set only in Workers, which create one client per request. */
+  /** Set in Workers, which create one client per request. */
+  readonly isPerRequest?: boolean;
+  /** Producers set up by earlier requests of a Worker. */
   readonly memoryCache?: ProducerMemoryCache;
   readonly waitUntil?: WaitUntil | undefined;
 }

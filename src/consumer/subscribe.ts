@@ -9,6 +9,7 @@ import {
 import type { ClientContext } from "../context.ts";
 import { closedError } from "../errors.ts";
 import { createKeyedLock } from "../lib/keyed-lock.ts";
+import { createPendingTasks } from "../lib/pending-tasks.ts";
 import { countdown, waitFor } from "../lib/timeout.ts";
 import type { Producers } from "../producer/create-producer.ts";
 import type { SubscriptionHooks } from "../producer/hooks.ts";
@@ -70,7 +71,7 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
   const { producers, createTracedProducer, onAcknowledge, isInternal = false, loadRepairs } = options;
   const open = new Set<TrackedSubscription>();
   const opening = new Set<ResolvedSubscribeOptions>();
-  const backgroundTasks = new Set<Promise<unknown>>();
+  const { pending: backgroundTasks, keepOpenUntil } = createPendingTasks();
   // Aborted before the client's close signal, because running handlers may still publish during shutdown.
   const closing = new AbortController();
   let tasks: TaskServices | undefined;
@@ -127,11 +128,6 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
 
   function hasConsumer(topic: string): boolean {
     return [...opening, ...[...open].map(({ options }) => options)].some((consumer) => consumer.topic === topic);
-  }
-
-  function keepOpenUntil(promise: Promise<unknown>): void {
-    const settled: Promise<unknown> = promise.catch(() => {}).then(() => backgroundTasks.delete(settled));
-    backgroundTasks.add(settled);
   }
 
   async function drainBackgroundTasks(): Promise<void> {

@@ -45,7 +45,9 @@ export interface Producers {
 export interface ProducersOptions {
   /** The `cache` option of `connect`. */
   readonly cache: ProducerStateStore | undefined;
-  /** Producers set up by earlier requests. Set only in Workers, where each request has a separate client. */
+  /** Set in Workers, where each request has a separate client. */
+  readonly isPerRequest: boolean;
+  /** Producers set up by earlier requests of a Worker. */
   readonly memoryCache: ProducerMemoryCache | undefined;
   readonly routeFor: RouteProvider;
   readonly outages: SendOutages;
@@ -55,7 +57,7 @@ export interface ProducersOptions {
 
 export function createProducers(
   client: ClientContext,
-  { cache, memoryCache, routeFor, outages, watchGrowth, onSendAttempt }: ProducersOptions,
+  { cache, isPerRequest, memoryCache, routeFor, outages, watchGrowth, onSendAttempt }: ProducersOptions,
 ): Producers {
   const deadlines = createDeadlines<QueueEntry>((entry) => entry.listener.expired(entry));
   const sendStalls = new SendStalls(client.cluster, outages);
@@ -63,7 +65,7 @@ export function createProducers(
   const setups = createTopicSetups(context);
   const acquireAccess = createAccessControl();
   // Workers do not use weak references: finalizers run outside any request, and producers end with their request.
-  const tracker = createProducerTracker(memoryCache === undefined);
+  const tracker = createProducerTracker(!isPerRequest);
 
   async function create<T>(
     userOptions: ProducerOptions<T>,

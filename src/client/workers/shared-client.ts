@@ -37,6 +37,7 @@ export function connectShared(
   const requestBuild = perRequestBuild(build, captureRequest);
   const setup: ClientSetup = {
     ...createSetup(argument, requestBuild),
+    isPerRequest: true,
     memoryCache: createProducerMemoryCache(),
     waitUntil,
   };

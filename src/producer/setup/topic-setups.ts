@@ -1,4 +1,5 @@
 import { isDanubeError } from "../../errors.ts";
+import { createPendingTasks } from "../../lib/pending-tasks.ts";
 import { now } from "../../lib/time.ts";
 import { waitFor } from "../../lib/timeout.ts";
 import type { SubscriptionHooks } from "../hooks.ts";
@@ -40,13 +41,8 @@ export function isInterruption(error: unknown): boolean {
 export function createTopicSetups(context: SetupContext): TopicSetups {
   const { topicCreations, newTopics, waitUntil } = context.cluster;
   /** The setups that a closing client waits for, including their background work. */
-  const active = new Set<Promise<unknown>>();
+  const { pending: active, keepOpenUntil } = createPendingTasks();
   const backgroundByTopic = new Map<string, Promise<void>>();
-
-  function keepOpenUntil(setup: Promise<unknown>): void {
-    const settled: Promise<unknown> = setup.catch(() => {}).then(() => active.delete(settled));
-    active.add(settled);
-  }
 
   function completeTopic(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined, wasMissing = false) {
     const attempt: SetupAttempt = { previous: backgroundByTopic.get(options.topic), wasMissing, isTopicOnly: true };

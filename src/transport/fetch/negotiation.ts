@@ -1,6 +1,7 @@
 import { runtimeVersion } from "../../lib/runtime-version.ts";
 import { prefixBytes } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
+import { grpcContentTypePattern } from "../grpc/content-type.ts";
 import { fetchFailure, isCut } from "./failure.ts";
 import { createFetchPool, globalPool, supportsHttp2 } from "./pool.ts";
 
@@ -32,7 +33,7 @@ const unsupportedMediaType = 415;
 const probeCall = { path: "/danube.HealthCheck/HealthCheck", body: new Uint8Array(prefixBytes) };
 
 export function isGrpcResponse({ headers }: Response): boolean {
-  return /^application\/grpc(\+proto)? *(;|$)/i.test(headers.get("content-type") ?? "");
+  return grpcContentTypePattern.test(headers.get("content-type") ?? "");
 }
 
 /** Starts with gRPC-Web, so that a proxy costs no extra round trip, and probes for gRPC only if that fails. */

@@ -2,9 +2,9 @@ import type { UniversalClientResponse } from "@connectrpc/connect/protocol";
 import { validateTrailer } from "@connectrpc/connect/protocol-grpc";
 import { CallFailure } from "../call-failure.ts";
 import { toConnectError } from "../connect/connect-errors.ts";
+import { grpcContentTypePattern } from "../grpc/content-type.ts";
 import { createMessageSplitter } from "../grpc/messages.ts";
 import { detectUnknownEncoding, isUntypedError } from "../grpc/status.ts";
-import { grpcContentTypePattern } from "./unary-response.ts";
 
 /** Buffers an HTTP/2 response, which Connect reads at its own pace. */
 export interface IncomingResponse {

@@ -1,6 +1,7 @@
 import { readUint32 } from "../../lib/bytes.ts";
 import { prefixBytes } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
+import { grpcContentTypePattern } from "../grpc/content-type.ts";
 import { toHeaders } from "../grpc/header-fields.ts";
 import {
   describeRedirect,
@@ -79,9 +80,6 @@ export function detectNonGrpc(url: string, header: HeaderFields): CallFailure | 
     ? detectUnknownEncoding(url, fieldOf(header, "grpc-encoding"))
     : new CallFailure("garbled", `${url} is not a gRPC server: unsupported content type ${type}`);
 }
-
-/** Matches the content types of gRPC over HTTP/2 with Protobuf messages. */
-export const grpcContentTypePattern: RegExp = /^application\/grpc(\+proto(buf)?)? *(;|$)/i;
 
 /** Returns the value of a field. Like `Headers`, it joins repeated values. */
 function fieldOf(fields: HeaderFields, name: string): string | null {

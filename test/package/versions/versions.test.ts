@@ -24,7 +24,7 @@ const { runtime = "node" } = inject("run");
 const current: string = JSON.parse(readFileSync("package.json", "utf8")).devDependencies[runtime];
 const others: Record<Runtime, string[]> = {
   deno: ["2.0.0", "2.1.4", "2.7.14"],
-  bun: ["1.2.0", "1.3.14", "1.5.0"],
+  bun: ["1.2.0", "1.3.14", "1.4.5"],
   node: ["20.0.0", "26.10.0"],
 };
 const versions = [...others[runtime], current].sort((a, b) => (isBefore(a, b) ? -1 : 1));
@@ -101,6 +101,16 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     await using broker = await startBroker(brokerOptions);
     await succeeds(start("round-trip.mjs", { brokers: broker.urls, ...options }));
   });
+
+  if (runtime === "bun" && !isBefore(version, "1.5.0")) {
+    test.concurrent('transport: "fetch" publishes and consumes directly over TLS', async () => {
+      await using broker = await startBroker({ tls: serverTls });
+      const args = ["round-trip.mjs", JSON.stringify({ brokers: broker.urls, transport: "fetch" })];
+      const trust = { NODE_EXTRA_CA_CERTS: join(process.cwd(), "test/support/certs/ca.pem") };
+      await succeeds(run(executable, args, { cwd: project, env: trust, timeoutMs: 40_000 }));
+      expect(broker.calls("SendMessage")).toBe(24);
+    });
+  }
 
   if (runtime === "node") {
     test.concurrent("the CLI preserves the precision of 64-bit integers", async () => {

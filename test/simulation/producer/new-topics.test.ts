@@ -237,3 +237,18 @@ describe("the wait for a new key-shared subscription", () => {
     expect(ms).toBeLessThan(3_300);
   });
 });
+
+scenario("configureTopic reaches the owner on which a new topic settles", async (sim) => {
+  const cluster = await sim.startCluster({ brokers: 3, faults: ["overlapping-creations-assign-twice"] });
+  // The first seed becomes the second owner.
+  const brokers = [...cluster.urls.slice(1), ...cluster.urls.slice(0, 1)];
+  const danube = sim.spawn().connect({ brokers });
+  await danube.schemas.register("orders-value", { type: "string" });
+  const other = sim.spawn().connect({ brokers });
+  await other.ready();
+  const creating = Promise.all([danube, other].map((client) => client.createProducer({ topic })));
+  await sim.until(() => cluster.topics()[0]?.servedBy.length === 1);
+  await danube.schemas.configureTopic(topic, { subject: "orders-value", policy: "enforce" });
+  const [producer] = await creating;
+  await expect(producer?.send("without a schema")).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
+});

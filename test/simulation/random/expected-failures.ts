@@ -198,7 +198,8 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
 
   /**
    * A replica starts while its subscription is blocked until the next publish. `subscribe` should resolve and warn, but
-   * can time out instead.
+   * times out instead, because its Subscribe call waits for the topic lock of the emulated Danube 0.17
+   * (testing/services/subscribe.ts).
    */
   "blocked-subscription-fails-subscribe": ({ kind, message, subscription, at = Number.NaN }, { history }) =>
     kind === "subscribe failed with TIMEOUT" &&

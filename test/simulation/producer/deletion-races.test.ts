@@ -1,0 +1,89 @@
+import { expect } from "vitest";
+import { ownerOf, setUp, texts } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { SimulatedCluster } from "../harness/simulation.ts";
+
+// A topic is deleted or recreated during one particular step of its producer.
+
+const topic = "/default/orders";
+const first = `${topic}-part-0`;
+const billing = { topic, subscription: "billing" };
+const options = { topic, partitions: 3, subscriptions: [{ name: "billing" }] };
+
+const moveFirst = (cluster: SimulatedCluster) => cluster.moveTopic(first, (ownerOf(cluster, first) + 1) % 3);
+
+scenario("an unconfirmed redirect does not recreate a partition before the deletion has ended", async (sim) => {
+  const { cluster, danube, admin } = await setUp(sim, { brokers: 3, loadMs: 5_000 });
+  const { send } = await danube.createProducer(options);
+  await sim.sleep(15_000);
+  void moveFirst(cluster);
+  await sim.sleep(100);
+  // The lookup waits 2 s for the new owner to load the partition.
+  const sending = send("a");
+  await sim.sleep(1_500);
+  await admin.topics.delete(topic);
+  await sim.sleep(990);
+  expect(cluster.topics()).toEqual([]);
+  await sending;
+  expect(await texts(await danube.subscribe(billing), 1)).toEqual(["a"]);
+});
+
+scenario("a partition's first send does not report the subscription that is being restored", async (sim) => {
+  const { cluster, app, danube, admin } = await setUp(sim, { generation: "0.15" });
+  await sim.spawn().connect().createProducer(options);
+  const { send } = await danube.createProducer(options);
+  await sim.sleep(15_000);
+  await admin.topics.delete(topic);
+  cluster.fault({ rpc: "Subscribe", delayMs: 2_000, times: 3 });
+  await Promise.all([send("a"), sim.sleep(2_000).then(() => send("b"))]);
+  expect(app.warnings().map(({ code }) => code)).toEqual(["TOPIC_MISSING"]);
+});
+
+scenario("a partition that registers while another finds the topic missing waits for the subscription", async (sim) => {
+  const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
+  const { send } = await danube.createProducer(options);
+  await sim.sleep(15_000);
+  const owner = (ownerOf(cluster, first) + 1) % 3;
+  await moveFirst(cluster);
+  cluster.fault({ rpc: "CreateProducer", delayMs: 1_800 });
+  const registering = send("a");
+  await sim.sleep(500);
+  await admin.topics.delete(topic);
+  const restoring = send("b");
+  await sim.sleep(300);
+  await cluster.createTopic(topic, { dispatch: "reliable", partitions: 3 });
+  await cluster.moveTopic(first, owner);
+  await Promise.all([registering, restoring]);
+  const received: string[] = [];
+  await (await danube.subscribe(billing)).run(({ text }) => received.push(text()), { forMs: 2_000 });
+  expect(received.sort()).toEqual(["a", "b"]);
+});
+
+scenario(
+  "a topic that two other clients recreate together counts as new, so its second owner is found",
+  async (sim) => {
+    const { app, danube, admin } = await setUp(sim, { brokers: 3, faults: ["overlapping-creations-assign-twice"] });
+    const layout = { topic, partitions: 2 };
+    const { send } = await danube.createProducer(layout);
+    await sim.sleep(15_000);
+    await admin.topics.delete(topic);
+    const sending = send("a");
+    await sim.sleep(300);
+    await Promise.all([sending, ...[0, 1].map(() => sim.spawn().connect().createProducer(layout))]);
+    await sim.sleep(3_000);
+    expect(app.warnings("AMBIGUOUS_OWNER")).toHaveLength(2);
+  },
+);
+
+scenario("a producer with an intent completes the topic whose first partition it has recreated", async (sim) => {
+  const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
+  const { send } = await danube.createProducer({ ...options, create: { intent: "event_stream" } });
+  await moveFirst(cluster);
+  cluster.fault({ rpc: "CreateProducer", delayMs: 3_000 });
+  const sending = send("a");
+  await sim.sleep(500);
+  await admin.topics.delete(topic);
+  await sending;
+  expect((await admin.topics.describe(topic)).partitions).toHaveLength(3);
+  expect(await texts(await danube.subscribe(billing), 1)).toEqual(["a"]);
+});
