@@ -174,14 +174,15 @@ describe("log-query-opens-stale-log", () => {
 
 scenario("any broker reports a subscription's type once a consumer has subscribed", async (sim) => {
   const { cluster, admin, subscribe } = await start(sim, []);
-  const unknownFields = async () => (await admin(1).getSubscriptionFailurePolicy({ topic, subscription })).$unknown;
+  const storedType = async () =>
+    (await admin(1).getSubscriptionFailurePolicy({ topic, subscription })).subscriptionType;
   await cluster.createTopic(topic);
   await admin(1).setSubscriptionFailurePolicy({
     topic,
     subscription,
     failurePolicy: { deadLetterTopic: "/default/failed" },
   });
-  expect(await unknownFields()).toBeUndefined();
+  expect(await storedType()).toBe(0);
   await subscribe(0, Type.KeyShared);
-  expect((await unknownFields())?.map(({ no, data }) => [no, ...data])).toEqual([[2, Type.KeyShared]]);
+  expect(await storedType()).toBe(Type.KeyShared);
 });

@@ -248,6 +248,8 @@ scenario("configureTopic reaches the owner on which a new topic settles", async 
   await other.ready();
   const creating = Promise.all([danube, other].map((client) => client.createProducer({ topic })));
   await sim.until(() => cluster.topics()[0]?.servedBy.length === 1);
+  // The second owner loads the topic before the configuration is stored.
+  cluster.fault({ rpc: "ConfigureTopicSchema", delayMs: 700 });
   await danube.schemas.configureTopic(topic, { subject: "orders-value", policy: "enforce" });
   const [producer] = await creating;
   await expect(producer?.send("without a schema")).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });

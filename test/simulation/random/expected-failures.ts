@@ -13,6 +13,16 @@ function hasVanished({ wasLinkDropped = false, stoppedAt }: ProcessRecord, { qui
   return wasLinkDropped && stoppedAt !== undefined && stoppedAt < quietAt;
 }
 
+/** The runs of the script whose request has created a topic or partition. */
+function creatorsOf(partition: string | undefined, { scriptRuns }: History): ScriptRun[] {
+  return scriptRuns.filter(({ process }) =>
+    process.events.some(
+      (event) =>
+        event.type === "retrying" && event.topic === partition && /metadata was created/.test(event.error.message),
+    ),
+  );
+}
+
 /**
  * Known bugs and limits of the client, by name. Each predicate recognizes the violations that one of them causes, and
  * `scenarios/NAME.json` reproduces it. Remove the entry when you fix the bug, and keep the scenario.
@@ -50,12 +60,7 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
    */
   "outage-hides-second-owner": ({ kind, id }, { scenario, history }) => {
     const partition = history.scriptStored.find((stored) => stored.id === id)?.topic;
-    const creators = history.scriptRuns.filter(({ process }) =>
-      process.events.some(
-        (event) =>
-          event.type === "retrying" && event.topic === partition && /metadata was created/.test(event.error.message),
-      ),
-    );
+    const creators = creatorsOf(partition, history);
     const lostBrokerFirst = ({ process: { events } }: ScriptRun) => {
       // The owner on which the topic has settled is the last one before the subscriptions are created.
       const ofPartition = events.filter((event) => "topic" in event && event.topic === partition);
@@ -71,6 +76,32 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
         );
     };
     return kind === "listed subscription missed a message" && creators.length > 1 && creators.some(lostBrokerFirst);
+  },
+
+  /**
+   * Two creations overlap behind a proxy that spreads lookups over the brokers. A producer then publishes to the owner
+   * on which no subscription was created. See "Two owners" in docs/known-issues.md.
+   */
+  "proxy-reaches-both-owners": ({ kind, id }, { scenario, history }) => {
+    const partition = history.scriptStored.find((stored) => stored.id === id)?.topic;
+    const ownerAt = ({ process }: ScriptRun, time: number) =>
+      process.events
+        .filter((event) => event.type === "owner-found")
+        .findLast(({ topic, at }) => topic === partition && at <= time)?.brokerUrl;
+    const subscribedOwners = history.scriptRuns.flatMap((run) =>
+      run.process.events
+        .filter((event) => event.type === "attached" && event.topic === partition)
+        .map(({ at }) => ownerAt(run, at)),
+    );
+    const wasSentElsewhere = (run: ScriptRun) =>
+      run.sends.some((send) => send.id === id && !subscribedOwners.includes(ownerAt(run, send.settledAt ?? 0)));
+    return (
+      kind === "listed subscription missed a message" &&
+      scenario.cluster.proxy === true &&
+      creatorsOf(partition, history).length > 1 &&
+      subscribedOwners.length > 0 &&
+      history.scriptRuns.some(wasSentElsewhere)
+    );
   },
 
   /**

@@ -2,7 +2,7 @@ import type { Interceptor, UnaryRequest, UnaryResponse } from "@connectrpc/conne
 import { expect, test } from "vitest";
 import { guardInterceptors } from "../../../src/transport/guard-interceptors.ts";
 
-const request = { method: { name: "SendMessage" } } as UnaryRequest;
+const request = { header: new Headers(), method: { name: "SendMessage" } } as UnaryRequest;
 const response = { stream: false } as UnaryResponse;
 
 /** Runs a call whose interceptor throws while it is pending. */
