@@ -73,7 +73,8 @@ export function guardInterceptors(
         throw toRejection(error) ?? error;
       }
       if (!hasClientToken && failures.length === calls.length && isFailedRefresh(error, failures)) {
-        throw new CallFailure("refused", "an interceptor failed after the broker rejected its token", { cause: error });
+        const message = `an interceptor failed after the broker rejected its token: ${messageOf(error)}`;
+        throw new CallFailure("refused", message, { cause: error });
       }
       if (!acknowledged && isAbandonment(error)) {
         throw error;
