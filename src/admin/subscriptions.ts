@@ -6,6 +6,7 @@ import {
 } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { checkInteger, checkNonEmptyString, checkOneOf, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
+import { storedTypeQueries } from "../protocol/slash-names.ts";
 import type { Plain } from "../wire/message.ts";
 import type { AdminSubscriptions, FailurePolicy } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
@@ -53,7 +54,11 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
     return listsOnce || !(await hasPolicy().catch(falseIfUnsupported));
   }
 
-  return {
+  async function hasStoredType(topic: string, subscription: string): Promise<boolean> {
+    return (await call(getSubscriptionFailurePolicy, { topic, subscription }, topic)).subscriptionType !== 0;
+  }
+
+  const methods: AdminSubscriptions = {
     ...createCursorMethods(calls),
 
     async list(topic) {
@@ -117,6 +122,8 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
       }
     },
   };
+  storedTypeQueries.set(methods, hasStoredType);
+  return methods;
 }
 
 function falseIfUnsupported(error: unknown): false {

@@ -3,9 +3,9 @@ import { resolveOptions } from "../../client/options.ts";
 import { createCluster } from "../../cluster/cluster.ts";
 import { isUnavailableFeature } from "../../cluster/operations/admin-query.ts";
 import { probeOwner } from "../../consumer/provisioning/subscription-presence.ts";
-import { slashAdvice } from "../../consumer/provisioning/subscription-setup.ts";
 import { DanubeError } from "../../errors.ts";
 import { timeLimit } from "../../lib/timeout.ts";
+import { confirmSlashName, slashAdvice } from "../../protocol/slash-names.ts";
 import { isLoaded, type SubscriptionState } from "../../protocol/subscription-probe.ts";
 import type { SubscriptionType } from "../../protocol/subscription-type.ts";
 import { selectTransport } from "../../transport/select-transport.ts";
@@ -37,20 +37,25 @@ export async function findPartitionsToCreate(
     throw new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable and does not store messages`);
   }
   const names = partitions.map((partition) => partition.topic);
+  const hasSlash = subscription.includes("/");
   const isListed = await Promise.all(names.map((name) => admin.subscriptions.exists(name, subscription)));
-  const listed = names.filter((_, i) => isListed[i]);
+  const isConfirmed = await Promise.all(
+    names.map((name) => hasSlash && confirmSlashName(admin, name, subscription, type)),
+  );
+  const listed = names.filter((_, i) => isListed[i] && !isConfirmed[i]);
   const missing = names.filter((_, i) => !isListed[i]);
   const unconfirmed: string[] = [];
   const doubtful = listed.length > 0 ? await findDoubtful(admin, topic, listed, subscription) : [];
   const states = doubtful.length > 0 ? await probe(values, doubtful, subscription) : [];
+  // After a restart, a subscription with a backlog is absent too, and a key-shared consumer loses what it receives. With
+  // a slash, only an exclusive one is still in doubt. Its cursor is hidden, and would skip messages if the log is shorter.
+  const riskyType = hasSlash ? "exclusive" : "key-shared";
   for (const [i, { name, mayHaveMessages }] of doubtful.entries()) {
     const state = states[i] as SubscriptionState;
     if (isLoaded(state)) {
       continue;
     }
-    // After a restart, a subscription with a backlog is absent too, and a key-shared consumer loses what it receives.
-    const isRisky =
-      state === "absent" ? mayHaveMessages && type === "key-shared" : mayHaveMessages || subscription.includes("/");
+    const isRisky = state === "absent" ? mayHaveMessages && type === riskyType : mayHaveMessages || hasSlash;
     if (isRisky) {
       printError(`danube: ${describeDoubt(name, subscription)}`);
     } else {

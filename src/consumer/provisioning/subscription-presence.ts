@@ -11,6 +11,7 @@ import type { PrefetchedSubscriptions } from "../../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
 import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
 import { awaitOptional, optionalTimeoutMs } from "../../protocol/optional-query.ts";
+import { confirmSlashName } from "../../protocol/slash-names.ts";
 import { isLoaded, probeSubscription, type SubscriptionState } from "../../protocol/subscription-probe.ts";
 import { isStatusFailure } from "../../transport/call-failure.ts";
 import { Unimplemented } from "../../wire/code.ts";
@@ -69,7 +70,9 @@ export function createPresenceQueries(
     { name: subscription, type }: ProducerSubscription,
     signal: AbortSignal,
   ) {
-    const query = client.subscriptions.exists(name, subscription);
+    const confirm = (isListed: boolean) =>
+      isListed && subscription.includes("/") ? confirmSlashName(client, name, subscription, type) : isListed;
+    const query = client.subscriptions.exists(name, subscription).then(confirm);
     const limitMs = Math.ceil(adminTimeoutFraction * createTimeoutMs);
     const exists = await awaitOptional(query, limitMs, signal).catch((error) => {
       signal.throwIfAborted();
@@ -80,11 +83,6 @@ export function createPresenceQueries(
       );
       return undefined;
     });
-    if (exists && subscription.includes("/")) {
-      // Such a name may have only a failure policy. It may also have a backlog, which a key-shared consumer would lose.
-      const isAbsent = (await loadState(name, subscription, signal)) === "absent";
-      return isAbsent && type === "key-shared" ? undefined : !isAbsent;
-    }
     // The admin API may lag behind a consumer that has just connected.
     return exists === false ? isLoaded(await loadState(name, subscription, signal)) : exists;
   }

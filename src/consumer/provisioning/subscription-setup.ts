@@ -11,6 +11,7 @@ import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import type { FirstSendChecks, ProducedTopic } from "../../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
+import { slashAdvice } from "../../protocol/slash-names.ts";
 import { isLoaded, noSubscription, probeSubscription } from "../../protocol/subscription-probe.ts";
 import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { classifyConsumerError } from "../errors.ts";
@@ -33,9 +34,6 @@ export function noRetentionError(subscription: string): DanubeError {
   const message = `Danube versions before 0.10 do not retain messages for shared subscription ${subscription} while it has no consumer; use type "exclusive"`;
   return new DanubeError("UNSUPPORTED", message);
 }
-
-export const slashAdvice =
-  "brokers do not distinguish a subscription with a slash in its name from its failure policy, which retains no messages; start its consumers before the producers, or use a name without a slash";
 
 /** How long to wait for another producer that has just created the topic to create its subscriptions. */
 const otherProducerWaitMs = 2_000;
@@ -231,7 +229,7 @@ function formatMissingWarning(
   { topic, admin }: ResolvedProducerOptions,
   { name: subscription, type = "shared" }: ProducerSubscription,
 ): string {
-  if (admin && type === "key-shared" && subscription.includes("/")) {
+  if (admin && type === "exclusive" && subscription.includes("/")) {
     return `cannot verify that subscription ${subscription} exists on ${topic}: ${slashAdvice}`;
   }
   const command = `danube subscriptions create ${topic} ${subscription}${type === "shared" ? "" : ` --type ${type}`}`;

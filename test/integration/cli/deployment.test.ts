@@ -17,16 +17,16 @@ describe.each(["0.15", "0.17", "0.19"] as const)("the deployment recipe on Danub
       return result;
     }
     const setPolicy = (name: string) => subscriptions("policy", name, "--ack-timeout-ms", "600000");
-    async function deploy(name: string, ...flags: string[]) {
-      await setPolicy(name);
+    async function create(name: string, ...flags: string[]) {
       const before = broker.calls("Subscribe");
       const { stdout, stderr } = await subscriptions("create", name, "--json", ...flags);
       return { created: JSON.parse(stdout).created, connects: broker.calls("Subscribe") - before, stderr };
     }
+    const deploy = (name: string, ...flags: string[]) => setPolicy(name).then(() => create(name, ...flags));
     const publish = (...values: string[]) => Promise.all(values.map((text) => broker.publish(topic, text)));
     const read = async (subscription: string, count: number) =>
       (await texts(await fixture.danube.subscribe({ topic, subscription }), count)).sort();
-    return { ...fixture, setPolicy, deploy, publish, read };
+    return { ...fixture, setPolicy, create, deploy, publish, read };
   }
 
   test.each(["", "team/"])("can be repeated, and can add a subscription (%sbilling)", async (prefix) => {
@@ -43,13 +43,42 @@ describe.each(["0.15", "0.17", "0.19"] as const)("the deployment recipe on Danub
   });
 
   test.each(["billing", "team/billing"])("does not connect to the key-shared backlog of %s", async (name) => {
-    const { broker, deploy, publish } = await start();
+    const { broker, create, deploy, publish } = await start();
     expect(await deploy(name, "--type", "key-shared")).toMatchObject({ created: true });
     await publish("a", "b");
     await broker.restart(0);
-    const { connects, stderr } = await deploy(name, "--type", "key-shared");
+    const { connects, stderr } = await create(name, "--type", "key-shared");
     expect(connects).toBe(0);
-    expect(stderr).toMatch(name.includes("/") ? /slash/ : generation === "0.15" ? /^$/ : /reports no cursor/);
+    expect(stderr).toMatch(name.includes("/") || generation === "0.15" ? /^$/ : /reports no cursor/);
+  });
+
+  test.each([
+    ["shared", /^$/],
+    ["exclusive", /cannot confirm.*slash/],
+  ])("does not connect to a restarted %s subscription with a slash", async (type, warning) => {
+    const { broker, create, deploy, publish } = await start();
+    expect(await deploy("team/billing", "--type", type)).toEqual({ created: true, connects: 2, stderr: "" });
+    await publish("a", "b");
+    expect(await create("team/billing", "--type", type)).toEqual({ created: false, connects: 0, stderr: "" });
+    await broker.restart(0);
+    const result = await create("team/billing", "--type", type);
+    expect(result).toEqual({ created: false, connects: 0, stderr: expect.stringMatching(warning) });
+  });
+
+  test("leaves a live exclusive subscription with a slash alone if --type is omitted", async () => {
+    const { create } = await start();
+    await create("team/billing", "--type", "exclusive");
+    expect(await create("team/billing")).toEqual({ created: false, connects: 0, stderr: "" });
+  });
+
+  test("keeps a producer from connecting to a restarted subscription with a slash", async () => {
+    const { broker, danube, admin, create, publish } = await start();
+    await create("team/billing");
+    await publish("a", "b");
+    await broker.restart(0);
+    const before = broker.calls("Subscribe");
+    await danube.createProducer({ topic, admin, subscriptions: [{ name: "team/billing" }] });
+    expect(broker.calls("Subscribe")).toBe(before);
   });
 
   test("lets a producer create subscriptions with a slash that have only a policy", async () => {
