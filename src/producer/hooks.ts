@@ -1,3 +1,4 @@
+import type { Cluster } from "../cluster/cluster.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 
 /** Describes one attempt to send a message to a broker. */
@@ -55,8 +56,11 @@ export interface PrefetchedSubscriptions {
   readonly hasAdminApi: boolean;
 }
 
-/** Checks to run before the first message to a partition, by partition name. They never reject. */
-export type FirstSendChecks = ReadonlyMap<string, () => Promise<void>>;
+/** Precedes the first message to a partition. In a Worker, any request may run it with its own cluster. Never rejects. */
+export type FirstSendCheck = (cluster: Cluster) => Promise<void>;
+
+/** The checks by partition name. */
+export type FirstSendChecks = ReadonlyMap<string, FirstSendCheck>;
 
 /** A subscription that the client has created before an internal producer, and that a restored topic needs again. */
 export interface InternalSubscription {

@@ -41,7 +41,7 @@ const adminTimeoutFraction = 0.6;
 export function createPresenceQueries(
   cluster: Cluster,
   { subscriptions = [], admin, createTimeoutMs }: ResolvedProducerOptions,
-  { hasAdminApi }: PrefetchedSubscriptions,
+  { hasAdminApi }: Pick<PrefetchedSubscriptions, "hasAdminApi">,
 ): PresenceQueries {
   const lock = createKeyedLock();
   const timeoutMs = optionalTimeoutMs(createTimeoutMs);

@@ -1,17 +1,14 @@
 import { directTarget } from "../../cluster/connections/connection-pool.ts";
 import { recover } from "../../cluster/errors/recovery.ts";
 import { findLayout } from "../../cluster/operations/find-layout.ts";
-import { findSettledOwner } from "../../cluster/operations/owner-retry.ts";
 import { brokerTopicNames, partitionName } from "../../cluster/topics/partition-layout.ts";
 import { maxLockMs } from "../../cluster/topics/topic-creations.ts";
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
-import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import type { FirstSendChecks, ProducedTopic } from "../../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
-import { slashAdvice } from "../../protocol/slash-names.ts";
 import { isLoaded, noSubscription, probeSubscription } from "../../protocol/subscription-probe.ts";
 import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { classifyConsumerError } from "../errors.ts";
@@ -19,6 +16,7 @@ import type { SubscribeOptions } from "../options.ts";
 import type { Subscribe } from "../subscription.ts";
 import { createSubscription, evictionWaitMs } from "./create-subscription.ts";
 import { createPresenceQueries } from "./subscription-presence.ts";
+import { createFirstSendCheck, createSubscriptionWait, warnOfMissing } from "./subscription-wait.ts";
 
 // Implements the `subscriptions` option of `createProducer`.
 
@@ -35,11 +33,6 @@ export function noRetentionError(subscription: string): DanubeError {
   return new DanubeError("UNSUPPORTED", message);
 }
 
-/** How long to wait for another producer that has just created the topic to create its subscriptions. */
-const otherProducerWaitMs = 2_000;
-/** On a distant link, that producer also needs these round trips, which extend the wait up to twice its length. */
-const otherProducerRoundTrips = 6;
-const pollMs = 100;
 const holdPollMs = 20;
 /** How long to wait for another setup's consumer to leave a subscription that it has created. */
 const disconnectWaitMs = 1_000;
@@ -86,10 +79,10 @@ export async function createMissingSubscriptions(
     const message = "Danube versions before 0.5 do not retain messages for a subscription without a consumer";
     throw new DanubeError("UNSUPPORTED", message);
   }
-  const { exists, loadState } = createPresenceQueries(cluster, options, prefetched);
+  const queries = createPresenceQueries(cluster, options, prefetched);
+  const { exists, loadState } = queries;
+  const { settle, waitUntilLoaded } = createSubscriptionWait(cluster, queries, startedAt);
   const watch = cluster.retries.watch(topic);
-  const warn = (spec: ProducerSubscription) =>
-    cluster.events.warn("SUBSCRIPTION_MISSING", formatMissingWarning(options, spec));
   /** The subscriptions to verify before the first message, by partition name. */
   const deferred = new Map<string, ProducerSubscription[]>();
 
@@ -124,33 +117,8 @@ export async function createMissingSubscriptions(
     if (await isMissingAfterGrow(name, spec)) {
       return true;
     }
-    warn(spec);
+    warnOfMissing(cluster, options, spec);
     return false;
-  }
-
-  /** Takes an absent subscription as a sign of a new topic. Returns whether the owner had to be looked up again. */
-  async function settle(name: string, signal: AbortSignal): Promise<boolean> {
-    cluster.newTopics.suspect(name, startedAt);
-    if (!cluster.newTopics.mayChangeOwner(name)) {
-      cluster.settleAndCheckOwners(name);
-      return false;
-    }
-    // The next query repeats a failed lookup.
-    await findSettledOwner(cluster, name, signal).catch(() => {});
-    return true;
-  }
-
-  async function waitUntilLoaded(name: string, spec: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
-    const queriedAt = now();
-    let state = await loadState(name, spec.name, signal);
-    const roundTripMs = now() - queriedAt;
-    const waitMs = otherProducerWaitMs + Math.min(otherProducerWaitMs, otherProducerRoundTrips * roundTripMs);
-    while (state === "absent" && now() < startedAt + waitMs) {
-      await Promise.all([settle(name, signal), cluster.waits.until(name, now() + pollMs, signal, roundTripMs)]);
-      state = await loadState(name, spec.name, signal);
-    }
-    // A topic's lock is only held for long by a call that waits for a loaded subscription.
-    return isLoaded(state) || state === "unknown";
   }
 
   /**
@@ -212,29 +180,8 @@ export async function createMissingSubscriptions(
       .finally(hold);
   }
 
-  async function verify(name: string, specs: readonly ProducerSubscription[]): Promise<void> {
-    // `closing` does not end the check, because a closing producer still sends its messages.
-    const limit = timeLimit(2 * otherProducerWaitMs + cluster.attemptTimeoutMs, cluster.closed);
-    const check = async (spec: ProducerSubscription) => (await waitUntilLoaded(name, spec, limit.signal)) || warn(spec);
-    // If the owner is unavailable, the send reports it.
-    await Promise.allSettled(specs.map(check));
-    limit.end();
-  }
-
   await Promise.all(subscriptions.map(prepare)).finally(watch.stop);
-  return new Map([...deferred].map(([name, specs]) => [name, () => verify(name, specs)]));
-}
-
-function formatMissingWarning(
-  { topic, admin }: ResolvedProducerOptions,
-  { name: subscription, type = "shared" }: ProducerSubscription,
-): string {
-  if (admin && type === "exclusive" && subscription.includes("/")) {
-    return `cannot verify that subscription ${subscription} exists on ${topic}: ${slashAdvice}`;
-  }
-  const command = `danube subscriptions create ${topic} ${subscription}${type === "shared" ? "" : ` --type ${type}`}`;
-  const alternative = admin ? "" : ' or pass "admin" to createProducer()';
-  return `cannot verify that subscription ${subscription} exists on the existing topic ${topic}; no messages are retained for a missing subscription; to create the subscription, run \`${command}\`${alternative}`;
+  return new Map([...deferred].map(([name, specs]) => [name, createFirstSendCheck(options, name, specs, startedAt)]));
 }
 
 /** Ignores `EXCLUSIVE_CONSUMER`: another consumer is already connected, so the subscription exists. */

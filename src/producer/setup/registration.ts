@@ -26,6 +26,7 @@ import { now } from "../../lib/time.ts";
 import type { Dispatch, ReliableDispatch } from "../../protocol/dispatch.ts";
 import type { Codec } from "../../schema/encode.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
+import type { FirstSendCheck } from "../hooks.ts";
 import type { MessageAddress } from "../message-encoder.ts";
 import type { Access } from "./access.ts";
 import type { CreateProducerCall } from "./create-call.ts";
@@ -56,6 +57,8 @@ export interface TopicProducerState {
   onTimeout?: (() => void) | undefined;
   /** Set from when the topic is found missing until it is restored. All partitions have the same object. */
   absence?: TopicAbsence | undefined;
+  /** Holds messages back until it has finished once. */
+  firstSendCheck?: FirstSendCheck | undefined;
   /** Set if the topic was recreated without this partition. */
   isRemoved?: boolean;
 }
@@ -120,8 +123,8 @@ export class TopicProducer {
   #singleFlight: SingleFlight<"attach", BrokerProducer> | undefined;
   #currentError: DanubeError | undefined;
   #failedAt = 0;
-  /** Starts or joins the check that precedes the first message. Unset once the check has finished. */
-  #firstSendCheck: (() => Promise<void>) | undefined;
+  /** This client's run of `state.firstSendCheck`. A Worker must not await that of another request. */
+  #checking: Promise<void> | undefined;
 
   constructor(cluster: Cluster, createOnBroker: CreateProducerCall, options: TopicProducerOptions) {
     const { topic, name, defaultDispatch } = options;
@@ -141,13 +144,15 @@ export class TopicProducer {
 
   /** Returns the producer on the owner, if one is believed to exist and messages may be sent to it. */
   current(): BrokerProducer | undefined {
-    return this.#firstSendCheck ? undefined : this.state.current;
+    return this.state.firstSendCheck ? undefined : this.state.current;
   }
 
   /** Returns the producer, creating it if needed. Retries until it succeeds, fails permanently, or `signal` aborts. */
   async get(signal: AbortSignal): Promise<BrokerProducer> {
-    if (this.#firstSendCheck) {
-      await unlessAborted(this.#firstSendCheck(), signal);
+    if (this.state.firstSendCheck) {
+      // The check outlives a message that times out, so that short timeouts cannot restart it forever.
+      this.#checking ??= this.#runCheck(this.state.firstSendCheck);
+      await unlessAborted(this.#checking, signal);
     }
     try {
       if (this.state.current) {
@@ -160,17 +165,13 @@ export class TopicProducer {
     }
   }
 
-  /** Runs `check` once, when the first message is sent, and holds messages back until it has finished. */
-  checkBeforeFirstSend(check: () => Promise<void>): void {
-    let pending: Promise<void> | undefined;
-    this.#firstSendCheck = () => {
-      // The check outlives a message that times out, so that short timeouts cannot restart it forever.
-      pending ??= check().then(() => {
-        this.followOwner();
-        this.#firstSendCheck = undefined;
-      });
-      return pending;
-    };
+  #runCheck(check: FirstSendCheck): Promise<void> {
+    const checking = check(this.#cluster).then(() => {
+      this.followOwner();
+      this.state.firstSendCheck = undefined;
+    });
+    this.#cluster.waitUntil?.(checking);
+    return checking;
   }
 
   /** Invalidates `producer`, because it no longer exists or the topic has moved. */
@@ -204,7 +205,7 @@ export class TopicProducer {
   markMissing(absence: TopicAbsence): void {
     this.state.absence = absence;
     this.state.current = undefined;
-    this.#firstSendCheck = undefined;
+    this.state.firstSendCheck = undefined;
     this.state.onChange?.();
   }
 

@@ -135,3 +135,26 @@ scenario("a producer with create: false adopts a recreated topic after one faile
   }
   expect(failed).toBe(1);
 });
+
+scenario.each([0, 200, 400, 600, 800])(
+  "every request waits for the subscriptions that another client is creating (%i ms after the topic is loaded)",
+  async (sim, lateMs) => {
+    const { cluster, danube } = await setUp(sim, { brokers: 3, generation: "0.15" });
+    const options = { topic, partitions: 3, subscriptions };
+    const worker = sim.startWorker({ rttMs: 2 });
+    const client = worker.connect({ brokers: cluster.urls });
+    const creating = danube.createProducer(options);
+    await sim.until(() => cluster.topics().filter(({ servedBy }) => servedBy.length > 0).length === 3);
+    const publish = async (text: string, i: number) => {
+      await sim.sleep(lateMs + 50 * i);
+      await worker.request(async () => (await client.createProducer(options)).send(text));
+    };
+    await Promise.all([creating, ...numberedTexts(9).map(publish)]);
+
+    const received: string[] = [];
+    void (await danube.subscribe({ topic, subscription: "billing" })).run(({ text }) => received.push(text()));
+    await sim.sleep(5_000);
+    expect(received.sort()).toEqual(numberedTexts(9));
+    expect(worker.events.filter(({ type }) => type === "warning")).toEqual([]);
+  },
+);

@@ -1,0 +1,92 @@
+import type { Cluster } from "../../cluster/cluster.ts";
+import { findSettledOwner } from "../../cluster/operations/owner-retry.ts";
+import { now } from "../../lib/time.ts";
+import { timeLimit } from "../../lib/timeout.ts";
+import type { FirstSendCheck } from "../../producer/hooks.ts";
+import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
+import { slashAdvice } from "../../protocol/slash-names.ts";
+import { isLoaded } from "../../protocol/subscription-probe.ts";
+import { createPresenceQueries, type PresenceQueries } from "./subscription-presence.ts";
+
+/** Waits for the subscriptions that another client may be creating in the topic or partition `name`. */
+interface SubscriptionWait {
+  /** Takes an absent subscription as a sign of a new topic. Returns whether the owner had to be looked up again. */
+  settle(name: string, signal: AbortSignal): Promise<boolean>;
+  /** Resolves with `false` if the subscription is still absent at the end of the wait. */
+  waitUntilLoaded(name: string, spec: ProducerSubscription, signal: AbortSignal): Promise<boolean>;
+}
+
+/** How long to wait for another producer that has just created the topic to create its subscriptions. */
+const otherProducerWaitMs = 2_000;
+/** On a distant link, that producer also needs these round trips, which extend the wait up to twice its length. */
+const otherProducerRoundTrips = 6;
+const pollMs = 100;
+
+/** @param startedAt When the search for the subscriptions began, on the monotonic clock. All waits count from then. */
+export function createSubscriptionWait(
+  cluster: Cluster,
+  { loadState }: PresenceQueries,
+  startedAt: number,
+): SubscriptionWait {
+  async function settle(name: string, signal: AbortSignal): Promise<boolean> {
+    cluster.newTopics.suspect(name, startedAt);
+    if (!cluster.newTopics.mayChangeOwner(name)) {
+      cluster.settleAndCheckOwners(name);
+      return false;
+    }
+    // The next query repeats a failed lookup.
+    await findSettledOwner(cluster, name, signal).catch(() => {});
+    return true;
+  }
+
+  async function waitUntilLoaded(name: string, spec: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
+    const queriedAt = now();
+    let state = await loadState(name, spec.name, signal);
+    const roundTripMs = now() - queriedAt;
+    const waitMs = otherProducerWaitMs + Math.min(otherProducerWaitMs, otherProducerRoundTrips * roundTripMs);
+    while (state === "absent" && now() < startedAt + waitMs) {
+      await Promise.all([settle(name, signal), cluster.waits.until(name, now() + pollMs, signal, roundTripMs)]);
+      state = await loadState(name, spec.name, signal);
+    }
+    // A topic's lock is only held for long by a call that waits for a loaded subscription.
+    return isLoaded(state) || state === "unknown";
+  }
+
+  return { settle, waitUntilLoaded };
+}
+
+/** Returns a check that waits for `specs` in the partition `name`, and warns of those that stay absent. */
+export function createFirstSendCheck(
+  options: ResolvedProducerOptions,
+  name: string,
+  specs: readonly ProducerSubscription[],
+  startedAt: number,
+): FirstSendCheck {
+  return async (cluster) => {
+    const queries = createPresenceQueries(cluster, options, { hasAdminApi: false });
+    const { waitUntilLoaded } = createSubscriptionWait(cluster, queries, startedAt);
+    // `closing` does not end the check, because a closing producer still sends its messages.
+    const limit = timeLimit(2 * otherProducerWaitMs + cluster.attemptTimeoutMs, cluster.closed);
+    const check = async (spec: ProducerSubscription) =>
+      (await waitUntilLoaded(name, spec, limit.signal)) || warnOfMissing(cluster, options, spec);
+    // If the owner is unavailable, the send reports it.
+    await Promise.allSettled(specs.map(check));
+    limit.end();
+  };
+}
+
+export function warnOfMissing({ events }: Cluster, options: ResolvedProducerOptions, spec: ProducerSubscription): void {
+  events.warn("SUBSCRIPTION_MISSING", formatMissingWarning(options, spec));
+}
+
+function formatMissingWarning(
+  { topic, admin }: ResolvedProducerOptions,
+  { name: subscription, type = "shared" }: ProducerSubscription,
+): string {
+  if (admin && type === "exclusive" && subscription.includes("/")) {
+    return `cannot verify that subscription ${subscription} exists on ${topic}: ${slashAdvice}`;
+  }
+  const command = `danube subscriptions create ${topic} ${subscription}${type === "shared" ? "" : ` --type ${type}`}`;
+  const alternative = admin ? "" : ' or pass "admin" to createProducer()';
+  return `cannot verify that subscription ${subscription} exists on the existing topic ${topic}; no messages are retained for a missing subscription; to create the subscription, run \`${command}\`${alternative}`;
+}
