@@ -182,9 +182,11 @@ function createStateStore(
           ? deserializeProducer(record, partitionName(topic, i), `${name}-${i}`, schema)
           : deserializeProducer(record, topic, name, schema);
       const producer = { ...restored, isDispatchConfirmed: isDispatchTrusted && restored.isDispatchConfirmed };
+      const failover = failoverRecordOf(failovers, producer.address.topic, producer.address.producerName);
+      // A setup that replaces this entry must still recognize a failover.
+      failover.producerId ??= producer.producerId;
       // The store may not have the replacement of a lost producer yet.
-      const { lostProducerId } = failoverRecordOf(failovers, producer.address.topic, producer.address.producerName);
-      const isLost = record[6] === true || producer.producerId === lostProducerId;
+      const isLost = record[6] === true || producer.producerId === failover.lostProducerId;
       return { current: isLost ? undefined : producer, last: producer, dispatch };
     });
     return { partitions, producers };

@@ -171,7 +171,7 @@ async function canResume(
   signal: AbortSignal,
 ): Promise<boolean> {
   if (!subscriptions?.length) {
-    return producers.some(({ current }) => current);
+    return true;
   }
   // A topic without an owner may have been deleted. The search for its subscriptions needs the same lookups.
   const owners = await prefetchOwners(cluster, brokerTopicNames(topic, partitions), signal);

@@ -72,20 +72,28 @@ scenario.each([5, 500_000])("a Worker does not reload a dead cache entry (%i-byt
   expect(cluster.messages(topic)).toHaveLength(3);
 });
 
-scenario("a client per request stops using the cache entry of a hung broker", async (sim) => {
-  const { cluster } = await setUp(sim, clusterOptions);
-  const worker = sim.startWorker();
-  const cache = worker.modules.cacheIn(createStore());
-  const publish = () =>
-    worker.request(async () => {
-      await using danube = worker.connect({ brokers: cluster.urls, cache });
-      await worker.modules.lazyProducer(danube, { topic }).send("order", { timeoutMs: 2_000 });
-    });
-  await recovers(sim, publish);
-  cluster.suspend(ownerOf(cluster, topic));
-  await recovers(sim, publish);
-  expect(cluster.messages(topic)).toHaveLength(2);
-});
+scenario.each([
+  [0, 2_000],
+  [1, 1_500],
+])(
+  "a client per request stops using the cache entry of hung broker %i (timeout: %i ms)",
+  async (sim, owner, timeoutMs) => {
+    const { cluster } = await setUp(sim, clusterOptions);
+    await cluster.createTopic(topic);
+    await cluster.moveTopic(topic, owner);
+    const worker = sim.startWorker();
+    const cache = worker.modules.cacheIn(createStore());
+    const publish = () =>
+      worker.request(async () => {
+        await using danube = worker.connect({ brokers: cluster.urls, cache });
+        await worker.modules.lazyProducer(danube, { topic }).send("order", { timeoutMs });
+      });
+    await recovers(sim, publish);
+    cluster.suspend(ownerOf(cluster, topic));
+    await recovers(sim, publish);
+    expect(cluster.messages(topic)).toHaveLength(2);
+  },
+);
 
 scenario.each(["isolate", "request"])(
   "a client per %s keeps using the other partitions until the failover",
@@ -119,3 +127,21 @@ scenario("canceling a backlog that is advancing does not change the cache", asyn
   await Promise.allSettled(Array.from({ length: 200 }, () => send("order", { signal })));
   expect(writes).toBe(1);
 });
+
+// Without `subscriptions`, a cached producer needs no broker until its first send.
+scenario.each([{ createTimeoutMs: 100 }, { subscriptions: [{ name: "billing" }] }])(
+  "a marked cache entry keeps the failover hold: %j",
+  async (sim, options) => {
+    const { cluster, app } = await setUp(sim, clusterOptions);
+    const cache = app.modules.cacheIn(createStore());
+    const first = await app.connect({ cache }).createProducer({ topic, ...options, createTimeoutMs: 10_000 });
+    const owner = ownerOf(cluster, topic);
+    cluster.suspend(owner);
+    await expect(first.send("unanswered", { timeoutMs: 1_000 })).rejects.toMatchObject({ code: "TIMEOUT" });
+    await cluster.kill(owner);
+    const { send } = await app.connect({ cache }).createProducer({ topic, ...options });
+    await send("order");
+    const foundAt = app.events.findLast(({ type }) => type === "owner-found")?.at ?? Number.NaN;
+    expect(sim.now() - foundAt).toBeGreaterThanOrEqual(2_990);
+  },
+);
