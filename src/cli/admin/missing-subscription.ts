@@ -7,7 +7,7 @@ import { DanubeError } from "../../errors.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { confirmSlashName, slashAdvice } from "../../protocol/slash-names.ts";
 import { isLoaded, type SubscriptionState } from "../../protocol/subscription-probe.ts";
-import type { SubscriptionType } from "../../protocol/subscription-type.ts";
+import { isSingleConsumer, type SubscriptionType } from "../../protocol/subscription-type.ts";
 import { selectTransport } from "../../transport/select-transport.ts";
 import { nodeTransports } from "../../transport/tables/node.ts";
 import { type ConnectionValues, resolveConnectOptions } from "../connection.ts";
@@ -49,13 +49,13 @@ export async function findPartitionsToCreate(
   const states = doubtful.length > 0 ? await probe(values, doubtful, subscription) : [];
   // After a restart, a subscription with a backlog is absent too, and a key-shared consumer loses what it receives. With
   // a slash, only an exclusive one is still in doubt. Its cursor is hidden, and would skip messages if the log is shorter.
-  const riskyType = hasSlash ? "exclusive" : "key-shared";
+  const isRiskyType = hasSlash ? isSingleConsumer(type) : type === "key-shared";
   for (const [i, { name, mayHaveMessages }] of doubtful.entries()) {
     const state = states[i] as SubscriptionState;
     if (isLoaded(state)) {
       continue;
     }
-    const isRisky = state === "absent" ? mayHaveMessages && type === riskyType : mayHaveMessages || hasSlash;
+    const isRisky = state === "absent" ? mayHaveMessages && isRiskyType : mayHaveMessages || hasSlash;
     if (isRisky) {
       printError(`danube: ${describeDoubt(name, subscription)}`);
     } else {

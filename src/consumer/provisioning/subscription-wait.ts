@@ -6,6 +6,7 @@ import type { FirstSendCheck } from "../../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
 import { slashAdvice } from "../../protocol/slash-names.ts";
 import { isLoaded } from "../../protocol/subscription-probe.ts";
+import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { createPresenceQueries, type PresenceQueries } from "./subscription-presence.ts";
 
 /** Waits for the subscriptions that another client may be creating in the topic or partition `name`. */
@@ -83,7 +84,7 @@ function formatMissingWarning(
   { topic, admin }: ResolvedProducerOptions,
   { name: subscription, type = "shared" }: ProducerSubscription,
 ): string {
-  if (admin && type === "exclusive" && subscription.includes("/")) {
+  if (admin && isSingleConsumer(type) && subscription.includes("/")) {
     return `cannot verify that subscription ${subscription} exists on ${topic}: ${slashAdvice}`;
   }
   const command = `danube subscriptions create ${topic} ${subscription}${type === "shared" ? "" : ` --type ${type}`}`;

@@ -55,6 +55,7 @@ describe.each(["0.15", "0.17", "0.19"] as const)("the deployment recipe on Danub
   test.each([
     ["shared", /^$/],
     ["exclusive", /cannot confirm.*slash/],
+    ["failover", /cannot confirm.*slash/],
   ])("does not connect to a restarted %s subscription with a slash", async (type, warning) => {
     const { broker, create, deploy, publish } = await start();
     expect(await deploy("team/billing", "--type", type)).toEqual({ created: true, connects: 2, stderr: "" });
