@@ -56,8 +56,13 @@ export interface PrefetchedSubscriptions {
   readonly hasAdminApi: boolean;
 }
 
-/** Precedes the first message to a partition. In a Worker, any request may run it with its own cluster. Never rejects. */
-export type FirstSendCheck = (cluster: Cluster) => Promise<void>;
+/** Precedes the first message to a partition. */
+export interface FirstSendCheck {
+  /** In a Worker, each request passes its own cluster. Never rejects. */
+  run(cluster: Cluster): Promise<void>;
+  /** Whether another client may still be creating the subscriptions. Otherwise the check can only warn. */
+  mayPreventLoss(): boolean;
+}
 
 /** The checks by partition name. */
 export type FirstSendChecks = ReadonlyMap<string, FirstSendCheck>;

@@ -16,7 +16,7 @@ import type { SubscribeOptions } from "../options.ts";
 import type { Subscribe } from "../subscription.ts";
 import { createSubscription, evictionWaitMs } from "./create-subscription.ts";
 import { createPresenceQueries } from "./subscription-presence.ts";
-import { createFirstSendCheck, createSubscriptionWait, warnOfMissing } from "./subscription-wait.ts";
+import { createFirstSendChecks, createSubscriptionWait, warnOfMissing } from "./subscription-wait.ts";
 
 // Implements the `subscriptions` option of `createProducer`.
 
@@ -181,7 +181,7 @@ export async function createMissingSubscriptions(
   }
 
   await Promise.all(subscriptions.map(prepare)).finally(watch.stop);
-  return new Map([...deferred].map(([name, specs]) => [name, createFirstSendCheck(options, name, specs, startedAt)]));
+  return createFirstSendChecks(options, deferred, startedAt);
 }
 
 /** Ignores `EXCLUSIVE_CONSUMER`: another consumer is already connected, so the subscription exists. */

@@ -2,7 +2,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { findSettledOwner } from "../../cluster/operations/owner-retry.ts";
 import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
-import type { FirstSendCheck } from "../../producer/hooks.ts";
+import type { FirstSendChecks } from "../../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../../producer/options.ts";
 import { slashAdvice } from "../../protocol/slash-names.ts";
 import { isLoaded } from "../../protocol/subscription-probe.ts";
@@ -56,24 +56,33 @@ export function createSubscriptionWait(
   return { settle, waitUntilLoaded };
 }
 
-/** Returns a check that waits for `specs` in the partition `name`, and warns of those that stay absent. */
-export function createFirstSendCheck(
+/** Returns checks that wait for each partition's `deferred` subscriptions, and warn of those that stay absent. */
+export function createFirstSendChecks(
   options: ResolvedProducerOptions,
-  name: string,
-  specs: readonly ProducerSubscription[],
+  deferred: ReadonlyMap<string, readonly ProducerSubscription[]>,
   startedAt: number,
-): FirstSendCheck {
-  return async (cluster) => {
+): FirstSendChecks {
+  const maxWaitMs = 2 * otherProducerWaitMs;
+  /** Whether a check has finished without a sign of a new topic. A creator subscribes to all partitions at once. */
+  let isEstablished = false;
+  const mayPreventLoss = () => !isEstablished && now() < startedAt + maxWaitMs;
+
+  async function verify(cluster: Cluster, name: string, specs: readonly ProducerSubscription[]): Promise<void> {
     const queries = createPresenceQueries(cluster, options, { hasAdminApi: false });
     const { waitUntilLoaded } = createSubscriptionWait(cluster, queries, startedAt);
     // `closing` does not end the check, because a closing producer still sends its messages.
-    const limit = timeLimit(2 * otherProducerWaitMs + cluster.attemptTimeoutMs, cluster.closed);
+    const limit = timeLimit(maxWaitMs + cluster.attemptTimeoutMs, cluster.closed);
     const check = async (spec: ProducerSubscription) =>
       (await waitUntilLoaded(name, spec, limit.signal)) || warnOfMissing(cluster, options, spec);
     // If the owner is unavailable, the send reports it.
     await Promise.allSettled(specs.map(check));
     limit.end();
-  };
+    isEstablished ||= !cluster.newTopics.has(name);
+  }
+
+  return new Map(
+    [...deferred].map(([name, specs]) => [name, { run: (cluster) => verify(cluster, name, specs), mayPreventLoss }]),
+  );
 }
 
 export function warnOfMissing({ events }: Cluster, options: ResolvedProducerOptions, spec: ProducerSubscription): void {

@@ -57,7 +57,7 @@ export interface TopicProducerState {
   onTimeout?: (() => void) | undefined;
   /** Set from when the topic is found missing until it is restored. All partitions have the same object. */
   absence?: TopicAbsence | undefined;
-  /** Holds messages back until it has finished once. */
+  /** Set until the check has finished in any request. */
   firstSendCheck?: FirstSendCheck | undefined;
   /** Set if the topic was recreated without this partition. */
   isRemoved?: boolean;
@@ -123,8 +123,8 @@ export class TopicProducer {
   #singleFlight: SingleFlight<"attach", BrokerProducer> | undefined;
   #currentError: DanubeError | undefined;
   #failedAt = 0;
-  /** This client's run of `state.firstSendCheck`. A Worker must not await that of another request. */
-  #checking: Promise<void> | undefined;
+  /** Starts or joins the check that precedes the first message. Unset once the check has finished. */
+  #firstSendCheck: (() => Promise<void>) | undefined;
 
   constructor(cluster: Cluster, createOnBroker: CreateProducerCall, options: TopicProducerOptions) {
     const { topic, name, defaultDispatch } = options;
@@ -139,20 +139,22 @@ export class TopicProducer {
     if (this.state.last) {
       cluster.ownership.assume(this.state.last.owner);
     }
+    // A Worker's later requests repeat the check only while it can prevent a loss, because it costs several round trips.
+    if (this.state.firstSendCheck?.mayPreventLoss()) {
+      this.checkBeforeFirstSend(this.state.firstSendCheck);
+    }
     this.release = cluster.ownership.retain(topic);
   }
 
   /** Returns the producer on the owner, if one is believed to exist and messages may be sent to it. */
   current(): BrokerProducer | undefined {
-    return this.state.firstSendCheck ? undefined : this.state.current;
+    return this.#firstSendCheck ? undefined : this.state.current;
   }
 
   /** Returns the producer, creating it if needed. Retries until it succeeds, fails permanently, or `signal` aborts. */
   async get(signal: AbortSignal): Promise<BrokerProducer> {
-    if (this.state.firstSendCheck) {
-      // The check outlives a message that times out, so that short timeouts cannot restart it forever.
-      this.#checking ??= this.#runCheck(this.state.firstSendCheck);
-      await unlessAborted(this.#checking, signal);
+    if (this.#firstSendCheck) {
+      await unlessAborted(this.#firstSendCheck(), signal);
     }
     try {
       if (this.state.current) {
@@ -165,13 +167,19 @@ export class TopicProducer {
     }
   }
 
-  #runCheck(check: FirstSendCheck): Promise<void> {
-    const checking = check(this.#cluster).then(() => {
-      this.followOwner();
-      this.state.firstSendCheck = undefined;
-    });
-    this.#cluster.waitUntil?.(checking);
-    return checking;
+  /** Runs `check` once, when the first message is sent, and holds messages back until it has finished. */
+  checkBeforeFirstSend(check: FirstSendCheck): void {
+    this.state.firstSendCheck = check;
+    let pending: Promise<void> | undefined;
+    this.#firstSendCheck = () => {
+      // The check outlives a message that times out, so that short timeouts cannot restart it forever.
+      pending ??= check.run(this.#cluster).then(() => {
+        this.followOwner();
+        this.#firstSendCheck = undefined;
+        this.state.firstSendCheck = undefined;
+      });
+      return pending;
+    };
   }
 
   /** Invalidates `producer`, because it no longer exists or the topic has moved. */
@@ -205,6 +213,7 @@ export class TopicProducer {
   markMissing(absence: TopicAbsence): void {
     this.state.absence = absence;
     this.state.current = undefined;
+    this.#firstSendCheck = undefined;
     this.state.firstSendCheck = undefined;
     this.state.onChange?.();
   }

@@ -158,3 +158,17 @@ scenario.each([0, 200, 400, 600, 800])(
     expect(worker.events.filter(({ type }) => type === "warning")).toEqual([]);
   },
 );
+
+scenario.each(["a send", "4 s"])("after %s, a request needs one call for an unused partition", async (sim, after) => {
+  const { cluster, danube } = await setUp(sim, { brokers: 3, generation: "0.15" });
+  const options = { topic, partitions: 3, subscriptions };
+  await danube.createProducer(options);
+  const worker = sim.startWorker();
+  const client = worker.connect({ brokers: cluster.urls });
+  const { send } = await worker.request(() => client.createProducer(options));
+  await (after === "a send" ? worker.request(() => send("first")) : sim.sleep(4_000));
+  const queries = () => cluster.calls("TopicLookup") + cluster.calls("Nack");
+  const before = queries();
+  await worker.request(() => send("order"));
+  expect(queries()).toBe(before);
+});
