@@ -165,7 +165,8 @@ scenario.each(["a send", "4 s"])("after %s, a request needs one call for an unus
   await danube.createProducer(options);
   const worker = sim.startWorker();
   const client = worker.connect({ brokers: cluster.urls });
-  const { send } = await worker.request(() => client.createProducer(options));
+  const producer = await worker.request(() => client.createProducer(options));
+  const send = producer?.send ?? expect.unreachable();
   await (after === "a send" ? worker.request(() => send("first")) : sim.sleep(4_000));
   const queries = () => cluster.calls("TopicLookup") + cluster.calls("Nack");
   const before = queries();
