@@ -1,6 +1,6 @@
 import { settleMs } from "../../../src/cluster/routing/new-topics.ts";
 import type { History, ProcessRecord, ScriptRun } from "./history.ts";
-import type { Analysis, Violation } from "./invariants/analysis.ts";
+import { type Analysis, seconds, type Violation } from "./invariants/analysis.ts";
 import { logOf, windowSize } from "./invariants/handling.ts";
 import { warningsOf } from "./invariants/health.ts";
 import { sampleMs } from "./monitor.ts";
@@ -253,6 +253,24 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
     services.some(
       (entry) => entry.subscription === subscription && isExclusive(entry.spec) && entry.processes.length > 1,
     ),
+
+  /**
+   * A broker restarts before any replica has found an added partition. They report only the partitions that they were
+   * reading. See "Loss reports" in docs/known-issues.md.
+   */
+  "added-partition-loss-is-unreported": ({ kind, subscription, message }, { services, history }) => {
+    const replicas = services.find((service) => service.subscription === subscription)?.processes ?? [];
+    const attachments = replicas.flatMap(({ events }) => events.filter((event) => event.type === "attached"));
+    return (
+      kind === "loss not reported" &&
+      history.losses.some(
+        ({ topic, at }) =>
+          message.endsWith(`${topic} to cursor-is-stored-late at ${seconds(at)}`) &&
+          attachments.some((event) => event.at < at) &&
+          !attachments.some((event) => event.at < at && event.topic === topic),
+      )
+    );
+  },
 
   /**
    * A replica that was replaced finishes a job after the broker has restarted with an empty log. Its acknowledgement
