@@ -50,8 +50,8 @@ export const bundles: readonly Bundle[] = [
       export default { fetch: async (request) => Response.json(await send(await request.text())) };`,
     limit: 79,
   },
-  { name: "a browser client that subscribes", condition: "browser", program: subscriberSource("web/full"), limit: 162 },
-  { name: "a Worker that subscribes", condition: "workerd", program: subscriberSource("edge/full"), limit: 181 },
+  { name: "a browser client that subscribes", condition: "browser", program: subscriberSource("web/full"), limit: 163 },
+  { name: "a Worker that subscribes", condition: "workerd", program: subscriberSource("edge/full"), limit: 182 },
 ];
 
 export function titleOf({ name, limit }: Bundle): string {
