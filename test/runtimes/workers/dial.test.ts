@@ -121,10 +121,9 @@ test('emits "close" without an error when the peer closes the connection', async
     "bytes bye",
     "close undefined",
   ]);
-  expect((await dial({ url: await listen((socket) => socket.destroy()), first: [9] })).words).toEqual([
-    "open",
-    "close undefined",
-  ]);
+  // Closing with unread bytes would reset the connection.
+  const url = await listen((socket) => socket.once("data", () => socket.destroy()));
+  expect((await dial({ url, first: [9] })).words).toEqual(["open", "close undefined"]);
 });
 
 test('emits "close" when the peer resets the connection', async () => {
