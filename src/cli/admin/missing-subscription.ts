@@ -40,7 +40,7 @@ export async function findPartitionsToCreate(
   const hasSlash = subscription.includes("/");
   const isListed = await Promise.all(names.map((name) => admin.subscriptions.exists(name, subscription)));
   const isConfirmed = await Promise.all(
-    names.map((name) => hasSlash && confirmSlashName(admin, name, subscription, type)),
+    names.map((name, i) => hasSlash && isListed[i] && confirmSlashName(admin, name, subscription, type)),
   );
   const listed = names.filter((_, i) => isListed[i] && !isConfirmed[i]);
   const missing = names.filter((_, i) => !isListed[i]);
