@@ -6,9 +6,11 @@ import { createFixture } from "../support/fixture.ts";
 import { stored } from "../support/released.ts";
 
 type StoredCache = { brokers: string[]; producers: ProducerOptions[]; entries: Record<string, string> };
-const { brokers, producers, entries } = stored<StoredCache>("a3eb78c", "cache.json");
+const unmarked = stored<StoredCache>("a3eb78c", "cache.json");
+const marked = stored<StoredCache>("e39e8c6a", "cache.json");
 
-test.each(producers)("creates a producer of $topic from the cache entry of a3eb78c without a call", async (options) => {
+/** Creates a producer from its stored entry, and checks that this takes no call. */
+async function resume({ brokers, entries }: StoredCache, options: ProducerOptions) {
   const { broker, client } = await createFixture({ generation: "0.15" });
   const calls: { name: string; message: unknown }[] = [];
   const record: Interceptor = (next) => (request) => {
@@ -28,10 +30,35 @@ test.each(producers)("creates a producer of $topic from the cache entry of a3eb7
   expect(calls).toEqual([]);
   expect(producer).toMatchObject({ partitions: options.partitions ?? 0, dispatch: options.dispatch ?? "non-reliable" });
 
-  // This broker does not know the stored producer ID, so the client recreates the producer after the first attempt.
-  const { partition = 0 } = await producer.send("hello");
   const [, entry = ""] = Object.entries(entries).find(([key]) => key.endsWith(options.topic)) ?? [];
-  const [, , , brokerAddr, producerId] = JSON.parse(entry)[4][partition];
-  const msgId = { brokerAddr, producerId: BigInt(producerId) };
-  expect(calls[0]).toMatchObject({ name: "SendMessage", message: { msgId } });
+  function storedSend(partition: number) {
+    const [, , , brokerAddr, producerId] = JSON.parse(entry)[4][partition];
+    return { name: "SendMessage", message: { msgId: { brokerAddr, producerId: BigInt(producerId) } } };
+  }
+  return { producer, calls, storedSend };
+}
+
+test.each(unmarked.producers)(
+  "creates a producer of $topic from the cache entry of a3eb78c without a call",
+  async (options) => {
+    const { producer, calls, storedSend } = await resume(unmarked, options);
+    // This broker does not know the stored producer ID, so the client recreates the producer after the first attempt.
+    const { partition = 0 } = await producer.send("hello");
+    expect(calls[0]).toMatchObject(storedSend(partition));
+  },
+);
+
+test.each(marked.producers)("does not send with the producer of $topic that e39e8c6a has marked", async (options) => {
+  const { producer, calls, storedSend } = await resume(marked, options);
+  await producer.send("hello");
+  const sends = calls.filter(({ name }) => name === "SendMessage");
+  expect(sends).toHaveLength(1);
+  expect(sends[0]).not.toMatchObject(storedSend(0));
+});
+
+test("sends with the stored producer of a partition that e39e8c6a has not marked", async () => {
+  const options = { ...(marked.producers[1] as ProducerOptions), route: () => 1 };
+  const { producer, calls, storedSend } = await resume(marked, options);
+  await producer.send("hello");
+  expect(calls[0]).toMatchObject(storedSend(1));
 });
