@@ -52,6 +52,28 @@ scenario.each([250, 256, 262, 268])(
   },
 );
 
+scenario("replicas that leave a quiet topic cause no warning 256 messages later", async (sim) => {
+  const { app, startReplica, burst } = await start(sim, { faults: ["lag-is-lost"] });
+  async function trickle(count: number): Promise<void> {
+    for (let i = 0; i < count; i++) {
+      await burst(1);
+      await sim.sleep(20);
+    }
+  }
+  const replicas = await Promise.all(Array.from({ length: 12 }, () => startReplica()));
+  await trickle(20);
+  while (replicas.length > 1) {
+    await replicas.pop()?.close();
+    await sim.sleep(150);
+    await trickle(replicas.length + 2);
+  }
+  for (const count of [0, 232, 8, 8, 8, 8]) {
+    await trickle(count);
+    await sim.sleep(4_000);
+  }
+  expect(app.warnings()).toEqual([]);
+});
+
 scenario.each([
   { faults: ["redelivery-waits-for-publish"], timeoutMs: 5_000, warnings: 1 },
   { faults: ["redelivery-waits-for-publish"], timeoutMs: 0, warnings: 0 },
