@@ -9,13 +9,18 @@ import { fetchStoredRange } from "./stored-log.ts";
 
 // Interprets responses of the admin API, which Danube 0.17 and later serve on the client port.
 
+/** Returns the name under which brokers list a subscription: without one leading slash, and truncated at the next. */
+export function listedNameOf(subscription: string): string {
+  return subscription.split("/")[subscription.startsWith("/") ? 1 : 0] as string;
+}
+
 /**
  * Whether a ListSubscriptions result contains the subscription. Returns `undefined` if the result is inconclusive,
  * because brokers truncate names at a slash. A listed subscription may have a cursor, or only a failure policy.
  */
 function isListed(listed: readonly string[], subscription: string): boolean | undefined {
-  const [prefix = ""] = subscription.split("/");
-  return listed.includes(prefix) && (prefix === subscription || undefined);
+  const listedName = listedNameOf(subscription);
+  return listed.includes(listedName) && (listedName === subscription || undefined);
 }
 
 /** The metadata that brokers have stored for a subscription. */

@@ -15,15 +15,15 @@ export function registerSubscriptions(
   const deduplicatesNames = hasFeature(clusterContext.version, "adminOnClientPort");
 
   /**
-   * Lists a topic's subscription names as real brokers do. Each name is truncated at its first slash. Before Danube
-   * 0.17, a name is also repeated for each metadata record of the subscription.
+   * Lists a topic's subscription names as real brokers do. Each name loses one leading slash, and is truncated at the
+   * next. Before Danube 0.17, a name is also repeated for each metadata record of the subscription.
    */
   function listSubscriptionNames(name: string): string[] {
     const record = metadata.topics.get(name);
     const fullNames = record
       ? [...record.policies.keys(), ...record.usedSubscriptions, ...record.storedCheckpoints]
       : [];
-    const names = fullNames.map((fullName) => fullName.replace(/\/.*/s, "")).sort();
+    const names = fullNames.map((fullName) => fullName.replace(/^\//, "").replace(/\/.*/s, "")).sort();
     return deduplicatesNames ? [...new Set(names)] : names;
   }
 

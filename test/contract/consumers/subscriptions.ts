@@ -180,4 +180,21 @@ export const subscriptionCases: Case[] = [
       equal(textsOf(await take(consumer, 1)), ["x"]);
     },
   },
+  {
+    name: "a subscription with a leading slash is listed under its first segment, and found by its full name",
+    needs: ["nack"],
+    needsAdmin: true,
+    async run({ connect, admin, topic }) {
+      const [danube, { subscriptions }] = [connect(), admin()];
+      const names = ["/team/billing", "/audit", "//twice"];
+      await danube.createProducer({ topic: topic(), subscriptions: names.map((name) => ({ name })) });
+      // Follower brokers see the subscriptions slightly later.
+      await new Promise((resolve) => setTimeout(resolve, 1_000));
+      equal((await subscriptions.list(topic())).sort(), ["", "audit", "team"]);
+      for (const name of names) {
+        ok(await subscriptions.exists(topic(), name), `${name} exists`);
+      }
+      equal(await subscriptions.exists(topic(), "/team/other"), false);
+    },
+  },
 ];

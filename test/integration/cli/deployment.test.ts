@@ -29,7 +29,7 @@ describe.each(["0.15", "0.17", "0.19"] as const)("the deployment recipe on Danub
     return { ...fixture, setPolicy, create, deploy, publish, read };
   }
 
-  test.each(["", "team/"])("can be repeated, and can add a subscription (%sbilling)", async (prefix) => {
+  test.each(["", "team/", "/team/"])("can be repeated, and can add a subscription (%sbilling)", async (prefix) => {
     const { broker, deploy, publish, read } = await start();
     expect(await deploy(`${prefix}billing`)).toEqual({ created: true, connects: 2, stderr: "" });
     await publish("a", "b");
@@ -42,15 +42,18 @@ describe.each(["0.15", "0.17", "0.19"] as const)("the deployment recipe on Danub
     expect(await read(`${prefix}audit`, 2)).toEqual(["c", "d"]);
   });
 
-  test.each(["billing", "team/billing"])("does not connect to the key-shared backlog of %s", async (name) => {
-    const { broker, create, deploy, publish } = await start();
-    expect(await deploy(name, "--type", "key-shared")).toMatchObject({ created: true });
-    await publish("a", "b");
-    await broker.restart(0);
-    const { connects, stderr } = await create(name, "--type", "key-shared");
-    expect(connects).toBe(0);
-    expect(stderr).toMatch(name.includes("/") || generation === "0.15" ? /^$/ : /reports no cursor/);
-  });
+  test.each(["billing", "team/billing", "/billing"])(
+    "does not connect to the key-shared backlog of %s",
+    async (name) => {
+      const { broker, create, deploy, publish } = await start();
+      expect(await deploy(name, "--type", "key-shared")).toMatchObject({ created: true });
+      await publish("a", "b");
+      await broker.restart(0);
+      const { connects, stderr } = await create(name, "--type", "key-shared");
+      expect(connects).toBe(0);
+      expect(stderr).toMatch(name.includes("/") || generation === "0.15" ? /^$/ : /reports no cursor/);
+    },
+  );
 
   test.each([
     ["shared", /^$/],

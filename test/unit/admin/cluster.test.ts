@@ -182,16 +182,16 @@ describe.each(deployments)("%s", (deployment) => {
     await producer.close();
   });
 
-  test("deletes a subscription whose name contains a slash", async () => {
+  test.each(["team/billing", "/team/billing"])("deletes a subscription named %s", async (name) => {
     for (const dispatch of ["reliable", "non-reliable"] as const) {
       const topic = fresh("slash");
       await admin.topics.create(topic, { dispatch });
-      await subscribeOnce(topic, "team/billing");
+      await subscribeOnce(topic, name);
       expect(await admin.subscriptions.list(topic)).toEqual(["team"]);
-      expect(await admin.subscriptions.unsubscribe(topic, "team/billing")).toBe(true);
+      expect(await admin.subscriptions.unsubscribe(topic, name)).toBe(true);
       // Follower brokers see the change slightly later.
       await expect.poll(() => admin.subscriptions.list(topic)).toEqual([]);
-      expect(await admin.subscriptions.unsubscribe(topic, "team/billing")).toBe(false);
+      expect(await admin.subscriptions.unsubscribe(topic, name)).toBe(false);
     }
   });
 
