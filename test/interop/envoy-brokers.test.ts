@@ -1,0 +1,85 @@
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createSecureServer, createServer, type ServerHttp2Stream } from "node:http2";
+import { expect, onTestFinished, test } from "vitest";
+import { freePort, type GrpcWebOptions, startGrpcWebEnvoy } from "../support/external-programs.ts";
+
+// Tests which broker examples/edge/envoy.yaml selects, and which certificates it accepts.
+
+const pem = (name: string) => readFileSync(`test/support/certs/${name}`, "utf8");
+const polling = { timeout: 30_000, interval: 100 };
+
+/** Starts a fake broker that responds with its port. */
+async function startFake(port: number, hasTls = false) {
+  const state = { isHung: false, healthChecks: 0 };
+  const server = hasTls ? createSecureServer({ cert: pem("server.pem"), key: pem("server.key") }) : createServer();
+  server.on("stream", (stream: ServerHttp2Stream, headers) => {
+    stream.on("error", () => {}).resume();
+    if (!state.isHung) {
+      state.healthChecks += headers[":path"] === "/" ? 1 : 0;
+      stream.respond({ "content-type": "application/grpc", "grpc-status": 0, "x-port": port }, { endStream: true });
+    }
+  });
+  await once(server.listen(port, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return state;
+}
+
+/** Returns a function that makes 12 calls on separate connections, and resolves with the ports that have responded. */
+async function startProxy(urls: string[], options?: GrpcWebOptions) {
+  const port = await freePort();
+  onTestFinished((await startGrpcWebEnvoy(port, urls, options)).end);
+  const call = (headers: object) =>
+    fetch(`http://127.0.0.1:${port}/danube.Discovery/TopicLookup`, {
+      method: "POST",
+      headers: { "content-type": "application/grpc-web+proto", ...headers },
+      body: new Uint8Array(5),
+      signal: AbortSignal.timeout(5_000),
+    }).then(
+      (response) => Number(response.headers.get("x-port")) || "rejected",
+      () => "no response",
+    );
+  return async (headers = {}) => [...new Set(await Promise.all(Array.from({ length: 12 }, () => call(headers))))];
+}
+
+/** In descending order, so that the first broker is first only in the list. */
+const threePorts = async () => [await freePort(), await freePort(), await freePort()].sort((a, b) => b - a);
+const urlOf = (port: number) => `http://localhost:${port}`;
+
+test("sends lookups to the first broker if Envoy has started before the brokers", async () => {
+  const ports = await threePorts();
+  const lookUp = await startProxy(ports.map(urlOf));
+  expect(await lookUp()).toEqual(["rejected"]);
+  await Promise.all(ports.map((port) => startFake(port)));
+  expect(await lookUp()).toEqual([ports[0]]);
+});
+
+test("sends lookups to the second broker while the first hangs, and for ten health checks afterwards", async () => {
+  const ports = await threePorts();
+  const first = await startFake(ports[0] as number);
+  await Promise.all(ports.slice(1).map((port) => startFake(port)));
+  const lookUp = await startProxy(ports.map(urlOf));
+  expect(await lookUp()).toEqual([ports[0]]);
+
+  first.isHung = true;
+  await expect.poll(lookUp, polling).toEqual([ports[1]]);
+
+  Object.assign(first, { isHung: false, healthChecks: 0 });
+  await expect.poll(lookUp, polling).toEqual([ports[0]]);
+  expect(first.healthChecks).toBeGreaterThanOrEqual(10);
+}, 70_000);
+
+test.each([
+  { brokerCa: "ca.pem", host: "localhost", isTrusted: true },
+  { brokerCa: "other-ca.pem", host: "localhost", isTrusted: false },
+  // The certificate has no such DNS name.
+  { brokerCa: "ca.pem", host: "127.0.0.1", isTrusted: false },
+])("verifies the certificate of a broker: %j", async ({ brokerCa, host, isTrusted }) => {
+  const port = await freePort();
+  await startFake(port, true);
+  const url = `https://${host}:${port}`;
+  const call = await startProxy([url], { brokerCa });
+  for (const headers of [{}, { "x-danube-broker-url": url }]) {
+    expect(await call(headers)).toEqual([isTrusted ? port : "rejected"]);
+  }
+});
