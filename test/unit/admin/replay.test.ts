@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
+import type { ReplayOptions } from "../../../src/entries/admin.ts";
 import { json } from "../../../src/entries/main.ts";
 import { createFixture, denied, failure } from "../../support/fixture.ts";
 import { restore, restoreSchemas, type StoredTopic, stored, take } from "../../support/released.ts";
@@ -19,7 +20,7 @@ async function start() {
     ...context,
     warnings: () => warn.mock.calls.flat(),
     textsOf: (topic: string) => broker.messages(topic).map(({ text }) => text),
-    replay: (topic: string, options: { from?: number; limit?: number } = {}, subscription = "billing") =>
+    replay: (topic: string, options: ReplayOptions = {}, subscription = "billing") =>
       admin.subscriptions.replayDeadLetters(topic, subscription, { deadLetterTopic, ...options }),
   };
 }
@@ -108,3 +109,39 @@ test.each(["none", "enforce"] as const)(
     expect(warnings()[0]).toContain("without a schema ID");
   },
 );
+
+test.each([
+  { keepIds: undefined, ids: 3 },
+  { keepIds: true, ids: 1 },
+  { keepIds: true, ids: 1, partitions: 2 },
+  { keepIds: true, ids: 1, deduplicate: true },
+  { keepIds: true, ids: 1, deduplicationId: "order 1" },
+])("a message that is replayed twice has %j", async ({ keepIds, ids, deduplicationId, ...options }) => {
+  const { danube, replay } = await start();
+  const { send } = await danube.createProducer({ topic: orders, subscriptions: [{ name: "billing" }], ...options });
+  const billing = await danube.subscribe({ topic: orders, subscription: "billing", deadLetter: deadLetterTopic });
+  const seen = new Set<string>();
+  const fail = () => billing.run(({ id }) => seen.add(id) && Promise.reject("declined"), { limit: 1, retries: 0 });
+  const { partition } = await send("order", { deduplicationId });
+  await fail();
+  for (const from of [0, 1]) {
+    await replay(partition === undefined ? orders : `${orders}-part-${partition}`, { keepIds, from });
+    await fail();
+  }
+  expect(seen.size).toBe(ids);
+});
+
+test("warns if it cannot keep IDs without Produce", async () => {
+  const { broker, replay, textsOf, warnings } = await start();
+  await broker.createTopic(orders);
+  const attributes = { ...origin(orders), "x-original-topic-offset": "0", "x-danube-js-original-id": `0 ${orders} a` };
+  await broker.publish(deadLetterTopic, "order", { attributes });
+  broker.fault({ rpc: "CreateProducer", ...denied });
+  await replay(orders, { keepIds: true });
+  expect([textsOf(orders), warnings()]).toEqual([["order"], [expect.stringContaining("get new IDs")]]);
+});
+
+test("rejects a keepIds that is not a boolean", async () => {
+  const { replay } = await start();
+  await expect(replay(orders, { keepIds: "false" as never })).rejects.toThrow(/"keepIds" must be/);
+});

@@ -41,7 +41,11 @@ test("publishes a failed message to the dead-letter topic and retains it for lat
   const { send } = await danube.createProducer({ topic });
   await send("bad", { key: "a", attributes: { trace: "1" } });
   await send("good", { key: "b" });
-  const handler = (message: Message) => (message.key === "a" ? poison() : undefined);
+  const ids = new Map<string | undefined, string>();
+  function handler({ key, id }: Message) {
+    ids.set(key, id);
+    return key === "a" ? poison() : undefined;
+  }
   expect(await subscription.run(handler, { limit: 2, retries: 1 })).toEqual({ handled: 1, failed: 1, reason: "limit" });
   expect(subscription.status()).toMatchObject({ handled: 1, deadLettered: 1 });
   await broker.acknowledged(topic, "billing");
@@ -53,6 +57,7 @@ test("publishes a failed message to the dead-letter topic and retains it for lat
   expect([letter?.text(), letter?.key]).toEqual(["bad", "a"]);
   expect(letter?.attributes).toMatchObject({
     trace: "1",
+    "x-danube-js-original-id": `0 ${topic} ${ids.get("a")}`,
     "x-original-topic": topic,
     "x-original-subscription": "billing",
     "x-original-topic-offset": "0",
@@ -60,6 +65,7 @@ test("publishes a failed message to the dead-letter topic and retains it for lat
     "x-failure-reason": "Error: poison",
   });
   expect(letter?.deadLetter).toEqual({
+    id: ids.get("a"),
     topic,
     offset: 0,
     subscription: "billing",
@@ -285,4 +291,20 @@ test.each([1, null, "", "orders", topic])("rejects %j as the deadLetter option",
   const { danube } = await start();
   const options = { topic, subscription: "billing", deadLetter: deadLetter as string };
   await expect(danube.subscribe(options)).rejects.toThrow(TypeError);
+});
+
+test.each([
+  ["its own", `7 ${topic} order 1`, "order 1"],
+  ["the longest", `7 ${topic} ${"x".repeat(256)}`, "x".repeat(256)],
+  ["too long an", `7 ${topic} ${"x".repeat(257)}`, undefined],
+  ["an empty", `7 ${topic} `, undefined],
+  ["another offset's", `6 ${topic} order 1`, undefined],
+  ["another topic's", `7 ${topic}-part-0 order 1`, undefined],
+])("reads a dead letter with %s original ID", async (_, value, id) => {
+  const { broker, danube } = await start();
+  const letters = await danube.subscribe({ topic: dead, subscription: "log", create: { dispatch: "reliable" } });
+  const origin = { "x-original-topic": topic, "x-original-subscription": "billing", "x-original-topic-offset": "7" };
+  await broker.publish(dead, "bad", { attributes: { ...origin, "x-danube-js-original-id": value } });
+  const [letter] = await take(letters, 1);
+  expect([letter?.deadLetter?.id, letter?.deadLetter?.attributes]).toEqual([id, {}]);
 });
