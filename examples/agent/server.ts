@@ -1,4 +1,5 @@
 // Serves a web page that starts jobs, shows their progress, and cancels them.
+// Run only one replica: it keeps the jobs in memory, and replicas would each receive only some of the progress reports.
 // Run it with: node examples/agent/server.ts
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
@@ -11,7 +12,12 @@ import { brokers, type Job, jobs, type Progress, progress } from "./jobs.ts";
 
 const danube = connect(brokers);
 const { send } = await danube.createProducer({ topic: jobs, subscriptions: [{ name: "workers" }] });
-const reports = await danube.subscribe({ topic: progress, subscription: "page", create: { dispatch: "reliable" } });
+const reports = await danube.subscribe({
+  topic: progress,
+  subscription: "page",
+  create: { dispatch: "reliable" },
+  deadLetter: (_, error) => console.error("skipped a progress report:", error),
+});
 
 type Shown = Partial<Progress> & { id: string; question?: string; canceled?: boolean };
 const known = new Map<string, Shown>();

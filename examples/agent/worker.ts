@@ -14,8 +14,13 @@ async function work(step: string, question: string, signal: AbortSignal): Promis
 }
 
 const danube = connect(brokers);
-const reports = await danube.createProducer({ topic: progress, dispatch: "reliable" });
-const queue = await danube.subscribe({ topic: jobs, subscription: "workers", create: { dispatch: "reliable" } });
+const reports = await danube.createProducer({ topic: progress, subscriptions: [{ name: "page" }] });
+const queue = await danube.subscribe({
+  topic: jobs,
+  subscription: "workers",
+  create: { dispatch: "reliable" },
+  deadLetter: "/default/dead-agent-jobs",
+});
 process.once("SIGTERM", () => queue.stop({ timeoutMs: 0 }));
 console.log("waiting for jobs");
 

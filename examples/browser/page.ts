@@ -1,5 +1,7 @@
 // Publishes from a browser through a gRPC-Web proxy, because browsers cannot open sockets to the brokers.
 // The result of each send appears below the form.
+// A topic that it creates is non-reliable, and drops messages while no consumer is connected. To keep them, first
+// create a reliable topic and its subscriptions; see docs/production.md#deployment.
 import { connect, type DanubeError, type MessageId, type Producer } from "@danube-messaging/client";
 
 /** The proxy URL, injected by the bundler. */

@@ -1,4 +1,5 @@
 // Prints the messages of a topic until Ctrl-C.
+// It creates a missing topic as non-reliable, which drops messages while no consumer is connected.
 // Run it with: node examples/consumer/loop.ts
 
 import process from "node:process";

@@ -1,4 +1,5 @@
 // Publishes and consumes orders with a shared schema, so that both sides are typed.
+// The topic is non-reliable, so it drops messages while no consumer is connected.
 // Run it with: node examples/consumer/typed.ts
 
 import process from "node:process";

@@ -12,6 +12,8 @@ const jobs = await danube.subscribe({
   // Brokers keep every consumer name forever, so use a stable one, such as the container's hostname.
   name: process.env["HOSTNAME"],
   create: { dispatch: "reliable" },
+  // Without this, a job that always fails would return at every start. dead-letters.ts replays such jobs.
+  deadLetter: "/default/dead-jobs",
 });
 process.once("SIGTERM", () => jobs.stop({ timeoutMs: 20_000 }));
 console.log("waiting for jobs");
@@ -20,8 +22,11 @@ const { handled, failed } = await jobs.run(work, { concurrency: 8, retries: 3 })
 await danube.close({ timeoutMs: 5_000 });
 console.log(`${handled} jobs done, ${failed} failed`);
 
-/** If the handler rejects, the message is retried. */
+/** If the handler rejects, the message is retried, and finally dead-lettered. */
 async function work(job: Message, { signal }: { signal: AbortSignal }): Promise<void> {
+  if (job.bytes.length === 0) {
+    throw new Error("the job is empty");
+  }
   // Simulates real work. `signal` aborts when the handler should stop.
   await sleep(100, undefined, { signal });
   console.log(`${job.key}: ${job.text()}`);

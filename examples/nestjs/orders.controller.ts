@@ -32,7 +32,9 @@ export class OrdersController {
     this.logger.log(`billing ${item}`);
     // Simulates a call to a payment provider.
     await sleep(500, undefined, { signal });
-    await lastValueFrom(this.client.emit("invoices", new DanubeRecord({ item, total }, { key: message.key })));
+    // An order can be handled twice, so its invoice gets an ID that is derived from the order's.
+    const options = { key: message.key, deduplicationId: `invoice-${message.id}` };
+    await lastValueFrom(this.client.emit("invoices", new DanubeRecord({ item, total }, options)));
   }
 
   /** With an HTTP server, this would be a `@Get()`. */

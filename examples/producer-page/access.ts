@@ -1,4 +1,5 @@
 // Access Mode: two shared producers, then an exclusive one.
+// The topic is non-reliable, so it drops messages while no consumer is connected.
 import process from "node:process";
 import { connect, DanubeError, text } from "@danube-messaging/client";
 

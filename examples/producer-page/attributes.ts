@@ -1,4 +1,5 @@
 // Sends attributes: string metadata that accompanies the payload. The original page passes None for this argument.
+// The topic is non-reliable, so it drops messages while no consumer is connected.
 import process from "node:process";
 import { connect, text } from "@danube-messaging/client";
 

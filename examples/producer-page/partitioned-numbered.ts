@@ -1,4 +1,5 @@
 // Create Producer with partitioned topic (the Go example): numbered messages, sent round-robin to the partitions.
+// The topic is non-reliable, so it drops messages while no consumer is connected.
 import process from "node:process";
 import { connect, text } from "@danube-messaging/client";
 

@@ -1,4 +1,5 @@
 // Create Producer with reliable dispatch topic (the Go example): 10 MB segments, numbered messages.
+// Only subscriptions that already exist receive the messages.
 import process from "node:process";
 import { connect, reliable, text } from "@danube-messaging/client";
 

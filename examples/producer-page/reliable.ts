@@ -1,4 +1,5 @@
 // Create Producer with reliable dispatch topic: messages are stored in the topic's log before they are dispatched.
+// Only subscriptions that already exist receive the messages.
 import process from "node:process";
 import { connect, reliable, text } from "@danube-messaging/client";
 

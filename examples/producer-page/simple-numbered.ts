@@ -1,4 +1,5 @@
 // Create Producer (the Go example): numbered messages, each sent after the previous one is acknowledged.
+// The topic is non-reliable, so it drops messages while no consumer is connected.
 import process from "node:process";
 import { connect, text } from "@danube-messaging/client";
 

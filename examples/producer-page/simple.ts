@@ -1,4 +1,5 @@
 // Create Producer: one message, with a schema.
+// The topic is non-reliable, so it drops messages while no consumer is connected.
 import process from "node:process";
 import { connect, text } from "@danube-messaging/client";
 

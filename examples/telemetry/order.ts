@@ -12,7 +12,11 @@ sdk.start();
 
 const brokers = [process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650"];
 const danube = connect({ brokers, telemetry: openTelemetry(api) });
-const { send } = await danube.createProducer({ topic: "/default/traced-orders", dispatch: "reliable" });
+const { send } = await danube.createProducer({
+  topic: "/default/traced-orders",
+  dispatch: "reliable",
+  subscriptions: [{ name: "billing", type: "exclusive" }],
+});
 await api.trace.getTracer("shop").startActiveSpan("a customer orders", async (span) => {
   await send(process.argv[2] ?? "tea");
   span.end();

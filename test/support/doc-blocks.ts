@@ -28,3 +28,12 @@ export function blocksOf(page: string, languages: string | readonly string[] = "
     return { name: `${page}:${line}`, file, language, code: "\n".repeat(line) + code };
   });
 }
+
+/** Returns the code of the first block of a page that contains `marker`. */
+export function codeWith(page: string, marker: string, language = "ts"): string {
+  const block = blocksOf(page, language).find(({ code }) => code.includes(marker));
+  if (!block) {
+    throw new Error(`${page} has no block with ${marker}`);
+  }
+  return block.code;
+}

@@ -7,6 +7,7 @@ import process from "node:process";
 import { expect, onTestFinished } from "vitest";
 import { pack } from "../../scripts/pack.ts";
 import { run } from "../../scripts/run.ts";
+import { docsBroker } from "./doc-blocks.ts";
 
 export async function runOrThrow(command: string, args: string[], cwd = "."): Promise<void> {
   const { code, output } = await run(command, args, { cwd, env: { NEXT_TELEMETRY_DISABLED: "1" } });
@@ -27,7 +28,15 @@ export interface RunningProgram {
   output: string;
   prints(text: string): Promise<void>;
   /** Resolves with the exit code and the terminating signal. */
+  ended: Promise<unknown[]>;
   kill(signal?: NodeJS.Signals): Promise<unknown[]>;
+}
+
+/** Returns the arguments with which Node runs code from the docs, against the broker in `DANUBE_URL`. */
+export function evaluating(code: string): string[] {
+  const client = `import { connect } from "@danube-messaging/client"; await using danube = connect("${docsBroker}");`;
+  const program = code.includes(docsBroker) ? code : `${client}\n${code}`;
+  return ["--input-type=module-typescript", "--eval", program.replaceAll(`"${docsBroker}"`, "process.env.DANUBE_URL")];
 }
 
 /** Starts a Node process that is killed when the test finishes. */
@@ -36,6 +45,7 @@ export function startProgram(args: string[], variables: Record<string, string | 
   const ended = once(child, "close");
   const started: RunningProgram = {
     output: "",
+    ended,
     prints: (text) => expect.poll(() => started.output, { timeout: 30_000, interval: 5 }).toContain(text),
     kill(signal = "SIGKILL") {
       child.kill(signal);

@@ -16,9 +16,11 @@ import { runPage } from "./run-page.ts";
 /** Inside the package, so that the recipes can import it by name. */
 const scratch = resolve(".test-results/recipes");
 const topic = "/default/feedback";
-const bodies = ["first", "second"];
+/** A text, and bytes that are not valid UTF-8. */
+const bodies = [[...Buffer.from("first")], [0, 255, 200]];
+const requests = [{ method: "GET", bytes: undefined }, ...bodies.map((bytes) => ({ method: "POST", bytes }))];
 
-/** Serves a recipe, posts each of `bodies`, and returns the HTTP status codes. */
+/** Serves a recipe, makes each of `requests`, and returns the HTTP status codes. */
 type Recipe = (folder: string, brokerUrl: string) => Promise<number[]>;
 
 /** Saves the files of one section in a folder of their own, so that a recipe cannot depend on another. */
@@ -34,20 +36,21 @@ function copyRecipe(heading: string): string {
   return folder;
 }
 
-async function postAll(url: string | URL): Promise<number[]> {
+async function requestAll(url: string | URL): Promise<number[]> {
   const statuses: number[] = [];
-  for (const body of bodies) {
-    statuses.push((await fetch(url, { method: "POST", body })).status);
+  for (const { method, bytes } of requests) {
+    statuses.push((await fetch(url, { method, body: bytes ? Uint8Array.from(bytes) : null })).status);
   }
   return statuses;
 }
 
-/** Evaluates `status` for each body, with the exports of `file` as `route`. The process must exit by itself. */
+/** Evaluates `status` for each request, with the exports of `file` as `route`. The process must exit by itself. */
 function requestRecipe(file: string, status: string): Recipe {
   return async (folder, brokerUrl) => {
     const contents = `import * as route from "./${file}";
-      for (const body of ${JSON.stringify(bodies)}) {
-        const request = new Request("http://localhost/feedback", { method: "POST", body });
+      for (const { method, bytes } of ${JSON.stringify(requests)}) {
+        const body = bytes && Buffer.from(bytes);
+        const request = new Request("http://localhost/feedback", { method, body });
         console.log(${status});
       }`;
     const outfile = join(folder, `${file}.bundle.mjs`);
@@ -70,7 +73,7 @@ function serving(runtime: Runtime, file: string): Recipe {
     const settings = [`DANUBE_URL=${brokerUrl}`, `PORT=${port}`, `DENO_SERVE_ADDRESS=tcp:127.0.0.1:${port}`];
     const server = await startProgram("env", [...settings, ...commandOf(runtime), join(folder, file)], port);
     onTestFinished(() => server.end());
-    return postAll(`http://127.0.0.1:${port}`);
+    return requestAll(`http://127.0.0.1:${port}`);
   };
 }
 
@@ -93,31 +96,36 @@ async function worker(folder: string, brokerUrl: string): Promise<number[]> {
     }),
   );
   onTestFinished(() => miniflare.dispose());
-  return postAll(await miniflare.ready);
+  return requestAll(await miniflare.ready);
 }
 
+const lambdaEvent = `{
+  requestContext: { http: { method } },
+  isBase64Encoded: body?.includes(255),
+  body: body?.toString(body.includes(255) ? "base64" : "utf8"),
+}`;
 const lambdaContext = "{ getRemainingTimeInMillis: () => 15_000 }";
 
 const recipes: Record<string, Recipe> = {
-  "Next.js": requestRecipe("app/feedback/route.ts", "(await route.POST(request)).status"),
-  SvelteKit: requestRecipe("src/routes/feedback/+server.ts", "(await route.POST({ request })).status"),
+  "Next.js": requestRecipe("app/feedback/route.ts", "(await route[method]?.(request))?.status ?? 405"),
+  SvelteKit: requestRecipe("src/routes/feedback/+server.ts", "(await route[method]?.({ request }))?.status ?? 405"),
   "Cloudflare Workers": worker,
   "Deno.serve": serving("deno", "main.ts"),
   Bun: serving("bun", "server.ts"),
-  "AWS Lambda": requestRecipe("index.mjs", `(await route.handler({ body }, ${lambdaContext})).statusCode`),
+  "AWS Lambda": requestRecipe("index.mjs", `(await route.handler(${lambdaEvent}, ${lambdaContext})).statusCode`),
 };
 
 for (const [name, recipe] of Object.entries(recipes)) {
-  test(`the ${name} recipe publishes each request body with one producer, on the README's broker`, async () => {
+  test(`the ${name} recipe publishes each POST body with one producer, on the README's broker`, async () => {
     await using broker = await startBroker({ generation: "0.19" });
     await runPage(broker, readme);
     const producersBefore = broker.calls("CreateProducer");
-    expect(await recipe(copyRecipe(name), broker.urls[0] as string)).toEqual([202, 202]);
+    expect(await recipe(copyRecipe(name), broker.urls[0] as string)).toEqual([405, 202, 202]);
     const producers = broker.calls("CreateProducer") - producersBefore;
     await expectReadmeToWork(broker);
 
     expect(producers).toBe(1);
-    expect(broker.messages(topic).map(({ text }) => text)).toEqual(bodies);
+    expect(broker.messages(topic).map(({ payload }) => [...payload])).toEqual(bodies);
     // The recipes share their topic, so all must create it with this layout.
     expect(broker.topics()).toContainEqual(expect.objectContaining({ topic, dispatch: "reliable" }));
   });

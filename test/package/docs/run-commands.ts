@@ -28,7 +28,7 @@ const files: Readonly<Record<string, string>> = {
 export function commandsOf({ code }: Block): string[] {
   return code
     .replaceAll(/ +#.*$/gm, "")
-    .split(/(?<![|\\])\n/)
+    .split(/(?<![|&\\])\n/)
     .filter((line) =>
       /(^|\|)\s*danube (produce|consume|schema|topics|subscriptions|namespaces) (?!backlog)/.test(line),
     );
@@ -37,7 +37,7 @@ export function commandsOf({ code }: Block): string[] {
 /** Makes a command end soon, without a terminal or other tools. */
 function unattended(command: string): string {
   const line = command
-    .replace("tail -f", "cat")
+    .replace("tail -n 0 -F", "cat")
     .replace(/\| jq .*/, "")
     .replace(/--(for|idle) \w+/, "--$1 1s")
     .replace(/(topics|namespaces|schema) delete|subscriptions unsubscribe/, "$& --yes");

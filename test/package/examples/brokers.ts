@@ -29,11 +29,15 @@ export async function startBrokers({ behindEnvoy = false }: { behindEnvoy?: bool
   };
 }
 
-/** Reads the messages published to a topic from now on. */
-export async function readFrom({ urls }: Brokers, topic: string): Promise<AsyncDisposable & ArrivingMessages> {
+/** Reads the messages published to a topic from now on. `subscriptions` are those that the example lists. */
+export async function readFrom(
+  { urls }: Brokers,
+  topic: string,
+  subscriptions?: { name: string }[],
+): Promise<AsyncDisposable & ArrivingMessages> {
   const brokers = [...urls];
   await using danube = connect({ brokers });
-  await danube.createProducer({ topic, name: "before the example" });
+  await danube.createProducer({ topic, dispatch: "reliable", subscriptions, name: "before the example" });
   // Use a unique subscription, because an existing one would also deliver its backlog.
   const reader = await openReader({ brokers }, topic, { subscription: crypto.randomUUID() });
   return { take: reader.take, [Symbol.asyncDispose]: async () => reader.close() };

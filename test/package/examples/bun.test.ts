@@ -28,7 +28,7 @@ const post = async (body: BodyInit, headers: Record<string, string> = {}) => {
 
 test("publishes the request body and responds with the message ID", async () => {
   const topic = "/default/events";
-  await using reader = await readFrom(brokers, topic);
+  await using reader = await readFrom(brokers, topic, [{ name: "analytics" }]);
   const id = { topic, session: expect.stringMatching(/^[0-9a-f]{16}$/) };
   expect(await post('{"n":1}', { "content-type": "application/json" })).toEqual([201, { ...id, sequence: "1" }]);
   const bytes = Uint8Array.of(0, 255);

@@ -1,8 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect } from "@danube-messaging/client";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { run } from "../../../scripts/run.ts";
+import { take, textsOf } from "../../support/collect.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 import { type Brokers, readFrom, startBrokers } from "./brokers.ts";
 
@@ -43,12 +45,19 @@ test.each(["file", "standard input"] as const)(
   "publishes each line from %s as one message, in order",
   async (inputMode) => {
     const topic = `/default/lines-of-${inputMode.replace(" ", "-")}`;
-    await using reader = await readFrom(brokers, topic);
+    await using reader = await readFrom(brokers, topic, [{ name: "index" }]);
     const finished = await publish(topic, inputMode);
     expect(finished).toEqual({ code: 0, output: `${lines.length} lines in ${topic}\n` });
     expect((await reader.take(lines.length)).map(({ text }) => text)).toEqual(lines);
   },
 );
+
+test("keeps the lines of a new topic for a consumer that starts later", async () => {
+  const topic = "/default/unread-lines";
+  expect((await publish(topic, "file")).code).toBe(0);
+  await using danube = connect({ brokers: [...brokers.urls] });
+  expect(textsOf(await take(await danube.subscribe({ topic, subscription: "index" }), lines.length))).toEqual(lines);
+});
 
 test("reports the missing permission when network access is denied", async () => {
   const { code, output } = await publish("/default/not-allowed", "standard input", [

@@ -7,9 +7,9 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { startBroker } from "@danube-messaging/client/testing";
 import { type TestContext, test } from "vitest";
-import { blocksOf, docsBroker } from "../../support/doc-blocks.ts";
+import { codeWith, docsBroker } from "../../support/doc-blocks.ts";
 
-const recipe = blocksOf("docs/publishing.md").find(({ code }) => code.includes("SIGTERM"))?.code ?? "";
+const recipe = codeWith("docs/publishing.md", "SIGTERM");
 const evalArguments = { node: ["--input-type=module", "--eval"], deno: ["eval"], bun: ["--eval"] };
 const runtimes = ["node", "deno", "bun"] as const;
 const options = { concurrent: true, timeout: 60_000 };

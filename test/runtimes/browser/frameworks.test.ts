@@ -11,13 +11,17 @@ async function served(args: string[], cwd?: string) {
   await startProgram(args, env, cwd).prints(`:${port}`);
   const browser = await startChromium();
   onTestFinished(browser.close);
-  return { admin, env, open: async () => openPage(await browser.open(), `http://127.0.0.1:${port}`) };
+  const url = `http://127.0.0.1:${port}`;
+  return { admin, env, url, open: async () => openPage(await browser.open(), url) };
 }
 
 async function chat(args: string[], cwd?: string): Promise<void> {
-  const { admin, open } = await served(args, cwd);
+  const { admin, url, open } = await served(args, cwd);
   const both = [await open(), await open()] as const;
   await Promise.all(both.map(({ page }) => page.getByText("Live").waitFor()));
+  // Neither request may add to the messages and subscriptions that are counted below.
+  expect((await fetch(`${url}/messages`, { method: "HEAD" })).status).toBe(200);
+  expect((await fetch(`${url}/messages`, { method: "POST", body: new URLSearchParams({ a: "b" }) })).status).toBe(400);
   for (const [i, { page }] of both.entries()) {
     await page.getByLabel("Message").fill(`<b>é ${i}`);
     await page.getByRole("button").click();

@@ -1,0 +1,41 @@
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { expect, test, vi } from "vitest";
+import { run } from "../../../scripts/run.ts";
+import { DanubeError } from "../../../src/entries/main.ts";
+import { codeWith } from "../../support/doc-blocks.ts";
+import { createFixture, denied } from "../../support/fixture.ts";
+
+// Recipes must not hide a failure.
+
+test.each([
+  { isReadable: true, succeeds: true, copied: 3 },
+  { isReadable: false, succeeds: false, copied: 0 },
+])("the topic copy succeeds only if it is complete: %j", async ({ isReadable, ...expected }) => {
+  const topic = "/default/sales";
+  const [{ broker: source }, { broker: target }] = [await createFixture(), await createFixture()];
+  await Promise.all([source, target].map((broker) => broker.createTopic(topic)));
+  await Promise.all(["a", "b", "c"].map((text) => source.publish(topic, text)));
+  if (!isReadable) {
+    source.fault({ rpc: "TopicPartitions", ...denied });
+  }
+  using folder = mkdtempDisposableSync(join(tmpdir(), "copy-"));
+  const commands = codeWith("docs/cli.md", "other:6650", "sh").replace("other:6650", target.urls.join());
+  const env = { CLI: resolve("dist/src/cli/main.js"), DANUBE_URL: source.urls.join() };
+  const { code } = await run("sh", ["-c", `danube() { node "$CLI" "$@"; }; ${commands}`], { cwd: folder.path, env });
+  expect({ succeeds: code === 0, copied: target.messages(topic).length }).toEqual(expected);
+});
+
+test.each([
+  [new DanubeError("TIMEOUT", "not sent", { outcome: "not-sent" }), 2],
+  [new DanubeError("TIMEOUT", "no response", { outcome: "unknown" }), 1],
+  [new DanubeError("SCHEMA_REJECTED", "invalid", { outcome: "not-sent" }), 1],
+  [new TypeError("a bug"), 1],
+])("the first example of errors.md rethrows %s after %i attempt(s)", async (error, attempts) => {
+  const body = codeWith("docs/errors.md", "catch").replace(/^import .*$/m, "");
+  const example = new Function("DanubeError", "send", "order", `return (async () => { ${body} })()`);
+  const send = vi.fn().mockRejectedValue(error);
+  await expect(example(DanubeError, send, {})).rejects.toBe(error);
+  expect(send).toHaveBeenCalledTimes(attempts);
+});

@@ -1,0 +1,122 @@
+import { expect, test } from "vitest";
+import { codeWith } from "../../support/doc-blocks.ts";
+import { evaluating, startProgram } from "../../support/example-project.ts";
+import { createFixture } from "../../support/fixture.ts";
+
+// Gives each worker one bad message among good ones. nestjs.test.ts does the same for its example.
+
+interface Worker {
+  args: string[];
+  topic: string;
+  subscription: string;
+  type?: "exclusive";
+  /** Default: bytes that are neither JSON nor UTF-8. */
+  bad?: string;
+  /** The topic that receives the bad message. Unset if the worker can handle it. */
+  deadLetter?: string;
+  /** Counts all handled messages, for a worker that does not print them. */
+  count?(output: string, countIn: (topic: string) => number): number;
+}
+
+const good = Array.from({ length: 12 }, (_, i) => JSON.stringify({ id: `good-${i}`, total: i, question: "why" }));
+const countMatches = (output: string, pattern: RegExp) => new Set(output.match(pattern)).size;
+const example = (name: string, ...args: string[]) => [`examples/${name}.ts`, ...args];
+const recipe = (page: string, marker: string) => evaluating(codeWith(page, marker));
+const orders = { topic: "orders", subscription: "billing" };
+const batchLoop = `
+  const orders = await danube.subscribe({ topic: "/default/orders", subscription: "billing", deadLetter: "/default/dead" });
+  const insert = (rows) => console.log(JSON.stringify(rows));
+  ${codeWith("docs/consuming.md", ".batches(")}`;
+
+const workers: Record<string, Worker> = {
+  "the README's consumer": { args: recipe("README.md", ".subscribe("), ...orders, deadLetter: "invalid-orders" },
+  "the manual's service": { args: recipe("docs/consuming.md", "SIGTERM"), ...orders, deadLetter: "dead-orders" },
+  "the batch loop": { args: evaluating(batchLoop), ...orders, deadLetter: "dead" },
+  "the checkpoint recipe": {
+    args: recipe("docs/tasks.md", "SIGTERM"),
+    topic: "reports",
+    subscription: "renderer",
+    count: (output) => countMatches(output, /rendered .*/g),
+  },
+  "consumer/worker.ts": {
+    args: example("consumer/worker"),
+    topic: "jobs",
+    subscription: "workers",
+    bad: "",
+    deadLetter: "dead-jobs",
+  },
+  "consumer/loop.ts": { args: example("consumer/loop"), topic: "text-orders", subscription: "printer" },
+  "consumer/scheduled.ts": {
+    args: example("consumer/scheduled"),
+    topic: "scheduled-reports",
+    subscription: "nightly",
+    type: "exclusive",
+  },
+  "consumer/database.ts": {
+    args: example("consumer/database", ":memory:"),
+    topic: "inserts",
+    subscription: "database",
+    type: "exclusive",
+    count: (output) => (output.match(/\d+(?= stored)/g) ?? []).map(Number).reduce((a, b) => a + b, 0),
+  },
+  "agent/worker.ts": {
+    args: example("agent/worker"),
+    topic: "agent-jobs",
+    subscription: "workers",
+    deadLetter: "dead-agent-jobs",
+  },
+  "telemetry/service.ts": {
+    args: example("telemetry/service"),
+    topic: "traced-orders",
+    subscription: "billing",
+    type: "exclusive",
+    count: (_, countIn) => countIn("traced-invoices"),
+  },
+};
+
+test.each(Object.entries(workers))("%s gets past a bad message", async (_, worker) => {
+  const { args, subscription, type, bad = Uint8Array.of(0, 255), deadLetter, count } = worker;
+  const topic = `/default/${worker.topic}`;
+  const { broker, danube } = await createFixture();
+  const { send } = await danube.createProducer({ topic, subscriptions: [{ name: subscription, type }] });
+  for (const payload of [...good.slice(0, 3), bad, ...good.slice(3)]) {
+    await send(payload);
+  }
+
+  const program = startProgram(args, {
+    DANUBE_URL: broker.urls[0],
+    PORT: "0",
+    STEP_MS: "0",
+    OTEL_SDK_DISABLED: "true",
+  });
+  await broker.acknowledged(topic, subscription, 30_000);
+  const countIn = (name: string) => broker.messages(`/default/${name}`).length;
+  if (count) {
+    await expect.poll(() => count(program.output, countIn)).toBe(good.length + 1);
+  } else {
+    await expect.poll(() => countMatches(program.output, /good-\d+/g)).toBe(good.length);
+  }
+  if (deadLetter) {
+    expect(countIn(deadLetter)).toBe(1);
+  }
+});
+
+test("telemetry/service.ts gives an order that it handles twice the same invoice ID", async () => {
+  const { broker, danube } = await createFixture();
+  const topic = "/default/traced-orders";
+  const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "billing", type: "exclusive" }] });
+  for (let start = 0; start < 2; start++) {
+    await send("tea", { deduplicationId: "o-1" });
+    const service = startProgram(example("telemetry/service"), {
+      DANUBE_URL: broker.urls[0],
+      PORT: "0",
+      OTEL_SDK_DISABLED: "true",
+    });
+    await broker.acknowledged(topic, "billing", 30_000);
+    await service.kill("SIGTERM");
+  }
+  const ids = broker
+    .messages("/default/traced-invoices")
+    .map(({ attributes }) => attributes["x-application-deduplication-id"]);
+  expect(ids).toEqual(Array(2).fill(expect.stringMatching(/ invoice-o-1$/)));
+});

@@ -1,0 +1,72 @@
+import { connect } from "@danube-messaging/client";
+import { expect, onTestFinished, test } from "vitest";
+import { numberedTexts } from "../../support/collect.ts";
+import { codeWith } from "../../support/doc-blocks.ts";
+import { evaluating, startProgram } from "../../support/example-project.ts";
+import { createFixture } from "../../support/fixture.ts";
+import { startBrokers } from "./brokers.ts";
+
+// Follows "Dead letters" in docs/consuming.md. If DANUBE_TEST_URL is set, the topics must not exist on those brokers yet.
+
+const topic = "/default/orders";
+const deadLetter = "/default/dead-orders";
+const look = evaluating(codeWith("docs/consuming.md", "deadLetter?.reason"));
+const replay = ["examples/consumer/dead-letters.ts", deadLetter];
+const polling = { timeout: 20_000 };
+
+async function run(args: string[], urls: readonly string[], exitCode = 0): Promise<string[]> {
+  const program = startProgram(args, { DANUBE_URL: urls.join() });
+  expect(await program.ended, program.output).toEqual([exitCode, null]);
+  return program.output.trimEnd().split("\n");
+}
+
+test("failed orders are printed, replayed twice, and handled once by each of two subscriptions", async () => {
+  const { urls, close } = await startBrokers();
+  onTestFinished(close);
+  await using danube = connect({ brokers: [...urls], onEvent() {} });
+  await danube.createProducer({ topic: deadLetter, subscriptions: [{ name: "dead-letters" }, { name: "log" }] });
+  const subscriptions = [{ name: "billing" }, { name: "mail" }];
+  const { send } = await danube.createProducer({ topic, partitions: 3, subscriptions });
+
+  const orders = numberedTexts(20);
+  let failing = orders;
+  const billed: string[] = [];
+  const billing = await danube.subscribe({ topic, subscription: "billing", deadLetter });
+  void billing.run(({ text }) => (failing.includes(text()) ? Promise.reject("declined") : billed.push(text())), {
+    retries: 0,
+  });
+  const mailedIds = new Set<string>();
+  const mail = await danube.subscribe({ topic, subscription: "mail" });
+  void mail.run(({ id }) => mailedIds.add(id));
+  const counts = () => ({
+    letters: billing.status().deadLettered,
+    billed: billed.length,
+    mailDeliveries: mail.status().handled + mail.status().duplicates,
+    mailed: mailedIds.size,
+  });
+
+  await Promise.all(orders.map((order) => send(order)));
+  await expect.poll(counts, polling).toEqual({ letters: 20, billed: 0, mailDeliveries: 20, mailed: 20 });
+  expect((await run(look, urls)).sort()).toEqual(orders.map((order) => `${order} ${topic} declined`).sort());
+
+  failing = orders.slice(0, 2);
+  expect((await run(replay, urls)).at(-1)).toBe("20 replayed");
+  expect(counts()).toEqual({ letters: 22, billed: 18, mailDeliveries: 40, mailed: 20 });
+
+  failing = [];
+  expect((await run(replay, urls)).at(-1)).toBe("2 replayed");
+  expect(counts()).toEqual({ letters: 22, billed: 20, mailDeliveries: 42, mailed: 20 });
+  expect(billed.sort()).toEqual(orders.toSorted());
+});
+
+test("the replay keeps a letter until its topic exists again", async () => {
+  const { broker, danube } = await createFixture();
+  const { send } = await danube.createProducer({ topic: deadLetter, subscriptions: [{ name: "dead-letters" }] });
+  await send("order", { attributes: { "x-original-topic": topic, "x-original-subscription": "billing" } });
+  expect((await run(replay, broker.urls, 1)).join()).toContain("TOPIC_NOT_FOUND");
+
+  await broker.createTopic(topic);
+  startProgram(replay, { DANUBE_URL: broker.urls.join() });
+  await broker.acknowledged(deadLetter, "dead-letters", polling.timeout);
+  expect(broker.messages(topic).map(({ text }) => text)).toEqual(["order"]);
+});
