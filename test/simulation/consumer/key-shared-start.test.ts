@@ -7,9 +7,13 @@ const topic = "/default/orders";
 const type = "key-shared";
 const subscriptions = [{ name: "billing", type }] as const;
 
-scenario.each([20, 60, 200, 400])(
-  "a key-shared worker that starts %i ms after the first of two producers receives everything promptly",
-  async (sim, workerLateMs) => {
+scenario.each([
+  ...[20, 60, 200, 400].map((workerLateMs) => ({ workerLateMs, hasAdmin: false })),
+  // With `admin`, the second producer creates the subscription while the first one waits for the worker.
+  ...[20, 400, 1_900, 3_000].map((workerLateMs) => ({ workerLateMs, hasAdmin: true })),
+])(
+  "a key-shared worker that starts after the first of two producers receives everything promptly: %j",
+  async (sim, { workerLateMs, hasAdmin }) => {
     await sim.startCluster({ generation: "0.15", brokers: 3, faults: "0.15.1", loadMs: 300 });
     const delays: number[] = [];
     async function work(): Promise<void> {
@@ -20,7 +24,9 @@ scenario.each([20, 60, 200, 400])(
     }
     async function publish(lateMs: number): Promise<void> {
       await sim.sleep(lateMs);
-      const { send } = await sim.spawn().connect().createProducer({ topic, subscriptions });
+      const app = sim.spawn();
+      const admin = hasAdmin ? app.connectAdmin() : undefined;
+      const { send } = await app.connect().createProducer({ topic, subscriptions, admin });
       for (const key of numberedTexts(20)) {
         await send(String(sim.now()), { key });
         await sim.sleep(50);
