@@ -53,3 +53,12 @@ test.each(["lazy", "shared"] as const)(
     ]);
   },
 );
+
+test("a setup outlasts the request that has loaded the client", async () => {
+  await using broker = await startBroker({ generation: "0.19", brokers: 3 });
+  await using admin = connectAdmin(broker.adminUrl);
+  const worker = await startWorker("lazy-route.ts");
+  onTestFinished(() => worker.close());
+  await worker.request(broker.urls);
+  await expect.poll(() => admin.subscriptions.list("/default/orders"), { timeout: 10_000 }).toEqual(["billing"]);
+});

@@ -13,6 +13,8 @@ export interface Wire {
   relay(to: string, tls?: boolean): Promise<string>;
   /** Connections so far. */
   dials(): number;
+  /** Number of connections that the client has not closed. */
+  open(): number;
   /** Number of round trips: calls started while no other was in flight. Concurrent calls count as one. */
   turns(): number;
   /** Resets the counters. */
@@ -22,12 +24,14 @@ export interface Wire {
 
 export function createWire(): Wire {
   const closing: (() => void)[] = [];
+  const open = new Set<Socket>();
   let dials = 0;
   let turns = 0;
   let inFlight = 0;
 
   function forward(socket: Socket, to: URL): void {
     dials++;
+    open.add(socket.on("end", () => open.delete(socket)).on("close", () => open.delete(socket)));
     let preface = prefaceText.length;
     let held: Uint8Array[] | undefined = [];
     const other = connect(Number(to.port), to.hostname);
@@ -91,6 +95,7 @@ export function createWire(): Wire {
       return `${tls ? "https" : "http"}://127.0.0.1:${(server.address() as AddressInfo).port}`;
     },
     dials: () => dials,
+    open: () => open.size,
     turns: () => turns,
     reset() {
       dials = 0;

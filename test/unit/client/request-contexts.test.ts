@@ -12,10 +12,15 @@ function harness() {
       const ownerRequest = serving;
       return () => ownerRequest === serving;
     },
-    createResource() {
+    createResource(reportRunning) {
       created.push(serving);
       const name = serving;
-      return { name, isBusy: () => busy.has(name), lastActiveAt: () => (ended.has(name) ? 0 : performance.now()) };
+      return {
+        name,
+        reportRunning,
+        isBusy: () => busy.has(name),
+        lastActiveAt: () => (ended.has(name) ? 0 : performance.now()),
+      };
     },
   });
   const serve = (request: string) => {
@@ -91,4 +96,30 @@ test("evicts a busy context whose timers have not fired for a minute", () => {
   vi.advanceTimersByTime(1_000);
   all.serve("new").getOrCreate();
   expect(all.filterCached(requests)).toEqual(requests.filter((request) => request !== "busy 9"));
+});
+
+test("keeps 48 more contexts for as long as their timers fire", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { serve, filterCached } = harness();
+  const serveAll = (requests: string[]) => requests.map((request) => serve(request).getOrCreate().resource);
+  const objects = names("object", 50);
+  const resources = serveAll(objects);
+  serveAll(names("first", 100));
+  const kept = resources.filter(({ name, reportRunning }) => serve(name) && reportRunning());
+  expect(kept).toEqual(resources.slice(0, 48));
+
+  vi.advanceTimersByTime(9_000);
+  serveAll(names("second", 100));
+  expect(filterCached(objects)).toEqual(objects.slice(0, 48));
+  vi.advanceTimersByTime(1_000);
+  serveAll(names("third", 100));
+  expect(filterCached(objects)).toEqual([]);
+});
+
+test("does not take back an evicted context whose request has a new one", () => {
+  const { serve } = harness();
+  const [evicted, ...later] = ["a", ...names("many", 16), "a"].map((request) => serve(request).getOrCreate());
+  expect(evicted?.resource.reportRunning()).toBe(false);
+  expect(serve("a").find(evicted)).toBe(later.at(-1));
 });
