@@ -35,6 +35,10 @@ function runsFor(selection: Selection, hasFileFilter: boolean): SelectedRun[] {
 const args = process.argv.slice(2);
 const { selection, vitestArgs } = parse(args);
 const { filter, options } = parseCLI(["vitest", "run", ...vitestArgs]);
+if ("help" in options) {
+  // `parseCLI` has printed the help.
+  process.exit();
+}
 const runs = runsFor(selection, filter.length > 0);
 if (runs.length === 0) {
   console.error(`no tests match "${args.join(" ")}"; test/support/runner/suites.ts lists the suites and options`);

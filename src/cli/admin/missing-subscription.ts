@@ -1,11 +1,11 @@
 import type { Admin } from "../../admin/admin.ts";
+import { confirmSlashName, slashAdvice } from "../../admin/slash-names.ts";
 import { resolveOptions } from "../../client/options.ts";
 import { createCluster } from "../../cluster/cluster.ts";
 import { isUnavailableFeature } from "../../cluster/operations/admin-query.ts";
 import { probeOwner } from "../../consumer/provisioning/subscription-presence.ts";
 import { DanubeError } from "../../errors.ts";
 import { timeLimit } from "../../lib/timeout.ts";
-import { confirmSlashName, slashAdvice } from "../../protocol/slash-names.ts";
 import { isLoaded, type SubscriptionState } from "../../protocol/subscription-probe.ts";
 import { isSingleConsumer, type SubscriptionType } from "../../protocol/subscription-type.ts";
 import { selectTransport } from "../../transport/select-transport.ts";

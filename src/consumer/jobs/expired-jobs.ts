@@ -8,11 +8,10 @@ import { type Delivery, publicId } from "../delivery.ts";
 
 /** How far the local clock may be behind the broker's clock. */
 const maxClockSkewMs = 2_000;
-const dropped = new WeakSet<Delivery>();
 
 /** Whether the broker dropped the message as expired while its handler was still running. */
 export function isExpiredJob(delivery: Delivery): boolean {
-  return dropped.has(delivery) && !wasCanceledLocally(delivery.message);
+  return delivery.isDroppedAsExpired && !wasCanceledLocally(delivery.message);
 }
 
 /** Call when the broker no longer tracks a message. Returns whether its handler should continue anyway. */
@@ -20,8 +19,8 @@ export function continueIfExpired(delivery: Delivery, events: Pick<EventLog, "wa
   const { attributes } = delivery.message;
   const isRunning = delivery.attempts > 0 && !delivery.isLost && !delivery.isHandled;
   const isExpired = Number(attributes[attribute.deadline]) < Date.now() + maxClockSkewMs;
-  if (isRunning && isExpired && !dropped.has(delivery) && !wasCanceledLocally(delivery.message)) {
-    dropped.add(delivery);
+  if (isRunning && isExpired && !delivery.isDroppedAsExpired && !wasCanceledLocally(delivery.message)) {
+    delivery.isDroppedAsExpired = true;
     const problem = `the broker dropped message ${publicId(delivery)} because its time to live expired`;
     const caveat = tasksOf(attributes).length > 0 ? " even if another process has canceled its task" : "";
     const effect = `the handler continues${caveat}, but the broker will not redeliver it or store its checkpoints`;

@@ -1,13 +1,16 @@
 import process from "node:process";
 import type { Reporter, TestModule, Vitest } from "vitest/node";
 
+const slowestCount = 10;
+
 interface Counts {
   passed: number;
   failed: number;
 }
 
 /**
- * Prints a line for each project when it finishes, and `N passed, N failed` at the end. Skipped tests, errors outside
+ * Prints a line for each project when it finishes, and the slowest files and `N passed, N failed` at the end.
+ * Skipped tests, errors outside
  * of tests and an empty run all count as failures, except for tests that a title or line filter excludes.
  */
 export function summaryReporter(): Reporter {
@@ -57,9 +60,20 @@ export function summaryReporter(): Reporter {
       if (failed > 0 || counts.passed === 0) {
         process.exitCode = 1;
       }
+      printSlowest(modules);
       console.log(`${counts.passed} passed, ${failed} failed`);
     },
   };
+}
+
+function printSlowest(modules: readonly TestModule[]): void {
+  if (modules.length > slowestCount) {
+    const secondsOf = (module: TestModule) => Math.round(module.diagnostic().duration / 1_000);
+    console.log("slowest files:");
+    for (const module of modules.toSorted((a, b) => secondsOf(b) - secondsOf(a)).slice(0, slowestCount)) {
+      console.log(`${String(secondsOf(module)).padStart(5)} s  ${module.relativeModuleId} (${module.project.name})`);
+    }
+  }
 }
 
 /** An import or a hook threw. */

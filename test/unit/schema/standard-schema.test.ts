@@ -128,3 +128,10 @@ test("uses and evolves the definition that an earlier release registered, withou
   // Reading an older definition would require a cluster-wide permission.
   expect([broker.calls("GetSchema"), warningsOf(danube)]).toEqual([reads, []]);
 });
+
+test.each([z.object({ id: z.string() }), v.object({ id: v.string() }), type({ id: "string" })])(
+  "says how to pass a schema that is given in place of the options (%#)",
+  (schema) => {
+    expect(() => json("orders", schema as never)).toThrow("in json(subject, { schema })");
+  },
+);

@@ -25,7 +25,7 @@ const cursorStoredAfterMs = 8_000;
 export class CursorIsStoredLate implements Workaround {
   suspicion: Suspicion | undefined;
   readonly #failovers: FailoverReporter;
-  readonly #isDisposable: boolean;
+  readonly #isInternal: boolean;
   readonly #createdAt = now();
   #consumerId: bigint | undefined;
   #mayHaveCursor = false;
@@ -34,14 +34,14 @@ export class CursorIsStoredLate implements Workaround {
   /** The latest failover. Set from the first stream on the new owner until a message of the new log arrives. */
   #failover: { checkAt: number } | undefined;
 
-  constructor(failovers: FailoverReporter, isDisposable: boolean) {
+  constructor(failovers: FailoverReporter, isInternal: boolean) {
     this.#failovers = failovers;
-    this.#isDisposable = isDisposable;
+    this.#isInternal = isInternal;
   }
 
   async beforeSubscribe(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
     const { driver } = session;
-    const isAtRisk = this.#isDisposable && this.#failovers.isBrokerLost;
+    const isAtRisk = this.#isInternal && this.#failovers.isBrokerLost;
     this.#isCheckDeferred = false;
     // Danube 0.17 also advances the cursor over expired messages, which it does not deliver.
     this.#mayHaveCursor ||= isAtRisk && (await driver.supports(owner, "ExtendVisibility", signal));
@@ -73,7 +73,7 @@ export class CursorIsStoredLate implements Workaround {
     this.#failover =
       this.#failover && this.#failovers.isAwaitingNewLog(message) ? { checkAt: now() + idleThresholdMs } : undefined;
     this.suspicion = undefined;
-    if (this.#isDisposable && !this.#mayHaveCursor) {
+    if (this.#isInternal && !this.#mayHaveCursor) {
       this.#mayHaveCursor = now() - this.#createdAt >= cursorStoredAfterMs;
     }
   }
@@ -117,7 +117,7 @@ export class CursorIsStoredLate implements Workaround {
     }
     const end = (await driver.fetchPosition(owner, signal))?.end;
     // An empty log may have replaced one with expired messages, and a new subscription skips nothing in it.
-    return this.#failovers.position.offset >= (end ?? 0) || (this.#isDisposable && end === 0);
+    return this.#failovers.position.offset >= (end ?? 0) || (this.#isInternal && end === 0);
   }
 }
 

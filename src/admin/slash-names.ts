@@ -1,4 +1,4 @@
-import { isSingleConsumer, type SubscriptionType } from "./subscription-type.ts";
+import { isSingleConsumer, type SubscriptionType } from "../protocol/subscription-type.ts";
 
 // Brokers truncate a listed subscription name at its first slash. Such a name is found only through its failure policy,
 // which retains no messages by itself. The first consumer also stores its type, but exclusive reads like no type at all.
