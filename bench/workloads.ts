@@ -52,7 +52,7 @@ export function uniqueTopic(): string {
 /** The same payload for all senders. Not random, because Workers forbid random values at module scope. */
 export const payload: Uint8Array = Uint8Array.from({ length: 1024 }, (_, i) => (i * 2_654_435_761) >>> 24);
 
-/** Sends as in the README: sends are not awaited, and ready() applies backpressure. */
+/** Sends are not awaited, and ready() applies backpressure. */
 function sendPipelined({ ready, send, flush }: Producer): Load {
   let acknowledged = 0;
   let stopped = false;
