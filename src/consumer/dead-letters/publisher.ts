@@ -111,7 +111,7 @@ export function createDeadLetterPublisher<T>(
       cancelReportTimer ??= delay(reportCount, reportIntervalMs);
       if (++total === 1) {
         const problem = `message ${publicId(delivery)} failed (${errorText(error)}) and was dead-lettered to ${topic}`;
-        const hint = `read dead letters with subscribe({ topic: "${topic}", subscription: "${subscriptionName}" })`;
+        const hint = `its subscription "${subscriptionName}" keeps the letters for a replay, and reading it removes them`;
         events.warn("DEAD_LETTERED", `${problem}; ${hint}`);
       }
     },

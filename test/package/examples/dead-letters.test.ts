@@ -70,3 +70,19 @@ test("the replay keeps a letter until its topic exists again", async () => {
   await broker.acknowledged(deadLetter, "dead-letters", polling.timeout);
   expect(broker.messages(topic).map(({ text }) => text)).toEqual(["order"]);
 });
+
+test("a letter that arrives behind a kept one is replayed only once", async () => {
+  const { broker, danube } = await createFixture({ generation: "0.15" });
+  const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
+  const billing = await danube.subscribe({ topic, subscription: "billing", deadLetter });
+  const fail = () => billing.run(() => Promise.reject("declined"), { limit: 1, retries: 0 });
+  await send("old").then(fail);
+  const firstRun = run(replay, broker.urls);
+  await fail();
+  await send("new").then(fail);
+  await firstRun;
+
+  startProgram(replay, { DANUBE_URL: broker.urls.join() });
+  await broker.acknowledged(deadLetter, "dead-letters", polling.timeout);
+  expect(broker.messages(topic).filter(({ text }) => text === "new")).toHaveLength(2);
+});

@@ -126,7 +126,7 @@ describe("timed warnings", () => {
       }
     };
     await send(3);
-    const hint = 'subscribe({ topic: "/default/dead", subscription: "dead-letters" })';
+    const hint = 'its subscription "dead-letters" keeps the letters for a replay, and reading it removes them';
     expect(warnings.splice(0)).toEqual([expect.stringMatching(/Error: boom.* was dead-lettered to \/default\/dead; /)]);
     expect(log.warnings()[0]?.message).toContain(hint);
     for (let minute = 1; minute <= 150; minute++) {
