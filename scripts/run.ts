@@ -84,6 +84,8 @@ export function environment(): Record<string, string> {
     PATH: [bin, ...otherPaths].join(delimiter),
     // Hundreds of processes load the same code.
     NODE_COMPILE_CACHE: resolvePath("node_modules/.cache/node"),
+    // Each of the many installations would otherwise query the registry for advisories.
+    npm_config_audit: "false",
     NO_COLOR: "1",
   };
 }

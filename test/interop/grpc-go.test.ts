@@ -1,4 +1,3 @@
-import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { sleep } from "../../src/lib/timers.ts";
 import { freePort, type Program, startProgram } from "../support/external-programs.ts";
+import { compileGo } from "./go.ts";
 import { digestOf, type OpenSession, openSession } from "./session.ts";
 
 // Tests against grpc-go, whose servers close connections that reach a maximum age or whose clients ping too often.
@@ -16,7 +16,7 @@ let session: OpenSession | undefined;
 
 beforeAll(() => {
   const cwd = fileURLToPath(new URL("grpc-go/", import.meta.url));
-  execFileSync("go", ["build", "-o", join(folder, "server"), "."], { cwd, stdio: "pipe" });
+  return compileGo("build", ["-o", join(folder, "server"), "."], { cwd });
 });
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

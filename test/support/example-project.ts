@@ -20,7 +20,7 @@ export async function install(example: string, packages: string[]): Promise<stri
   onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
   cpSync(`examples/${example}`, folder, { recursive: true, filter: (path) => !/node_modules|\.next/.test(path) });
   const tarballs = await Promise.all(packages.map((source) => pack(folder, source)));
-  await runOrThrow("npm", ["install", "--prefer-offline", "--no-audit", ...tarballs], folder);
+  await runOrThrow("npm", ["install", "--prefer-offline", ...tarballs], folder);
   return folder;
 }
 

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { beforeAll, expect, inject, test } from "vitest";
 import { run } from "../../../scripts/run.ts";
 import { commandOf } from "../../../scripts/runtimes.ts";
+import { compileGo } from "../go.ts";
 
 const module = "connectrpc.com/conformance";
 const version = "v1.0.7";
@@ -41,8 +42,8 @@ const template = {
 };
 
 /** Runs a command and returns its output. Throws if it fails. */
-async function done(command: string, args: string[], env: Record<string, string> = {}): Promise<string> {
-  const { code, output } = await run(command, args, { env });
+async function done(command: string, args: string[]): Promise<string> {
+  const { code, output } = await run(command, args);
   if (code !== 0) {
     throw new Error(`${command} ${args.join(" ")} exited with code ${code}:\n${output}`);
   }
@@ -58,7 +59,7 @@ async function runner(): Promise<string> {
   );
   const path = join(bin, "connectconformance");
   if (!existsSync(path)) {
-    await done("go", ["install", `${module}/cmd/connectconformance@${version}`], { GOBIN: bin });
+    await compileGo("install", [`${module}/cmd/connectconformance@${version}`], { env: { GOBIN: bin } });
   }
   return path;
 }

@@ -3,6 +3,7 @@ import type { TestProjectInlineConfiguration, ViteUserConfig } from "vitest/conf
 import { buildOnDemand } from "./build.ts";
 import { runtimePool } from "./pool.ts";
 import type { SelectedRun } from "./select.ts";
+import { LongFilesFirst } from "./sequencer.ts";
 import { workersByStage } from "./suites.ts";
 
 /** The vitest configuration for these runs. With `coverage`, every test imports the sources. */
@@ -13,6 +14,7 @@ export function configFor(runs: readonly SelectedRun[], coverage = false): ViteU
     test: {
       projects: runs.map((run) => projectOf(run)),
       globalSetup: ["test/support/runner/global-setup.ts"],
+      sequence: { sequencer: LongFilesFirst },
       // For FILE:LINE filters.
       includeTaskLocation: true,
       coverage: { include: ["src/**/*.ts"], reporter: ["text-summary", "html"] },

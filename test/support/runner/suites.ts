@@ -198,7 +198,7 @@ export const suites: Readonly<Record<string, Suite>> = {
   },
   browser: { stage: 1, test: { include: ["test/runtimes/browser/*.test.ts"] }, runs: singleRun },
   "contract-edge": {
-    stage: 1,
+    stage: 0,
     test: { include: ["test/runtimes/contract-edge/*.test.ts"] },
     runs: realBrokers ? onRealBrokers(edgeHosts).map(({ tier: _, ...run }) => run) : edgeRuns,
   },

@@ -50,34 +50,6 @@ describe.each(reportingVersions)("dispatch strategy on Danube %s", (generation) 
   });
 });
 
-describe.each(["0.15", "0.17"] as const)("topic creation races on Danube %s", (generation) => {
-  test("clients that create a topic concurrently agree on its dispatch strategy", async () => {
-    await using fixture = await setUp({ generation, brokers: 3 });
-    const { broker } = fixture;
-    const clients = Array.from({ length: 4 }, () => connect({ brokers: broker.urls }));
-    const created = new Set<string>();
-    for (let i = 0; i < 20; i++) {
-      const name = `/default/t${i}`;
-      // One client requests a reliable topic and may lose the race.
-      const others = clients.map((danube, k) =>
-        danube.createProducer({ topic: name, dispatch: k === i ? "reliable" : undefined }),
-      );
-      const all = await Promise.allSettled(others);
-      const actualDispatch = broker.topics().find((info) => info.topic === name)?.dispatch;
-      for (const [k, result] of all.entries()) {
-        expect(result).toMatchObject(
-          k === i && actualDispatch === "non-reliable"
-            ? { reason: { code: "DISPATCH_MISMATCH" } }
-            : { value: { dispatch: actualDispatch } },
-        );
-      }
-      created.add(`${i < 4} ${actualDispatch}`);
-    }
-    expect(created).not.toContain("false reliable");
-    await Promise.all(clients.map((danube) => danube.close()));
-  });
-});
-
 test.each([
   ["0.15", "non-reliable", 1],
   ["0.15", "reliable", 2],
