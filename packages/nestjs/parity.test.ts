@@ -87,7 +87,11 @@ const transports: Record<string, () => Promise<Setup>> = {
     return {
       client: new DanubeClient(options),
       server: () => new DanubeServer({ ...options, subscription: "service" }),
-      breakDown: () => broker.kill(0),
+      breakDown() {
+        // Without a broker, closing the client and the application would wait for their timeouts.
+        onTestFinished(() => broker.restart(0));
+        return broker.kill(0);
+      },
       within: (data, timeoutMs) => new DanubeRecord(data, { timeoutMs }),
     };
   },
