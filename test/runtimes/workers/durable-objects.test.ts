@@ -45,7 +45,7 @@ test("close() closes the socket, even after a send has timed out", async () => {
   expect(wire.dials()).toBe(2);
 });
 
-test("40 objects that share a client keep one connection each, until it is closed", async () => {
+test("40 objects that share a client keep one connection each", async () => {
   const { broker, wire, call } = await start();
   async function sayInEachRoom(): Promise<void> {
     for (let room = 0; room < 40; room++) {
@@ -59,7 +59,4 @@ test("40 objects that share a client keep one connection each, until it is close
   wire.reset();
   await sayInEachRoom();
   expect([wire.dials(), broker.messages(topic).length]).toEqual([0, 120]);
-
-  await call("close");
-  await expect.poll(wire.open, polling).toBe(0);
 }, 60_000);

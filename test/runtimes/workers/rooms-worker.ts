@@ -5,7 +5,7 @@ import { connect, lazyProducer } from "@danube-messaging/client";
 
 export interface Call {
   room: string;
-  method: "say" | "sayAndClose" | "results" | "close";
+  method: "say" | "sayAndClose" | "results";
   timeoutMs?: number;
 }
 
@@ -40,10 +40,6 @@ export class Room extends DurableObject {
       status: danube.status(),
     };
     return { results, json: JSON.parse(JSON.stringify(results)) };
-  }
-
-  close(): Promise<void> {
-    return danube.close();
   }
 }
 

@@ -109,7 +109,7 @@ test("keeps 48 more contexts for as long as their timers fire", () => {
   const kept = resources.filter(({ name, reportRunning }) => serve(name) && reportRunning());
   expect(kept).toEqual(resources.slice(0, 48));
 
-  vi.advanceTimersByTime(9_000);
+  vi.advanceTimersByTime(64_000);
   serveAll(names("second", 100));
   expect(filterCached(objects)).toEqual(objects.slice(0, 48));
   vi.advanceTimersByTime(1_000);
