@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { startBroker } from "@danube-messaging/client/testing";
 import { expect, onTestFinished, test } from "vitest";
 import type { Call } from "./rooms-worker.ts";
@@ -5,7 +6,6 @@ import { createWire } from "./wire.ts";
 import { startWorker } from "./workerd.ts";
 
 const topic = "/default/chat";
-const polling = { timeout: 20_000 };
 
 async function start() {
   const broker = await startBroker({ generation: "0.19" });
@@ -54,7 +54,9 @@ test("40 objects that share a client keep one connection each", async () => {
   }
   await sayInEachRoom();
   await sayInEachRoom();
-  await expect.poll(wire.open, polling).toBe(40);
+  // An evicted context is taken back 5 s after it has connected.
+  await sleep(6_000);
+  await expect.poll(wire.open).toBe(40);
 
   wire.reset();
   await sayInEachRoom();
