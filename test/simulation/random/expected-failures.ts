@@ -105,6 +105,29 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
   },
 
   /**
+   * Two creations overlap behind a proxy that spreads lookups, and none names the second owner before the topic has
+   * settled. A producer then switches to that owner without a warning. See "Two owners" in docs/known-issues.md.
+   */
+  "proxy-hides-second-owner": ({ kind, id }, { scenario, history }) => {
+    const partition = history.scriptStored.find((stored) => stored.id === id)?.topic;
+    const wasSentToUnknownOwner = ({ process, sends }: ScriptRun) => {
+      const settledAt = sends.find((send) => send.id === id)?.settledAt ?? 0;
+      const events = process.events.filter(({ at }) => at <= settledAt);
+      const attachment = events.find((event) => event.type === "attached" && event.topic === partition);
+      const found = events.filter((event) => event.type === "owner-found");
+      const owner = found.findLast(({ topic }) => topic === partition)?.brokerUrl;
+      const discovery = found.find(({ brokerUrl }) => brokerUrl === owner);
+      return attachment !== undefined && discovery !== undefined && discovery.at > attachment.at;
+    };
+    return (
+      kind === "listed subscription missed a message" &&
+      scenario.cluster.proxy === true &&
+      creatorsOf(partition, history).length > 1 &&
+      history.scriptRuns.some(wasSentToUnknownOwner)
+    );
+  },
+
+  /**
    * A lookup that the application aborts makes a client prefer its next seed, so that short timeouts get past a hung
    * one. If a topic has two owners, that seed can name the other owner. The client warns.
    */
