@@ -22,8 +22,8 @@ import { ownerPollDelayMs, waitForNewOwner } from "./owner-poll.ts";
 // instead, because it may not know the actual owner. If no other name starts with the topic name, all known brokers are
 // queried only once, to rule out names that end with the topic name, which cannot be listed.
 //
-// These rules also apply behind a proxy, where brokers are addressed by name. A call to a seed then reaches an
-// arbitrary broker, which may differ between calls.
+// These rules also apply behind a proxy, where brokers are addressed by name. A call to a seed then reaches a
+// broker of the proxy's choice, which may differ between calls.
 
 const maxRedirects = 4;
 /** How long to wait for a broker to load a topic whose name is ambiguous. */
@@ -91,7 +91,7 @@ async function handleRedirectCycle(context: LookupContext, redirect: LookupRespo
   if (names && !names.includes(context.topic)) {
     return toNotFound(redirect);
   }
-  const owner = await findOwner(context, context.brokers());
+  const owner = await findOwner(context, possibleOwners(context, redirect));
   if (owner) {
     return owner;
   }
@@ -130,7 +130,7 @@ async function handleUnreachableTarget(
     (await findOwner(context, context.seeds.map(directTarget), excludedTargets)) ??
     // There may be a thousand other brokers, so query them only if the name is ambiguous.
     ((await mayBeAmbiguous(context, queriedBroker))
-      ? await findOwner(context, context.brokers(), excludedTargets)
+      ? await findOwner(context, possibleOwners(context, redirect), excludedTargets)
       : undefined);
   if (owner) {
     return owner;
@@ -186,7 +186,7 @@ async function handleUnloadedTopic(context: LookupContext, redirect: LookupRespo
   }
   const deadline = now() + settleTimeoutMs;
   for (let round = 0; (round < minPolls || now() < deadline) && !signal.aborted; round++) {
-    const connect = await findOwner(context, context.brokers());
+    const connect = await findOwner(context, possibleOwners(context, redirect));
     if (connect) {
       if (connect.brokerUrl === redirect.brokerUrl) {
         context.onUnloaded();
@@ -199,7 +199,7 @@ async function handleUnloadedTopic(context: LookupContext, redirect: LookupRespo
     await sleep(pollMs, signal);
   }
   // The polls ignored slow brokers, and the owner may be one of them.
-  const slowOwner = await raceForOwner(context, context.brokers());
+  const slowOwner = await raceForOwner(context, possibleOwners(context, redirect));
   if (slowOwner) {
     return slowOwner;
   }
@@ -249,6 +249,15 @@ async function listSimilarTopics(
   // prefix, unless the prefix is itself a topic. `/namespace/parts/` is not a valid name.
   const names = /.\/.+\/$/.test(prefix) ? [prefix] : await context.listTopics(queriedBroker, prefix);
   return names?.[0] === prefix ? listSimilarTopics(context, queriedBroker, prefix.slice(0, -1)) : names;
+}
+
+/**
+ * The brokers to ask for a topic whose name is ambiguous. examples/edge/envoy.yaml sends all calls for a seed to one
+ * broker, which may never name the owner, and those for `*` to each broker in turn. Other proxies reject or ignore `*`.
+ */
+function possibleOwners(context: LookupContext, { target }: LookupResponse): Target[] {
+  const brokers = context.brokers();
+  return target.behindProxy === undefined ? brokers : [...brokers, { url: target.url, behindProxy: "*" }];
 }
 
 /**
