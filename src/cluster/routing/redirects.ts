@@ -38,6 +38,8 @@ const probeTimeoutMs = 1_000;
 /** Maximum number of other topics to look up in order to discover more brokers. Applies to each round of discovery. */
 const maxProbes = 64;
 const pollsPerDiscovery = 8;
+/** Clients share a proxy's rotation, so single calls can keep missing the owner. Three cover a typical cluster. */
+const wildcardsPerPoll = 3;
 
 /** Follows redirects until a lookup response can be trusted. */
 export async function followRedirects(context: LookupContext, first: LookupResponse): Promise<LookupResponse> {
@@ -257,7 +259,10 @@ async function listSimilarTopics(
  */
 function possibleOwners(context: LookupContext, { target }: LookupResponse): Target[] {
   const brokers = context.brokers();
-  return target.behindProxy === undefined ? brokers : [...brokers, { url: target.url, behindProxy: "*" }];
+  if (target.behindProxy === undefined) {
+    return brokers;
+  }
+  return [...brokers, ...Array<Target>(wildcardsPerPoll).fill({ url: target.url, behindProxy: "*" })];
 }
 
 /**
