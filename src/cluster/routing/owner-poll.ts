@@ -2,6 +2,7 @@ import { hedge } from "../../lib/hedge.ts";
 import { sleep } from "../../lib/timers.ts";
 import { type Target, targetKey } from "../connections/connection-pool.ts";
 import type { LookupContext, LookupResponse } from "./lookup-context.ts";
+import { findOwner, wildcardsFor } from "./owner-search.ts";
 import { hedgeDelayMs } from "./seed-selector.ts";
 
 /** How long an owner may take to respond before other brokers are queried about its topic. */
@@ -30,7 +31,10 @@ export async function waitForNewOwner(
   async function poll(): Promise<LookupResponse | undefined> {
     const first = await hedge(candidates, (target) => query(target), { hedgeDelayMs, isFinal: () => signal.aborted });
     const response = first.type === "redirect" && isOtherBroker(first) ? await query(first.target) : first;
-    return response.type === "connect" && isOtherBroker(response) ? response : undefined;
+    // A broker that is named but does not serve the topic suggests a similar name, behind which a proxy hides the owner.
+    const isAmbiguous = response.type === "redirect" && isOtherBroker(response);
+    const found = isAmbiguous ? await findOwner({ query }, wildcardsFor(response.target)) : response;
+    return found?.type === "connect" && isOtherBroker(found) ? found : undefined;
   }
 
   while (candidates.length > 0 && !signal.aborted) {

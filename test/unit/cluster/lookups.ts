@@ -1,6 +1,6 @@
 import { expect, vi } from "vitest";
 import { directTarget } from "../../../src/cluster/connections/connection-pool.ts";
-import { createLookups, type LookupOptions } from "../../../src/cluster/routing/lookup.ts";
+import { createLookups, type LookupOptions, type Lookups } from "../../../src/cluster/routing/lookup.ts";
 import { NewTopics } from "../../../src/cluster/routing/new-topics.ts";
 import type { Owner } from "../../../src/cluster/routing/ownership.ts";
 import { createSeeds } from "../../../src/cluster/routing/seed-selector.ts";
@@ -46,6 +46,7 @@ export function fails(failure: CallFailure): FakeBroker {
 
 export interface LookupFixture extends FakeBrokers {
   find(name?: string, signal?: AbortSignal): Promise<Owner>;
+  waitForNewOwner: Lookups["waitForNewOwner"];
   /** Returns the error of a failing lookup. Requires fake timers. */
   failure(): Promise<CallFailure>;
   warnings(): string[];
@@ -58,7 +59,7 @@ export function lookupAmong(
 ): LookupFixture {
   const fake = fakeBrokers(brokers);
   const events: DanubeEvent[] = [];
-  const { lookup } = createLookups({
+  const { lookup, waitForNewOwner } = createLookups({
     seeds: createSeeds(
       seeds,
       new Map(seeds.map((url) => [`${url} undefined`, fake.client.lastResponse(directTarget(url))])),
@@ -79,6 +80,7 @@ export function lookupAmong(
   return {
     ...fake,
     find,
+    waitForNewOwner,
     async failure() {
       const result = trackPromise(find());
       await vi.advanceTimersByTimeAsync(60_000);
