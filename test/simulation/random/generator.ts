@@ -188,7 +188,8 @@ const publishersOnly: fc.Arbitrary<Scenario> = fc
 export const scenarios: fc.Arbitrary<Scenario> = fc
   .oneof({ arbitrary: publishersOnly, weight: 2 }, application)
   .map(feasible)
-  .map(withReplica);
+  .map(withReplica)
+  .map(withSimilarNames);
 
 const replicaDelaysMs = [0, 10, 40, 200, 760];
 
@@ -199,6 +200,12 @@ function withReplica(scenario: Scenario): Scenario {
   return script && cluster.brokers > 1 && replicaAfterMs !== undefined
     ? { ...scenario, script: { ...script, replicaAfterMs } }
     : scenario;
+}
+
+/** Adds similar names to a third of the clusters. The seed decides here too. */
+function withSimilarNames(scenario: Scenario): Scenario {
+  const { seed, cluster, topic } = scenario;
+  return cluster.brokers > 1 && seed % 3 === 0 ? { ...scenario, topic: { ...topic, hasSimilarNames: true } } : scenario;
 }
 
 const maxBytesPerPublisher = 6_000_000;

@@ -28,6 +28,8 @@ export interface History {
   readonly bugStalls: StallRecord[];
   /** The periods during which a partition was being added. */
   readonly growths: { partition: string; from: number; to: number }[];
+  /** The partitions that a broker has served without being assigned them, and when that was first seen. */
+  readonly wrongOwners: Map<string, { broker: number; at: number }>;
   /** When the applications had been set up. The times of the scenario's events count from here. */
   startedAt: number;
   /** When the faults had ended and the services had nothing left to do. The final messages are sent afterwards. */

@@ -1,3 +1,4 @@
+import { topic } from "./messages.ts";
 import type { Actor, Stage } from "./stage.ts";
 
 export const sampleMs = 1_000;
@@ -7,6 +8,7 @@ export async function monitor(stage: Stage): Promise<never> {
   for (;;) {
     await stage.sim.sleep(sampleMs);
     sampleBugStalls(stage);
+    sampleOwners(stage);
     for (const actor of stage.actors) {
       const { record, application, danube } = actor;
       if (record.runningAt !== undefined && record.stoppedAt === undefined && application.state === "running") {
@@ -31,6 +33,18 @@ function isCutOff({ cluster, unreachable }: Stage, { application, danube }: Acto
         state === "recovering" ||
         (state === "attached" && ((unreachable.size > 0 && isUnreachable(topic, url)) || application.link.isHung())),
     );
+}
+
+/** Skips the topics that clients create, because a broker bug can assign those twice. */
+function sampleOwners({ sim, cluster, history, scenario }: Stage): void {
+  const added = history.growths.map(({ partition }) => partition);
+  const states = cluster.topics().filter((state) => state.topic.startsWith(topic) && !added.includes(state.topic));
+  for (const { topic: partition, owner, servedBy } of scenario.cluster.brokers > 1 ? states : []) {
+    const broker = servedBy.find((index) => index !== owner);
+    if (broker !== undefined && !history.wrongOwners.has(partition)) {
+      history.wrongOwners.set(partition, { broker, at: sim.now() });
+    }
+  }
 }
 
 export function sampleBugStalls({ sim, cluster, history }: Stage): void {

@@ -60,6 +60,11 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     original: "invalidateRoute?.(error);",
     replacement: "",
   },
+  "owner-is-guessed-during-an-outage": {
+    file: "cluster/routing/redirects.ts",
+    original: "if (!isAssigned) {",
+    replacement: "if (false) {",
+  },
   "retries-end-after-five": {
     file: "cluster/errors/recovery.ts",
     original: 'if (action === "retry-limited") {',

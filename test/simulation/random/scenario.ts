@@ -32,6 +32,8 @@ export interface TopicSpec {
   /** 0 if the topic is not partitioned. */
   partitions: number;
   hasSchema: boolean;
+  /** Whether another topic's name starts with the name of each partition, so that lookups return the wrong broker. */
+  hasSimilarNames?: boolean;
 }
 
 export interface PublisherSpec {

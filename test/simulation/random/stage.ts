@@ -21,6 +21,7 @@ export interface Actor {
 
 const failoverMs = 30_000;
 const restartDelayMs = 1_000;
+const similarSuffix = "-dlq";
 
 const definition = {
   type: "object",
@@ -57,7 +58,11 @@ export class Stage {
     if (scenario.requester) {
       await cluster.createTopic(requestTopic);
     }
-    return new Stage(sim, scenario, cluster);
+    const stage = new Stage(sim, scenario, cluster);
+    if (scenario.topic.hasSimilarNames) {
+      await stage.#addSimilarNames();
+    }
+    return stage;
   }
 
   private constructor(sim: Simulation, scenario: Scenario, cluster: SimulatedCluster) {
@@ -82,11 +87,21 @@ export class Stage {
       losses: [],
       bugStalls: [],
       growths: [],
+      wrongOwners: new Map(),
       startedAt: 0,
       quietAt: 0,
       endedAt: 0,
       isStillBusy: false,
     };
+  }
+
+  /** A lookup returns the first broker with a matching name, so that broker gets the longer names and no partition. */
+  async #addSimilarNames(): Promise<void> {
+    for (const [index, partition] of this.partitions().entries()) {
+      await this.cluster.createTopic(partition + similarSuffix);
+      await this.cluster.moveTopic(partition + similarSuffix, 0);
+      await this.cluster.moveTopic(partition, 1 + (index % (this.scenario.cluster.brokers - 1)));
+    }
   }
 
   spawn(name: string, link: LinkName, options: { subscription?: string; admin?: boolean } = {}): Actor {
@@ -166,7 +181,8 @@ export class Stage {
 
   /** The names of a topic's partitions, or the name of the topic if it has none. */
   partitions(name: string = topic): string[] {
-    return this.cluster.topics().flatMap((state) => (state.topic.startsWith(name) ? state.topic : []));
+    const names = this.cluster.topics().map((state) => state.topic);
+    return names.filter((other) => other.startsWith(name) && !other.endsWith(similarSuffix));
   }
 }
 

@@ -209,3 +209,10 @@ export function* deliveriesAreValid({ services, sendsById }: Analysis): Iterable
     }
   }
 }
+
+/** No client makes a broker serve a topic that is assigned to another one, even if no message is lost to that yet. */
+export function* topicsKeepOneOwner({ history }: Analysis): Iterable<Violation> {
+  for (const [partition, { broker, at }] of history.wrongOwners) {
+    yield { kind: "second owner", message: `broker ${broker} claimed ${partition} at ${seconds(at)}` };
+  }
+}

@@ -22,6 +22,7 @@ const invariants: readonly Invariant[] = [
   scripts.flushAndCloseWaitForSends,
   delivery.deletionsLoseNothing,
   delivery.logsAreNotRewound,
+  delivery.topicsKeepOneOwner,
   delivery.servicesFinish,
   delivery.messagesAreDelivered,
   delivery.deliveriesAreValid,
