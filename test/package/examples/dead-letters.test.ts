@@ -86,3 +86,50 @@ test("a letter that arrives behind a kept one is replayed only once", async () =
   await broker.acknowledged(deadLetter, "dead-letters", polling.timeout);
   expect(broker.messages(topic).filter(({ text }) => text === "new")).toHaveLength(2);
 });
+
+/** Starts services that reject every message, and waits for their letters of one order. */
+async function rejectedBy(subscriptions: string[]) {
+  const { broker, danube } = await createFixture();
+  for (const subscription of subscriptions) {
+    const service = await danube.subscribe({ topic, subscription, deadLetter, create: { dispatch: "reliable" } });
+    void service.run(() => Promise.reject("declined"), { retries: 0 });
+  }
+  await broker.publish(topic, "order");
+  await expect.poll(() => broker.messages(deadLetter), polling).toHaveLength(subscriptions.length);
+  return broker;
+}
+
+test("a message that two subscriptions have rejected is replayed once", async () => {
+  const broker = await rejectedBy(["billing", "mail"]);
+  expect((await run(replay, broker.urls)).at(-1)).toBe("1 replayed");
+  expect(broker.messages(topic)).toHaveLength(2);
+});
+
+test("overlapping runs replay a failing message at most once each", async () => {
+  const broker = await rejectedBy(["billing"]);
+  await Promise.all([run(replay, broker.urls), run(replay, broker.urls)]);
+  expect(broker.messages(topic).length).toBeOneOf([2, 3]);
+});
+
+test("letters with the same ID are all replayed if anything else differs", async () => {
+  const { broker, danube } = await createFixture();
+  const otherTopic = "/default/refunds";
+  await Promise.all([topic, otherTopic].map((name) => broker.createTopic(name)));
+  const { send } = await danube.createProducer({ topic: deadLetter, subscriptions: [{ name: "dead-letters" }] });
+  const letter = ({ from = topic, id = "o-1", subscription = "billing" } = {}) => ({
+    "x-original-topic": from,
+    "x-original-topic-offset": "0",
+    "x-original-subscription": subscription,
+    "x-danube-js-original-id": `0 ${from} ${id}`,
+  });
+  await send("order", { attributes: letter() });
+  await send("corrected", { attributes: letter() });
+  await send("order", { attributes: letter(), key: "customer-7" });
+  await send("order", { attributes: { ...letter(), region: "eu" } });
+  await send("order", { attributes: letter({ from: otherTopic }) });
+  await send("order", { attributes: letter({ id: "o-2" }) });
+  await send("order", { attributes: letter({ subscription: "mail" }) });
+
+  expect((await run(replay, broker.urls)).at(-1)).toBe("6 replayed");
+  expect([topic, otherTopic].map((name) => broker.messages(name).length)).toEqual([5, 1]);
+});
