@@ -1,10 +1,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@danube-messaging/client";
+import { startBroker } from "@danube-messaging/client/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { run } from "../../../scripts/run.ts";
-import { take, textsOf } from "../../support/collect.ts";
+import { numberedTexts, take, textsOf } from "../../support/collect.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 import { type Brokers, readFrom, startBrokers } from "./brokers.ts";
 
@@ -57,6 +59,23 @@ test("keeps the lines of a new topic for a consumer that starts later", async ()
   expect((await publish(topic, "file")).code).toBe(0);
   await using danube = connect({ brokers: [...brokers.urls] });
   expect(textsOf(await take(await danube.subscribe({ topic, subscription: "index" }), lines.length))).toEqual(lines);
+});
+
+test("does not outrun a consumer on Danube 0.15.1, and states the broker's limit", async () => {
+  const topic = "/default/many-lines";
+  const longFile = join(folder, "long.log");
+  const sent = numberedTexts(600);
+  writeFileSync(longFile, sent.join("\n"));
+  await using broker = await startBroker({ faults: "0.15.1" });
+  await using danube = connect({ brokers: broker.urls });
+  const index = await danube.subscribe({ topic, subscription: "index", create: { dispatch: "reliable" } });
+  const received: string[] = [];
+  void index.run(({ text }) => sleep(5).then(() => received.push(text())));
+
+  const args = ["run", "--allow-net", "--allow-env", "--allow-read", "examples/deno/publish.ts", topic, longFile];
+  const { code, output } = await run("deno", args, { env: { DANUBE_URL: broker.urls.join() }, timeoutMs: 60_000 });
+  expect([code, output]).toEqual([0, expect.stringContaining("over 256 lines")]);
+  await expect.poll(() => received, { timeout: 10_000 }).toEqual(sent);
 });
 
 test("reports the missing permission when network access is denied", async () => {
