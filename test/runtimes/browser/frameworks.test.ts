@@ -4,10 +4,19 @@ import { freePort } from "../../support/external-programs.ts";
 import { createFixture, pollOptions } from "../../support/fixture.ts";
 import { openPage, startChromium } from "./chromium.ts";
 
-async function served(args: string[], cwd?: string) {
-  const { broker, admin } = await createFixture();
+/** Danube 0.15 deletes the subscription of a page only through its admin port. */
+const generations = ["0.15", "0.19"] as const;
+type Generation = (typeof generations)[number];
+
+async function served(args: string[], cwd?: string, generation: Generation = "0.19") {
+  const { broker, admin } = await createFixture({ generation });
   const port = await freePort();
-  const env = { DANUBE_URL: broker.urls[0], PORT: String(port), NEXT_TELEMETRY_DISABLED: "1" };
+  const env = {
+    DANUBE_URL: broker.urls[0],
+    DANUBE_ADMIN_URL: broker.adminUrl,
+    PORT: String(port),
+    NEXT_TELEMETRY_DISABLED: "1",
+  };
   await startProgram(args, env, cwd).prints(`:${port}`);
   const browser = await startChromium();
   onTestFinished(browser.close);
@@ -15,8 +24,8 @@ async function served(args: string[], cwd?: string) {
   return { admin, env, url, open: async () => openPage(await browser.open(), url) };
 }
 
-async function chat(args: string[], cwd?: string): Promise<void> {
-  const { admin, url, open } = await served(args, cwd);
+async function chat(args: string[], cwd: string | undefined, generation: Generation): Promise<void> {
+  const { admin, url, open } = await served(args, cwd, generation);
   const both = [await open(), await open()] as const;
   await Promise.all(both.map(({ page }) => page.getByText("Live").waitFor()));
   // Neither request may add to the messages and subscriptions that are counted below.
@@ -35,12 +44,16 @@ async function chat(args: string[], cwd?: string): Promise<void> {
   }
 }
 
-test("the Hono example broadcasts messages to all open pages", () => chat(["examples/hono/server.ts"]));
+test.each(generations)("the Hono example broadcasts messages to all open pages on Danube %s", (generation) =>
+  chat(["examples/hono/server.ts"], undefined, generation),
+);
 
 test("the Next.js example broadcasts messages to all open pages", { timeout: 400_000 }, async () => {
   const folder = await install("nextjs", ["."]);
   await runOrThrow("npm", ["run", "build"], folder);
-  await chat(["node_modules/next/dist/bin/next", "start", "--hostname", "127.0.0.1"], folder);
+  for (const generation of generations) {
+    await chat(["node_modules/next/dist/bin/next", "start", "--hostname", "127.0.0.1"], folder, generation);
+  }
 });
 
 test("the agent example shows progress and cancels a job", async () => {
