@@ -423,6 +423,13 @@ export class Session implements PartitionConsumer, SessionView {
   async #replaceStream(previous: ConsumerStream, end: StreamEnd, signal: AbortSignal): Promise<ConsumerStream> {
     const overlapping = await this.#overlappingStream;
     this.#overlappingStream = undefined;
+    if (!overlapping && end.kind === "failed" && previous.call?.isOpenInferred) {
+      // The next stream would seem to open too, so a refusal would never reach the application.
+      const { error, action } = classifyConsumerError("ReceiveMessages", end.reason, this.options.topicName);
+      if (action === "fail") {
+        throw error;
+      }
+    }
     return this.#applyRecovery(
       previous,
       overlapping ?? (await this.#recoverAtSameOwner(previous, end, signal)),
