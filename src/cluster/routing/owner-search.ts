@@ -36,7 +36,7 @@ export async function searchForOwner(
   const liveBroker = redirect.target.behindProxy === undefined ? redirect.queriedBroker : redirect.target;
   for (let round = 0; !search.owner && !context.signal.aborted; round++) {
     const pending = new Set(possibleOwners(context, redirect));
-    async function query(target: Target): Promise<LookupResponse> {
+    const query = async (target: Target) => {
       const response = await context.query(target);
       pending.delete(target);
       // A slow owner responds during a later poll.
@@ -44,7 +44,7 @@ export async function searchForOwner(
         search.owner ??= response;
       }
       return response;
-    }
+    };
     await findOwner({ query }, [...pending]);
     search.unresponsive ??= [...pending][0];
     if (search.owner || (round >= minPolls && now() >= deadline)) {
