@@ -8,6 +8,8 @@ const programs = {
   nghttpd: ["nghttpd"],
   Go: ["go"],
   Chromium: ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"],
+  Firefox: ["firefox-esr", "firefox"],
+  jco: ["jco"],
 } as const;
 export type Program = keyof typeof programs;
 

@@ -7,9 +7,10 @@ import { casesFor, type Fixture } from "../../contract/fixture.ts";
 import { bundle, withEntry } from "../../support/bundle.ts";
 import { freePort, startGrpcWebEnvoy } from "../../support/external-programs.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
-import { openPage, startChromium, startSite } from "./chromium.ts";
+import { openPage, startBrowser } from "./browsers.ts";
+import { startSite } from "./site.ts";
 
-// Runs the contract suite in Chromium against a three-broker cluster behind Envoy with TLS.
+// Runs the contract suite in a browser against a three-broker cluster behind Envoy with TLS.
 
 const generation = "0.19";
 
@@ -40,7 +41,7 @@ beforeAll(async () => {
   closing.push(site.close);
   const envoy = await startGrpcWebEnvoy(port, broker.urls, { origins: [site.origin], everyCall: true, tls: true });
   closing.push(envoy.end);
-  const browser = await startChromium();
+  const browser = await startBrowser();
   closing.push(browser.close);
   ({ page, uncaught } = await openPage(await browser.open(), site.origin));
   fixture = {

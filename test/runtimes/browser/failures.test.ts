@@ -5,15 +5,18 @@ import type { BrowserContext, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { bundle } from "../../support/bundle.ts";
 import { freePort, type GrpcWebOptions, startEnvoy, startGrpcWebEnvoy } from "../../support/external-programs.ts";
-import { type Chromium, openPage, type Site, startChromium, startSite } from "./chromium.ts";
+import { type Browser, browserName, openPage, startBrowser } from "./browsers.ts";
 import type { PublishJob, PublishResult } from "./failures-page.ts";
+import { type Site, startSite } from "./site.ts";
 
 // Covers the errors for a misconfigured proxy, and what happens to messages when the page closes or goes offline.
 
 const topic = "/default/page";
+/** Long enough for a browser on a busy machine to fail a first request, but too short for NO_BROKER_ANSWERS. */
+const failureMs = 1_500;
 const finalCleanups: (() => Promise<unknown>)[] = [];
 const closing: (() => Promise<unknown>)[] = [];
-let chromium: Chromium;
+let browser: Browser;
 let context: BrowserContext;
 let site: Site;
 let secureSite: Site;
@@ -28,9 +31,9 @@ beforeAll(async () => {
   const { code } = await bundle(new URL("failures-page.ts", import.meta.url), "browser");
   site = await startSite(code);
   secureSite = await startSite(code, { tls: true });
-  chromium = await startChromium();
-  context = await chromium.open();
-  finalCleanups.push(site.close, secureSite.close, chromium.close);
+  browser = await startBrowser();
+  context = await browser.open();
+  finalCleanups.push(site.close, secureSite.close, browser.close);
 });
 afterAll(() => closeAll(finalCleanups));
 afterEach(() => closeAll(closing));
@@ -64,14 +67,15 @@ const publishIn = (page: Page, job: Partial<PublishJob> & { url: string }): Prom
 const textsAt = (broker: EmbeddedBroker) => broker.messages(topic).map(({ text }) => text);
 
 describe("failures for which the browser reports no reason", () => {
+  const fetchError = { Chromium: "Failed to fetch", Firefox: "NetworkError when attempting to fetch resource." };
   const origins = (site: Site) => `its CORS settings do not allow the origin ${site.origin}`;
 
   test("times out and warns about CORS if the proxy does not allow the page's origin", async () => {
     const { url } = await cluster({ origins: ["https://page.test"] });
-    const { code, words, warnings } = await publishIn(await open(), { url, timeoutMs: 500 });
+    const { code, words, warnings } = await publishIn(await open(), { url, timeoutMs: failureMs });
     expect(code).toBe("TIMEOUT");
     expect(words).toContain(
-      `no response from ${url} (Failed to fetch); browsers do not report the cause (see the browser console); possible causes: the server is unavailable, `,
+      `no response from ${url} (${fetchError[browserName]}); browsers do not report the cause (see the browser console); possible causes: the server is unavailable, `,
     );
     expect(words).toContain(origins(site));
     expect(warnings).toEqual([
@@ -86,7 +90,7 @@ describe("failures for which the browser reports no reason", () => {
     const envoy = await startEnvoy(port, broker.urls);
     closing.push(envoy.end);
     for (const url of [`http://127.0.0.1:${port}`, broker.urls[0] as string, secureSite.origin]) {
-      const { code, words } = await publishIn(await open(), { url, timeoutMs: 500 });
+      const { code, words } = await publishIn(await open(), { url, timeoutMs: failureMs });
       expect(code).toBe("TIMEOUT");
       expect(words).toContain("it is not an Envoy proxy with gRPC-Web (see examples/edge/envoy.yaml)");
       expect(words).toContain(origins(site));
@@ -96,7 +100,7 @@ describe("failures for which the browser reports no reason", () => {
 
   test("mentions mixed content in the error if an HTTPS page calls an HTTP proxy", async () => {
     const { url } = await cluster({}, (port) => `http://proxy.test:${port}`);
-    const { code, words } = await publishIn(await open(secureSite.origin), { url, timeoutMs: 500 });
+    const { code, words } = await publishIn(await open(secureSite.origin), { url, timeoutMs: failureMs });
     expect(code).toBe("TIMEOUT");
     expect(words).toContain(`${origins(secureSite)}, or an https page cannot call an http URL`);
     // The same call succeeds from an http page, so mixed content is the only cause.
@@ -105,9 +109,9 @@ describe("failures for which the browser reports no reason", () => {
 
   test("mentions an untrusted certificate as a possible cause of a failed call", async () => {
     const { url } = await cluster({ tls: true }, (port) => `https://127.0.0.1:${port}`);
-    const untrusting = await chromium.open({ trusts: false });
+    const untrusting = await browser.open({ trusts: false });
     closing.push(() => untrusting.close());
-    const { code, words } = await publishIn(await open(site.origin, untrusting), { url, timeoutMs: 500 });
+    const { code, words } = await publishIn(await open(site.origin, untrusting), { url, timeoutMs: failureMs });
     expect(code).toBe("TIMEOUT");
     expect(words).toContain("or its certificate is not trusted");
     expect(await publishIn(await open(), { url, timeoutMs: 20_000 })).toMatchObject({ sent: 1 });
@@ -193,7 +197,7 @@ describe("a page with messages in flight", () => {
     await publishIn(page, { url, texts: ["before"], timeoutMs: 20_000 });
     await context.setOffline(true);
     closing.push(() => context.setOffline(false));
-    const result = await publishIn(page, { url, texts: ["given up"], timeoutMs: 500 });
+    const result = await publishIn(page, { url, texts: ["given up"], timeoutMs: failureMs });
     expect(result).toMatchObject({ code: "TIMEOUT", words: expect.stringContaining("this device is offline") });
     const waiting = publishIn(page, { url, texts: ["kept"], timeoutMs: 60_000 });
     await context.setOffline(false);

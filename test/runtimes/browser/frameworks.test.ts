@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { install, runOrThrow, startProgram } from "../../support/example-project.ts";
 import { freePort } from "../../support/external-programs.ts";
 import { createFixture, pollOptions } from "../../support/fixture.ts";
-import { openPage, startChromium } from "./chromium.ts";
+import { openPage, startBrowser } from "./browsers.ts";
 
 /** Danube 0.15 deletes the subscription of a page only through its admin port. */
 const generations = ["0.15", "0.19"] as const;
@@ -18,7 +18,7 @@ async function served(args: string[], cwd?: string, generation: Generation = "0.
     NEXT_TELEMETRY_DISABLED: "1",
   };
   await startProgram(args, env, cwd).prints(`:${port}`);
-  const browser = await startChromium();
+  const browser = await startBrowser();
   onTestFinished(browser.close);
   const url = `http://127.0.0.1:${port}`;
   return { admin, env, url, open: async () => openPage(await browser.open(), url) };

@@ -4,17 +4,17 @@ import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { originOf, servePage } from "../../../examples/browser/serve.ts";
 import { freePort, type Program, startGrpcWebEnvoy } from "../../support/external-programs.ts";
-import { type Chromium, openPage, startChromium } from "./chromium.ts";
+import { type Browser, openPage, startBrowser } from "./browsers.ts";
 
 // End-to-end tests of examples/browser.
 
 const closing: (() => Promise<unknown>)[] = [];
-let chromium: Chromium;
+let browser: Browser;
 
 beforeAll(async () => {
-  chromium = await startChromium();
+  browser = await startBrowser();
 });
-afterAll(() => chromium.close());
+afterAll(() => browser.close());
 afterEach(async () => {
   for (const close of closing.splice(0).reverse()) {
     await close();
@@ -39,7 +39,7 @@ async function start(): Promise<{ broker: EmbeddedBroker; page: Page; proxy: Pro
 }
 
 async function open(origin: string): Promise<Page> {
-  const context = await chromium.open();
+  const context = await browser.open();
   closing.push(() => context.close());
   const { page, uncaught } = await openPage(context, origin);
   closing.push(async () => expect(uncaught).toEqual([]));
@@ -86,7 +86,7 @@ test("shows broker errors and client validation errors", async () => {
 test("resumes publishing after a proxy outage", async () => {
   const { broker, page, proxy, again } = await start();
   const topic = "/default/outage";
-  await publish(page, { topic, text: "before", seconds: "1" });
+  await publish(page, { topic, text: "before", seconds: "3" });
   await proxy.end();
   const result = await publish(page, { text: "meanwhile" });
   expect(result).toMatch(/^TIMEOUT – .* – (not-sent|unknown)$/);

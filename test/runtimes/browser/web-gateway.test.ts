@@ -3,7 +3,8 @@ import { startBroker } from "@danube-messaging/client/testing";
 import { EdgeRuntime } from "edge-runtime";
 import { expect, onTestFinished, test } from "vitest";
 import { bundle, withEntry } from "../../support/bundle.ts";
-import { openPage, startChromium, startSite } from "./chromium.ts";
+import { openPage, startBrowser } from "./browsers.ts";
+import { startSite } from "./site.ts";
 
 // `startBroker({ web: true })`, without Envoy.
 
@@ -18,7 +19,7 @@ test.for([
   await using broker = await startBroker({ generation: "0.19", brokers: 3, web: true, tls });
   const site = await startSite((await bundle(script, "browser", withEntry("web-full"))).code, { tls: Boolean(tls) });
   onTestFinished(site.close);
-  const browser = await startChromium();
+  const browser = await startBrowser();
   onTestFinished(browser.close);
   const { page, uncaught } = await openPage(await browser.open(), site.origin);
 

@@ -16,6 +16,7 @@ export interface Parameters {
   proxy?: "envoy" | "envoy-grpc-web" | "nghttpx" | "caddy" | "nginx" | "haproxy";
   host?: HostName;
   entry?: Entry;
+  browser?: "chromium" | "firefox" | "webkit";
 }
 
 declare module "vitest" {
@@ -127,6 +128,7 @@ const edgeHosts: Run[] = (["edge-runtime", "workerd", "miniflare"] as const).map
 }));
 
 const producerPage = "test/package/examples/producer-page.test.ts";
+const webKitTest = "test/runtimes/browser/webkit.test.ts";
 const fakeTime = ["test/support/fake-time.ts"];
 /** Simulations allocate many short-lived objects. */
 const largeYoungGeneration = ["--min-semi-space-size=64"];
@@ -196,7 +198,17 @@ export const suites: Readonly<Record<string, Suite>> = {
     test: { include: ["test/interop/proxies/*.test.ts"] },
     runs: [...onEachRuntime(), ...proxiedContractRuns],
   },
-  browser: { stage: 1, test: { include: ["test/runtimes/browser/*.test.ts"] }, runs: singleRun },
+  browser: {
+    stage: 1,
+    test: { include: ["test/runtimes/browser/*.test.ts"] },
+    runs: [
+      { run: { browser: "chromium" }, exclude: [webKitTest] },
+      // In the framework examples, the client runs on the server.
+      { run: { browser: "firefox" }, exclude: [webKitTest, "**/frameworks.test.ts"] },
+      { run: { browser: "webkit" }, include: [webKitTest] },
+    ],
+  },
+  wasm: { stage: 1, test: { include: ["test/runtimes/wasm/*.test.ts"] }, runs: singleRun },
   "contract-edge": {
     stage: 0,
     test: { include: ["test/runtimes/contract-edge/*.test.ts"] },

@@ -3,8 +3,6 @@ import { createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { fileURLToPath } from "node:url";
-import { type BrowserContext, chromium, type Page } from "playwright-core";
-import { findProgram } from "../../../scripts/programs.ts";
 
 const file = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 const pem = (name: string) => readFileSync(file(`../../support/certs/${name}`), "utf8");
@@ -35,36 +33,4 @@ export async function startSite(code: string, { tls = false }: { tls?: boolean }
       await new Promise((resolve) => server.close(resolve));
     },
   };
-}
-
-export interface Chromium {
-  /** Opens an isolated browser context. `trusts`: whether it accepts the test certificates. */
-  open(options?: { trusts?: boolean }): Promise<BrowserContext>;
-  close(): Promise<void>;
-}
-
-/**
- * Starts the system's Chromium without its sandbox, which is unavailable to root and in containers. Host names that end
- * in `.test` resolve to 127.0.0.1.
- */
-export async function startChromium(): Promise<Chromium> {
-  const executablePath = findProgram("Chromium");
-  if (executablePath === undefined) {
-    throw new Error("Chromium not found on the PATH; .ci/programs installs it");
-  }
-  const args = ["--host-resolver-rules=MAP *.test 127.0.0.1"];
-  const browser = await chromium.launch({ executablePath, args, chromiumSandbox: false });
-  return {
-    open: ({ trusts = true } = {}) => browser.newContext({ ignoreHTTPSErrors: trusts }),
-    close: () => browser.close(),
-  };
-}
-
-/** Opens a page, waits for its script to load, and records uncaught errors. */
-export async function openPage(context: BrowserContext, url: string): Promise<{ page: Page; uncaught: string[] }> {
-  const page = await context.newPage();
-  const uncaught: string[] = [];
-  page.on("pageerror", (error) => uncaught.push(error.stack ?? String(error)));
-  await page.goto(url, { waitUntil: "load" });
-  return { page, uncaught };
 }
