@@ -5,6 +5,7 @@ import { type Command, defineCommand } from "./command.ts";
 import { withCompanionAdmin } from "./companion-admin.ts";
 import { adminUrlOption, connectClient, connectionOptions } from "./connection.ts";
 import { describeError } from "./describe-error.ts";
+import { createEventReporter } from "./event-reporter.ts";
 import { interruptedExitCode, watchInterrupt } from "./interrupt.ts";
 import { cliName } from "./invocation.ts";
 import type { Values } from "./options.ts";
@@ -58,7 +59,11 @@ async function run(values: BenchValues): Promise<number> {
   const log = (line: string) => values.quiet || printError(line);
 
   using interrupt = watchInterrupt();
-  const danube = await connectClient(values);
+  const reportEvent = createEventReporter();
+  const danube = await connectClient(values, {
+    // The warm-up and the first measurement publish without a subscription on purpose.
+    onEvent: (event) => (event.type === "warning" && event.code === "SUBSCRIPTION_MISSING") || reportEvent(event),
+  });
   let isTopicCreated = false;
   try {
     const producer = await withUsageErrors(() => danube.createProducer({ topic, dispatch, order: "none" }));

@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import type { Subscription } from "../../consumer/subscription.ts";
+import { nextTurn } from "../../lib/event-loop.ts";
 import { now } from "../../lib/time.ts";
 import { delay, sleep } from "../../lib/timers.ts";
 import type { Producer } from "../../producer/types.ts";
@@ -113,6 +114,22 @@ export interface LatencyResult {
 
 /** Tolerated timer jitter, in milliseconds. A shorter delay before a send is not counted as broker latency. */
 const timerJitterMs = 2;
+/** Timers that tick less often, such as every 15.6 ms on Windows, would send in bursts and add to the latency. */
+const maxTickMs = 5;
+
+/** Returns the shortest time that a timer takes. */
+async function measureTickMs(): Promise<number> {
+  // The first timer starts between two ticks.
+  await sleep(1);
+  let shortestMs = Number.POSITIVE_INFINITY;
+  for (let i = 0; i < 5; i++) {
+    const startedAt = now();
+    await sleep(1);
+    shortestMs = Math.min(shortestMs, now() - startedAt);
+  }
+  return shortestMs;
+}
+
 /**
  * Sends `rate` messages per second on a fixed schedule, without waiting for acknowledgements. This avoids coordinated
  * omission: a sender that waited for a stalled broker would not measure the messages that the stall delays.
@@ -132,7 +149,9 @@ export async function measureLatency(
   const total = Math.max(1, Math.round((rate * durationMs) / 1_000));
   const dueAt = new Float64Array(total);
   const inFlight = new Set<Promise<void>>();
+  const tickMs = await measureTickMs();
   const startedAt = now();
+  const scheduleOf = (sequence: number) => startedAt + (sequence * 1_000) / rate;
   const allReceived = new Promise<void>((resolve) => {
     arrivals.onMessage = (sequence) => {
       result.received.add(now() - (dueAt[sequence] as number));
@@ -142,7 +161,7 @@ export async function measureLatency(
     };
   });
   const send = (sequence: number) => {
-    const scheduledAt = startedAt + (sequence * 1_000) / rate;
+    const scheduledAt = scheduleOf(sequence);
     const time = now();
     const dueTime = time - scheduledAt < timerJitterMs ? time : scheduledAt;
     dueAt[sequence] = dueTime;
@@ -160,7 +179,8 @@ export async function measureLatency(
     while (result.planned < dueCount) {
       send(result.planned++);
     }
-    await sleep(1);
+    const mayOversleep = tickMs > maxTickMs && scheduleOf(result.planned) - now() < 2 * tickMs;
+    await (mayOversleep ? nextTurn() : sleep(1));
   }
   await Promise.all(inFlight);
   result.ms = now() - startedAt;

@@ -59,7 +59,7 @@ test("bench prints its measurements and deletes its temporary topic", { timeout:
   expect(report.consumedPerSecond).toBeGreaterThan(0);
   expect(report.received.messages).toBe(report.planned);
   expect(report.received.maxMs).toBeGreaterThanOrEqual(report.received.p50Ms);
-  expect(stderr).toContain(report.topic);
+  expect(stderr).toBe(`sending 1024-byte messages to reliable topic ${report.topic}\n`);
   expect(broker.topics()).toEqual([]);
 });
 
