@@ -41,9 +41,8 @@ export async function bundleIncludes(
     // The caller reports the syntax error.
     return text;
   }
-  const listFiles = () => folders.flatMap((folder) => readdirSync(folder).map((name) => resolve(folder, name)));
   const findOtherFiles = (extension: string) =>
-    listFiles().filter((path) => path.endsWith(extension) && path !== resolve(file));
+    folders.flatMap(listFiles).filter((path) => path.endsWith(extension) && path !== resolve(file));
   function resolveReference(url: string, root: string): unknown {
     const to = new URL(url);
     const from = new URL(root);
@@ -61,6 +60,13 @@ export async function bundleIncludes(
       ? bundleAvro(schema, () => findOtherFiles(".avsc").map(readJson))
       : bundleJson(schema, pathToFileURL(file).href, resolveReference);
   return bundled ? JSON.stringify(bundled, undefined, 2).replace(/"\\u0000(-?\d+)"/g, "$1") : text;
+}
+
+/** Skips files such as `._order.avsc`, in which macOS stores attributes in archives and on shared drives. */
+function listFiles(folder: string): string[] {
+  return readdirSync(folder)
+    .filter((name) => !name.startsWith("._"))
+    .map((name) => resolve(folder, name));
 }
 
 const readText = (path: string) => new TextDecoder().decode(readFileSync(path));

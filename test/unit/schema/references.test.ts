@@ -58,6 +58,14 @@ test.each(Object.entries({ avro: avros, json: jsons, protobuf: protos }))(
   },
 );
 
+test("the CLI skips the attribute files that macOS leaves in a folder", { timeout: 60_000 }, async () => {
+  const { broker } = await createFixture();
+  const appleDouble = "\0\x05\x16\x07\0\x02\0\0Mac OS X";
+  const folder = folderWith({ ...avros, "._money.avsc": appleDouble, "lib/._unit.avsc": appleDouble });
+  const args = ["schema", "register", "s", join(folder, "order.avsc"), "--type", "avro", "-I", join(folder, "lib")];
+  expect(await run(args, "", { DANUBE_URL: broker.adminUrl })).toMatchObject({ code: 0, stderr: "" });
+});
+
 test("json() and avro() accept references to other schemas", async () => {
   for (const schema of [
     json("s", { schema: jsons["order.json"], references: jsons }),
