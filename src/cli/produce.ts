@@ -103,10 +103,11 @@ With --header and a schema, a line fails unless each cell converts exactly to it
   boolean       true, false, t, f, 1 or 0
   date, timestamp
                 ISO 8601, 2026-07-01 10:00:00+02 or 2026-07-01 10:00:00 UTC.
-                Non-local timestamps require a time zone. Avro timestamps also
-                accept the underlying number. No ambiguous dates (01/07/2026)
-                or spreadsheet serial dates. A millisecond column rejects a
-                count of seconds and a time with microseconds.
+                Also 2026/7/1, 1 Jul 2026, July 1, 2026, 01.07.2026 or
+                7/1/2026 9:30 AM. Non-local timestamps require a time zone.
+                Avro timestamps also accept the underlying number. No two-digit
+                years or spreadsheet serial numbers. A millisecond column
+                rejects a count of seconds and a time with microseconds.
   list, object  JSON
 
 The date rules apply to Avro's logical types, Protobuf's Timestamp, and the formats date and date-time in every JSON
@@ -116,7 +117,11 @@ field is omitted, as with a number, a date, an enum or a validated format.
 Without --decimal, the first unambiguous number in a numeric column sets the file's decimal separator, and numbers with
 the other one are rejected. Before an ambiguous number is sent, the first 20 records are searched, waiting up to 2 s on
 a pipe. While the separator is unknown, 1,250 is rejected, and 2.000 is read as 2, with one warning for an integer
-column or a semicolon-separated file.`,
+column or a semicolon-separated file.
+
+Without --date-order, a date such as 25/11/2026 in a date or timestamp column sets the file's order of day and month,
+and is searched for in the same way. While the order is unknown, 3/4/2026 is rejected. Once both orders have appeared,
+all numeric dates that end with the year are rejected.`,
   options,
   run,
 });
@@ -134,13 +139,20 @@ async function run(rawValues: Values<typeof options>, [topic = "", ...files]: st
   }
   const timeoutMs = parseInteger("timeout-ms", values["timeout-ms"], 1) ?? 60_000;
   const hasTypedColumns = values.header && !values["strip-key"] && /^(json|avro|proto)/.test(values.schema ?? "");
-  if (values.decimal !== undefined && !hasTypedColumns) {
-    throw new UsageError("--decimal requires --header and a JSON, Avro or Protobuf --schema, without --strip-key");
+  for (const option of ["decimal", "date-order"] as const) {
+    if (values[option] !== undefined && !hasTypedColumns) {
+      throw new UsageError(`--${option} requires --header and a JSON, Avro or Protobuf --schema, without --strip-key`);
+    }
   }
   const wantsNames = values.objects || hasTypedColumns;
   // Each file has its own header and separator.
   const inputs = (files.length > 0 ? files : [undefined]).map((file, i) => {
-    const table: Table = { hasHeader: values.header, wantsNames, decimal: values.decimal };
+    const table: Table = {
+      hasHeader: values.header,
+      wantsNames,
+      decimal: values.decimal,
+      dateOrder: values["date-order"],
+    };
     const keyOf = createKeyExtractor(values, table);
     return {
       table,

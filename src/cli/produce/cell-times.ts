@@ -1,4 +1,5 @@
 // Parses dates and times in the formats that spreadsheets and databases export.
+import { type FileDateOrder, toIsoDate } from "./cell-dates.ts";
 
 /**
  * Matches an ISO 8601 date or timestamp. Also accepts a space instead of `T`, and the time zone formats of PostgreSQL
@@ -13,7 +14,11 @@ export function isTimeType(type: string): boolean {
 }
 
 /** Converts a cell to JSON for the first date or timestamp type that accepts it. Throws if none does. */
-export function toJsonTime(text: string, [type = "date", ...others]: readonly string[]): string {
+export function toJsonTime(text: string, types: readonly string[], order: FileDateOrder): string {
+  return convertToAny(timestampPattern.test(text) ? text : toIsoDate(text, order), types);
+}
+
+function convertToAny(text: string, [type = "date", ...others]: readonly string[]): string {
   try {
     return convert(text, type);
   } catch (error) {
@@ -21,7 +26,7 @@ export function toJsonTime(text: string, [type = "date", ...others]: readonly st
     if (others.length === 0 || !timestampPattern.test(text)) {
       throw error;
     }
-    return toJsonTime(text, others);
+    return convertToAny(text, others);
   }
 }
 
@@ -32,7 +37,8 @@ function convert(text: string, type: string): string {
   const perSecond = unitsPerSecond[type.replace(/^.*-/, "")];
   if (perSecond !== undefined && /^-?\d{1,19}$/.test(text)) {
     if (looksLikeOtherUnit(Number(text), perSecond)) {
-      throw invalidTimeError(`the number probably uses the wrong unit: read as ${type}, it is a time in 1970`);
+      const cause = "uses the wrong unit, or is a spreadsheet's serial number";
+      throw invalidTimeError(`the number probably ${cause}: read as ${type}, it is a time in 1970`);
     }
     return String(BigInt(text));
   }
@@ -74,11 +80,10 @@ function looksLikeOtherUnit(count: number, perSecond: number): boolean {
 }
 
 function describeInvalidTime(text: string): string {
-  if (/^\d\d?[/.-]\d\d?[/.-]\d{2,4}\b/.test(text)) {
-    return "the order of day and month is ambiguous";
-  }
   // A plain number is ambiguous, because spreadsheets count days from 1900 while Avro counts them from 1970.
-  return /^[\d.,]+$/.test(text) ? "a plain number is ambiguous as a date or time" : "invalid date or time";
+  return /^[\d.,]+$/.test(text)
+    ? "a plain number is ambiguous as a date or time; if it is a spreadsheet's serial number, format the column as a date"
+    : "invalid date or time";
 }
 
 function toIsoZone(zone: string | undefined): string {

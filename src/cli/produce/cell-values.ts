@@ -1,3 +1,4 @@
+import type { FileDateOrder } from "./cell-dates.ts";
 import { type NumberState, toJsonNumber } from "./cell-numbers.ts";
 import { isTimeType, toJsonTime } from "./cell-times.ts";
 import { parseOrExplain } from "./json-syntax.ts";
@@ -13,8 +14,18 @@ export function hasNumbers(types: readonly string[]): boolean {
   return !isText(types) && types.some((type) => numericTypes.includes(type));
 }
 
+/** Whether the cells of a column with these types are parsed as dates or timestamps. */
+export function hasDates(types: readonly string[]): boolean {
+  return !isText(types) && types.some(isTimeType);
+}
+
 /** Converts a cell to JSON text, so that numbers keep all their digits. Returns `undefined` to omit the field. */
-export function cellToJson(cell: string, types: readonly string[], numberState: NumberState): string | undefined {
+export function cellToJson(
+  cell: string,
+  types: readonly string[],
+  numberState: NumberState,
+  dateOrder: FileDateOrder,
+): string | undefined {
   const accepts = (...candidates: readonly string[]) => candidates.some((type) => types.includes(type));
   const text = cell.trim();
   if (cell !== "" && isText(types)) {
@@ -37,7 +48,7 @@ export function cellToJson(cell: string, types: readonly string[], numberState: 
   }
   const timeTypes = types.filter(isTimeType);
   if (timeTypes.length > 0) {
-    return toJsonTime(text, timeTypes);
+    return toJsonTime(text, timeTypes, dateOrder);
   }
   if (accepts("symbol") || (accepts("number") && /^(NaN|-?Infinity)$/.test(text))) {
     return JSON.stringify(text);

@@ -1,4 +1,5 @@
 import { UsageError } from "../usage.ts";
+import type { DateOrder } from "./cell-dates.ts";
 import type { DecimalConvention } from "./cell-numbers.ts";
 
 /** The layout of a table. Filled in from the options and from the first lines of the input. */
@@ -24,6 +25,10 @@ export interface Table {
   decimal?: DecimalConvention | undefined;
   /** The decimal separators found in skipped and sampled records, by column index, in order of appearance. */
   conventions?: Map<number, DecimalConvention> | undefined;
+  /** The value of `--date-order`. */
+  dateOrder?: DateOrder | undefined;
+  /** The date orders found in the records so far, by column index. */
+  dateOrders?: Map<number, Set<DateOrder>> | undefined;
 }
 
 /** One cell of a record. */

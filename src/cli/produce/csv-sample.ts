@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
 import { unlessAborted } from "../../lib/abort.ts";
 import { type TimeLimit, timeLimit } from "../../lib/timeout.ts";
+import { detectDateOrder, type FileDateOrder, isAmbiguousDate } from "./cell-dates.ts";
 import { type DecimalConvention, detectConvention, isAmbiguousNumber } from "./cell-numbers.ts";
 import { readCells, type Table } from "./columns.ts";
 import { sampleRecords } from "./csv-separator.ts";
@@ -11,8 +12,9 @@ import type { Line } from "./lines.ts";
 const maxWaitMs = 2_000;
 
 /**
- * Inspects the first records before they are converted. Records are delayed only if they have an ambiguous number,
- * until a later record shows the decimal separator. Throws if a title was mistaken for the header.
+ * Inspects the first records before they are converted. Records are delayed only if they have an ambiguous number or
+ * date, until a later record shows the decimal separator or the date order. Throws if a title was mistaken for the
+ * header.
  */
 export async function* withLookahead(
   groups: AsyncIterable<Line[]>,
@@ -54,7 +56,8 @@ export async function* withLookahead(
 /** Creates a function that adds records to the sample, and returns whether to wait for more before converting them. */
 function createSampler(table: Table, typesOf: ColumnTypes): (group: readonly Line[]) => boolean {
   let remaining = sampleRecords;
-  let isAmbiguous = false;
+  let hasAmbiguousNumber = false;
+  let hasAmbiguousDate = false;
   let columns: Column[] | undefined;
   return (group) => {
     for (const line of group.slice(0, remaining)) {
@@ -64,9 +67,12 @@ function createSampler(table: Table, typesOf: ColumnTypes): (group: readonly Lin
       if (!columns.some(isField)) {
         checkNotHeader(line, matchColumns(cells.filter(Boolean), typesOf));
       }
-      isAmbiguous ||= columns.some(({ isNumeric }, i) => isNumeric && isAmbiguousNumber(cells[i] ?? ""));
+      hasAmbiguousNumber ||= columns.some(({ isNumeric }, i) => isNumeric && isAmbiguousNumber(cells[i] ?? ""));
+      hasAmbiguousDate ||= columns.some(({ isDate }, i) => isDate && isAmbiguousDate(cells[i] ?? ""));
     }
-    return remaining > 0 && isAmbiguous && !(table.decimal ?? sampledConvention(table, columns ?? []));
+    const needsDecimal = hasAmbiguousNumber && !(table.decimal ?? sampledConvention(table, columns ?? []));
+    const needsDateOrder = hasAmbiguousDate && !dateOrderOf(table, columns ?? []);
+    return remaining > 0 && (needsDecimal || needsDateOrder);
   };
 }
 
@@ -82,7 +88,7 @@ function checkNotHeader({ number }: Line, columns: readonly Column[]): void {
   }
 }
 
-/** Stores the decimal separators of a record in `table`, and returns its trimmed cells. */
+/** Stores the decimal separators and date orders of a record in `table`, and returns its trimmed cells. */
 export function inspectRecord({ data }: Line, table: Table): string[] {
   const { separator = ",", hasEscapes, names = [] } = table;
   let cells: string[];
@@ -92,13 +98,16 @@ export function inspectRecord({ data }: Line, table: Table): string[] {
     // A malformed record fails when it is converted, unless --from-line skips it.
     return [];
   }
-  // If cells are missing or added, a text may have moved to a numeric column.
+  // If cells are missing or added, a text may have moved to a numeric or date column.
   const isAligned = cells.length > names.findLastIndex(Boolean) && cells.findLastIndex(Boolean) < names.length;
   table.conventions ??= new Map();
   for (const [i, cell] of cells.entries()) {
     const convention = isAligned && !table.conventions.has(i) && detectConvention(cell);
     if (convention) {
       table.conventions.set(i, convention);
+    }
+    if (isAligned) {
+      recordDateOrder(table, i, cell);
     }
   }
   return cells;
@@ -112,4 +121,22 @@ export function sampledConvention({ conventions }: Table, columns: readonly Colu
     }
   }
   return undefined;
+}
+
+/** Stores the date order that a cell shows, if any. */
+export function recordDateOrder(table: Table, column: number, cell: string): void {
+  const order = detectDateOrder(cell);
+  if (order) {
+    table.dateOrders ??= new Map();
+    table.dateOrders.set(column, (table.dateOrders.get(column) ?? new Set()).add(order));
+  }
+}
+
+/** The value of `--date-order`, or else the order of the dates that have been recorded. Text columns do not count. */
+export function dateOrderOf({ dateOrder, dateOrders }: Table, columns: readonly Column[]): FileDateOrder {
+  if (dateOrder || !dateOrders) {
+    return dateOrder;
+  }
+  const [first, ...others] = [...dateOrders].flatMap(([i, orders]) => (columns[i]?.isDate ? [...orders] : []));
+  return others.some((order) => order !== first) ? "mixed" : first;
 }

@@ -1,4 +1,4 @@
-import { hasNumbers } from "./cell-values.ts";
+import { hasDates, hasNumbers } from "./cell-values.ts";
 
 /**
  * Returns the types that a field accepts, or an empty array if the schema has no such field. Each type is a JSON type
@@ -18,6 +18,8 @@ export interface Column {
   readonly isSpaced: boolean;
   /** Whether the cells of this column are parsed as numbers. */
   readonly isNumeric: boolean;
+  /** Whether the cells of this column are parsed as dates or timestamps. */
+  readonly isDate: boolean;
 }
 
 /** Matches the names of a header to the fields of a schema, ignoring surrounding spaces and uppercase if necessary. */
@@ -31,6 +33,7 @@ export function matchColumns(names: readonly string[], typesOf: ColumnTypes): Co
       ) ?? headerName;
     const types = typesOf(name);
     const isNumeric = name !== "" && hasNumbers(types);
-    return { name, types, isSpaced: name !== headerName && headerName.startsWith(" "), isNumeric };
+    const isDate = name !== "" && hasDates(types);
+    return { name, types, isSpaced: name !== headerName && headerName.startsWith(" "), isNumeric, isDate };
   });
 }

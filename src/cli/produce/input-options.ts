@@ -54,6 +54,12 @@ export const inputOptions = {
     help: "decimal separator of the numbers in a CSV file: point reads 1,250 as 1250, and comma reads 1.250 as 1250 (default: auto-detect)",
     choices: ["point", "comma"],
   },
+  "date-order": {
+    type: "string",
+    value: "ORDER",
+    help: "order of day and month in the dates of a CSV file: dmy reads 3/4/2026 as 3 April, and mdy as 4 March (default: auto-detect)",
+    choices: ["dmy", "mdy"],
+  },
   delimiter: {
     type: "string",
     value: "END",

@@ -154,7 +154,7 @@ async function* readRecords(
         blankLines.sent += isBlank ? 1 : 0;
         records.push(checker.check(line));
       } else if (table.wantsNames) {
-        // A resumed run must read a number such as 1.250 in the same way as the original run.
+        // A resumed run must read a number such as 1.250, or a date such as 3/4/2026, in the same way as the original run.
         inspectRecord(line, table);
       }
     }

@@ -3,7 +3,7 @@ import { DanubeError } from "../../errors.ts";
 import { isAmbiguousNumber, type NumberState, recordConvention } from "./cell-numbers.ts";
 import { cellToJson } from "./cell-values.ts";
 import { readCells, type Table } from "./columns.ts";
-import { sampledConvention } from "./csv-sample.ts";
+import { dateOrderOf, recordDateOrder, sampledConvention } from "./csv-sample.ts";
 import { type Column, type ColumnTypes, matchColumns } from "./header-columns.ts";
 import { parseJsonLine, parseTextLine } from "./line-values.ts";
 
@@ -51,17 +51,21 @@ export function createRecordConverter(
     const firstNamed = names.findIndex(Boolean);
     checkWidth(cells, names, firstNamed);
     warnOfIndex(cells, firstNamed);
-    // Detect the decimal separator from all cells first, so that a later 12,5 determines how an earlier 1.250 is read.
-    for (const [i, { name, isNumeric }] of columns.entries()) {
+    // Inspect all cells first, so that a later 12,5 determines how an earlier 1.250 is read, and likewise for dates.
+    for (const [i, { name, isNumeric, isDate }] of columns.entries()) {
       if (isNumeric) {
         withColumnContext(name, () => recordConvention(numberState, (cells[i] as string).trim()));
       }
+      if (isDate) {
+        recordDateOrder(table, i, (cells[i] as string).trim());
+      }
     }
+    const dateOrder = dateOrderOf(table, columns);
     const members = columns.flatMap((column, i) => {
       const { name, types, isSpaced } = column;
       const cell = cells[i] as string;
-      const value =
-        name && withColumnContext(name, () => cellToJson(isSpaced ? cell.replace(/^ /, "") : cell, types, numberState));
+      const text = isSpaced ? cell.replace(/^ /, "") : cell;
+      const value = name && withColumnContext(name, () => cellToJson(text, types, numberState, dateOrder));
       if (numberState.source === "default") {
         warnOfNumber(column, cell);
       }

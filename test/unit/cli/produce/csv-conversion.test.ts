@@ -1,6 +1,7 @@
 import { PassThrough, Readable } from "node:stream";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import type { DateOrder } from "../../../../src/cli/produce/cell-dates.ts";
 import type { DecimalConvention } from "../../../../src/cli/produce/cell-numbers.ts";
 import { loadColumnTypes } from "../../../../src/cli/produce/column-types.ts";
 import type { Table } from "../../../../src/cli/produce/columns.ts";
@@ -14,6 +15,7 @@ import { check } from "../../../support/property.ts";
 
 interface Options {
   decimal?: DecimalConvention | undefined;
+  dateOrder?: DateOrder;
   fromLine?: number;
   rows?: unknown[];
 }
@@ -22,11 +24,11 @@ interface Options {
 async function convert(
   input: string | AsyncIterable<Uint8Array>,
   types: ColumnTypes,
-  { decimal, fromLine = 1, rows = [] }: Options = {},
+  { decimal, dateOrder, fromLine = 1, rows = [] }: Options = {},
 ): Promise<{ rows: unknown[]; warnings: string[] }> {
   const warnings: string[] = [];
   const warn = (text: string) => warnings.push(text);
-  const table: Table = { hasHeader: true, wantsNames: true, decimal };
+  const table: Table = { hasHeader: true, wantsNames: true, decimal, dateOrder };
   const chunks = typeof input === "string" ? toChunkedStream(input, 1e6) : input;
   const readOptions = {
     format: "csv",
@@ -270,7 +272,8 @@ describe("dates", () => {
         async (daySchema, instantSchema, seconds) => {
           const [day = "", time] = new Date(seconds * 1_000).toISOString().split(/[T.]/);
           const invalid = [
-            day.split("-").reverse().join("/"),
+            "01/07/2026",
+            day.slice(2).split("-").reverse().join("/"),
             "46204",
             `${day} 10:00:00`,
             `${day} 25:00:00Z`,
@@ -316,4 +319,48 @@ describe("headers", () => {
       await expect(convert(`${title}\n\nitem,pieces\na,1\n`, stock)).rejects.toThrow("--skip-lines 2");
     },
   );
+});
+
+describe("the order of day and month", () => {
+  const date = { type: "string", format: "date" };
+  const types = jsonSchemaColumnTypes(
+    JSON.stringify({ properties: { note: { type: "string" }, day: date, due: date } }),
+  );
+  const error = (text: string) => expect.stringContaining(text);
+  const daysOf = async (cells: string[], options?: Options) => {
+    const text = `note,day\n${cells.map((cell) => `12/31/2026,${cell}\n`).join("")}`;
+    // One record per read, so that a later record must be awaited.
+    const { rows } = await convert(Readable.from(text.split(/^/m).map((line) => Buffer.from(line))), types, options);
+    return rows.map((row) => (row as { day?: string }).day ?? row);
+  };
+
+  test("comes from a later record, and not from a text column", async () => {
+    expect(await daysOf(["3/4/2026", "25/11/2026"])).toEqual(["2026-04-03", "2026-11-25"]);
+    expect(await daysOf(["3/4/2026", "11/25/2026"])).toEqual(["2026-03-04", "2026-11-25"]);
+    expect(await daysOf(["3/4/2026", "2026/11/25"])).toEqual([error("pass --date-order dmy"), "2026-11-25"]);
+  });
+
+  test("comes from another date column, and leaves text unchanged", async () => {
+    const { rows } = await convert("note,day,due\n3/4/2026,3/4/2026,25/11/2026\n", types);
+    expect(rows).toEqual([{ note: "3/4/2026", day: "2026-04-03", due: "2026-11-25" }]);
+  });
+
+  test("is the same in a resumed run", async () => {
+    expect(await daysOf(["25/11/2026", "3/4/2026"], { fromLine: 3 })).toEqual(["2026-04-03"]);
+  });
+
+  test("is not guessed once a file has shown both orders", async () => {
+    const cells = [...Array(25).fill("25/11/2026"), "11/25/2026", "3/4/2026", "4 Mar 2026"];
+    expect((await daysOf(cells)).slice(24)).toEqual(["2026-11-25", error("mixed"), error("mixed"), "2026-03-04"]);
+  });
+
+  test("is rejected from the first record if the first records show both orders", async () => {
+    const { rows } = await convert("note,day\na,3/4/2026\nb,25/11/2026\nc,11/25/2026\n", types);
+    expect(rows).toEqual(Array(3).fill(error("mixed order")));
+  });
+
+  test("follows --date-order, which rejects the other order", async () => {
+    const days = await daysOf(["3/4/2026", "25/11/2026"], { dateOrder: "mdy" });
+    expect(days).toEqual(["2026-03-04", error("has the order dmy, but --date-order is mdy")]);
+  });
 });
