@@ -11,7 +11,7 @@ import { anyRpc, unaryBytes } from "../../../support/unary-bytes.ts";
 import { conversation, cut, mutated } from "../http2/conversation.ts";
 import { fakePeer, turn } from "./fake-peer.ts";
 
-// Like ../http2/fuzz.test.ts, but through the whole transport, checking the results that callers see.
+// Like ../http2/fuzz.slow.test.ts, but through the whole transport, checking the results that callers see.
 const rounds = Number(process.env["SOCKET_FUZZ"] ?? 1_000);
 const firstSeed = Number(process.env["SOCKET_FUZZ_SEED"] ?? 0);
 
