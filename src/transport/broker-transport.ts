@@ -69,6 +69,8 @@ export interface StreamRequest extends Omit<UnaryRequest, "timeoutMs" | "limitMs
    * disables the timeout.
    */
   timeoutMs: number | undefined;
+  /** Called whenever the request has passed the interceptors. Only the transports that browsers use call it. */
+  onSent?: (() => void) | undefined;
 }
 
 /** Receives the events of a stream in order. A failure may be reported synchronously. Its methods must not throw. */

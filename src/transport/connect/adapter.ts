@@ -9,7 +9,7 @@ import {
   toBinary,
 } from "@bufbuild/protobuf";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
-import type { Transport } from "@connectrpc/connect";
+import { createContextKey, createContextValues, type Interceptor, type Transport } from "@connectrpc/connect";
 import { createAsyncIterable } from "@connectrpc/connect/protocol";
 import { type ProducerRequest, SchemaReferenceSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { now } from "../../lib/time.ts";
@@ -33,11 +33,28 @@ export interface ConnectTransport extends Transport {
  */
 const timeoutMarginMs = 10_000;
 
+const onSentKey = createContextKey<(() => void) | undefined>(undefined);
+
+/** As the last interceptor, calls the `onSent` of a stream's request. */
+export const reportSent: Interceptor = (next) => (request) => {
+  // An earlier interceptor may have built a request without these fields.
+  if (!request.signal?.aborted) {
+    request.contextValues?.get(onSentKey)?.();
+  }
+  return next(request);
+};
+
 /**
  * Adapts a Connect transport, converting between encoded bytes and message objects. Used for interceptors, node:http2
  * and custom transports.
+ *
+ * @param reportsSent Whether the transport uses {@link reportSent}. Otherwise, a request counts as sent immediately.
  */
-export function fromConnectTransport(transport: ConnectTransport, url: string): StreamingTransport {
+export function fromConnectTransport(
+  transport: ConnectTransport,
+  url: string,
+  reportsSent = false,
+): StreamingTransport {
   const timers = createResponseTimers();
   return {
     unary({ rpc, request, header, timeoutMs }, listener) {
@@ -75,14 +92,18 @@ export function fromConnectTransport(transport: ConnectTransport, url: string): 
       );
       return { cancel };
     },
-    stream({ rpc, request, header, timeoutMs }, listener) {
+    stream({ rpc, request, header, timeoutMs, onSent }, listener) {
       return createAsyncStream(url, timeoutMs, listener, async ({ signal, onOpen, onMessage }) => {
         const method = methodOf<DescMethodServerStreaming>(rpc);
         const messages = [decodeRequest(method.input, request)];
         const backstopMs = timeoutMs === undefined ? undefined : withTimeoutMargin(timeoutMs);
         // An interceptor that repeats the call, for example with a new token, reads the request again.
         const input = { [Symbol.asyncIterator]: () => createAsyncIterable(messages)[Symbol.asyncIterator]() };
-        const response = await transport.stream(method, signal, backstopMs, [...header], input);
+        const context = onSent && createContextValues().set(onSentKey, onSent);
+        if (!reportsSent) {
+          onSent?.();
+        }
+        const response = await transport.stream(method, signal, backstopMs, [...header], input, context);
         onOpen();
         for await (const message of response.message) {
           timers.onMessage();

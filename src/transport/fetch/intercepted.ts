@@ -1,6 +1,6 @@
 import { createTransport } from "@connectrpc/connect/protocol-grpc-web";
 import { type CreateStreamingTransport, maxReceiveBytes } from "../broker-transport.ts";
-import { type ConnectTransport, fromConnectTransport } from "../connect/adapter.ts";
+import { type ConnectTransport, fromConnectTransport, reportSent } from "../connect/adapter.ts";
 import { protocolOptions } from "../connect/protocol-options.ts";
 import { withCallFailures } from "../connect/translate.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";
@@ -20,5 +20,7 @@ export function createFetchConnectTransport(
 /** The `"fetch"` transport, with interceptors applied to every call. */
 export const interceptedFetch: CreateStreamingTransport = (url, options) => {
   const client = createGrpcWebClient(url, maxReceiveBytes, options.isReplacement);
-  return { ...fromConnectTransport(createFetchConnectTransport(url, options, client), url), isPooled: client.isPooled };
+  const interceptors = [...(options.interceptors ?? []), reportSent];
+  const transport = createFetchConnectTransport(url, { ...options, interceptors }, client);
+  return { ...fromConnectTransport(transport, url, true), isPooled: client.isPooled };
 };

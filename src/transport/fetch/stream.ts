@@ -40,12 +40,13 @@ export const streamingFetchTransport: CreateStreamingTransport = (url, options) 
 async function read(
   client: GrpcWebClient,
   url: string,
-  { rpc, request, header, timeoutMs }: StreamRequest,
+  { rpc, request, header, timeoutMs, onSent }: StreamRequest,
   { signal, onOpen, onMessage }: StreamSink,
 ): Promise<void> {
   try {
     // Copy the body, because workerd does not copy it, and a proxy may respond before the whole body has been sent.
     const body = request.slice();
+    onSent?.();
     const response = await client.post({ path: rpc.path, header: webRequestHeader(header, timeoutMs), body, signal });
     let isOpen = !response.header.has("grpc-status");
     if (isOpen) {

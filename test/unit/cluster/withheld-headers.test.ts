@@ -1,3 +1,4 @@
+import type { Interceptor } from "@connectrpc/connect";
 import { afterEach, expect, test, vi } from "vitest";
 import { prefixBytes } from "../../../src/transport/broker-transport.ts";
 import { createFixture } from "../../support/fixture.ts";
@@ -12,7 +13,7 @@ const nativeFetch = fetch;
 afterEach(() => void vi.stubGlobal("fetch", nativeFetch));
 
 /** `statusOf` returns the status with which the Nth stream of a consumer is refused, after its probe has responded. */
-async function subscribeInFirefox(statusOf: (stream: number) => number | undefined) {
+async function subscribeInFirefox(statusOf: (stream: number) => number | undefined, interceptors: Interceptor[] = []) {
   const { broker, client } = await createFixture({ web: true });
   await broker.createTopic(topic, { dispatch: "reliable" });
   let streams = 0;
@@ -29,7 +30,7 @@ async function subscribeInFirefox(statusOf: (stream: number) => number | undefin
     await firstByte.getReader().read();
     return new Response(body, response);
   });
-  const danube = client({ brokers: String(broker.webUrl), transport: "fetch" });
+  const danube = client({ brokers: String(broker.webUrl), transport: "fetch", interceptors, attemptTimeoutMs: 2_000 });
   const news = await danube.subscribe({ topic, subscription: "page" });
   return { broker, news, streams: () => streams };
 }
@@ -44,4 +45,22 @@ test("a transient failure that arrives after the probe's response is retried", a
   const { broker, news } = await subscribeInFirefox((stream) => (stream === 1 ? 14 : undefined));
   await broker.publish(topic, "first");
   expect((await news.messages().next()).value?.text()).toBe("first");
+});
+
+test.each([
+  ["delays", () => new Promise((resolve) => setTimeout(resolve, 500))],
+  ["never forwards", () => new Promise(() => {})],
+])("subscribe resolves only after its stream was requested, if an interceptor %s the request", async (_, wait) => {
+  let hasSubscribed = false;
+  let hasWaited = false;
+  const delayFirstStream: Interceptor = (next) => async (request) => {
+    hasSubscribed ||= request.method.name === "Subscribe";
+    if (request.stream && hasSubscribed && !hasWaited) {
+      hasWaited = true;
+      await wait();
+    }
+    return next(request);
+  };
+  const { streams } = await subscribeInFirefox(() => undefined, [delayFirstStream]);
+  expect([hasWaited, streams() > 0]).toEqual([true, true]);
 });
