@@ -36,6 +36,22 @@ async function checkFamily(
   await oneOwnerEach(context, names);
 }
 
+/**
+ * A client with one seed learns of another broker only through a topic that lookups cannot confuse. Concurrent cases
+ * can leave a broker without one.
+ */
+async function makeBrokersDiscoverable({ urls, connect, topic, findOwners }: CaseContext): Promise<void> {
+  const danube = connect();
+  const owners = new Set<string>();
+  for (let round = 0; urls.length > 1 && owners.size < urls.length && round < 10; round++) {
+    const names = [...urls, ...urls].map((_, i) => topic(`beside-${round}-${i}x`));
+    await Promise.all(names.map((name) => danube.createProducer({ topic: name })));
+    for (const owner of (await findOwners(names)).flat()) {
+      owners.add(owner);
+    }
+  }
+}
+
 async function oneOwnerEach({ findOwners }: CaseContext, topics: readonly string[]): Promise<void> {
   const owners = await findOwners(topics);
   for (const [i, topic] of topics.entries()) {
@@ -49,6 +65,7 @@ export const nameCases: Case[] = [
     name: "topics with a common name prefix receive only their own messages",
     async run(context) {
       const random = () => `x${Math.random().toString(36).slice(2, 6)}`;
+      await makeBrokersDiscoverable(context);
       const bases = ["orders", `${random()}-${random()}`];
       await Promise.all(
         bases.map((base, i) => {
