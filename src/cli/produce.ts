@@ -119,9 +119,9 @@ the other one are rejected. Before an ambiguous number is sent, the first 20 rec
 a pipe. While the separator is unknown, 1,250 is rejected, and 2.000 is read as 2, with one warning for an integer
 column or a semicolon-separated file.
 
-Without --date-order, a date such as 25/11/2026 in a date or timestamp column sets the file's order of day and month,
-and is searched for in the same way. While the order is unknown, 3/4/2026 is rejected. Once both orders have appeared,
-all numeric dates that end with the year are rejected.`,
+Without --date-order, a date such as 25/11/2026 in a date or timestamp column sets the order of day and month for the
+file's dates with that separator, and is searched for in the same way. While the order is unknown, 3/4/2026 is rejected.
+Once both orders have appeared, all numeric dates that end with the year are rejected.`,
   options,
   run,
 });

@@ -2,8 +2,10 @@
 
 /** The order of day and month in a date such as 3/4/2026. */
 export type DateOrder = "dmy" | "mdy";
-/** The order of a file. `"mixed"` if it has dates in both orders, and `undefined` until a date shows the order. */
-export type FileDateOrder = DateOrder | "mixed" | undefined;
+/** An order with the separator that it was found with, such as `dmy/`. */
+export type DateFormat = `${DateOrder}${string}`;
+/** The value of `--date-order`, or else the formats that the dates of a file have shown. */
+export type FileDateOrder = DateOrder | readonly DateFormat[];
 
 // biome-ignore format: a table
 const months = [
@@ -34,14 +36,18 @@ const timePattern = /^(?<hour>\d\d?)(?<minutes>:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(?:
 const withPlainSpaces = (text: string) => text.replace(/\s+/g, " ");
 const pad = (number: string | number) => String(number).padStart(2, "0");
 
-/** Detects the order of a numeric date. Returns `undefined` if both orders or neither are valid. */
-export function detectDateOrder(text: string): DateOrder | undefined {
-  const { first, second, year } = numericPattern.exec(withPlainSpaces(text))?.groups ?? {};
-  const [isFirstDay, isSecondDay] = [Number(first) > 12, Number(second) > 12];
-  if (year?.length !== 4 || isFirstDay === isSecondDay) {
+/** Detects the format of a numeric date. Returns `undefined` if it exists in both orders or in neither. */
+export function detectDateFormat(text: string): DateFormat | undefined {
+  // A quick test, because every cell of a skipped record is inspected.
+  const parts = /[/.-]\s*\d{4}/.test(text) ? numericPattern.exec(withPlainSpaces(text))?.groups : undefined;
+  const { first, mark = "", second, year } = parts ?? {};
+  if (year?.length !== 4) {
     return undefined;
   }
-  return isFirstDay ? "dmy" : "mdy";
+  const exists = (day: number, month: number) =>
+    day > 12 && new Date(Date.UTC(Number(year), month - 1, day)).getUTCMonth() === month - 1;
+  const order = exists(Number(first), Number(second)) ? "dmy" : exists(Number(second), Number(first)) && "mdy";
+  return order ? `${order}${mark.trim()}` : undefined;
 }
 
 /** Whether a cell is a different date in each order, as 3/4/2026 is. */
@@ -58,11 +64,11 @@ export function toIsoDate(cell: string, order: FileDateOrder): string {
   if (!parts) {
     return cell;
   }
-  const { year, first, second, time } = parts;
+  const { year, first, mark = "", second, time } = parts;
   if (year?.length !== 4) {
     throw new Error("a two-digit year is ambiguous; export the dates with four-digit years");
   }
-  const numericParts = () => (orderOf(text, order) === "dmy" ? [first, second] : [second, first]);
+  const numericParts = () => (orderOf(text, mark.trim(), order) === "dmy" ? [first, second] : [second, first]);
   const [day = "", month = ""] = numeric ? numericParts() : [parts["day"], parts["month"]];
   const monthNumber = /^\d/.test(month) ? month : months.findIndex((name) => name.startsWith(month.toLowerCase())) + 1;
   if (monthNumber === 0) {
@@ -71,21 +77,28 @@ export function toIsoDate(cell: string, order: FileDateOrder): string {
   return `${year}-${pad(monthNumber)}-${pad(day)}${time === undefined ? "" : `T${toIsoTime(time)}`}`;
 }
 
-function orderOf(text: string, order: FileDateOrder): DateOrder {
+function orderOf(text: string, mark: string, known: FileDateOrder): DateOrder {
+  const detected = detectDateFormat(text)?.slice(0, 3) as DateOrder | undefined;
+  if (typeof known === "string") {
+    if (detected && detected !== known) {
+      throw new Error(`the date has the order ${detected}, but --date-order is ${known}`);
+    }
+    return known;
+  }
   const remedy = "pass --date-order dmy to read 3/4/2026 as 3 April, or --date-order mdy to read it as 4 March";
-  if (order === "mixed") {
+  const shown = (["dmy", "mdy"] as const).filter((order) => known.some((format) => format.startsWith(order)));
+  if (shown.length > 1) {
     throw new Error(
       `the file has dates in mixed order, some day-first and some month-first; correct them, or ${remedy}`,
     );
   }
+  // 11/25/2026 says nothing about 03.04.2026, which comes from another locale.
+  const order = detected ?? shown.find((candidate) => known.includes(`${candidate}${mark}`));
   if (order === undefined && isAmbiguousDate(text)) {
     throw new Error(`the order of day and month is ambiguous; ${remedy}`);
   }
-  const detected = detectDateOrder(text);
-  if (order && detected && detected !== order) {
-    throw new Error(`the date has the order ${detected}, but --date-order is ${order}`);
-  }
-  return order ?? detected ?? "dmy";
+  // Without an order, day and month are equal, or the date does not exist.
+  return order ?? "dmy";
 }
 
 /** Pads the hour, and converts it to the 24-hour clock. */

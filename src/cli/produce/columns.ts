@@ -1,5 +1,5 @@
 import { UsageError } from "../usage.ts";
-import type { DateOrder } from "./cell-dates.ts";
+import type { DateFormat, DateOrder } from "./cell-dates.ts";
 import type { DecimalConvention } from "./cell-numbers.ts";
 
 /** The layout of a table. Filled in from the options and from the first lines of the input. */
@@ -27,8 +27,8 @@ export interface Table {
   conventions?: Map<number, DecimalConvention> | undefined;
   /** The value of `--date-order`. */
   dateOrder?: DateOrder | undefined;
-  /** The date orders found in the records so far, by column index. */
-  dateOrders?: Map<number, Set<DateOrder>> | undefined;
+  /** The date formats found in the records so far, by column index. */
+  dateFormats?: Map<number, Set<DateFormat>> | undefined;
 }
 
 /** One cell of a record. */

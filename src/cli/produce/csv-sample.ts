@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { unlessAborted } from "../../lib/abort.ts";
 import { type TimeLimit, timeLimit } from "../../lib/timeout.ts";
-import { detectDateOrder, type FileDateOrder, isAmbiguousDate } from "./cell-dates.ts";
+import { type DateFormat, detectDateFormat, isAmbiguousDate } from "./cell-dates.ts";
 import { type DecimalConvention, detectConvention, isAmbiguousNumber } from "./cell-numbers.ts";
 import { readCells, type Table } from "./columns.ts";
 import { sampleRecords } from "./csv-separator.ts";
@@ -71,7 +71,7 @@ function createSampler(table: Table, typesOf: ColumnTypes): (group: readonly Lin
       hasAmbiguousDate ||= columns.some(({ isDate }, i) => isDate && isAmbiguousDate(cells[i] ?? ""));
     }
     const needsDecimal = hasAmbiguousNumber && !(table.decimal ?? sampledConvention(table, columns ?? []));
-    const needsDateOrder = hasAmbiguousDate && !dateOrderOf(table, columns ?? []);
+    const needsDateOrder = hasAmbiguousDate && !table.dateOrder && dateFormatsOf(table, columns ?? []).length === 0;
     return remaining > 0 && (needsDecimal || needsDateOrder);
   };
 }
@@ -88,7 +88,7 @@ function checkNotHeader({ number }: Line, columns: readonly Column[]): void {
   }
 }
 
-/** Stores the decimal separators and date orders of a record in `table`, and returns its trimmed cells. */
+/** Stores the decimal separators and date formats of a record in `table`, and returns its trimmed cells. */
 export function inspectRecord({ data }: Line, table: Table): string[] {
   const { separator = ",", hasEscapes, names = [] } = table;
   let cells: string[];
@@ -107,7 +107,7 @@ export function inspectRecord({ data }: Line, table: Table): string[] {
       table.conventions.set(i, convention);
     }
     if (isAligned) {
-      recordDateOrder(table, i, cell);
+      recordDateFormat(table, i, cell);
     }
   }
   return cells;
@@ -123,20 +123,16 @@ export function sampledConvention({ conventions }: Table, columns: readonly Colu
   return undefined;
 }
 
-/** Stores the date order that a cell shows, if any. */
-export function recordDateOrder(table: Table, column: number, cell: string): void {
-  const order = detectDateOrder(cell);
-  if (order) {
-    table.dateOrders ??= new Map();
-    table.dateOrders.set(column, (table.dateOrders.get(column) ?? new Set()).add(order));
+/** Stores the date format that a cell shows, if any. */
+export function recordDateFormat(table: Table, column: number, cell: string): void {
+  const format = detectDateFormat(cell);
+  if (format) {
+    table.dateFormats ??= new Map();
+    table.dateFormats.set(column, (table.dateFormats.get(column) ?? new Set()).add(format));
   }
 }
 
-/** The value of `--date-order`, or else the order of the dates that have been recorded. Text columns do not count. */
-export function dateOrderOf({ dateOrder, dateOrders }: Table, columns: readonly Column[]): FileDateOrder {
-  if (dateOrder || !dateOrders) {
-    return dateOrder;
-  }
-  const [first, ...others] = [...dateOrders].flatMap(([i, orders]) => (columns[i]?.isDate ? [...orders] : []));
-  return others.some((order) => order !== first) ? "mixed" : first;
+/** The formats of the dates that have been recorded. Text columns do not count. */
+export function dateFormatsOf({ dateFormats }: Table, columns: readonly Column[]): DateFormat[] {
+  return [...(dateFormats ?? [])].flatMap(([i, formats]) => (columns[i]?.isDate ? [...formats] : []));
 }

@@ -3,7 +3,7 @@ import { DanubeError } from "../../errors.ts";
 import { isAmbiguousNumber, type NumberState, recordConvention } from "./cell-numbers.ts";
 import { cellToJson } from "./cell-values.ts";
 import { readCells, type Table } from "./columns.ts";
-import { dateOrderOf, recordDateOrder, sampledConvention } from "./csv-sample.ts";
+import { dateFormatsOf, recordDateFormat, sampledConvention } from "./csv-sample.ts";
 import { type Column, type ColumnTypes, matchColumns } from "./header-columns.ts";
 import { parseJsonLine, parseTextLine } from "./line-values.ts";
 
@@ -57,10 +57,10 @@ export function createRecordConverter(
         withColumnContext(name, () => recordConvention(numberState, (cells[i] as string).trim()));
       }
       if (isDate) {
-        recordDateOrder(table, i, (cells[i] as string).trim());
+        recordDateFormat(table, i, (cells[i] as string).trim());
       }
     }
-    const dateOrder = dateOrderOf(table, columns);
+    const dateOrder = table.dateOrder ?? dateFormatsOf(table, columns);
     const members = columns.flatMap((column, i) => {
       const { name, types, isSpaced } = column;
       const cell = cells[i] as string;

@@ -345,6 +345,12 @@ describe("the order of day and month", () => {
     expect(rows).toEqual([{ note: "3/4/2026", day: "2026-04-03", due: "2026-11-25" }]);
   });
 
+  test("comes neither from a date that does not exist, nor from one with another separator", async () => {
+    for (const other of ["31/4/2026", "00/99/9999", "99/01/2026", "25.11.2026"]) {
+      expect((await daysOf(["3/4/2026", other]))[0]).toEqual(error("pass --date-order dmy"));
+    }
+  });
+
   test("is the same in a resumed run", async () => {
     expect(await daysOf(["25/11/2026", "3/4/2026"], { fromLine: 3 })).toEqual(["2026-04-03"]);
   });
