@@ -12,8 +12,8 @@ import { type Site, startSite } from "./site.ts";
 // Covers the errors for a misconfigured proxy, and what happens to messages when the page closes or goes offline.
 
 const topic = "/default/page";
-/** Long enough for a browser on a busy machine to fail a first request, but too short for NO_BROKER_ANSWERS. */
-const failureMs = 1_500;
+/** Long enough for a browser on a busy machine to fail a first request, and for NO_BROKER_ANSWERS, which takes 1.5 s. */
+const failureMs = 3_000;
 const finalCleanups: (() => Promise<unknown>)[] = [];
 const closing: (() => Promise<unknown>)[] = [];
 let browser: Browser;
@@ -78,8 +78,9 @@ describe("failures for which the browser reports no reason", () => {
       `no response from ${url} (${fetchError[browserName]}); browsers do not report the cause (see the browser console); possible causes: the server is unavailable, `,
     );
     expect(words).toContain(origins(site));
-    expect(warnings).toEqual([
+    expect(warnings.toSorted()).toEqual([
       expect.stringMatching(/^BROKER_SILENT: .* \(see the browser console\); possible causes: /),
+      expect.stringMatching(/^NO_BROKER_ANSWERS: /),
     ]);
   });
 

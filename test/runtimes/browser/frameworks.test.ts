@@ -33,8 +33,9 @@ async function chat(args: string[], cwd: string | undefined, generation: Generat
   expect((await fetch(`${url}/messages`, { method: "POST", body: new URLSearchParams({ a: "b" }) })).status).toBe(400);
   for (const [i, { page }] of both.entries()) {
     await page.getByLabel("Message").fill(`<b>é ${i}`);
-    await page.getByRole("button").click();
-    await page.getByText(`<b>é ${i}`).waitFor();
+    // The form gets a 204, which Playwright 1.64 takes for an endless navigation. Its own waits then never end.
+    await page.getByRole("button").click({ noWaitAfter: true });
+    await expect.poll(() => page.getByRole("listitem").allTextContents(), pollOptions).toContain(`<b>é ${i}`);
   }
   for (const [i, { page, uncaught }] of both.entries()) {
     await expect.poll(() => page.getByRole("listitem").allTextContents(), pollOptions).toEqual(["<b>é 0", "<b>é 1"]);

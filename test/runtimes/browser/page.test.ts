@@ -49,7 +49,10 @@ async function open(origin: string): Promise<Page> {
 /** Fills in and submits the form, and returns the result line. */
 async function publish(page: Page, fields: Record<string, string>): Promise<string> {
   for (const [name, value] of Object.entries(fields)) {
-    await page.locator(`[name=${name}]`).fill(value);
+    // In Firefox, `fill` appends to a number field instead of replacing its value.
+    await page.locator(`[name=${name}]`).evaluate((input: HTMLInputElement, value) => {
+      input.value = value;
+    }, value);
   }
   const lines = page.locator("#messages li");
   const before = await lines.count();
@@ -86,9 +89,9 @@ test("shows broker errors and client validation errors", async () => {
 test("resumes publishing after a proxy outage", async () => {
   const { broker, page, proxy, again } = await start();
   const topic = "/default/outage";
-  await publish(page, { topic, text: "before", seconds: "3" });
+  await publish(page, { topic, text: "before" });
   await proxy.end();
-  const result = await publish(page, { text: "meanwhile" });
+  const result = await publish(page, { text: "meanwhile", seconds: "3" });
   expect(result).toMatch(/^TIMEOUT – .* – (not-sent|unknown)$/);
   expect(result).toContain(
     "browsers do not report the cause (see the browser console); possible causes: the server is unavailable",

@@ -22,7 +22,14 @@ export function configFor(runs: readonly SelectedRun[], coverage = false): ViteU
   };
 }
 
-function projectOf({ name, suite, run, include, exclude }: SelectedRun): TestProjectInlineConfiguration {
+function projectOf({
+  name,
+  suite,
+  run,
+  stage = suite.stage,
+  include,
+  exclude,
+}: SelectedRun): TestProjectInlineConfiguration {
   const runtime = (suite.executesOnRuntime && run.runtime) || "node";
   return {
     // Node and Bun get the built package from npm. Deno gets the sources from JSR. Projects without Vite options of
@@ -35,8 +42,8 @@ function projectOf({ name, suite, run, include, exclude }: SelectedRun): TestPro
       globalSetup: suite.buildsOnDemand ? [] : ["test/support/runner/build.ts"],
       // The runtime itself loads the built package, as it does for users.
       server: { deps: { external: [/\/dist\/src\//] } },
-      sequence: { groupOrder: suite.stage + 1 },
-      maxWorkers: workersByStage[suite.stage] as number,
+      sequence: { groupOrder: stage + 1 },
+      maxWorkers: workersByStage[stage] as number,
       // Generous, for slow and busy machines: no passing test waits for them.
       testTimeout: 180_000,
       hookTimeout: 300_000,

@@ -31,6 +31,8 @@ export interface Run extends ProvidedContext {
   tier?: "quick" | "static" | "extended";
   /** The run is skipped unless this command-line option selects it. */
   onlyWith?: keyof Parameters;
+  /** Overrides the suite's stage. */
+  stage?: number;
   /** Overrides the suite's test files. */
   include?: string[];
   /** Test files to leave to another run. */
@@ -203,8 +205,9 @@ export const suites: Readonly<Record<string, Suite>> = {
     test: { include: ["test/runtimes/browser/*.test.ts"] },
     runs: [
       { run: { browser: "chromium" }, exclude: [webKitTest] },
+      // Firefox runs alone, because it needs a whole core to report every request to Playwright.
       // In the framework examples, the client runs on the server.
-      { run: { browser: "firefox" }, exclude: [webKitTest, "**/frameworks.test.ts"] },
+      { run: { browser: "firefox" }, stage: 2, exclude: [webKitTest, "**/frameworks.test.ts"] },
       { run: { browser: "webkit" }, include: [webKitTest] },
     ],
   },
