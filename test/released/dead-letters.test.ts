@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { json } from "../../src/entries/main.ts";
 import { createFixture } from "../support/fixture.ts";
-import { restore, restoreSchemas, type StoredTopic, stored, take } from "../support/released.ts";
+import { restore, restoreSchemas, type StoredMessage, type StoredTopic, stored, take } from "../support/released.ts";
 
 const deadLetterTopic = "/default/failed";
 const create = { dispatch: "reliable" } as const;
@@ -96,6 +96,14 @@ describe.each([
       broker.messages(target).map(({ schemaId, schemaVersion }) => ({ schemaId, version: schemaVersion })),
     ).toEqual(letters.map(({ origin }) => origin.schema));
   });
+});
+
+test("dead letters of 29c77128 have the IDs of their messages", async () => {
+  const { ids, messages } = stored<{ ids: string[]; messages: StoredMessage[] }>("29c77128", "dead-letters.json");
+  const { broker, danube } = await createFixture();
+  const failed = await danube.subscribe({ topic: deadLetterTopic, subscription: "dead-letters", create });
+  await restore(broker, ...messages);
+  expect((await take(failed, 2)).map(({ deadLetter }) => deadLetter?.id)).toEqual(ids);
 });
 
 test("retains new dead letters in the subscription that 2cb5fb5 created", async () => {
