@@ -10,7 +10,7 @@ export interface LogReader {
 }
 
 /** Number of messages that real brokers buffer for a lagging subscription. */
-const maxLag = 256;
+export const maxLag = 256;
 
 export interface LogReaderOptions {
   /** The behavior when a subscription lags by more than `maxLag` messages. */

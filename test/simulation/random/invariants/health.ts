@@ -7,6 +7,12 @@ export function warningsOf({ events }: ProcessRecord): Warning[] {
   return events.filter((event) => event.type === "warning");
 }
 
+export function hasWarnedOfTwoOwners(process: ProcessRecord, partition: string | undefined): boolean {
+  return warningsOf(process).some(
+    ({ code, message }) => code === "AMBIGUOUS_OWNER" && message.startsWith(`${partition} `),
+  );
+}
+
 export function* healthyApplicationsAreSilent(analysis: Analysis): Iterable<Violation> {
   for (const process of analysis.isHealthy ? analysis.history.processes.filter(({ mayWarn }) => !mayWarn) : []) {
     // growth.ts determines exactly when TOPIC_GROWN is required and when it is forbidden.

@@ -3,7 +3,7 @@ import { isAcknowledged, type ProcessRecord, type ScriptRun, type ScriptSend } f
 import { listedSubscriptions, scriptTopic } from "../messages.ts";
 import { links } from "../scenario.ts";
 import { type Analysis, pausedMs, seconds, slackMs, type Violation } from "./analysis.ts";
-import { warningsOf } from "./health.ts";
+import { hasWarnedOfTwoOwners, warningsOf } from "./health.ts";
 
 /** Without a fault, a producer is ready this long after its first call, on any link, even with `admin`. */
 const creationMs = 12_000;
@@ -44,9 +44,7 @@ function excuseLoss(
   if (bug !== undefined && isException(bug)) {
     return bug;
   }
-  const isSplit = history.scriptRuns.some(({ process }) =>
-    warningsOf(process).some(({ code, message }) => code === "AMBIGUOUS_OWNER" && message.startsWith(`${partition} `)),
-  );
+  const isSplit = history.scriptRuns.some(({ process }) => hasWarnedOfTwoOwners(process, partition));
   if (isSplit && scenario.cluster.proxy) {
     return "a proxy spreads lookups over two owners";
   }
