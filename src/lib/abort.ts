@@ -53,13 +53,49 @@ export async function untilAborted(...signals: AbortSignal[]): Promise<void> {
   }
 }
 
+interface Waiter<T> {
+  resolve(value: T): void;
+  reject(reason: unknown): void;
+  stopListening?: (() => void) | undefined;
+}
+
+const waitersByPromise = new WeakMap<Promise<unknown>, Set<Waiter<unknown>>>();
+
+/**
+ * Returns the waiters of a promise, which share one reaction. A reaction cannot be removed, so with one each, a promise
+ * that stays pending through an outage would retain every caller that has left.
+ */
+function waitersOf(promise: Promise<unknown>): Set<Waiter<unknown>> {
+  const existing = waitersByPromise.get(promise);
+  if (existing) {
+    return existing;
+  }
+  const waiters = new Set<Waiter<unknown>>();
+  const settleAll = (method: "resolve" | "reject") => (result: unknown) => {
+    waitersByPromise.delete(promise);
+    for (const waiter of waiters) {
+      waiter[method](result);
+      waiter.stopListening?.();
+    }
+  };
+  promise.then(settleAll("resolve"), settleAll("reject"));
+  waitersByPromise.set(promise, waiters);
+  return waiters;
+}
+
 /** Returns a promise that settles like `promise`, but rejects with the abort reason if `signal` aborts first. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (!signal) {
     return promise;
   }
   return new Promise<T>((resolve, reject) => {
-    promise.then(resolve, reject).finally(onAbort(signal, () => reject(signal.reason)));
+    const waiter: Waiter<T> = { resolve, reject };
+    const waiters = waitersOf(promise).add(waiter);
+    waiter.stopListening = onAbort(signal, () => {
+      waiters.delete(waiter);
+      waiter.stopListening?.();
+      reject(signal.reason);
+    });
   });
 }
 
