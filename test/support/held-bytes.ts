@@ -11,6 +11,19 @@ export async function heldBytes(): Promise<number> {
     await new Promise((resolve) => setImmediate(resolve));
     collect();
   }
+  return usedBytes();
+}
+
+/** Like `heldBytes`, without waiting for weak references. A simulation cannot wait for the real event loop. */
+export function heldBytesNow(): number {
+  collect ??= findCollect();
+  // Only the second collection waits until the first has freed its buffers.
+  collect();
+  collect();
+  return usedBytes();
+}
+
+function usedBytes(): number {
   const { heapUsed, external } = process.memoryUsage();
   return heapUsed + external;
 }
