@@ -30,9 +30,10 @@ export interface Credentials {
   authorization(url: string): string | undefined | ((signal: AbortSignal) => Promise<string>);
   /**
    * Records that a broker rejected `header`. `rejections` is the number of rejections of the current call. Returns
-   * whether the call should be retried with a different header.
+   * whether the call should be retried with the header that `authorization` returns next.
    */
   handleRejection(header: string, rejections: number): boolean;
+  readonly format: TokenFormat;
   /** Returns the outage of the token service, if it has left the client without a valid token. */
   outage(): Readonly<TokenOutage> | undefined;
   /** Redacts recently used tokens from `text`. */
@@ -120,8 +121,8 @@ export function createCredentials(source: TokenProvider | undefined, options: Cr
       return token === undefined ? renewHeader : format.header(token);
     },
     outage: () => (validToken() === undefined ? renewal.outage() : undefined),
+    format,
     handleRejection(header, rejections) {
-      // First renew the token, if possible, then try the other header format.
       const maxRetries = canRenew ? 2 : 1;
       const { cached } = tokenState;
       if (!cached || format.header(cached.token) !== header) {
@@ -132,9 +133,7 @@ export function createCredentials(source: TokenProvider | undefined, options: Cr
         tokenState.cached = undefined;
         return true;
       }
-      // If the second header format is also rejected, this call restores the first format.
-      format.toggle();
-      return rejections === maxRetries;
+      return false;
     },
     redact(text) {
       const secrets = [...tokenState.recent, apiKey ?? ""].filter(({ length }) => length >= minSecretLength);

@@ -3,9 +3,11 @@ import { inheritedReason, onAbort } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import type { BrokerTransport, Cancelable, Metadata, UnaryCallHandle } from "../../transport/broker-transport.ts";
-import { CallFailure } from "../../transport/call-failure.ts";
+import { CallFailure, isStatusFailure } from "../../transport/call-failure.ts";
+import { isHttpFailure } from "../../transport/grpc/status.ts";
 import * as Code from "../../wire/code.ts";
 import type { Credentials } from "../auth/credentials.ts";
+import { hasBearerPrefix, mayBeWrongFormat } from "../auth/token-format.ts";
 import { normalizeStatus } from "../errors/error-trailer.ts";
 import { redact } from "../errors/redact.ts";
 import type { Lease } from "./connection.ts";
@@ -18,12 +20,16 @@ export interface CallContext {
   /** Returns the request headers for a call to `target`. */
   headers(target: Target, authorization: string | undefined): Metadata;
   isClosed(): boolean;
+  /** The paths of the methods that a broker has responded to, so that a proxy is known to route them. */
+  readonly routedPaths: Set<string>;
 }
 
 /** A request and its callbacks. Failures are reported as a `CallFailure` or a `DanubeError`; see `BrokerClient`. */
 export interface BrokerCallRequest<A> {
   readonly target: Target;
   readonly timeoutMs: number;
+  /** The path of the method. Sends omit it and always count as routed, because their producer was created. */
+  readonly path?: string;
   /** Whether to send the call without a token. Set for the call that obtains the token. */
   readonly withoutToken?: boolean | undefined;
   /** Leases a connection. Default: the target's current connection. */
@@ -47,6 +53,8 @@ export class BrokerCall<A> implements Cancelable {
   readonly #request: BrokerCallRequest<A>;
   #authorization: string | undefined;
   #authRejections = 0;
+  /** The header in the other format, which is tried last. */
+  #alternativeHeader: string | undefined;
   /** The latest rejection of a token that had the `Bearer` prefix. */
   #bearerRejection: CallFailure | undefined;
   #responsesBefore = 0;
@@ -64,7 +72,9 @@ export class BrokerCall<A> implements Cancelable {
     const { target, withoutToken } = this.#request;
     try {
       this.#throwIfClosed();
-      const token = withoutToken ? undefined : this.#context.credentials.authorization(target.url);
+      const token = withoutToken
+        ? undefined
+        : (this.#alternativeHeader ?? this.#context.credentials.authorization(target.url));
       if (this.#isEnded) {
         return;
       }
@@ -87,6 +97,8 @@ export class BrokerCall<A> implements Cancelable {
     if (this.#isEnded || !lease) {
       return;
     }
+    this.markRouted();
+    this.#confirmTokenFormat();
     lease.recordResponse();
     // A listener of the "connected" event may have canceled the call.
     if (!this.#isEnded) {
@@ -101,6 +113,13 @@ export class BrokerCall<A> implements Cancelable {
       return;
     }
     const failure = this.normalizeFailure(reason, lease);
+    if (isStatusFailure(failure) && !isHttpFailure(failure)) {
+      this.markRouted();
+      // This is the regular response to the lookup of a new topic.
+      if (failure.status === Code.NotFound) {
+        this.#confirmTokenFormat();
+      }
+    }
     this.#end(failure);
     // A listener of the "disconnected" event may have canceled the call.
     if (this.#isEnded) {
@@ -127,10 +146,20 @@ export class BrokerCall<A> implements Cancelable {
     }
   }
 
+  /** Records that the method has reached a broker. */
+  markRouted(): void {
+    const { path } = this.#request;
+    if (path !== undefined) {
+      this.#context.routedPaths.add(path);
+    }
+  }
+
   /** Normalizes a failure that occurred on `lease`, and redacts secrets from it. */
   normalizeFailure(reason: unknown, lease: Lease): unknown {
+    const { path } = this.#request;
+    const isRouted = path === undefined || this.#context.routedPaths.has(path);
     return reason instanceof CallFailure
-      ? lease.reclassifyFailure(redact(normalizeStatus(reason), this.#context.credentials.redact))
+      ? lease.reclassifyFailure(redact(normalizeStatus(reason), this.#context.credentials.redact), isRouted)
       : reason;
   }
 
@@ -193,24 +222,34 @@ export class BrokerCall<A> implements Cancelable {
     }
   }
 
-  #shouldRetryAuth(failure: CallFailure): boolean {
-    return (
-      failure.status === Code.Unauthenticated &&
-      this.#authorization !== undefined &&
-      this.#context.credentials.handleRejection(this.#authorization, this.#authRejections + 1)
-    );
+  /** First renews the token, if possible, and then tries the other header format. */
+  #shouldRetryAuth({ status, message }: CallFailure): boolean {
+    const { credentials } = this.#context;
+    const header = this.#authorization;
+    if (status !== Code.Unauthenticated || header === undefined || this.#alternativeHeader !== undefined) {
+      return false;
+    }
+    if (credentials.handleRejection(header, this.#authRejections + 1)) {
+      return true;
+    }
+    this.#alternativeHeader = credentials.format.alternativeTo(header, message);
+    return this.#alternativeHeader !== undefined;
+  }
+
+  #confirmTokenFormat(): void {
+    if (this.#authorization !== undefined) {
+      this.#context.credentials.format.onAccepted(this.#authorization);
+    }
   }
 
   #usesBearer(): boolean {
-    return this.#authorization?.startsWith("Bearer ") === true;
+    return hasBearerPrefix(this.#authorization ?? "");
   }
 
   /** A broker that requires the `Bearer` prefix reports any token without it as invalid, which hides the real reason. */
   #mostSpecific(failure: unknown): unknown {
     const isInvalidToken =
-      failure instanceof CallFailure &&
-      failure.status === Code.Unauthenticated &&
-      /invalid token/i.test(failure.message);
+      failure instanceof CallFailure && failure.status === Code.Unauthenticated && mayBeWrongFormat(failure.message);
     return isInvalidToken && !this.#usesBearer() ? (this.#bearerRejection ?? failure) : failure;
   }
 

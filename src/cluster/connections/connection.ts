@@ -20,9 +20,9 @@ export interface Lease {
   recordResponse(): void;
   /**
    * Treats a certificate failure as transient if this URL has worked before, because the certificate is probably being
-   * renewed.
+   * renewed. The same applies to a proxy's HTTP 404 or 5xx, if the call's method `isRouted`.
    */
-  reclassifyFailure(failure: CallFailure): CallFailure;
+  reclassifyFailure(failure: CallFailure, isRouted: boolean): CallFailure;
   /** Releases the lease. `reason` is the call's failure, if any. Omit `call` if the broker responded. */
   release(reason?: unknown, call?: CallTiming): void;
 }
@@ -225,8 +225,14 @@ export function openConnection<T extends { url: string }>(
       lastResponse.at = now();
       countResponse();
     },
-    reclassifyFailure(failure) {
+    reclassifyFailure(failure, isRouted) {
       const { kind, message, cause } = failure;
+      const { httpStatus = 0 } = detailsOf(failure);
+      // Traefik, for example, responds with 404 while the broker's container is down. The connection counts as lost,
+      // because a new one may reach another proxy.
+      if (kind === "garbled" && (httpStatus === 404 || httpStatus >= 500) && isRouted && verifiedUrls.has(url)) {
+        return withDetails(new CallFailure("lost", message, { cause }), detailsOf(failure));
+      }
       if (kind !== "untrusted" || !verifiedUrls.has(url)) {
         return failure;
       }

@@ -1,7 +1,7 @@
 import { DanubeError, type DanubeErrorCode, type SendOutcome } from "../../errors.ts";
 import { detailsOf, withDetails } from "../../lib/error-details.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
-import { CallFailure, type FailureKind } from "../../transport/call-failure.ts";
+import { CallFailure, type FailureKind, isStatusFailure } from "../../transport/call-failure.ts";
 import { inadequateSecurity } from "../../transport/http2/error-code.ts";
 import {
   Aborted,
@@ -25,6 +25,13 @@ import { nameHint } from "../names/topic-name.ts";
 /** Matches the error messages that a broker's Protobuf decoder returns for a malformed request. */
 export const decodeErrorPattern: RegExp =
   /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
+
+const drainingPattern = /draining or closed/i;
+
+/** Whether a broker has rejected a message because it is unloading the topic. */
+export function isDraining({ cause }: DanubeError): boolean {
+  return isStatusFailure(cause) && drainingPattern.test(cause.message);
+}
 
 export const layoutHint = "use the partition layout of the existing topic, or another name";
 
@@ -64,7 +71,7 @@ export interface ErrorRule<C extends string = CallName> {
   /** A pattern that the broker's message must match. */
   text?: RegExp;
   /** The HTTP status of a non-gRPC response. */
-  httpStatus?: number;
+  httpStatus?: number | "any";
   /** The error code of an RST_STREAM frame. */
   resetCode?: number;
   /** Restricts the rule to calls that an interceptor has rejected. */
@@ -89,6 +96,9 @@ const commonRules: readonly ErrorRule[] = [
   { kind: "unreachable", code: "UNAVAILABLE", action: "locate", outcome: "not-sent" },
   { kind: "silent", code: "UNAVAILABLE", action: "locate" },
   { kind: "refused", code: "UNAVAILABLE", action: "retry", outcome: "not-sent" },
+  // A proxy's error may concern only this message, whose retries would then block its partition.
+  { calls: sendCalls, kind: "lost", httpStatus: 500, code: "PROTOCOL" },
+  { calls: sendCalls, kind: "lost", httpStatus: "any", code: "PROTOCOL", action: "health-check" },
   { kind: "lost", code: "UNAVAILABLE", action: "locate" },
   // The other RST_STREAM codes are transient.
   { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },
@@ -146,7 +156,8 @@ const commonRules: readonly ErrorRule[] = [
   { calls: sendCalls, status: NotFound, text: /producer with id/i, code: "UNAVAILABLE", action: "locate" },
   // An oversized message is reported as INVALID_ARGUMENT, or as PERMISSION_DENIED by the broker's second check.
   { calls: sendCalls, text: /exceeds maximum allowed/i, code: "MESSAGE_TOO_LARGE" },
-  { calls: sendCalls, status: PermissionDenied, text: /draining or closed|not (attached to|authorized for) topic|topic \S+ not found in (registry|worker)/i, code: "UNAVAILABLE", action: "locate" },
+  { calls: sendCalls, status: PermissionDenied, text: drainingPattern, code: "UNAVAILABLE", action: "locate" },
+  { calls: sendCalls, status: PermissionDenied, text: /not (attached to|authorized for) topic|topic \S+ not found in (registry|worker)/i, code: "UNAVAILABLE", action: "locate" },
   // The schema ID propagates through a cluster later than the subject.
   { calls: sendCalls, status: PermissionDenied, text: /schema id \S+ not found/i, code: "SCHEMA_REJECTED", action: "retry-limited" },
   { calls: sendCalls, status: PermissionDenied, text: /missing schema_id|schema subject mismatch|requires schema|payload validation failed|schema version not found|failed to create validator/i, code: "SCHEMA_REJECTED" },
@@ -233,7 +244,8 @@ function matchesRule<C extends string>(rule: ErrorRule<C>, call: C, failure: Cal
     (rule.calls === undefined || rule.calls.includes(call)) &&
     (rule.kind === undefined ? failure.kind === "status" : rule.kind === failure.kind) &&
     (rule.status === undefined || rule.status === failure.status) &&
-    (rule.httpStatus === undefined || rule.httpStatus === httpStatus) &&
+    (rule.httpStatus === undefined ||
+      (rule.httpStatus === "any" ? httpStatus !== undefined : rule.httpStatus === httpStatus)) &&
     (rule.resetCode === undefined || rule.resetCode === resetCode) &&
     (rule.isIntercepted === undefined || isIntercepted === true) &&
     (rule.text === undefined || rule.text.test(message))

@@ -15,7 +15,7 @@ beforeEach(() => void vi.useFakeTimers({ now: start }));
 afterEach(() => void vi.useRealTimers());
 
 function setUp(source: TokenSource | undefined, allowInsecure = false) {
-  const { authorization, handleRejection, redact } = createCredentials(
+  const { authorization, handleRejection, redact, format } = createCredentials(
     source === undefined ? undefined : toTokenProvider(source),
     {
       allowInsecure,
@@ -26,7 +26,7 @@ function setUp(source: TokenSource | undefined, allowInsecure = false) {
     const result = authorization(target);
     return typeof result === "function" ? result(new AbortController().signal) : result;
   };
-  return { authorization: get, refused: handleRejection, hide: redact };
+  return { authorization: get, refused: handleRejection, hide: redact, format };
 }
 
 /** A token function that returns t1, t2, …, each valid for `validMs`. */
@@ -148,31 +148,28 @@ describe("handleRejection()", () => {
     expect(callCount()).toBe(2);
   });
 
-  test("requests one retry without the Bearer prefix for a static token", async () => {
+  test("requests no retry with the same static token", async () => {
     const { authorization, refused } = setUp("abc");
-    expect(refused((await authorization(url)) as string, 1)).toBe(true);
-    expect(await authorization(url)).toBe("abc");
-    expect(refused("abc", 2)).toBe(false);
-    expect(await authorization(url)).toBe("Bearer abc");
+    expect(refused((await authorization(url)) as string, 1)).toBe(false);
   });
 
-  test("toggles the Bearer prefix only once when concurrent calls are rejected", async () => {
-    const { authorization, refused } = setUp("abc");
+  test("changes the format only when the other one has been accepted", async () => {
+    const { authorization, refused, format } = setUp("abc");
     const header = (await authorization(url)) as string;
-    expect([1, 2, 3].map(() => refused(header, 1))).toEqual([true, true, true]);
-    expect(await authorization(url)).toBe("abc");
+    expect(format.alternativeTo(header, "Unauthorized")).toBe("abc");
+    expect(await authorization(url)).toBe("Bearer abc");
+    format.onAccepted("abc");
     // A late rejection neither switches the format back nor allows unlimited retries.
     expect([1, 2].map((times) => refused(header, times))).toEqual([true, false]);
     expect(await authorization(url)).toBe("abc");
+    expect(format.alternativeTo("abc", "Unauthorized")).toBe("Bearer abc");
   });
 
-  test("stops retrying after one token refresh and one retry without the Bearer prefix", async () => {
+  test("stops retrying after one token refresh", async () => {
     const { source, callCount } = counter();
     const { authorization, refused } = setUp(source);
     expect(refused((await authorization(url)) as string, 1)).toBe(true);
-    expect(refused((await authorization(url)) as string, 2)).toBe(true);
-    expect(await authorization(url)).toBe("t2");
-    expect(refused("t2", 3)).toBe(false);
+    expect(refused((await authorization(url)) as string, 2)).toBe(false);
     expect(await authorization(url)).toBe("Bearer t2");
     expect(callCount()).toBe(2);
   });
