@@ -5,7 +5,7 @@ import { optionError } from "../lib/error-details.ts";
 import type { AdminBrokers, TopicSummary, UnloadResult } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { hasErrorCode } from "./errors.ts";
-import { namespaceOf, toTopicSummary } from "./find-topics.ts";
+import { listTopics, namespaceOf, toTopicSummary } from "./find-topics.ts";
 
 const { activateBroker, listBrokers, unloadBroker } = BrokerAdmin.method;
 const { listBrokerTopics, unloadTopic } = TopicAdmin.method;
@@ -35,6 +35,31 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
     return topics
       .map(toTopicSummary)
       .filter(({ topic }) => namespaces.length === 0 || namespaces.includes(namespaceOf(topic)));
+  }
+
+  /**
+   * Lists the reliable topics that an unload may leave in place, although it reports success. Like the list of a
+   * namespace, it looks up each owner by partial name, and may find the broker of another topic.
+   */
+  async function listConfused(broker: string, servedTopics: readonly TopicSummary[]): Promise<TopicSummary[]> {
+    const names = new Set(servedTopics.filter(({ dispatch }) => dispatch === "reliable").map(({ topic }) => topic));
+    const namespaces = new Set([...names].map(namespaceOf));
+    const listed = await Promise.all([...namespaces].map((namespace) => listTopics(calls, namespace).catch(() => [])));
+    return listed.flat().filter(({ topic, broker: found = broker }) => names.has(topic) && found !== broker);
+  }
+
+  /** Describes the `confused` topics that the broker still has after an unload. */
+  async function describeLeftovers(broker: string, confused: readonly TopicSummary[]): Promise<string[]> {
+    const remaining = confused.length > 0 ? await listServedTopics(broker, []).catch(() => confused) : [];
+    return confused
+      .filter(({ topic }) => remaining.some((other) => other.topic === topic))
+      .map(({ topic, broker: found }) => `${topic}: confused with a similar name; unload broker ${found} first`);
+  }
+
+  async function unloadAll(broker: string, namespaces: readonly string[], dryRun: boolean): Promise<UnloadResult> {
+    const request = { brokerId: broker, namespacesInclude: [...namespaces], dryRun };
+    const { total, failedTopics } = await call(unloadBroker, request, `broker ${broker}`);
+    return { topics: total, failed: failedTopics };
   }
 
   /** Unloads only the reliable topics. Danube 0.17 and earlier would leave non-reliable topics without an owner. */
@@ -75,12 +100,11 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
       checkBoolean("dryRun", dryRun);
       await checkBroker(broker);
       const servedTopics = dryRun ? [] : await listServedTopics(broker, namespaces);
-      if (servedTopics.some(({ dispatch }) => dispatch !== "reliable")) {
-        return unloadReliable(broker, servedTopics);
-      }
-      const request = { brokerId: broker, namespacesInclude: [...namespaces], dryRun };
-      const { total, failedTopics } = await call(unloadBroker, request, `broker ${broker}`);
-      return { topics: total, failed: failedTopics };
+      const confused = await listConfused(broker, servedTopics);
+      const { topics, failed } = servedTopics.some(({ dispatch }) => dispatch !== "reliable")
+        ? await unloadReliable(broker, servedTopics)
+        : await unloadAll(broker, namespaces, dryRun);
+      return { topics, failed: [...failed, ...(await describeLeftovers(broker, confused))] };
     },
     async activate(broker) {
       await checkBroker(broker);

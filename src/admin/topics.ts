@@ -8,6 +8,7 @@ import { sleep } from "../lib/timers.ts";
 import { checkDispatch, type Dispatch, dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import type { AdminTopics, CreateTopicOptions, IntentTopicOptions, TopicSummary } from "./admin.ts";
+import { listRegisteredBrokers } from "./brokers.ts";
 import type { AdminCalls } from "./calls.ts";
 import { deleteFromCluster } from "./delete-topic.ts";
 import { hasErrorCode, matchesBrokerMessage } from "./errors.ts";
@@ -35,22 +36,38 @@ export function createAdminTopics(calls: AdminCalls, onGrowth?: GrowthListener):
     return topics.map(toTopicSummary);
   }
 
+  /** Corrects owners that brokers may have taken from a longer name, if the brokers' topics can be listed. */
+  async function withExactOwners(parts: TopicSummary[], allTopics: readonly TopicSummary[]): Promise<TopicSummary[]> {
+    if (!parts.some(({ topic, broker }) => broker !== undefined && findLongerName(topic, allTopics))) {
+      return parts;
+    }
+    try {
+      const brokers = await listRegisteredBrokers(calls);
+      const served = (await Promise.all(brokers.map(({ brokerId }) => listServedTopics(brokerId)))).flat();
+      return parts.map((part) => served.find(({ topic }) => topic === part.topic) ?? part);
+    } catch {
+      return parts;
+    }
+  }
+
   /**
    * Rejects if brokers would confuse the topic with another topic that has a longer name. Clustered brokers look up the
    * owner by partial name, and deleting or unloading a topic on the wrong broker would damage both topics.
    */
   async function checkUnambiguous({ topic, broker }: TopicSummary, allTopics: readonly TopicSummary[]): Promise<void> {
-    const conflicting = allTopics.find((summary) => summary.topic !== topic && summary.topic.startsWith(topic));
-    if (
-      conflicting &&
-      broker !== undefined &&
-      !(await listServedTopics(broker)).some((summary) => summary.topic === topic)
-    ) {
+    const similar = findLongerName(topic, allTopics);
+    if (!similar || broker === undefined) {
+      return;
+    }
+    const served = await listServedTopics(broker);
+    if (!served.some((summary) => summary.topic === topic)) {
+      const conflicting = findLongerName(topic, served) ?? similar;
       const cause = `cannot modify ${topic}: brokers confuse it with ${conflicting.topic} and would damage that topic`;
-      throw new DanubeError(
-        "TOPIC_CONFLICT",
-        `${cause}; keep both, or stop its producers and consumers and delete that topic first`,
-      );
+      const fix =
+        conflicting.dispatch === "reliable"
+          ? `move that topic first, which requires shared storage: call admin.brokers.unload("${broker}"), and activate the broker once the conflict is gone`
+          : "that topic is non-reliable and cannot move, so stop its producers and consumers and delete it first";
+      throw new DanubeError("TOPIC_CONFLICT", `${cause}; ${fix}`);
     }
   }
 
@@ -144,7 +161,8 @@ export function createAdminTopics(calls: AdminCalls, onGrowth?: GrowthListener):
 
     async describe(topic) {
       checkTopicName(topic);
-      const partitions = selectPartitions(topic, await listTopics(calls, namespaceOf(topic)));
+      const allTopics = await listTopics(calls, namespaceOf(topic));
+      const partitions = await withExactOwners(selectPartitions(topic, allTopics), allTopics);
       const [first] = partitions;
       if (!first) {
         throw topicNotFoundError(topic);
@@ -237,6 +255,10 @@ export function createAdminTopics(calls: AdminCalls, onGrowth?: GrowthListener):
       }
     },
   };
+}
+
+function findLongerName(topic: string, topics: readonly TopicSummary[]): TopicSummary | undefined {
+  return topics.find((summary) => summary.topic !== topic && summary.topic.startsWith(topic));
 }
 
 /** Whether `other` is a partition of a different topic whose name starts with `topic`. */

@@ -61,11 +61,11 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Suspenda
   return (await startObservedBroker(options)).broker;
 }
 
-/** Like {@link startBroker}, but also reports the losses and stalls that the emulated bugs cause. */
+/** Like {@link startBroker}, but also reports the losses and stalls of emulated bugs, and can slow down unloads. */
 export async function startObservedBroker(
   options: BrokerOptions,
   observer?: ClusterObserver,
-): Promise<{ broker: SuspendableBroker; stalls(): BugStall[] }> {
+): Promise<{ broker: SuspendableBroker; stalls(): BugStall[]; setDrainMs(ms: number): void }> {
   const cluster = resolveBrokerOptions(options);
   const { version, count, standalone, port, adminPort, host, urlHost, advertisedHost, connectUrl } = cluster;
   const scheme = options.tls ? "https" : "http";
@@ -252,7 +252,7 @@ export async function startObservedBroker(
   };
   const stalls = () =>
     nodes.all.flatMap(({ broker }) => [...broker.loadedTopics.values()].flatMap((topic) => topic.stalls()));
-  return { broker, stalls };
+  return { broker, stalls, setDrainMs: (ms) => (nodes.drainMs = ms) };
 }
 
 /** Builds the entry that `topics()` returns for a topic. */

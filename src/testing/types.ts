@@ -201,6 +201,8 @@ export interface WebOptions {
  *   subscriptions lose their backlog and skip new messages up to their cursors.
  * - `"deleted-topic-keeps-cursors"`: a cluster keeps the cursors that have advanced since a deleted topic was last
  *   loaded. On a new topic with the same name, those subscriptions skip messages up to their old cursors.
+ * - `"unload-skips-similar-names"`: unloading a broker reports success for a topic, but leaves it in place, if an
+ *   earlier broker has a topic whose name contains its name.
  */
 export type BrokerFault =
   | "unread-stream-blocks-topic"
@@ -230,7 +232,8 @@ export type BrokerFault =
   | "overlapping-creations-assign-twice"
   | "early-producer-opens-second-log"
   | "log-query-opens-stale-log"
-  | "deleted-topic-keeps-cursors";
+  | "deleted-topic-keeps-cursors"
+  | "unload-skips-similar-names";
 
 /**
  * Name of a broker RPC. In Danube 0.6 or later, `"GetSchema"` is the schema registry RPC. In earlier versions, it is

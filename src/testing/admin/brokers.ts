@@ -7,7 +7,7 @@ export function registerBrokerAdmin(
   router: ConnectRouter,
   { clusterContext, cluster, intercept }: AdminServiceOptions,
 ): void {
-  const { metadata, standalone } = clusterContext;
+  const { metadata, standalone, dispatch } = clusterContext;
 
   function cannotUnloadError(reason: string): ConnectError {
     return new ConnectError(`Cannot unload broker: ${reason}`, Code.FailedPrecondition);
@@ -35,7 +35,7 @@ export function registerBrokerAdmin(
         return { namespaces: [...metadata.namespaces, ...topicNamespaces].sort() };
       }),
     unloadBroker: ({ brokerId, namespacesInclude, dryRun }, context) =>
-      intercept("UnloadBroker", context, () => {
+      intercept("UnloadBroker", context, async () => {
         const otherBrokers = cluster.brokers().filter(({ index }) => String(index) !== brokerId);
         if (cluster.brokers().length < 2) {
           throw cannotUnloadError("single broker cluster detected.");
@@ -53,9 +53,11 @@ export function registerBrokerAdmin(
           return { total, pending: total };
         }
         cluster.drained.add(Number(brokerId));
-        for (const record of records) {
-          void cluster.unload(record);
-        }
+        const movable = dispatch.faults.has("unload-skips-similar-names")
+          ? records.filter(({ name, owner }) => metadata.findBroker(name) === owner)
+          : records;
+        // A real broker no longer lists these topics when it responds.
+        await Promise.all(movable.map((record) => cluster.unload(record)));
         return { started: true, total, succeeded: total };
       }),
     activateBroker: ({ brokerId }, context) =>

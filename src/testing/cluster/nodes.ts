@@ -7,8 +7,6 @@ import type { ClusterOptions } from "../state/options.ts";
 import { hasFeature } from "../versions/features.ts";
 import type { ServedTopic } from "./cluster-topics.ts";
 
-/** How long a topic rejects messages before it is unloaded. */
-const drainMs = 20;
 const drainStepMs = 4;
 /** How long a real broker waits before it retries loading a topic whose metadata is incomplete. */
 const loadRetryMs = 500;
@@ -31,6 +29,8 @@ export class BrokerNodes {
   readonly all: BrokerNode[] = [];
   /** Indexes of the drained brokers, which are not assigned any topics. */
   readonly drained: Set<number> = new Set();
+  /** How long a topic rejects messages before it is unloaded. A real broker takes about a second for 40 MB. */
+  drainMs = 20;
   readonly #metadata: ClusterMetadata;
   readonly #options: ClusterOptions;
 
@@ -77,7 +77,7 @@ export class BrokerNodes {
       topic.draining = true;
     }
     // In steps, so that a client in the same process meets the draining topic even if the event loop is slow.
-    for (let ms = 0; ms < drainMs; ms += drainStepMs) {
+    for (let ms = 0; ms < this.drainMs; ms += drainStepMs) {
       await sleep(drainStepMs);
     }
     // Also unload the topic from brokers that started while it was draining. Otherwise, the next owner would not

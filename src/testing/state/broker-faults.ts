@@ -36,6 +36,7 @@ export const faultRanges: Readonly<Record<BrokerFault, VersionRange>> = {
   "early-producer-opens-second-log": {},
   "log-query-opens-stale-log": { from: "0.17" },
   "deleted-topic-keeps-cursors": {},
+  "unload-skips-similar-names": {},
 };
 
 /** Bugs that are part of the protocol, and are therefore enabled by the `generation` option. */
@@ -62,6 +63,7 @@ const optInFaults: readonly BrokerFault[] = [
   "early-producer-opens-second-log",
   "log-query-opens-stale-log",
   "deleted-topic-keeps-cursors",
+  "unload-skips-similar-names",
 ];
 
 const faultNames = Object.keys(faultRanges) as readonly BrokerFault[];

@@ -32,6 +32,8 @@ export interface SimulatedCluster extends SuspendableBroker {
   /** Each time that a subscription was done with a message: see `ClusterObserver.onConsumed`. */
   readonly consumed: readonly ConsumedMessage[];
   stalls(): BugStall[];
+  /** Sets how long a moving topic rejects messages before its broker unloads it. */
+  setDrainMs(ms: number): void;
 }
 
 const pollMs = 10;
@@ -71,13 +73,13 @@ export class Simulation {
     const { startObservedBroker } = new Process(this.#programs.broker, this.#environment()).modules;
     const losses: (MessageLoss & { at: number })[] = [];
     const consumed: ConsumedMessage[] = [];
-    const { broker, stalls } = await startObservedBroker(options, {
+    const { broker, stalls, setDrainMs } = await startObservedBroker(options, {
       onLoss: (loss) => losses.push({ ...loss, at: this.now() }),
       onConsumed: (_, subscription, { message: { payload } }) =>
         consumed.push({ subscription, payload, at: this.now() }),
     });
     this.#addresses = broker;
-    return { ...broker, losses, consumed, stalls };
+    return { ...broker, losses, consumed, stalls, setDrainMs };
   }
 
   /** Starts an application process. */
