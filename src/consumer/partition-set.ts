@@ -10,6 +10,7 @@ import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
 import type { Producers } from "../producer/create-producer.ts";
 import { createWithIntent } from "../producer/setup/intents.ts";
+import { prefetchOwners } from "../producer/setup/prefetch.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 import { isBlocked, type Outage, type PartitionConsumer } from "./partition/interfaces.ts";
 import { setStartPosition, startAtBeginning } from "./provisioning/start-position.ts";
@@ -74,6 +75,8 @@ export class PartitionSet {
     const openAll = (layout: TopicLayout) =>
       Promise.all(this.#addConsumers(layout).map((consumer) => this.#open(consumer, signal)));
     const requiredCount = Array.isArray(partitions) ? Math.max(...partitions) + 1 : 0;
+    // Revalidating the owners alongside the query for the layout costs no round trip.
+    void prefetchOwners(cluster, cluster.ownership.markStale(topic), signal);
     const layout = await waitForPartitions(cluster, topic, await this.#waitForTopic(signal), requiredCount, signal);
     await openAll(layout);
     const count = partitionCount(layout);

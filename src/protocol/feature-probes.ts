@@ -2,6 +2,7 @@ import { createProducer, DispatchStrategy, ProducerAccessMode } from "../../gen/
 import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
 import { decodeErrorPattern } from "../cluster/errors/error-table.ts";
+import { hasLoaded } from "../cluster/operations/log-queries.ts";
 import { isStatusFailure } from "../transport/call-failure.ts";
 import { isHttpFailure } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
@@ -63,7 +64,8 @@ const missingSubject = "danube-js: no schema";
  * the request has no side effect. Returns `false` if the check is inconclusive, for example without the permission to
  * produce or on Danube 0.5 and earlier.
  *
- * `target` must have just been found to serve the topic, because the request would create a missing topic.
+ * `target` must have just been found to serve the topic, because the request would create a missing topic, and could
+ * make a former owner reclaim it.
  */
 export async function isNonReliable(
   brokers: BrokerClient,
@@ -86,4 +88,15 @@ export async function isNonReliable(
   } catch (reason) {
     return isStatusFailure(reason) && /dispatch strategy does not match/i.test(reason.message);
   }
+}
+
+/** Like {@link isNonReliable}, for a broker that may have lost the topic. Takes another round trip. */
+export async function servesNonReliable(
+  brokers: BrokerClient,
+  target: Target,
+  topicName: string,
+  options: CallOptions,
+): Promise<boolean> {
+  const lookup = hasLoaded((rpc, request) => brokers.unary(target, rpc, request, options), topicName);
+  return (await lookup.catch(() => false)) && isNonReliable(brokers, target, topicName, options);
 }

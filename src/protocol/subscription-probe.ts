@@ -8,7 +8,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { onAbort } from "../lib/abort.ts";
 import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
-import { isStatusFailure } from "../transport/call-failure.ts";
+import { CallFailure, isStatusFailure } from "../transport/call-failure.ts";
 import { isHttpFailure } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
 import type { RpcInvoker } from "../wire/rpc.ts";
@@ -42,6 +42,14 @@ export function mayBeBlocked(state: SubscriptionState): boolean {
   return state === "blocked" || state === "unknown";
 }
 
+interface ProbeCall extends DispatcherCall {
+  /**
+   * Whether to reject with NOT_FOUND if the broker does not serve the topic. Set it before a Subscribe, which could
+   * make a former owner reclaim the topic.
+   */
+  readonly requiresTopic?: boolean;
+}
+
 type Brokers = Pick<Cluster, "brokers" | "attemptTimeoutMs">;
 
 /**
@@ -60,7 +68,7 @@ type Brokers = Pick<Cluster, "brokers" | "attemptTimeoutMs">;
  */
 export async function probeSubscription(
   cluster: Brokers,
-  call: DispatcherCall,
+  call: ProbeCall,
   subscription: string,
   mode: "exists" | "loaded",
   queryTimeoutMs: number = cluster.attemptTimeoutMs,
@@ -116,7 +124,7 @@ async function findRecord(
 
 async function sendNack(
   { brokers }: Brokers,
-  { target, topic: topicName, signal }: DispatcherCall,
+  { target, topic: topicName, signal, requiresTopic }: ProbeCall,
   subscriptionName: string,
   timeoutMs: number,
 ): Promise<SubscriptionState> {
@@ -128,6 +136,9 @@ async function sendNack(
     if (isStatusFailure(reason) && !isHttpFailure(reason)) {
       if (reason.status === Code.Unimplemented) {
         return "unsupported";
+      }
+      if (requiresTopic && /topic \S+ not found/i.test(reason.message)) {
+        throw new CallFailure("status", `${target.url} no longer serves the topic`, { status: Code.NotFound });
       }
       if (/(subscription|topic \S+) not found/i.test(reason.message)) {
         return "absent";
@@ -163,7 +174,7 @@ async function overtake(
  */
 async function checkQueue(
   cluster: Brokers,
-  call: DispatcherCall,
+  call: ProbeCall,
   subscription: string,
   roundTripMs: number,
 ): Promise<SubscriptionState> {

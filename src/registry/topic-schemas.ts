@@ -5,9 +5,9 @@ import {
 } from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
+import { partitionName } from "../cluster/names/topic-name.ts";
 import { findLayout } from "../cluster/operations/find-layout.ts";
 import { retryOnOwner } from "../cluster/operations/owner-retry.ts";
-import { partitionName } from "../cluster/topics/partition-layout.ts";
 import { topicNotFound } from "../errors.ts";
 import { makeSerializable } from "../lib/bigint-json.ts";
 import type { AbortableCallOptions, TopicSchema } from "../protocol/dialect.ts";

@@ -1,6 +1,7 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Position } from "../../admin/seek.ts";
-import { brokerTopicName, partitionName } from "../../cluster/topics/partition-layout.ts";
+import { partitionName } from "../../cluster/names/topic-name.ts";
+import { brokerTopicName } from "../../cluster/topics/partition-layout.ts";
 import type { Message } from "../../consumer/message.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { Values } from "../options.ts";

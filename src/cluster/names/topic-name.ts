@@ -20,7 +20,18 @@ export function checkTopic(topic: unknown): asserts topic is string {
   }
 }
 
+/** Returns the broker-side name of the partition with the given index. */
+export function partitionName(topic: string, index: number): string {
+  return `${topic}-part-${index}`;
+}
+
 /** Returns the topic that a partition belongs to. Returns any other name unchanged. */
 export function withoutPartition(name: string): string {
   return name.replace(/-part-\d+$/, "");
+}
+
+/** Returns the index in the name of a partition, or `undefined` for any other name. */
+export function partitionIndexOf(name: string): number | undefined {
+  const match = /-part-(\d+)$/.exec(name);
+  return match ? Number(match[1]) : undefined;
 }

@@ -42,6 +42,8 @@ export interface LookupOptions extends Omit<AddressResolverOptions, "seeds"> {
 export interface Lookups {
   /** Waits until a new topic is loaded, but not until it has settled; see new-topics.ts. */
   readonly lookup: Lookup;
+  /** Whether the owner itself still claims its topic. Rejects like a lookup, so that a lost broker is noticed. */
+  isServing(owner: Owner, signal: AbortSignal): Promise<boolean>;
   /** Marks a topic as settled. If it was new, looks for a second owner in the background. */
   settleAndCheckOwners(topic: string): void;
   /** Polls the other brokers until one takes over from an unresponsive owner; see owner-poll.ts. */
@@ -177,6 +179,7 @@ export function createLookups(options: LookupOptions): Lookups {
 
   return {
     lookup,
+    isServing: async ({ target, topic }, signal) => (await query(target, topic, signal)).type === "connect",
     settleAndCheckOwners,
     async waitForNewOwner(previousOwner, signal) {
       const response = await waitForNewOwner(createContext(previousOwner.topic, signal), previousOwner, signal);

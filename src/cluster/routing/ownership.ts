@@ -4,6 +4,7 @@ import { singleFlight } from "../../lib/single-flight.ts";
 import { now } from "../../lib/time.ts";
 import type { Sweeper } from "../../lib/timers.ts";
 import type { Target } from "../connections/connection-pool.ts";
+import { partitionIndexOf, partitionName } from "../names/topic-name.ts";
 
 /** The broker that serves a topic. */
 export interface Owner {
@@ -50,8 +51,13 @@ export interface Ownership {
   assume(owner: Owner): void;
   /** Records that the broker accepted a previously unassigned topic. Returns the owner to use from now on. */
   confirm(owner: Owner): Owner;
-  /** Evicts a stale owner from the cache. Does nothing if the cached owner has already been replaced. */
+  /** Evicts an owner from the cache. If a later lookup has found the same broker, only marks it as stale. */
   invalidate(owner: Owner, cause: DanubeError): void;
+  /**
+   * Makes `owner()` revalidate the cached owners of a topic and its partitions, because the topic may have just moved.
+   * Returns the names whose owners were cached.
+   */
+  markStale(topic: string): string[];
   /** Keeps a topic in the cache until the returned function is called. */
   retain(topic: string): () => void;
   status(): Owner[];
@@ -64,6 +70,8 @@ interface OwnerEntry extends TopicHistory {
   owner: Owner | undefined;
   /** Time at which the owner was last found, on the monotonic clock. */
   foundAt: number;
+  /** Whether the owner must claim the topic again before it is used. */
+  isStale: boolean;
   /** Number of evictions. The result of a lookup that started before an eviction is not cached. */
   evictions: number;
   /** Number of producers and consumers that use the entry. */
@@ -73,26 +81,49 @@ interface OwnerEntry extends TopicHistory {
 /** The `foundAt` of an entry without a confirmed owner. */
 const neverFound = Number.NEGATIVE_INFINITY;
 
-/** @param mayChangeOwner Whether the cached owner of a topic must not be used. */
+/**
+ * @param mayChangeOwner Whether the cached owner of a topic must not be used.
+ * @param isServing Queries whether an owner still serves its topic.
+ */
 export function createOwnership(
   lookup: Lookup,
   events: EventLog,
   sweeper: Sweeper,
   mayChangeOwner: (topic: string) => boolean = () => false,
+  isServing: (owner: Owner, signal: AbortSignal) => Promise<boolean> = async () => false,
 ): Ownership {
   const topics = new Map<string, OwnerEntry>();
   const shareLookup = singleFlight<string, Owner>();
+  const shareRevalidation = singleFlight<Owner, boolean>();
+  /** Exceeds the index of every cached partition. */
+  let partitionLimit = 0;
 
   function getOrCreateEntry(topic: string): OwnerEntry {
     const entry = topics.get(topic) ?? {
       owner: undefined,
       hadOwner: false,
       foundAt: neverFound,
+      isStale: false,
       evictions: 0,
       refCount: 0,
     };
     topics.set(topic, entry);
     return entry;
+  }
+
+  /** Returns the topic's entry if its owner is recent enough to replace a lookup. */
+  function recentEntry(topic: string): OwnerEntry | undefined {
+    const entry = topics.get(topic);
+    return entry && now() - entry.foundAt < ownerTtlMs && !mayChangeOwner(topic) ? entry : undefined;
+  }
+
+  /** Unlike a lookup, this takes one round trip and needs no seed. */
+  async function revalidate(entry: OwnerEntry, owner: Owner, signal: AbortSignal): Promise<boolean> {
+    const isValid = (await isServing(owner, signal)) && entry.owner === owner;
+    if (isValid) {
+      entry.isStale = false;
+    }
+    return isValid;
   }
 
   async function find(topic: string, signal: AbortSignal, isRecheck: boolean): Promise<Owner> {
@@ -109,6 +140,7 @@ export function createOwnership(
   function cacheOwner(owner: Owner): Owner {
     const entry = getOrCreateEntry(owner.topic);
     entry.foundAt = now();
+    entry.isStale = false;
     entry.hadOwner = true;
     if (entry.refCount === 0) {
       sweeper.add(sweep);
@@ -117,6 +149,7 @@ export function createOwnership(
       return entry.owner;
     }
     entry.owner = owner;
+    partitionLimit = Math.max(partitionLimit, (partitionIndexOf(owner.topic) ?? -1) + 1);
     events.emit({ type: "owner-found", topic: owner.topic, url: owner.target.url, brokerUrl: owner.brokerUrl });
     return owner;
   }
@@ -137,11 +170,14 @@ export function createOwnership(
 
   return {
     async owner(topic, signal, isRecheck = false) {
-      const entry = topics.get(topic);
-      const isFresh = entry !== undefined && now() - entry.foundAt < ownerTtlMs && !mayChangeOwner(topic);
-      return isFresh && entry.owner
-        ? entry.owner
-        : shareLookup(topic, (sharedSignal) => find(topic, sharedSignal, isRecheck), signal);
+      const entry = recentEntry(topic);
+      if (entry?.owner) {
+        const { owner, isStale } = entry;
+        if (!isStale || (await shareRevalidation(owner, (shared) => revalidate(entry, owner, shared), signal))) {
+          return owner;
+        }
+      }
+      return shareLookup(topic, (sharedSignal) => find(topic, sharedSignal, isRecheck), signal);
     },
     latest: (topic) => topics.get(topic)?.owner,
     assume(owner) {
@@ -161,7 +197,17 @@ export function createOwnership(
         entry.foundAt = neverFound;
         entry.evictions++;
         events.emit({ type: "owner-lost", topic: owner.topic, url: owner.target.url, error: cause });
+      } else if (entry?.owner && isSameOwner(entry.owner, owner)) {
+        entry.isStale = true;
       }
+    },
+    markStale(topic) {
+      const length = partitionIndexOf(topic) === undefined ? partitionLimit : 0;
+      const names = [topic, ...Array.from({ length }, (_, index) => partitionName(topic, index))].filter(recentEntry);
+      for (const name of names) {
+        getOrCreateEntry(name).isStale = true;
+      }
+      return names;
     },
     retain(topic) {
       getOrCreateEntry(topic).refCount++;

@@ -2,6 +2,7 @@ import { topicPartitions } from "../../../gen/danube/danube_api_wire.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import type { BrokerClient } from "../connections/broker-client.ts";
 import { directTarget } from "../connections/connection-pool.ts";
+import { partitionName } from "../names/topic-name.ts";
 import type { Seeds } from "../routing/seed-selector.ts";
 
 /** A topic's partition layout: missing, non-partitioned or partitioned. */
@@ -14,11 +15,6 @@ export function partitionCount(layout: TopicLayout): number {
 
 /** Maximum number of partitions per topic. No cluster serves this many, so a larger count is a mistake. */
 export const maxPartitions = 10_000;
-
-/** Returns the broker-side name of the partition with the given index. */
-export function partitionName(topic: string, index: number): string {
-  return `${topic}-part-${index}`;
-}
 
 /** Returns the name of a partition, or the topic name if `partition` is `undefined`. */
 export function brokerTopicName(topic: string, partition: number | undefined): string {

@@ -19,7 +19,7 @@ export async function checkDispatch(cluster: Cluster, topic: string, topicName: 
   const { assigned, target } = await cluster.ownership.owner(topicName);
   if (assigned && (await isNonReliable(cluster.brokers, target, topicName, { timeoutMs: queryTimeoutMs }))) {
     const problem = `"create" requests a reliable topic, but ${topic} already exists as non-reliable, so messages published while no consumer is connected are lost`;
-    const fix = `stop its producers and consumers, delete the topic (danube topics delete ${topic}) and set dispatch: "reliable" on its producers`;
+    const fix = `use another name; or, if no other topic's name starts with this one, stop its producers and consumers, delete the topic (danube topics delete ${topic}) and set dispatch: "reliable" on its producers`;
     cluster.events.warn("TOPIC_NOT_RELIABLE", `${problem}; ${fix}`, { options: ["create"] });
   }
 }

@@ -97,7 +97,7 @@ export class CancellationPoller {
     this.#blocked.delete(source);
     if (
       response === "unsupported" ||
-      (response === "gone" && (await isFromNonReliableTopic(cluster, target, delivery)))
+      (response === "gone" && (await isFromNonReliableTopic(cluster, target, delivery, signal)))
     ) {
       this.#watched.delete(delivery);
     }

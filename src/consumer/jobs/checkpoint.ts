@@ -12,7 +12,7 @@ import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
 import { type DispatcherCall, runUnlessBlocked } from "../../protocol/blocked-dispatcher.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
-import { isNonReliable } from "../../protocol/feature-probes.ts";
+import { servesNonReliable } from "../../protocol/feature-probes.ts";
 import { epochOf } from "../../protocol/subscription-epochs.ts";
 import { attribute } from "../../wire/attributes.ts";
 import { checkpointAttributes, checkpointOwner, ownerName } from "../../wire/checkpoint-owner.ts";
@@ -72,10 +72,12 @@ export async function isFromNonReliableTopic(
   { brokers, attemptTimeoutMs: timeoutMs }: Cluster,
   target: Target,
   { source, message }: Delivery,
+  signal: AbortSignal,
 ): Promise<boolean> {
   return (
     !source.isReliable() ||
-    (offsetOf(message) === 0 && isNonReliable(brokers, target, message.msgId?.topicName ?? "", { timeoutMs }))
+    (offsetOf(message) === 0 &&
+      servesNonReliable(brokers, target, message.msgId?.topicName ?? "", { timeoutMs, signal }))
   );
 }
 
@@ -113,7 +115,7 @@ export function createCheckpointWriter({
       return "blocked";
     }
     return queryOwner<LocalOnlyReason | undefined>(cluster, feature, topic, signal, async (query, target) => {
-      if (await isFromNonReliableTopic(cluster, target, delivery)) {
+      if (await isFromNonReliableTopic(cluster, target, delivery, signal)) {
         return "unsupported";
       }
       const result = await sendCheckpoint(delivery, checkpoint, { target, topic, signal }, query);

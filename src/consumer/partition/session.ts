@@ -461,6 +461,10 @@ export class Session implements PartitionConsumer, SessionView {
     }
     if (end.kind === "resubscribe") {
       await Promise.all([sleep(streamEndDelayMs, signal), end.after && untilAborted(end.after, signal)]);
+      if (end.after) {
+        // Without a stream, the session would not have noticed a move.
+        this.driver.markStale(previous.owner);
+      }
       return "subscribe";
     }
     if (end.kind === "renew") {

@@ -21,3 +21,8 @@ export async function needsRepairs({ cluster, options }: RepairContext, signal: 
   const { target } = await cluster.ownership.owner(options.topicName, signal);
   return !(await supportsExtendVisibility(cluster.brokers, target, { timeoutMs: cluster.attemptTimeoutMs, signal }));
 }
+
+/** Call this before opening a consumer. The topic may have moved since a check cached its owner. */
+export function markOwnerStale({ cluster, options }: RepairContext): void {
+  cluster.ownership.markStale(options.topicName);
+}

@@ -7,7 +7,7 @@ import { streamEndDelayMs } from "../partition/consumer-stream.ts";
 import type { PartitionConsumer } from "../partition/interfaces.ts";
 import { republishAdvice } from "../partition/loss-reports.ts";
 import { Backfill, type BackfillResult } from "./backfill.ts";
-import { needsRepairs, type RepairContext } from "./context.ts";
+import { markOwnerStale, needsRepairs, type RepairContext } from "./context.ts";
 import type { SubscriptionPolicy } from "./subscription-policy.ts";
 import { SubscriptionWatcher, type WatchedSubscription } from "./subscription-watcher.ts";
 
@@ -173,6 +173,7 @@ export class Repairer implements WatchedSubscription {
       const operation = `set the failure policy of subscription ${options.subscription}`;
       await this.#policy.restore().catch((error) => reportFailure(operation, error));
     }
+    markOwnerStale(this.#context);
     const limit = closing.aborted ? timeLimit(shutdownTimeoutMs) : undefined;
     this.consumer = this.#createConsumer();
     try {

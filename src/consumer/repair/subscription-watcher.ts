@@ -1,3 +1,4 @@
+import { classifyDisruption } from "../../cluster/errors/disruption.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { noLongerNeeded, unlessAborted, untilAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
@@ -5,7 +6,7 @@ import { sleep } from "../../lib/timers.ts";
 import { mayBeBlocked, probeSubscription } from "../../protocol/subscription-probe.ts";
 import type { Delivery } from "../delivery.ts";
 import { isBlocked, type PartitionConsumer, type Suspicion } from "../partition/interfaces.ts";
-import { needsRepairs, type RepairContext } from "./context.ts";
+import { markOwnerStale, needsRepairs, type RepairContext } from "./context.ts";
 import { type Repairable, RepairSchedule } from "./repair-schedule.ts";
 import { StallEvidence } from "./stall-evidence.ts";
 import type { SubscriptionPolicy } from "./subscription-policy.ts";
@@ -72,7 +73,7 @@ export class SubscriptionWatcher {
    * Then checks whether the subscription is blocked, even if the admin API is unavailable. A Subscribe call to a
    * blocked subscription leaves a consumer on the broker that prevents every later repair.
    */
-  async beforeSubscribe({ target }: Owner, signal: AbortSignal): Promise<"no-response" | undefined> {
+  async beforeSubscribe({ target, isAuthoritative }: Owner, signal: AbortSignal): Promise<"no-response" | undefined> {
     const { cluster, options } = this.#context;
     const isStandby = this.#watched.consumer.status().state === "standby";
     if (this.#policy.isNew || !(await needsRepairs(this.#context, signal))) {
@@ -86,10 +87,10 @@ export class SubscriptionWatcher {
       await Promise.race([Promise.allSettled(steps), untilAborted(limit.signal)]);
       limit.end();
     }
-    const call = { target, topic: options.topicName, signal };
+    const call = { target, topic: options.topicName, signal, requiresTopic: isAuthoritative };
     const state = await probeSubscription(cluster, call, options.subscription, "loaded")
-      // Subscribe reports the cause.
-      .catch(() => signal.throwIfAborted());
+      // Subscribe reports any other cause.
+      .catch((reason) => (classifyDisruption(reason) === "move" ? Promise.reject(reason) : signal.throwIfAborted()));
     if (state === "absent") {
       this.#evidence.onFirstConsumer();
       await sleep(this.#watched.isRepairing() ? cursorDeletionMs : 0, signal);
@@ -211,6 +212,7 @@ export class SubscriptionWatcher {
         !signal.aborted &&
         (isFirst || this.#evidence.idleMs() >= reopenAfterMs)
       ) {
+        markOwnerStale(this.#context);
         await unlessAborted(this.#openWitness(), signal);
       }
       await sleep(tickMs, signal);

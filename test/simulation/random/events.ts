@@ -29,7 +29,7 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
     case "grow":
       return grow(stage);
     case "move":
-      return move(stage, pick(stage.partitions(), event.partition));
+      return move(stage, pick(stage.partitions(), event.partition), event.drainMs);
     case "kill-broker":
       return repeat(event.times, repeatAfterMs.restart, () =>
         failOwner(stage, event.partition, forMs, cluster.kill, cluster.restart),
@@ -90,12 +90,18 @@ async function grow(stage: Stage): Promise<void> {
   await publisher.publishAll();
 }
 
-export async function move({ cluster, scenario, unreachable }: Stage, partition: string): Promise<void> {
+export async function move(
+  { sim, cluster, scenario, history, unreachable }: Stage,
+  partition: string,
+  drainMs = 20,
+): Promise<void> {
   const owner = cluster.topics().find((state) => state.topic === partition)?.owner ?? 0;
   const next = (owner + 1) % scenario.cluster.brokers;
   // An administrator moves topics only in a healthy cluster.
   if (unreachable.size === 0 && next !== owner) {
+    cluster.setDrainMs(drainMs);
     await cluster.moveTopic(partition, next);
+    history.unloads.push({ partition, at: sim.now() });
   }
 }
 

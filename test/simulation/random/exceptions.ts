@@ -29,6 +29,7 @@ export const exceptions = {
   "the process died between the topic and its subscriptions": "publishing.md#publish-before-consumers-start",
   "a proxy spreads lookups over two owners": "known-issues.md#two-owners",
   "an outage sends clients to different owners": "known-issues.md#two-owners",
+  "a producer is being created when an unload ends": "known-issues.md#similar-names",
   "expired messages are reported": "errors.md#warnings",
   "failed messages are reported": "errors.md#warnings",
   "slow work fills the window": "reliability.md#stall-detection",

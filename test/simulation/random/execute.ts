@@ -59,7 +59,11 @@ async function runScenario(stage: Stage): Promise<void> {
     ...publishers.map((publisher) => publisher.publishAll()),
     requestReply?.requestAll(),
     script?.runAll(),
-    ...scenario.events.map((event) => sim.sleep(1_000 * event.atS).then(() => applyEvent(stage, services, event))),
+    ...scenario.events.map(async (event) => {
+      await sim.sleep(1_000 * event.atS);
+      await applyEvent(stage, services, event);
+      history.eventsEndedAt = sim.now();
+    }),
   ]);
   const quietMs = idleMs + redeliveryDelayMs(scenario);
   await untilIdle(stage, quietMs);

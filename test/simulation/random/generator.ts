@@ -115,13 +115,15 @@ const deploy = eventOf("deploy", {
 });
 const operation: fc.Arbitrary<ScenarioEvent> = fc.oneof({ arbitrary: deploy, weight: 4 }, eventOf("grow", {}));
 
+const move = eventOf("move", { partition: index, drainMs: fc.integer({ min: 20, max: 1_500 }) });
+
 const fault: fc.Arbitrary<ScenarioEvent> = fc.oneof(
   eventOf("reset-link", { process: index, times: oneOf(1, 1, 8) }),
   eventOf("drop-link", { process: index }),
   eventOf("hang-link", { process: index, forS: outageS }),
   eventOf("pause-process", { process: index, forS: outageS }),
   eventOf("crash-replica", { service: index, forS: outageS }),
-  eventOf("move", { partition: index }),
+  move,
   { arbitrary: eventOf("kill-broker", { partition: index, forS: outageS, times: oneOf(1, 1, 3) }), weight: 2 },
   eventOf("suspend-broker", { partition: index, forS: outageS }),
   eventOf("block-sends", { forS: outageS }),
@@ -185,8 +187,48 @@ const publishersOnly: fc.Arbitrary<Scenario> = fc
     script: { ...script, atS: script.atS % 4 },
   }));
 
+/** Keeps a rate that its link can only just carry, so a message that waits out an outage has no time to register. */
+const steadyPublisher: fc.Arbitrary<PublisherSpec> = fc
+  .tuple(publisher, oneOf({ link: "wan", intervalMs: 250 } as const, { link: "mobile", intervalMs: 450 } as const))
+  .map(([spec, pace]) => ({
+    ...spec,
+    ...pace,
+    isSteady: true,
+    bytes: 0,
+    listsSubscriptions: false,
+    resendAfterS: null,
+  }));
+
+const withoutConsumers = { services: fc.constant<ServiceSpec[]>([]), requester: fc.constant(null) };
+
+/** An outage that outlasts the send timeout. */
+const longOutage: fc.Arbitrary<Scenario> = fc.record({
+  seed,
+  events: eventOf("kill-broker", { partition: index, forS: oneOf(8, 15), times: oneOf(1) }).map((event) => [
+    { ...event, atS: 3 },
+  ]),
+  cluster,
+  topic,
+  publishers: steadyPublisher.map((spec): PublisherSpec[] => [
+    { ...spec, lifetime: "long", timeoutS: 5, messages: 220 },
+  ]),
+  ...withoutConsumers,
+});
+
+/** A topic leaves the broker of a similar name, while a service publishes with one producer, or with one per job. */
+const plannedMove: fc.Arbitrary<Scenario> = fc.record({
+  seed,
+  events: move.map((event) => [{ ...event, atS: 5 }]),
+  cluster: cluster.map((spec) => ({ ...spec, brokers: 3 })),
+  topic: topic.map((spec) => ({ ...spec, hasSimilarNames: true, startsBesideSimilarNames: true })),
+  publishers: fc
+    .tuple(steadyPublisher, oneOf("long", "per-message"))
+    .map(([spec, lifetime]) => [{ ...spec, lifetime, messages: 40 }]),
+  ...withoutConsumers,
+});
+
 export const scenarios: fc.Arbitrary<Scenario> = fc
-  .oneof({ arbitrary: publishersOnly, weight: 2 }, application)
+  .oneof({ arbitrary: publishersOnly, weight: 6 }, { arbitrary: application, weight: 4 }, longOutage, plannedMove)
   .map(feasible)
   .map(withReplica)
   .map(withSimilarNames);

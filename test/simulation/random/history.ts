@@ -30,8 +30,11 @@ export interface History {
   readonly growths: { partition: string; from: number; to: number }[];
   /** The partitions that a broker has served without being assigned them, and when that was first seen. */
   readonly wrongOwners: Map<string, { broker: number; at: number }>;
+  /** When each moving partition left its broker. */
+  readonly unloads: { partition: string; at: number }[];
   /** When the applications had been set up. The times of the scenario's events count from here. */
   startedAt: number;
+  eventsEndedAt: number;
   /** When the faults had ended and the services had nothing left to do. The final messages are sent afterwards. */
   quietAt: number;
   /** When the final messages had been given time to arrive. The processes shut down afterwards. */

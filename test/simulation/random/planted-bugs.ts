@@ -25,6 +25,21 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     original: 'resend === "never" && (mayBeAccepted || entry.outcome === "unknown")',
     replacement: 'resend === "never" && mayBeAccepted',
   },
+  "draining-producer-registers-again": {
+    file: "producer/setup/registration.ts",
+    original: "isDraining(cause) ? producer : undefined",
+    replacement: "undefined",
+  },
+  "setup-trusts-the-cached-owner": {
+    file: "producer/setup/initialize.ts",
+    original: "cluster.ownership.markStale(topic);",
+    replacement: "",
+  },
+  "expiring-message-aborts-the-recovery": {
+    file: "producer/pipeline/partition-sender.ts",
+    original: "recovery.start();",
+    replacement: "",
+  },
   "ready-ignores-the-rate": {
     file: "producer/pipeline/queue-limit.ts",
     original: "!wouldBeLate(count, bytes + reservations * latestSize)",

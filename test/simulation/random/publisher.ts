@@ -39,10 +39,12 @@ export class Publisher {
 
   /** Publishes all messages, and resolves when they have settled. */
   async publishAll(): Promise<void> {
-    const { messages, intervalMs } = this.#spec;
+    const { messages, intervalMs, isSteady } = this.#spec;
     const pending: Promise<void>[] = [];
     for (let sequence = 0; sequence < messages; sequence++) {
-      await this.#producer?.ready();
+      if (!isSteady) {
+        await this.#producer?.ready();
+      }
       pending.push(this.publish(sequence), this.#resendLater(sequence));
       await this.actor.application.sleep(intervalMs);
     }

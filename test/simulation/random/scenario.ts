@@ -34,6 +34,8 @@ export interface TopicSpec {
   hasSchema: boolean;
   /** Whether another topic's name starts with the name of each partition, so that lookups return the wrong broker. */
   hasSimilarNames?: boolean;
+  /** Whether the partitions start on the broker of those topics, which can then reclaim them after a move. */
+  startsBesideSimilarNames?: boolean;
 }
 
 export interface PublisherSpec {
@@ -47,6 +49,8 @@ export interface PublisherSpec {
   /** Whether the producer lists the services in its `subscriptions` option. */
   listsSubscriptions: boolean;
   timeoutS: number;
+  /** Whether it keeps its rate during an outage, instead of awaiting `ready()`. Its link can carry that rate. */
+  isSteady?: boolean;
   messages: number;
   intervalMs: number;
   bytes: number;
@@ -131,7 +135,7 @@ type Operation =
   | { kind: "grow" };
 
 type Fault =
-  | { kind: "move"; partition: number }
+  | { kind: "move"; partition: number; drainMs?: number }
   | { kind: "kill-broker"; partition: number; forS: number; times: number }
   | { kind: "suspend-broker"; partition: number; forS: number }
   /** The brokers respond to every call except SendMessage, as with a hung disk. */

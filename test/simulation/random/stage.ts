@@ -88,19 +88,22 @@ export class Stage {
       bugStalls: [],
       growths: [],
       wrongOwners: new Map(),
+      unloads: [],
       startedAt: 0,
+      eventsEndedAt: 0,
       quietAt: 0,
       endedAt: 0,
       isStillBusy: false,
     };
   }
 
-  /** A lookup returns the first broker with a matching name, so that broker gets the longer names and no partition. */
+  /** A lookup returns the first broker with a matching name, so that broker gets the longer names. */
   async #addSimilarNames(): Promise<void> {
     for (const [index, partition] of this.partitions().entries()) {
       await this.cluster.createTopic(partition + similarSuffix);
       await this.cluster.moveTopic(partition + similarSuffix, 0);
-      await this.cluster.moveTopic(partition, 1 + (index % (this.scenario.cluster.brokers - 1)));
+      const { cluster, topic } = this.scenario;
+      await this.cluster.moveTopic(partition, topic.startsBesideSimilarNames ? 0 : 1 + (index % (cluster.brokers - 1)));
     }
   }
 

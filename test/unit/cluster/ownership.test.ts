@@ -21,6 +21,7 @@ function setUp() {
   const lookups: { topic: string; signal: AbortSignal; respond(owner: Owner): void; fail(reason: unknown): void }[] =
     [];
   const events: DanubeEvent[] = [];
+  const isServing = vi.fn(async () => true);
   const ownership = createOwnership(
     (name, signal) =>
       new Promise((resolve, reject) => {
@@ -28,6 +29,8 @@ function setUp() {
       }),
     createEventLog((event) => events.push(event)),
     createSweeper(60_000),
+    () => false,
+    isServing,
   );
   /** Runs a lookup that resolves to `owner`. */
   const resolveOwner = async (owner: Owner) => {
@@ -36,7 +39,7 @@ function setUp() {
     lookups.at(-1)?.respond(owner);
     return pending;
   };
-  return { ownership, lookups, events, resolveOwner };
+  return { ownership, lookups, events, resolveOwner, isServing };
 }
 
 describe("owner()", () => {
@@ -120,15 +123,17 @@ describe("invalidate()", () => {
   });
 
   test("keeps a newer topic owner when an outdated owner is evicted", async () => {
-    const { ownership, resolveOwner } = setUp();
+    const { ownership, resolveOwner, isServing } = setUp();
     const old = await resolveOwner(ownerAt("http://a"));
     ownership.invalidate(old, cause);
     const current = await resolveOwner(ownerAt("http://b"));
     ownership.invalidate(old, cause);
-    // The same broker, from a different lookup: an old failure does not apply to the current entry.
+    // The same broker, from a different lookup: the failure may be old, so the broker is queried once.
     ownership.invalidate(ownerAt("http://b"), cause);
     expect(ownership.status()).toEqual([current]);
     expect(await ownership.owner(topic)).toBe(current);
+    expect(await ownership.owner(topic)).toBe(current);
+    expect(isServing).toHaveBeenCalledOnce();
   });
 
   test("does not affect other topics", async () => {

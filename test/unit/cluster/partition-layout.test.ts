@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { layoutOf, partitionName } from "../../../src/cluster/topics/partition-layout.ts";
+import { partitionName } from "../../../src/cluster/names/topic-name.ts";
+import { layoutOf } from "../../../src/cluster/topics/partition-layout.ts";
 
 const topic = "/default/orders";
 

@@ -109,7 +109,7 @@ export class CursorIsStoredLate implements Workaround {
    * on 0.17 or later this method uses the end offset to determine whether the log survived the failover.
    */
   async #mayBeStranded({ driver, messages }: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
-    if (!messages?.ledger.hasOffsets() && !(await driver.isReliable(owner, signal))) {
+    if (!messages?.ledger.hasOffsets() && !(await driver.isReliable(owner, signal, true))) {
       return false;
     }
     if (!(await driver.supports(owner, "ExtendVisibility", signal))) {

@@ -57,7 +57,7 @@ export class NewSubscriptionWaitsForPublish implements Workaround {
   }
 
   async #isResponsive(session: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
-    const state = await session.driver.probe(owner, signal);
+    const state = await session.driver.probe(owner, signal, owner.isAuthoritative);
     if (state === "blocked") {
       this.suspicion = blockedSuspicion(session.options);
       session.options.listener.onEvent?.({ type: "blocked" });

@@ -213,6 +213,15 @@ export function* deliveriesAreValid({ services, sendsById }: Analysis): Iterable
 /** No client makes a broker serve a topic that is assigned to another one, even if no message is lost to that yet. */
 export function* topicsKeepOneOwner({ history }: Analysis): Iterable<Violation> {
   for (const [partition, { broker, at }] of history.wrongOwners) {
-    yield { kind: "second owner", message: `broker ${broker} claimed ${partition} at ${seconds(at)}` };
+    const wasCreatingAt = (time: number) =>
+      history.sends.some(({ startedAt, sentAt = startedAt }) => startedAt < time && time < sentAt);
+    const isRace =
+      history.scenario.topic.startsBesideSimilarNames &&
+      history.unloads.some((unload) => unload.partition === partition && wasCreatingAt(unload.at));
+    yield {
+      kind: "second owner",
+      message: `broker ${broker} claimed ${partition} at ${seconds(at)}`,
+      exception: isRace ? "a producer is being created when an unload ends" : undefined,
+    };
   }
 }

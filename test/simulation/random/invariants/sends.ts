@@ -3,6 +3,8 @@ import { parseId } from "../messages.ts";
 import { type Analysis, seconds, slackMs, type Violation } from "./analysis.ts";
 
 const toleranceMs = 50;
+/** Covers one hung call, the longest backoff, a registration and the failover hold. */
+const recoveryLimitMs = 20_000;
 
 export function* sendsSettleInTime({ history }: Analysis): Iterable<Violation> {
   for (const send of history.sends) {
@@ -35,7 +37,8 @@ export function* sendsSucceed(analysis: Analysis): Iterable<Violation> {
   const { history, isHealthy } = analysis;
   for (const send of history.sends) {
     const { id, error, startedAt, settledAt = 0 } = send;
-    if (error && (isHealthy || startedAt >= history.quietAt)) {
+    const dueAt = send.spec.isSteady ? history.eventsEndedAt + recoveryLimitMs : history.quietAt;
+    if (error && (isHealthy || startedAt >= dueAt)) {
       const blocked = history.bugStalls.find(
         ({ subscription, from, to }) => subscription === undefined && from <= settledAt && to >= startedAt,
       );
