@@ -201,14 +201,15 @@ const steadyPublisher: fc.Arbitrary<PublisherSpec> = fc
 
 const withoutConsumers = { services: fc.constant<ServiceSpec[]>([]), requester: fc.constant(null) };
 
-/** An outage that outlasts the send timeout. */
+/** An outage that outlasts the send timeout. The topic first leaves the seed, so that a lookup needs two brokers. */
 const longOutage: fc.Arbitrary<Scenario> = fc.record({
   seed,
   events: eventOf("kill-broker", { partition: index, forS: oneOf(8, 15), times: oneOf(1) }).map((event) => [
+    { atS: 0, kind: "move", partition: 0 } as const,
     { ...event, atS: 3 },
   ]),
   cluster,
-  topic,
+  topic: topic.map((spec) => ({ ...spec, partitions: 0 })),
   publishers: steadyPublisher.map((spec): PublisherSpec[] => [
     { ...spec, lifetime: "long", timeoutS: 5, messages: 220 },
   ]),
@@ -220,7 +221,7 @@ const plannedMove: fc.Arbitrary<Scenario> = fc.record({
   seed,
   events: move.map((event) => [{ ...event, atS: 5 }]),
   cluster: cluster.map((spec) => ({ ...spec, brokers: 3 })),
-  topic: topic.map((spec) => ({ ...spec, hasSimilarNames: true, startsBesideSimilarNames: true })),
+  topic: topic.map((spec) => ({ ...spec, partitions: 0, hasSimilarNames: true, startsBesideSimilarNames: true })),
   publishers: fc
     .tuple(steadyPublisher, oneOf("long", "per-message"))
     .map(([spec, lifetime]) => [{ ...spec, lifetime, messages: 40 }]),
