@@ -38,7 +38,7 @@ export function instrumentProducer<T, Context>(
     });
     const carrier: Record<string, string> = {};
     if (!existingSpanContext) {
-      api.propagation.inject(operation.context, carrier);
+      inject(api, operation.context, carrier);
     }
     const customId = options?.deduplicationId;
     const tracker = new SendTracker(outbox);
@@ -69,6 +69,16 @@ export function instrumentProducer<T, Context>(
     writable: (options = {}) => createWritable({ send, ready: producer.ready, flush }, options),
     [Symbol.asyncDispose]: () => close(),
   };
+}
+
+/** Activates `context` first, because Sentry's propagator rejects any context but the active one, which is a copy. */
+function inject<Context>(api: OpenTelemetryApi<Context>, context: Context, carrier: Record<string, string>): void {
+  api.context.with(context, () => {
+    const active = api.context.active();
+    // Without a context manager, `with` activates nothing.
+    const isActive = api.trace.getSpanContext(active)?.spanId === api.trace.getSpanContext(context)?.spanId;
+    api.propagation.inject(isActive ? active : context, carrier);
+  });
 }
 
 const emptyAttributes: Readonly<Record<string, string>> = {};
