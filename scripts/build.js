@@ -25,14 +25,15 @@ for (const [path, { types, bun, require, default: built }] of Object.entries(exp
     writeFileSync(types.default, `/// <reference path="${globals}" />\n${readFileSync(types.default, "utf8")}`);
   }
   // The entry file for Bun. Bun does not run the scripts of untrusted packages, so an install from git is not built.
-  // In that case, Bun falls back to the .ts file next to the missing .js file.
+  // In that case, Bun falls back to the .ts file next to the missing .js file. Node loads this file too, because
+  // a deployment that is traced for Node contains only the files that Node loads, and may run on Bun.
   if (bun !== undefined) {
     const up = "../".repeat(bun.split("/").length - 2);
     writeFileSync(bun, `export * from "${up}${built.slice(2)}";\n`);
   }
   // The entry file for require(), and its types. It explains the failure on Node versions without require(esm).
   if (require !== undefined) {
-    writeFileSync(require, requiring(join(name, path), basename(built)));
+    writeFileSync(require, requiring(join(name, path), basename(built), relative(dirname(require), bun)));
     writeFileSync(types.require, `export * from "./${basename(built)}";\n`);
   }
 }
@@ -53,11 +54,16 @@ function run(from, file, options) {
   }
 }
 
-/** @param {string} entry @param {string} file */
-function requiring(entry, file) {
+/**
+ * `traced` is loaded only for file tracers. Babel turns its exports into getters, which `jest.spyOn` cannot replace.
+ *
+ * @param {string} entry @param {string} file @param {string} traced
+ */
+function requiring(entry, file, traced) {
   return `"use strict";
 try {
   module.exports = require("./${file}");
+  require("${traced}");
 } catch (error) {
   const [major, minor] = process.versions.node.split(".").map(Number);
   const able = major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19);

@@ -4,6 +4,7 @@ import { assertSame } from "./support.ts";
 interface Target extends Record<string, unknown> {
   types: { require: string; default: string };
   bun: string;
+  node: string;
   require: string;
   default: string;
 }
@@ -67,8 +68,12 @@ export function checkManifests(): void {
     const source = jsr.exports[path] as string;
     const distPath = source.replace(/^\.\//, "./dist/").replace(/\.ts$/, "");
     const siblingJs = source.replace(/\.ts$/, ".js");
-    const { types, bun, require, default: main } = target as Target;
-    assertSame(`the targets of ${path}`, [bun, require, main], [siblingJs, `${distPath}.cjs`, `${distPath}.js`]);
+    const { types, bun, node, require, default: main } = target as Target;
+    assertSame(
+      `the targets of ${path}`,
+      [bun, node, require, main],
+      [siblingJs, siblingJs, `${distPath}.cjs`, `${distPath}.js`],
+    );
     assertSame(`the types of ${path}`, [types.require, types.default], [`${distPath}.d.cts`, `${distPath}.d.ts`]);
     // The first matching condition wins, and TypeScript may be configured with the "bun" condition.
     assertSame(`the first condition of ${path}`, Object.keys(target)[0], "types");
