@@ -7,10 +7,11 @@
 
 import "../lib/node-version.ts";
 import { fullBuild } from "../client/builds/full.ts";
-import { connectWith } from "../client/create-client.ts";
+import { connectOnHost } from "../client/connect-on-host.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
+import { isWorkerd } from "../lib/runtime-version.ts";
 import { nodeTransports } from "../transport/tables/node.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
 
@@ -32,5 +33,5 @@ export * from "./public.ts";
  */
 export function connect(options: (ConnectOptions<TlsSource> & TelemetryOptions) | string | readonly string[]): Danube {
   const loadRepairs = () => import("../consumer/repair/repaired-consumer.ts");
-  return connectWith(options, fullBuild(nodeTransports, { loadRepairs, warnsOfUnsubscribedTopics: true }));
+  return connectOnHost(options, fullBuild(nodeTransports, { loadRepairs, warnsOfUnsubscribedTopics: !isWorkerd }));
 }

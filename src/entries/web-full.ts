@@ -5,7 +5,7 @@
  */
 
 import { fullBuild } from "../client/builds/full.ts";
-import { connectWith } from "../client/create-client.ts";
+import { connectOnHost } from "../client/connect-on-host.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
@@ -30,5 +30,5 @@ export * from "./public.ts";
  * ```
  */
 export function connect(options: (ConnectOptions<TlsSource> & TelemetryOptions) | string | readonly string[]): Danube {
-  return connectWith(options, fullBuild(fullWebTransports));
+  return connectOnHost(options, fullBuild(fullWebTransports));
 }

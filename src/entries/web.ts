@@ -6,7 +6,7 @@
  */
 
 import { publishOnlyBuild } from "../client/builds/publish-only.ts";
-import { connectWith } from "../client/create-client.ts";
+import { connectOnHost } from "../client/connect-on-host.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
 import { webTransports } from "../transport/tables/web.ts";
@@ -35,5 +35,5 @@ export * from "./public.ts";
  * ```
  */
 export function connect(options: ConnectOptions<TlsSource> | string | readonly string[]): Danube {
-  return connectWith(options, publishOnlyBuild(webTransports, "@danube-messaging/client/web/full"));
+  return connectOnHost(options, publishOnlyBuild(webTransports, "@danube-messaging/client/web/full"));
 }

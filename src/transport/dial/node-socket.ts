@@ -1,7 +1,7 @@
 import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { onAbort } from "../../lib/abort.ts";
-import { isRuntimeBefore, runtimeVersion } from "../../lib/runtime-version.ts";
+import { isRuntimeBefore, isWorkerd, runtimeVersion } from "../../lib/runtime-version.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { DialOptions, TlsOptions } from "../transport-options.ts";
 import { checkTls } from "./check-tls.ts";
@@ -61,6 +61,13 @@ export async function openSocket(url: string, options: DialOptions, openOptions:
   const { host, port, authority, secure } = endpointOf(url);
   const { onread, signal, attach, onSocket = () => {} } = openOptions;
   const { proxy, dialTimeoutMs = defaultDialTimeoutMs } = options;
+  if (secure && isWorkerd) {
+    // There, node:tls has no ALPN, ignores `tls.ca`, and behind a proxy verifies the proxy's name.
+    const problem = `cannot use TLS for ${url}: this Worker was bundled with the client for Node`;
+    const fix =
+      'in Next.js, add "@danube-messaging/client" to serverExternalPackages; otherwise, bundle with the "workerd" condition';
+    throw new CallFailure("untrusted", `${problem}; ${fix}`);
+  }
   const tls = secure ? toNodeTlsOptions(url, host, await resolveTls(url, options, signal)) : undefined;
   // Import node:tls lazily, because loading it noticeably slows the startup of scripts that do not use TLS.
   const nodeTls = tls && (await import("node:tls"));

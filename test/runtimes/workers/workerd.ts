@@ -25,6 +25,7 @@ export function bundle(file: string): Promise<Bundle> {
 interface Bindings {
   durableObjects?: Record<string, string>;
   kvNamespaces?: string[];
+  compatibilityFlags?: string[];
   bindings?: Record<string, string>;
 }
 
