@@ -12,6 +12,8 @@ const { listBrokerTopics, unloadTopic } = TopicAdmin.method;
 
 /** A deliberately invalid namespace name, used as a filter that matches no topics. */
 const noNamespace = "/";
+const orderAdvice =
+  "activate this broker, unload all that precede it in brokers.list(), activate those, and unload this one again";
 
 export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
   const { call } = calls;
@@ -53,7 +55,7 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
     const remaining = confused.length > 0 ? await listServedTopics(broker, []).catch(() => confused) : [];
     return confused
       .filter(({ topic }) => remaining.some((other) => other.topic === topic))
-      .map(({ topic, broker: found }) => `${topic}: confused with a similar name; unload broker ${found} first`);
+      .map(({ topic, broker: found }) => `${topic}: confused with a similar name on broker ${found}; ${orderAdvice}`);
   }
 
   async function unloadAll(broker: string, namespaces: readonly string[], dryRun: boolean): Promise<UnloadResult> {

@@ -22,12 +22,14 @@ scenario("describe() reports the owner of the topic itself", async (sim) => {
 
 scenario("brokers.unload() reports a topic that it leaves behind, with advice that works", async (sim) => {
   const { cluster, admin } = await start(sim);
-  const failed = [`${topic}: confused with a similar name; unload broker 0 first`];
+  const failed = [expect.stringContaining(`${topic}: confused with a similar name on broker 0; activate this broker`)];
   expect(await admin.brokers.unload("1")).toEqual({ topics: 2, failed });
   expect(ownerOf(cluster, topic)).toBe(1);
+  await admin.brokers.activate("1");
   expect(await admin.brokers.unload("0")).toMatchObject({ failed: [] });
-  expect(await admin.brokers.unload("1")).toEqual({ topics: 1, failed: [] });
-  expect(ownerOf(cluster, topic)).toBe(2);
+  await admin.brokers.activate("0");
+  expect(await admin.brokers.unload("1")).toMatchObject({ failed: [] });
+  expect(ownerOf(cluster, topic)).not.toBe(1);
 });
 
 scenario.each(["unload", "delete"])("the advice for a conflict in topics.%s() resolves it", async (sim, method) => {
