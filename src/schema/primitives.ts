@@ -2,7 +2,13 @@ import { utf8 } from "../lib/bytes.ts";
 import { checkString, kindOf } from "../lib/check.ts";
 import { asBytes } from "../lib/cross-realm.ts";
 import { getAwaitHint } from "../lib/json.ts";
-import { checkSchemaArguments, type Schema, type SchemaOptions } from "./schema.ts";
+import {
+  checkSchemaArguments,
+  type Schema,
+  type SchemaBeforeRegistry,
+  type SchemaOptions,
+  type WarningListener,
+} from "./schema.ts";
 
 // Schemas without a definition, which the broker identifies by their type alone.
 
@@ -80,18 +86,30 @@ export function text(subject: string, options: SchemaOptions = {}): Schema<strin
  */
 export function int64(subject: string, options: SchemaOptions = {}): Schema<bigint | number, bigint> {
   checkSchemaArguments(subject, options);
-  return {
-    subject,
-    type: "number",
-    ...options,
-    encode: (value) => encode64Bit((view) => view.setBigInt64(0, toInt64(value))),
-    decode: (data) => to64BitView(data).getBigInt64(0),
-    beforeRegistry: {
-      type: "Int64",
-      encode: (value) => utf8.encode(String(toInt64(value))),
-      decode: (data) => toInt64(parseInteger(decoder.decode(data))),
-    },
-  };
+  return { subject, type: "number", ...options, ...int64Binary, beforeRegistry: int64Text };
+}
+
+const int64Binary = {
+  encode: (value: bigint | number) => encode64Bit((view) => view.setBigInt64(0, toInt64(value))),
+  decode: (data: Uint8Array) => to64BitView(data).getBigInt64(0),
+};
+
+const int64Text: SchemaBeforeRegistry<bigint | number, bigint> = {
+  type: "Int64",
+  encode: (value) => utf8.encode(String(toInt64(value))),
+  decode: (data) => toInt64(parseInteger(decoder.decode(data))),
+};
+
+/** Warns if a schema wraps {@link int64} and replaces `method`, which Danube 0.5 and earlier do not use. */
+export function warnIfWrapperIgnored(
+  schema: Partial<Schema<never, unknown>>,
+  method: "encode" | "decode",
+  warn: WarningListener,
+): void {
+  if (schema.beforeRegistry === int64Text && schema[method] !== int64Binary[method]) {
+    const problem = `the custom "${method}" of schema ${schema.subject} is ignored, because int64() uses decimal text on Danube 0.5 and earlier`;
+    warn("SCHEMA_IGNORED", `${problem}; convert the values outside the schema`);
+  }
 }
 
 /**

@@ -176,6 +176,22 @@ export function defaultOf({ defaults }: AvroType, field: avsc.types.Field): unkn
   return value;
 }
 
+/**
+ * Copies the members of a JSON record that were written under an alias to their field. The alias stays as an unknown
+ * member, so that a union prefers a record that has a field of that name.
+ */
+export function resolveAliases(type: avsc.types.RecordType, json: Record<string, unknown>): Record<string, unknown> {
+  let resolved = json;
+  for (const { name, aliases } of type.fields) {
+    for (const alias of aliases) {
+      if (Object.hasOwn(resolved, alias) && !Object.hasOwn(resolved, name) && !type.field(alias)) {
+        resolved = { ...resolved, [name]: json[alias] };
+      }
+    }
+  }
+  return resolved;
+}
+
 /** Compares names and aliases, ignoring namespaces. */
 export function namesMatch(reader: avsc.Type, writer: avsc.Type): boolean {
   const [name, ...aliases] = [reader.name, ...(reader.aliases ?? [])].map(stripNamespace);

@@ -14,7 +14,15 @@ import {
   mayBeDecimalBytes,
   toUnderlyingValue,
 } from "./logical.ts";
-import { Mismatch, type NamedLogicalType, prependPath, setEntry, toError, type Writer } from "./types.ts";
+import {
+  Mismatch,
+  type NamedLogicalType,
+  prependPath,
+  resolveAliases,
+  setEntry,
+  toError,
+  type Writer,
+} from "./types.ts";
 import { allocationCost, costOfDefault } from "./value-cost.ts";
 
 const { ArrayType, BytesType, DoubleType, EnumType, FixedType, FloatType, LogicalType, MapType } = avsc.types;
@@ -142,7 +150,8 @@ function convertValue(type: avsc.Type, input: unknown, context: ConversionContex
     return map;
   }
   if (type instanceof RecordType && hasMembers(input)) {
-    return convertRecord(type, membersOf(input), context);
+    const members = membersOf(input);
+    return convertRecord(type, context.json?.origin === "plain" ? resolveAliases(type, members) : members, context);
   }
   const value = convertScalar(type, input, context);
   // avsc's built-in types throw when they inspect a bigint.

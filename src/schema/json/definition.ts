@@ -66,6 +66,24 @@ export function toValidatorInput(schema: unknown): ValidatorInput {
   return { schema: rewritten as Definition | boolean, draft, arraysWithDuplicates };
 }
 
+/**
+ * Removes repeated IDs, which the validator rejects and brokers accept. Generators repeat a subschema with its `$id`,
+ * and the validator also takes the `id` in an OpenAPI `example` for one. An ID stays if references depend on it.
+ */
+export function withoutRepeatedIds(schema: unknown, seen: Set<string>): unknown {
+  return mapKeywords(schema, (keyword, value) => {
+    if ((keyword !== "$id" && keyword !== "id") || typeof value === "object") {
+      return mapSubschemas(keyword, value, (subschema) => withoutRepeatedIds(subschema, seen));
+    }
+    const text = JSON.stringify(schema);
+    const key = keyword === "id" ? String(value) : text;
+    const dependentReference = String(value).includes("/") ? /[rR]ef":"(?!\w+:)/ : /[rR]ef":"#/;
+    const isRepeated = seen.has(key) && !dependentReference.test(text);
+    seen.add(key);
+    return isRepeated ? undefined : value;
+  });
+}
+
 function restrictToDraft(schema: unknown, draftVersion: number): unknown {
   return mapKeywords(schema, (keyword, value) => {
     const isNewer =

@@ -1,7 +1,7 @@
 import type { Schema as Definition, OutputUnit } from "@cfworker/json-schema";
 import { DanubeError } from "../../errors.ts";
 import { type Budget, createValidationBudget, createWarningBudget } from "../limits.ts";
-import { toValidatorInput } from "./definition.ts";
+import { toValidatorInput, withoutRepeatedIds } from "./definition.ts";
 import { findDuplicates, isDuplicateError } from "./unique-items.ts";
 import { describeViolations, maxExplainedSize } from "./violations.ts";
 
@@ -40,8 +40,15 @@ export async function loadJsonSchemaLibrary(): Promise<JsonSchemaLibrary> {
  * `eval`.
  */
 export function createJsonSchemaValidator(library: JsonSchemaLibrary, definition: string): JsonSchemaValidator {
-  const { schema, draft, arraysWithDuplicates } = toValidatorInput(JSON.parse(definition));
-  const subschemas = library.dereference(schema);
+  let { schema, draft, arraysWithDuplicates } = toValidatorInput(JSON.parse(definition));
+  let subschemas: Record<string, Definition | boolean>;
+  try {
+    subschemas = library.dereference(schema);
+  } catch {
+    // Equal IDs do not always conflict: an anchor is local to its document.
+    schema = withoutRepeatedIds(schema, new Set()) as Definition;
+    subschemas = library.dereference(schema);
+  }
   const reference = findDanglingReference(subschemas);
   if (reference !== undefined) {
     throw new Error(`cannot resolve $ref ${JSON.stringify(reference)}; external references are not fetched`);

@@ -325,10 +325,11 @@ function isFields(input: unknown): input is Fields {
   );
 }
 
-/** Checks that a Struct holds only JSON values. protobuf-es would turn a Date into `{}`. It sends `undefined` as null. */
+/** Checks that a Struct holds only JSON values. protobuf-es would turn a Date into `{}`. */
 function checkJson(input: unknown): unknown {
   if (input === null || input === undefined || typeof input === "number" || typeof input === "boolean") {
-    return input;
+    // protobuf-es sends `undefined` as a Value without a kind, which other libraries reject.
+    return input ?? null;
   }
   if (typeof input === "string") {
     return checkString(input);

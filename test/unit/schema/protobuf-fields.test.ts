@@ -182,3 +182,8 @@ test("round-trips random values", async () => {
     500,
   );
 });
+
+test("encodes undefined in a Struct as null", () => {
+  const encode = (missing: unknown) => users.encode({ more: { a: missing, b: [missing, { c: missing }] } } as never);
+  expect(encode(undefined)).toEqual(encode(null));
+});

@@ -105,9 +105,12 @@ function deepCopy(value: unknown, ancestors: ReadonlySet<unknown>): unknown {
     return value;
   }
   const copyPart = (part: unknown) => deepCopy(part, new Set(ancestors).add(value));
-  return Array.isArray(value)
-    ? value.map(copyPart)
-    : Object.fromEntries(Object.entries(value).map(([key, part]) => [key, copyPart(part)]));
+  if (Array.isArray(value)) {
+    return value.map(copyPart);
+  }
+  const copy = Object.fromEntries(Object.entries(value).map(([key, part]) => [key, copyPart(part)]));
+  // The instances of libraries such as big.js look like plain objects, but inherit methods.
+  return Object.setPrototypeOf(copy, Object.getPrototypeOf(value) ?? Object.prototype);
 }
 
 /**

@@ -1,0 +1,126 @@
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { avro } from "../../../src/entries/avro.ts";
+import { int64, json, lazyProducer, type Schema, text } from "../../../src/entries/main.ts";
+import type { BrokerOptions } from "../../../src/entries/testing.ts";
+import { createFixture, warningsOf } from "../../support/fixture.ts";
+
+const topic = "/default/orders";
+const subject = "orders-value";
+const create = { dispatch: "reliable" } as const;
+
+/** Sends `value` twice, and returns what a consumer with the schema `reader` gets. */
+async function deliver<T>(writer: Schema<T, unknown>, reader: object, value: T, options?: BrokerOptions) {
+  const { danube } = await createFixture(options);
+  const orders = await danube.subscribe({
+    topic,
+    subscription: "app",
+    create,
+    schema: reader as Schema<never, unknown>,
+  });
+  const { send } = lazyProducer(danube, { topic, schema: writer });
+  await Promise.all([send(value), send(value)]);
+  const payloads: unknown[] = [];
+  await orders.run(async (message) => void payloads.push(await message.payload), { limit: 2, retries: 0 });
+  expect(payloads[1]).toEqual(payloads[0]);
+  return { payload: payloads[0], warnings: warningsOf(danube).filter((code) => code !== "SCHEMA_DIFFERS") };
+}
+
+const wrap = <T>(base: Schema<T, unknown>) => ({ ...base, decode: (bytes: Uint8Array) => [base.decode?.(bytes)] });
+const record = (encoding: "datum" | "plain-json", ...fields: object[]) =>
+  avro(subject, { encoding, schema: { type: "record", name: "Order", fields } });
+const id = { name: "id", type: "int" };
+const note = { name: "note", type: "string", default: "none" };
+
+test("a wrapper of json() decodes, and is still warned of invalid messages", async () => {
+  const reader = wrap(json(subject, { schema: { type: "object", required: ["id"] } }));
+  expect(await deliver(json(subject), reader, { id: 1 })).toEqual({ payload: [{ id: 1 }], warnings: [] });
+  expect(await deliver(json(subject), reader, {})).toEqual({ payload: [{}], warnings: ["MESSAGE_INVALID"] });
+});
+
+test("a wrapper of avro() decodes the messages of another version, even if it changes their bytes", async () => {
+  const withHeader = (base: Schema<unknown>): Schema<unknown> => ({
+    ...base,
+    encode: (value) => Uint8Array.of(7, ...base.encode(value)),
+    decode: (bytes) => [base.decode?.(bytes.subarray(1))],
+  });
+  expect(await deliver(withHeader(record("datum", id)), withHeader(record("datum", note, id)), { id: 1 })).toEqual({
+    payload: [{ id: 1, note: "none" }],
+    warnings: [],
+  });
+});
+
+test("a wrapper of avro() that replaces decodeWith too is applied once", async () => {
+  const base = record("datum", note, id);
+  const decodeWith = (definition: string) => (bytes: Uint8Array) => [base.decodeWith?.(definition)(bytes)];
+  const { payload } = await deliver(record("datum", id), { ...wrap(base), decodeWith }, { id: 1 });
+  expect(payload).toEqual([{ id: 1, note: "none" }]);
+});
+
+test("a wrapper of avro() that cannot see the writer's version is bypassed with one warning", async () => {
+  const base = record("datum", note, id);
+  const reader = { ...base, decode: (bytes: Uint8Array) => Promise.resolve(bytes).then(base.decode) };
+  expect(await deliver(record("datum", id), reader, { id: 1 })).toEqual({
+    payload: { id: 1, note: "none" },
+    warnings: ["SCHEMA_IGNORED"],
+  });
+});
+
+test("a wrapper of int64() causes a warning only where it is ignored", async () => {
+  const base = int64(subject);
+  const inCents = { ...base, encode: (value: number) => base.encode(100 * value) };
+  const legacy = { generation: "0.5" } as const;
+  expect(await deliver(inCents, wrap(base), 1)).toEqual({ payload: [100n], warnings: [] });
+  expect(await deliver(base, { ...base }, 1, legacy)).toEqual({ payload: 1n, warnings: [] });
+  expect(await deliver(base, wrap(base), 1, legacy)).toEqual({ payload: 1n, warnings: ["SCHEMA_IGNORED"] });
+  expect(await deliver(inCents, base, 1, legacy)).toEqual({ payload: 1n, warnings: ["SCHEMA_IGNORED"] });
+});
+
+test("a decoder keeps its this", async () => {
+  class Versioned {
+    readonly #decoder = new TextDecoder();
+    definition = "";
+    decode(bytes: Uint8Array): string {
+      return this.#decoder.decode(bytes);
+    }
+    decodeWith(): (bytes: Uint8Array) => string {
+      return (bytes) => this.decode(bytes);
+    }
+  }
+  expect((await deliver(text(subject), new TextDecoder(), "a")).payload).toBe("a");
+  const base = json(subject, { schema: { type: "integer" } });
+  expect((await deliver(base, new Versioned(), 1)).payload).toBe("1");
+  expect((await deliver(base, Object.assign(new Versioned(), { definition: base.definition }), 1)).payload).toBe("1");
+});
+
+test("plain-json reads a renamed field through its alias", async () => {
+  const reader = record("plain-json", { ...note, name: "comment", aliases: ["note"] });
+  expect((await deliver(record("plain-json", note), reader, { note: "a" })).payload).toEqual({ comment: "a" });
+});
+
+/** As in big.js, the prototype is an object literal. */
+const amountMethods = {
+  toJSON(this: { cents: number }) {
+    return (this.cents / 100).toFixed(2);
+  },
+};
+const amount = (text: string) => Object.assign(Object.create(amountMethods), { cents: 100 * Number(text) });
+
+test("a default keeps its methods", async () => {
+  const schema = json(subject, { schema: z.object({ discount: z.string().default("1").transform(amount) }) });
+  expect(JSON.stringify((await deliver(json(subject), schema, {})).payload)).toBe('{"discount":"1.00"}');
+});
+
+test("a payload keeps its methods while a lazy producer prepares its schema", async () => {
+  const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
+  const { payload } = await deliver({ subject, encode, prepare: async () => {} }, new TextDecoder(), [amount("2")]);
+  expect(payload).toBe('["2.00"]');
+});
+
+test("a JSON Schema may repeat a subschema with its $id", async () => {
+  const address = { $id: "Address", type: "object", properties: { city: { type: "string" } } };
+  const schema = json(subject, { schema: { properties: { billing: address, shipping: address } } });
+  const value = { shipping: { city: "Linz" } };
+  expect(await deliver(schema, schema, value)).toEqual({ payload: value, warnings: [] });
+  expect(() => schema.encode({ shipping: { city: 1 } })).toThrow(/city/);
+});
