@@ -6,6 +6,7 @@ import { checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts
 import { optionError, withDetails } from "../lib/error-details.ts";
 import { sleep } from "../lib/timers.ts";
 import { checkDispatch, type Dispatch, dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
+import { forgetTopic } from "../protocol/subscription-epochs.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import type { AdminTopics, CreateTopicOptions, IntentTopicOptions, TopicSummary } from "./admin.ts";
 import { listRegisteredBrokers } from "./brokers.ts";
@@ -219,6 +220,7 @@ export function createAdminTopics(calls: AdminCalls, onGrowth?: GrowthListener):
       // A cluster cannot delete individual partitions. Deleting a topic deletes all partitions with that name prefix.
       const other = allTopics.find((summary) => isPartitionOfOtherTopic(topic, summary.topic));
       if ((await isStandalone(allTopics, other)) && (await deleteFromStandalone(parts))) {
+        forgetTopic(topic);
         return true;
       }
       if (other) {
@@ -231,6 +233,7 @@ export function createAdminTopics(calls: AdminCalls, onGrowth?: GrowthListener):
         await checkUnambiguous(first, allTopics);
       }
       await deleteFromCluster(calls, topic, parts);
+      forgetTopic(topic);
       return true;
     },
 

@@ -8,6 +8,8 @@ import { setBounded } from "../lib/bounded-collections.ts";
 const maxSubscriptions = 16_384;
 /** Epochs by topic and subscription, ordered from least to most recently used. */
 const epochs = new Map<string, number>();
+/** The epoch that began with the latest deletion of each topic. */
+const topicEpochs = new Map<string, number>();
 let latestEpoch = 0;
 
 /**
@@ -24,4 +26,19 @@ export function epochOf(topic: string, subscription: string): number {
 /** Ends the current epoch of a subscription. `topic` may include a partition suffix. */
 export function forgetSubscription(topic: string, subscription: string): void {
   epochs.delete(`${withoutPartition(topic)} ${subscription}`);
+}
+
+/** Returns a number that identifies the topic until {@link forgetTopic} is called. */
+export function topicEpochOf(topic: string): number {
+  return topicEpochs.get(topic) ?? 0;
+}
+
+/** Ends the current epochs of a deleted topic and all of its subscriptions. */
+export function forgetTopic(topic: string): void {
+  setBounded(topicEpochs, topic, ++latestEpoch, maxSubscriptions);
+  for (const key of epochs.keys()) {
+    if (key.startsWith(`${topic} `)) {
+      epochs.delete(key);
+    }
+  }
 }

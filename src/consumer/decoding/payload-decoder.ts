@@ -3,9 +3,10 @@ import { directTarget } from "../../cluster/connections/connection-pool.ts";
 import { classify } from "../../cluster/errors/error-table.ts";
 import { recover } from "../../cluster/errors/recovery.ts";
 import { DanubeError } from "../../errors.ts";
-import { errorMessage } from "../../lib/user-callbacks.ts";
+import { errorMessage, syncResult } from "../../lib/user-callbacks.ts";
 import { hasRegistry } from "../../protocol/registry-probe.ts";
 import { isStackOverflow, stackLimitMessage } from "../../schema/limits.ts";
+import { warnIfWrapperIgnored } from "../../schema/primitives.ts";
 import { type PayloadDecoder, type Schema, schemaHint, type WarningListener } from "../../schema/schema.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { WriterSchemas } from "./writer-schemas.ts";
@@ -23,14 +24,15 @@ export function createPayloadDecoder<T>(
 ): DecodePayload<T> | undefined {
   let currentId = "";
   const onWarning: WarningListener = (code, text) => warn(code, `message ${currentId} ${text}`);
-  const { decode } = schema?.warning?.(schema as Schema<never, unknown>, onWarning) ?? schema ?? {};
-  if (!schema || !decode) {
+  const decoder = schema?.warning?.(schema as Schema<never, unknown>, onWarning) ?? schema;
+  if (!schema || !decoder?.decode) {
     return undefined;
   }
+  const decode = (bytes: Uint8Array) => decoder.decode?.(bytes);
   return (id, message, bytes) => {
     currentId = id;
     try {
-      return (writerSchemas?.decoderFor(message) ?? decode)(bytes) as T;
+      return syncResult((writerSchemas?.decoderFor(message) ?? decode)(bytes)) as T;
     } catch (cause) {
       const schemaLabel = schema.subject === undefined ? "the schema" : `schema ${schema.subject}`;
       const problem = `message ${id} does not match ${schemaLabel}`;
@@ -64,8 +66,8 @@ export async function resolveDecoder(
   schema: PayloadDecoder<unknown> | undefined,
   signal: AbortSignal,
 ): Promise<PayloadDecoder<unknown> | undefined> {
-  const { decode } = schema?.beforeRegistry ?? {};
-  if (!decode) {
+  const decode = schema?.beforeRegistry?.decode?.bind(schema.beforeRegistry);
+  if (!schema || !decode) {
     return schema;
   }
   const query = () => seeds.query((url) => hasRegistry(brokers, directTarget(url), { timeoutMs, signal }));
@@ -76,5 +78,9 @@ export async function resolveDecoder(
     signal,
     classify: (reason) => classify("HealthCheck", reason, topic),
   });
-  return supportsRegistry ? schema : { ...schema, decode };
+  if (supportsRegistry) {
+    return schema;
+  }
+  warnIfWrapperIgnored(schema, "decode", events.warn);
+  return { ...schema, decode };
 }

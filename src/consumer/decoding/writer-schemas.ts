@@ -1,13 +1,15 @@
-import { isTokenFailure } from "../../cluster/auth/token-failure.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { DanubeError } from "../../errors.ts";
+import { DanubeError, type DanubeErrorCode } from "../../errors.ts";
+import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
+import { sleep } from "../../lib/timers.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import { createRegistry } from "../../registry/registry.ts";
 import type { RegisteredSchema } from "../../registry/schemas.ts";
 import { isSameDefinition } from "../../schema/definitions.ts";
-import type { PayloadDecoder } from "../../schema/schema.ts";
+import type { PayloadDecoder, Schema } from "../../schema/schema.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
+import type { Outage } from "../partition/interfaces.ts";
 
 type Decode = (bytes: Uint8Array) => unknown;
 
@@ -15,14 +17,27 @@ type Decode = (bytes: Uint8Array) => unknown;
 export interface WriterSchemas {
   /**
    * Calls `callback` once the message's writer schema has loaded or failed to load, synchronously if possible.
-   * Callbacks run in call order.
+   * Callbacks run in call order. They are dropped if the subscription closes during an outage.
    */
   whenLoaded(message: DeliveredMessage, callback: () => void): void;
   /** Returns the decoder for the message. Throws a `DanubeError` if its writer schema failed to load. */
   decoderFor(message: DeliveredMessage): Decode;
+  /** Returns the registry outage that is holding up messages, if any. */
+  outage(): Outage | undefined;
+  /** Number of messages that are waiting for a schema. */
+  pendingCount(): number;
 }
 
 const fetchTimeoutMs = 10_000;
+const retryDelayMs = 1_000;
+/** The errors that are a broker's final response, or the end of the client. */
+const finalCodes: readonly DanubeErrorCode[] = [
+  "SCHEMA_NOT_FOUND",
+  "SCHEMA_REJECTED",
+  "PERMISSION_DENIED",
+  "UNSUPPORTED",
+  "CLOSED",
+];
 
 /** Creates the writer schema cache. Returns `undefined` if `schema` does not need writer schemas to decode. */
 export function createWriterSchemas(
@@ -30,57 +45,63 @@ export function createWriterSchemas(
   schema: PayloadDecoder<unknown> | undefined,
   isClosed: () => boolean,
 ): WriterSchemas | undefined {
-  const { decode, decodeWith, definition = "" } = schema ?? {};
-  if (!decode || !decodeWith) {
+  if (!schema?.decode || !schema.decodeWith) {
     return undefined;
   }
-  const defaultDecoder = decode as Decode;
-  const createDecoder = decodeWith;
+  const { definition = "" } = schema;
+  const defaultDecoder: Decode = (bytes) => schema.decode?.(bytes);
+  const bound = schema.warning?.(schema as Schema<never, unknown>, cluster.events.warn) ?? schema;
   const registry = createRegistry(cluster);
   const decoders = new Map<string, Decode>();
   // A failed load is retried for each message that uses the schema.
   const failures = new Map<string, DanubeError>();
+  let outage: Outage | undefined;
   let pendingCount = 0;
   let queueTail = Promise.resolve();
+  const isAbandoned = () => outage !== undefined && isClosed();
   const keyOf = ({ schemaId, schemaVersion }: DeliveredMessage) =>
     schemaId === undefined ? undefined : `${schemaId} ${schemaVersion ?? ""}`;
 
-  /**
-   * Waits for as long as the client has no token. Messages keep arriving on the open stream meanwhile, and a message
-   * whose schema fails to load is not retried.
-   */
-  async function fetchSchema(schemaId: bigint, version: number | undefined): Promise<RegisteredSchema> {
-    for (;;) {
+  /** Waits out an outage of any length, because a message whose schema fails to load is not retried. */
+  async function fetchSchema(schemaId: bigint, version: number | undefined): Promise<RegisteredSchema | undefined> {
+    const since = now();
+    while (!isAbandoned()) {
       const limit = timeLimit(fetchTimeoutMs);
-      const outageAtStart = cluster.tokenOutage();
       try {
         return await registry.get(schemaId, version, limit.signal);
       } catch (error) {
-        const lackedToken = isTokenFailure(error) || outageAtStart || cluster.tokenOutage();
-        if (!limit.isExpired() || !lackedToken || isClosed()) {
+        if (finalCodes.includes((error as DanubeError).code)) {
           throw error;
         }
+        const message = `cannot load the writer schema: ${errorText(error)}`;
+        outage = { since, error: new DanubeError("UNAVAILABLE", message, { cause: error }) };
       } finally {
         limit.end();
       }
+      await sleep(retryDelayMs, cluster.closed);
     }
+    return undefined;
   }
 
   async function load(key: string, { schemaId = 0n, schemaVersion }: DeliveredMessage): Promise<void> {
     try {
       const writer = await fetchSchema(schemaId, schemaVersion);
-      decoders.set(
-        key,
-        isSameDefinition(writer.definition, definition) ? defaultDecoder : createDecoder(writer.definition),
-      );
+      if (!writer) {
+        return;
+      }
+      const isOwn = isSameDefinition(writer.definition, definition);
+      decoders.set(key, isOwn ? defaultDecoder : ((await bound.decodeWith?.(writer.definition)) as Decode));
       failures.delete(key);
     } catch (cause) {
       const message = `cannot load the writer schema (ID ${schemaId}, version ${schemaVersion}): ${errorText(cause)}`;
       failures.set(key, new DanubeError("SCHEMA_REJECTED", message, { cause }));
     }
+    outage = undefined;
   }
 
   return {
+    outage: () => outage,
+    pendingCount: () => pendingCount,
     whenLoaded(message, callback) {
       const key = keyOf(message);
       if (pendingCount === 0 && (key === undefined || decoders.has(key))) {
@@ -93,7 +114,9 @@ export function createWriterSchemas(
           await load(key, message);
         }
         pendingCount--;
-        callback();
+        if (!isAbandoned()) {
+          callback();
+        }
       });
     },
     decoderFor(message) {

@@ -1,5 +1,5 @@
 import { RecentSet, setBounded } from "../../lib/bounded-collections.ts";
-import { epochOf } from "../../protocol/subscription-epochs.ts";
+import { epochOf, topicEpochOf } from "../../protocol/subscription-epochs.ts";
 import type { Delivery } from "../delivery.ts";
 import { createSequenceSet } from "./sequence-set.ts";
 
@@ -50,7 +50,9 @@ export class HandledIds {
     if (this.#unconfirmed?.has(key)) {
       return true;
     }
-    return delivery.customId === undefined ? generatedIds.has(...parseSequenceKey(key)) : customIds.has(key);
+    return delivery.customId === undefined
+      ? generatedIds.has(...parseSequenceKey(key))
+      : customIds.has(this.#inCurrentTopic(key));
   }
 
   add(delivery: Delivery, key: string): void {
@@ -72,8 +74,14 @@ export class HandledIds {
     if (delivery.customId === undefined) {
       generatedIds.add(...parseSequenceKey(key));
     } else {
-      customIds.add(key);
+      customIds.add(this.#inCurrentTopic(key));
     }
+  }
+
+  /** An open subscription keeps its scope, but may outlast its topic. The next topic may reuse the IDs. */
+  #inCurrentTopic(key: string): string {
+    const epoch = topicEpochOf(this.#topic);
+    return epoch === 0 ? key : `${epoch}/${key}`;
   }
 
   #scope(): number {

@@ -23,6 +23,11 @@ export const defaultRetries = 3;
 /** Buffer limit for non-reliable topics, whose brokers apply no backpressure. */
 const maxBuffered = 10_000;
 
+/** Whether `count` waiting messages are too many. A non-reliable topic has no window that would limit them. */
+export function isOverflowing(source: DeliverySource, count: number): boolean {
+  return !source.isReliable() && count > (source.isBufferFull() ? 0 : maxBuffered);
+}
+
 export function retryDelayMs(attempt: number): number {
   return Math.min(30_000, 100 * 2 ** (attempt - 1)) * (1 - Math.random() / 2);
 }
@@ -150,19 +155,27 @@ export class Dispatcher<T> implements InFlightListener<T> {
   #enqueue(delivery: Delivery): void {
     const { source } = delivery;
     this.#queue.push(delivery);
-    while (!source.isReliable() && this.#queue.size() > (source.isBufferFull() ? 0 : maxBuffered)) {
-      const oldest = this.#queue.shift();
-      oldest?.source.discard(oldest);
-      this.#counts.dropped++;
+    while (isOverflowing(source, this.#queue.size())) {
       const message = `dropping the oldest messages from non-reliable topic ${source.topic}: they arrive faster than they are handled`;
-      this.config.events.warn("MESSAGES_DROPPED", message);
+      this.drop(this.#queue.shift(), message);
     }
   }
 
-  /** Drops queued messages that were lost to another consumer. If the loss is certain, also aborts running handlers. */
+  /** Discards a message that does not fit into the buffer. */
+  drop(delivery: Delivery | undefined, warning: string): void {
+    delivery?.source.discard(delivery);
+    this.#counts.dropped++;
+    this.config.events.warn("MESSAGES_DROPPED", warning);
+  }
+
+  /**
+   * Drops queued messages that were lost to another consumer. If the loss is certain, also drops parked messages and
+   * aborts running handlers.
+   */
   dropLost(source: DeliverySource, isCertain: boolean): void {
     const isLost = (delivery: Delivery) => delivery.isLost && delivery.source === source;
-    for (const delivery of this.#queue.remove(isLost)) {
+    const parked = (isCertain && this.#reader?.info.parked?.().filter(isLost)) || [];
+    for (const delivery of [...this.#queue.remove(isLost), ...parked]) {
       source.discard(delivery);
     }
     this.abort((delivery) => isCertain && isLost(delivery));

@@ -9,6 +9,9 @@ import { callHandler } from "./call-handler.ts";
 import { type Dispatcher, defaultRetries, retryDelayMs } from "./dispatcher.ts";
 import { checkReadOptions, type ReaderInfo } from "./reader.ts";
 
+const deadLetterHint =
+  '; set "deadLetter" in subscribe() to send failed messages to another topic (on Danube 0.16 and earlier, a parked message causes duplicates among the replicas of a shared subscription, and can stall it)';
+
 /** Limits how many messages may wait for a handler while `run` reads ahead to find messages with other keys. */
 const maxWaiting = 1_000;
 
@@ -131,10 +134,10 @@ export async function run<T>(
     const { source, attempts } = delivery;
     dispatcher.park(delivery);
     parked = [...getParked(), delivery];
-    const hint = deadLetters ? "" : '; set "deadLetter" in subscribe() to send failed messages to another topic';
+    const hint = deadLetters ? "" : deadLetterHint;
     const problem = `message ${publicId(delivery)} failed after ${attempts} attempt(s) and is parked until the next run`;
     events.warn("MESSAGE_SET_ASIDE", `${problem}: ${errorText(cause)}${hint}`);
-    const count = parked.filter((other) => other.source === source).length;
+    const count = parked.filter((other) => other.source === source && !other.isLost).length;
     if (count >= source.windowSize() / 2) {
       const message = `${count} messages from ${source.topic} failed and are parked, filling at least half of the delivery window`;
       failure ??= new DanubeError("HANDLER_FAILED", `${message}: ${errorText(cause)}`, { cause });

@@ -1,0 +1,28 @@
+import { expect } from "vitest";
+import { setUp, texts } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+
+const topic = "/default/fixtures";
+
+scenario.each([
+  { brokers: 1, partitions: undefined, staysOpen: false },
+  { brokers: 1, partitions: 2, staysOpen: true },
+  { brokers: 3, partitions: 2, staysOpen: false },
+  { brokers: 3, partitions: undefined, staysOpen: true },
+])("a recreated topic may reuse deduplication IDs: %j", async (sim, { brokers, partitions, staysOpen }) => {
+  const { cluster, danube, admin } = await setUp(sim, { brokers });
+  const open = () => danube.subscribe({ topic, subscription: "billing" });
+  let orders: Awaited<ReturnType<typeof open>> | undefined;
+  for (const text of ["old", "new"]) {
+    await cluster.createTopic(topic, { partitions });
+    orders = staysOpen && orders ? orders : await open();
+    await sim.sleep(5_000);
+    const { send, close } = await danube.createProducer({ topic });
+    await send(text, { deduplicationId: "order-1" });
+    await send(text, { deduplicationId: "order-1" });
+    expect(await texts(orders, 2)).toEqual([text]);
+    await Promise.all([close(), staysOpen || orders.close()]);
+    await sim.sleep(1_000);
+    await admin.topics.delete(topic);
+  }
+});

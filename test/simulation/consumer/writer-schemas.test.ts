@@ -1,0 +1,70 @@
+import { expect } from "vitest";
+import { setUp } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+const topic = "/default/orders";
+const forever = { rpc: "GetSchema", times: Number.POSITIVE_INFINITY } as const;
+
+async function start(sim: Simulation, dispatch: "reliable" | "non-reliable" = "reliable") {
+  const fixture = await setUp(sim);
+  const { app, danube } = fixture;
+  const schema = app.modules.avro<string>("orders-value", { schema: '"string"', encoding: "datum" });
+  const { send } = await danube.createProducer({ topic, schema, dispatch });
+  const handled: string[] = [];
+  const letters: unknown[] = [];
+  const deadLetter = (_: unknown, error: unknown) => letters.push(error);
+  const orders = await danube.subscribe({ topic, subscription: "billing", schema, deadLetter });
+  void orders.run(({ payload }) => handled.push(payload));
+  return { ...fixture, send, orders, handled, letters };
+}
+
+scenario.each([
+  { code: 14 },
+  { code: 8 },
+  { code: 16 },
+  { code: 13, message: "Failed to get metadata" },
+  { delayMs: 60_000 },
+])("messages wait for their writer schema through an outage: %j", async (sim, fault) => {
+  const { app, cluster, danube, send, handled, letters } = await start(sim);
+  const end = cluster.fault({ ...forever, ...fault });
+  await Promise.all(["a", "b", "c"].map((order) => send(order)));
+  await sim.sleep(300_000);
+  expect(app.warnings("RECEIVE_STALLED")[0]?.message).toContain("writer schema");
+  expect(danube.health().ready).toBe(false);
+  end();
+  await sim.sleep(15_000);
+  expect([handled, letters, danube.health().ready]).toEqual([["a", "b", "c"], [], true]);
+});
+
+scenario("a message whose schema does not exist is dead-lettered", async (sim) => {
+  const { cluster, send, letters } = await start(sim);
+  cluster.fault({ ...forever, code: 5 });
+  await send("a");
+  await sim.sleep(10_000);
+  expect(letters).toMatchObject([{ code: "SCHEMA_REJECTED" }]);
+});
+
+scenario("close() ends the wait, and dead-letters nothing", async (sim) => {
+  const { cluster, send, orders, letters } = await start(sim);
+  cluster.fault({ ...forever, code: 14 });
+  await Promise.all(["a", "b", "c"].map((order) => send(order)));
+  await orders.close();
+  await sim.sleep(12_000);
+  const calls = cluster.calls("GetSchema");
+  await sim.sleep(60_000);
+  expect([cluster.calls("GetSchema"), letters]).toEqual([calls, []]);
+});
+
+scenario("the waiting messages of a non-reliable topic are limited to 64 MiB", async (sim) => {
+  const { app, cluster, send, orders, handled } = await start(sim, "non-reliable");
+  const end = cluster.fault({ ...forever, code: 14 });
+  for (let i = 0; i < 24; i++) {
+    await send("x".repeat(3_500_000));
+    await sim.sleep(1_000);
+  }
+  expect(orders.status().dropped).toBe(5);
+  expect(app.warnings("MESSAGES_DROPPED")).toHaveLength(1);
+  end();
+  await sim.until(() => handled.length === 19);
+});
