@@ -1,13 +1,15 @@
+import { BrokerAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { selectTransport } from "../transport/select-transport.ts";
 import { nodeTransports } from "../transport/tables/node.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
 import { createAdminBindings, createAdminRoles, createToken } from "./access.ts";
 import type { Admin } from "./admin.ts";
 import { createAdminBrokers } from "./brokers.ts";
-import { createAdminCalls } from "./calls.ts";
+import { type AdminCalls, createAdminCalls } from "./calls.ts";
+import { hasErrorCode, matchesBrokerMessage } from "./errors.ts";
 import type { GrowthListener } from "./grow-topic.ts";
 import { createAdminNamespaces } from "./namespaces.ts";
-import { type AdminOptions, resolveAdminOptions } from "./options.ts";
+import { type AdminOptions, type ResolvedAdminOptions, resolveAdminOptions } from "./options.ts";
 import { createAdminSubscriptions } from "./subscriptions.ts";
 import { createAdminTopics } from "./topics.ts";
 
@@ -30,9 +32,7 @@ export function connectAdmin(options: AdminOptions<TlsSource> | string): Admin {
 
 /** Creates an admin client that reports when `topics.create` adds partitions, which its result does not show. */
 export function createAdmin(options: AdminOptions<TlsSource> | string, onGrowth?: GrowthListener): Admin {
-  const resolved = resolveAdminOptions(options);
-  const createTransport = selectTransport({ ...resolved, transport: "auto" }, nodeTransports);
-  const calls = createAdminCalls(resolved, createTransport);
+  const calls = createCalls(resolveAdminOptions(options));
   const { close } = calls;
   return {
     topics: createAdminTopics(calls, onGrowth),
@@ -45,4 +45,30 @@ export function createAdmin(options: AdminOptions<TlsSource> | string, onGrowth?
     close,
     [Symbol.asyncDispose]: close,
   };
+}
+
+/** Whether one of `urls` itself serves the admin API, as in Danube 0.17 or later. Tries no other port. */
+export async function servesAdminApi(
+  urls: readonly string[],
+  options: Omit<AdminOptions<TlsSource>, "url">,
+): Promise<boolean> {
+  const { call, close } = createCalls(resolveAdminOptions({ ...options, url: urls.join() }));
+  const probe = (url: string) =>
+    call(BrokerAdmin.method.listBrokers, {}, "the cluster", url).then(
+      () => true,
+      (error) => {
+        if (hasErrorCode(error, "UNAVAILABLE") || hasErrorCode(error, "TIMEOUT")) {
+          throw error;
+        }
+        // The token may still allow other calls.
+        return matchesBrokerMessage(error, /no binding grants/i);
+      },
+    );
+  return Promise.any(urls.map(probe))
+    .catch(() => false)
+    .finally(close);
+}
+
+function createCalls(options: ResolvedAdminOptions): AdminCalls {
+  return createAdminCalls(options, selectTransport({ ...options, transport: "auto" }, nodeTransports));
 }

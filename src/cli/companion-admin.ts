@@ -1,6 +1,8 @@
 import process from "node:process";
 import type { Admin } from "../admin/admin.ts";
-import { type ConnectionValues, resolveConnectOptions } from "./connection.ts";
+import { splitAddresses } from "../cluster/routing/brokers-option.ts";
+import { type ConnectionValues, configuredBrokers, resolveConnectOptions } from "./connection.ts";
+import { printError } from "./output.ts";
 
 /**
  * Runs `callback` with an admin client for the brokers in `values`. Intended for commands that also connect as a
@@ -12,8 +14,26 @@ export async function withCompanionAdmin<T>(
 ): Promise<T> {
   const admin = values.admin ?? (process.env["DANUBE_ADMIN_URL"] || undefined);
   // Import lazily, because the module takes about 250 ms to load, which would delay startup.
-  const { withAdmin } = await import("./admin/connection.ts");
+  const { brokersServeAdminApi, withAdmin } = await import("./admin/connection.ts");
   // Pass the client's brokers explicitly, because the default local admin port may belong to a different broker.
   const broker = [resolveConnectOptions(values).brokers].flat();
-  return withAdmin({ ...values, broker, admin, "timeout-ms": values.adminTimeoutMs ?? "2000" }, callback);
+  const options = { ...values, broker, "timeout-ms": values.adminTimeoutMs ?? "2000" };
+  if (admin !== values.admin && overridesEnvironment(values)) {
+    if (await brokersServeAdminApi(options)) {
+      return withAdmin(options, callback);
+    }
+    // `--broker` may be another address of the same cluster, whose admin port cannot be discovered. Without
+    // `DANUBE_URL`, nothing suggests a second cluster.
+    if (configuredBrokers({})) {
+      printError("danube: using DANUBE_ADMIN_URL; if --broker belongs to another cluster, pass --admin");
+    }
+  }
+  return withAdmin({ ...options, admin }, callback);
+}
+
+/** Whether `--broker` names none of the brokers in `DANUBE_URL`, whose cluster `DANUBE_ADMIN_URL` belongs to. */
+function overridesEnvironment({ broker }: ConnectionValues): boolean {
+  const addressOf = (url: string) => url.replace(/^https?:\/\/|\/$/g, "");
+  const defaults = configuredBrokers({})?.map(addressOf);
+  return Boolean(broker?.flatMap(splitAddresses).every((url) => !defaults?.includes(addressOf(url))));
 }

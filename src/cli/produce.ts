@@ -198,8 +198,9 @@ async function run(rawValues: Values<typeof options>, [topic = "", ...files]: st
         exitCode,
         await publish(producer, { ...source, groups }, { ...publishOptions, keyOf, producerOf }),
       );
-      if (i + 1 < files.length && (exitCode === interruptedExitCode || (exitCode > 0 && !publishOptions.keepGoing))) {
-        log(`files not sent: ${files.slice(i + 1).join(", ")}; to resume, start with ${files[i]}`);
+      if (files.length > 1 && (exitCode === interruptedExitCode || (exitCode > 0 && !publishOptions.keepGoing))) {
+        const unsent = files.slice(i + 1).join(", ");
+        log(`${unsent && `files not sent: ${unsent}; `}to resume, start with ${files[i]}`);
         break;
       }
     }

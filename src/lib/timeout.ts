@@ -20,12 +20,15 @@ export function graceMs(lateMs: number): number {
 /** Runs `callback` after `ms` milliseconds plus the grace period. Returns a function that cancels the timer. */
 export function expireAfter(callback: () => void, ms: number): () => void {
   const dueAt = now() + ms;
-  let timer = setTimeout(
-    () => {
-      timer = setTimeout(callback, graceMs(now() - dueAt));
-    },
-    Math.min(maxTimerMs, ms),
-  );
+  let timer: ReturnType<typeof setTimeout>;
+  function expire(): void {
+    timer = setTimeout(callback, graceMs(now() - dueAt));
+  }
+  function wait(remainingMs: number): void {
+    const next = remainingMs > maxTimerMs ? () => wait(remainingMs - maxTimerMs) : expire;
+    timer = setTimeout(next, Math.min(maxTimerMs, remainingMs));
+  }
+  wait(ms);
   return () => clearTimeout(timer);
 }
 

@@ -1,6 +1,6 @@
 import process from "node:process";
 import type { Admin } from "../../admin/admin.ts";
-import { createAdmin } from "../../admin/connect-admin.ts";
+import { createAdmin, servesAdminApi } from "../../admin/connect-admin.ts";
 import type { GrowthListener } from "../../admin/grow-topic.ts";
 import {
   accessOptions,
@@ -47,6 +47,14 @@ export async function withAdmin<T>(
   } finally {
     await admin.close();
   }
+}
+
+/** Whether the addresses in `--broker` serve the admin API. */
+export function brokersServeAdminApi(values: Values<typeof adminOptions>): Promise<boolean> {
+  const { broker: brokers = [] } = values;
+  const timeoutMs = parseInteger("timeout-ms", values["timeout-ms"], 1);
+  const access = resolveAccess(values, brokers);
+  return withUsageErrors(() => servesAdminApi(resolveBrokerUrls(values, brokers, access), { ...access, timeoutMs }));
 }
 
 /** Creates an admin client. Flags take precedence over environment variables, which may point to another cluster. */

@@ -8,6 +8,8 @@ import { type Column, type ColumnTypes, matchColumns } from "./header-columns.ts
 import { parseJsonLine, parseTextLine } from "./line-values.ts";
 
 const skipLinesHint = "use --skip-lines to skip lines above the header";
+/** Matches a JSON date in a modern year of the Persian, Hijri or Buddhist calendar. */
+const otherCalendarDate = /^"((?:1[34]|2[4-6])\d\d)-\d\d-\d\d/;
 
 /** Converts CSV records to JSON objects keyed by column name. Throws if a cell cannot be converted exactly. */
 export function createRecordConverter(
@@ -17,7 +19,7 @@ export function createRecordConverter(
 ): (record: Uint8Array) => Uint8Array {
   let columns: Column[] | undefined;
   const numberState: NumberState = table.decimal ? { convention: table.decimal, source: "option" } : {};
-  const warned = { index: false, number: false };
+  const warned = { index: false, number: false, calendar: false };
 
   function warnOfIndex(cells: readonly string[], firstNamed: number): void {
     if (!warned.index && firstNamed > 0 && cells.slice(0, firstNamed).some(Boolean)) {
@@ -36,6 +38,17 @@ export function createRecordConverter(
       warned.number = true;
       warn?.(
         `column ${JSON.stringify(name)} has an ambiguous number such as 2.000, which is read as 2; pass --decimal comma to read it as 2000, or --decimal point to confirm`,
+      );
+    }
+  }
+
+  /** Only warns, because historic dates and placeholders such as 31.12.2499 have the same years. */
+  function warnOfCalendar(name: string, json: string): void {
+    const year = !warned.calendar && otherCalendarDate.exec(json)?.[1];
+    if (year) {
+      warned.calendar = true;
+      warn?.(
+        `column ${JSON.stringify(name)} has the year ${year}, which is read as Gregorian; if it is Buddhist, Persian or Hijri, export Gregorian dates`,
       );
     }
   }
@@ -68,6 +81,9 @@ export function createRecordConverter(
       const value = name && withColumnContext(name, () => cellToJson(text, types, numberState, dateOrder));
       if (numberState.source === "default") {
         warnOfNumber(column, cell);
+      }
+      if (value && column.isDate) {
+        warnOfCalendar(name, value);
       }
       return value ? [`${JSON.stringify(name)}:${value}`] : [];
     });

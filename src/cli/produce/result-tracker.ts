@@ -25,9 +25,9 @@ interface Failure {
 
 /** Creates the result tracker for a source. `failFast` is true if publishing stops at the first failed line. */
 export function createResultTracker(source: Source, progress: Progress, failFast: boolean): ResultTracker {
-  const { unit, name } = source;
+  const { unit, name, fromLine = 1 } = source;
   const startedAt = now();
-  const counts = { acknowledged: 0, bytes: 0, failed: 0, newest: 0 };
+  const counts = { acknowledged: 0, bytes: 0, failed: 0, newest: fromLine - 1 };
   const failures: Failure[] = [];
   let hasSourceError = false;
 

@@ -13,6 +13,8 @@ export interface Source {
   progressAt(lines: number): number | undefined;
   /** Whether the input can be resumed with `--from-line`. */
   isResumable: boolean;
+  /** The value of `--from-line`. */
+  fromLine?: number;
   /** Whether the input is a pipe or a terminal, whose lines cannot be read again. */
   isStream: boolean;
   readonly blankLines: BlankLineCounts;
@@ -41,6 +43,7 @@ export async function readSource(file: string, options: InputFormat): Promise<So
     // Read the start of a file now, to report format errors early. Standard input may not have data yet.
     groups: file === "-" ? groups : await prefetchFirst(groups),
     isResumable: true,
+    fromLine: options.fromLine,
     isStream: input.size === undefined,
     progressAt: (lines) => size && Math.min(1, (totals.bytes / size) * (lines / totals.lines)),
     blankLines,

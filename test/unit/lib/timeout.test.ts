@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { expireAfterRunning } from "../../../src/lib/timeout.ts";
+import { expireAfter, expireAfterRunning } from "../../../src/lib/timeout.ts";
 
 const dueTimers = vi.hoisted((): (() => void)[] => []);
 
@@ -18,4 +18,16 @@ test("a canceled timeout starts no further timer, even if its cleared timer stil
   cancel();
   dueTimers.shift()?.();
   expect(dueTimers).toEqual([]);
+});
+
+test("a timeout can exceed the longest timer", () => {
+  const onExpired = vi.fn();
+  expireAfter(onExpired, 2.5 * 2 ** 31);
+  for (let i = 0; i < 3; i++) {
+    dueTimers.shift()?.();
+  }
+  expect(onExpired).not.toHaveBeenCalled();
+  // The grace period.
+  dueTimers.shift()?.();
+  expect(onExpired).toHaveBeenCalledOnce();
 });

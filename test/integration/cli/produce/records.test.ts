@@ -142,3 +142,29 @@ test("--avro-decimals string prints every decimal as an amount", async () => {
   );
   expect((await consume("--schema topic")).stdout).toBe('{"total":"125.94"}\n{"total":"AB"}\n');
 });
+
+test("the resume hint specifies the last file if that one fails", async () => {
+  const { stderr } = await produce("a.csv c.csv --header --schema json:s --schema-file json", {
+    "c.csv": "id,total\n1",
+  });
+  expect(stderr).toContain("to resume, start with c.csv");
+});
+
+test("a resumed copy that fails on its first schema does not suggest an earlier line", async () => {
+  const schema = { subject: "s", type: "avro", fingerprint: "sha256:0", definition: "invalid" };
+  const dump = `${'{"payload":"plain"}\n'.repeat(3)}${JSON.stringify({ payload: "1", schema })}\n`;
+  const { code, stderr } = await produce("dump --json --from-line 4", { dump });
+  expect([code, /--from-line (\d+)/.exec(stderr)?.[1]]).toEqual([1, "4"]);
+});
+
+test.each([
+  ["25/11/2569", 1],
+  ["1405/09/04", 1],
+  ["25/11/2026", 0],
+])("the date %s causes %i warning(s) about its calendar", async (date, count) => {
+  const { code, stderr } = await produce("c.csv --header --schema json:s --schema-file dates", {
+    "c.csv": `id,day\n1,${date}\n2,${date}\n`,
+    dates: { properties: { day: { type: "string", format: "date" } } },
+  });
+  expect([code, stderr.split("read as Gregorian").length - 1]).toEqual([0, count]);
+});
