@@ -18,11 +18,13 @@ export interface Outbox {
 
 export class ClientMetrics implements MetricSource {
   readonly #status: Danube["status"];
+  readonly #labelOf: (subscription: string) => string;
   readonly #outboxes = new Map<string, Outbox>();
   /** Stalls that have ended. They are reported as 0, because OpenTelemetry treats an unreported value as unchanged. */
   readonly #pastStalls = new Map<string, Measurement>();
 
-  constructor({ status }: Danube) {
+  constructor({ status }: Danube, labelOf: (subscription: string) => string) {
+    this.#labelOf = labelOf;
     this.#status = status;
   }
 
@@ -36,7 +38,8 @@ export class ClientMetrics implements MetricSource {
     const { counters, stalls = [] } = this.#status();
     const { retries, recoveries } = counters;
     const current = stalls.map(({ code, topic, subscription }): Measurement => {
-      const attributes = { ...destinationAttributes({ topic, subscription }), "messaging.danube.stall.code": code };
+      const destination = destinationAttributes({ topic, subscription: subscription && this.#labelOf(subscription) });
+      const attributes = { ...destination, "messaging.danube.stall.code": code };
       this.#pastStalls.set(JSON.stringify(attributes), { name: "stalls", value: 0, attributes });
       return { name: "stalls", value: 1, attributes };
     });
@@ -64,6 +67,7 @@ const states = ["attached", "standby", "recovering"] as const;
 
 export class SubscriptionMetrics implements MetricSource {
   readonly #status: Subscription["status"];
+  readonly #label: string;
   /** Number of redeliveries to the application. */
   redelivered = 0;
   #maxMissed = 0;
@@ -71,8 +75,9 @@ export class SubscriptionMetrics implements MetricSource {
   readonly #urls = new Map<string, string>();
   #urlsReadAt = Number.NEGATIVE_INFINITY;
 
-  constructor({ status }: Pick<Subscription, "status">) {
+  constructor({ status }: Pick<Subscription, "status">, label: string) {
     this.#status = status;
+    this.#label = label;
   }
 
   /** Returns the URL of the broker that delivered the messages, or `undefined` if they came from different brokers. */
@@ -90,8 +95,8 @@ export class SubscriptionMetrics implements MetricSource {
   }
 
   read(): Measurement[] {
-    const { topic, subscription, partitions, ...status } = this.#status();
-    const attributes = destinationAttributes({ topic, subscription });
+    const { topic, partitions, ...status } = this.#status();
+    const attributes = destinationAttributes({ topic, subscription: this.#label });
     // The status decreases when messages are recovered, but a counter must not.
     this.#maxMissed = Math.max(this.#maxMissed, status.missed);
     return [

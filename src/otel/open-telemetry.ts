@@ -10,6 +10,8 @@ import { instrumentProducer } from "./producer.ts";
 import { SendTracker } from "./send-tracker.ts";
 import { instrumentSubscription, type ProcessTracer } from "./subscription.ts";
 
+const uuidPattern = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gi;
+
 /** The OpenTelemetry integration returned by {@link openTelemetry}. Pass it as the `telemetry` option of `connect`. */
 export interface OpenTelemetry<Context> extends Telemetry {
   /**
@@ -47,6 +49,12 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
   // Keyed by the attributes object, which is unique to each message.
   const messageContexts = new WeakMap<object, { context: Context; id: string }>();
 
+  /** The names of the application's subscriptions that are not temporary. */
+  const durableNames = new Set<string>();
+
+  /** The name of a subscription in metrics. Each random name would add series for the life of the process. */
+  const labelOf = (name: string) => (durableNames.has(name) ? name : name.replace(uuidPattern, "{uuid}"));
+
   const extractContext = (attributes: Readonly<Record<string, string>>) =>
     api.propagation.extract(api.ROOT_CONTEXT, attributes);
 
@@ -54,8 +62,8 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
     { topic, subscription, name }: Pick<Subscription, "topic" | "subscription" | "name">,
     metrics: SubscriptionMetrics,
   ): ProcessTracer<Context> {
-    const begin = createOperation({ type: "process", name: "process", topic, subscription });
-    const receive = createOperation({ type: "receive", name: "receive", topic, subscription });
+    const begin = createOperation({ type: "process", name: "process", topic, subscription: labelOf(subscription) });
+    const receive = createOperation({ type: "receive", name: "receive", topic, subscription: labelOf(subscription) });
     return (input, activeContext, waitedMs) => {
       const messages = Array.isArray(input) ? (input as readonly Message<unknown>[]) : [input as Message<unknown>];
       const singleMessage = Array.isArray(input) ? undefined : messages[0];
@@ -69,6 +77,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
         count: singleMessage ? undefined : messages.length,
         details: {
           "messaging.client.id": name,
+          "messaging.destination.subscription.name": subscription,
           ...(singleMessage && {
             "messaging.message.id": singleMessage.id,
             "messaging.message.body.size": singleMessage.bytes.length,
@@ -107,7 +116,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
   }
 
   function instrument(danube: Danube): Danube {
-    const clientMetrics = new ClientMetrics(danube);
+    const clientMetrics = new ClientMetrics(danube, labelOf);
     const activeSources = new Set<MetricSource>();
 
     /** Starts reporting a source's metrics. Client metrics start when the first producer or subscription is created. */
@@ -142,8 +151,12 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
         );
       }) as Danube["createProducer"],
       async subscribe(options) {
+        const isTemporary = options?.temporary;
         const subscription = await danube.subscribe(options);
-        const metrics = new SubscriptionMetrics(subscription);
+        if (!isTemporary) {
+          durableNames.add(subscription.subscription);
+        }
+        const metrics = new SubscriptionMetrics(subscription, labelOf(subscription.subscription));
         addSource(clientMetrics);
         addSource(metrics);
         return instrumentSubscription(subscription, api, createProcessTracer(subscription, metrics), () =>
@@ -160,10 +173,11 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
     sending: (message) => SendTracker.of(message)?.onAttempt(message),
     acknowledging({ topic, partition, subscription, url, attributes }) {
       const { context: parent = extractContext(attributes), id } = messageContexts.get(attributes) ?? {};
-      const operation = getAckOperation(
-        topic,
-        subscription,
-      )({ parent, links: [], partition, url, details: id ? { "messaging.message.id": id } : {} });
+      const details = {
+        "messaging.destination.subscription.name": subscription,
+        ...(id && { "messaging.message.id": id }),
+      };
+      const operation = getAckOperation(topic, labelOf(subscription))({ parent, links: [], partition, url, details });
       return (error) => operation.end({ error });
     },
     contextOf: ({ attributes }) => messageContexts.get(attributes)?.context ?? extractContext(attributes),

@@ -59,7 +59,8 @@ export function instrumentSubscription<T, Context>(
         : {
             done: false,
             get value() {
-              return enter(value);
+              // Reading the original result also tells `close()` that this loop is its caller.
+              return enter(result.value);
             },
           };
     }

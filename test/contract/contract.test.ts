@@ -5,8 +5,15 @@ import { useBrokers } from "./brokers.ts";
 import { casesFor, runCase } from "./fixture.ts";
 import { nodeInstruments } from "./instruments-node.ts";
 
-const { runtime, generation } = inject("run");
+const { runtime, generation, telemetry } = inject("run");
 const fixture = await useBrokers(inject("run"));
+const instruments = { ...nodeInstruments, telemetry: telemetry && (await startTelemetry()) };
+
+async function startTelemetry() {
+  (await import("../unit/otel/sdk.ts")).startSdk();
+  const { openTelemetry } = await import("@danube-messaging/client/otel");
+  return openTelemetry(await import("@opentelemetry/api"));
+}
 
 test("runs on the configured runtime", () => {
   expect("Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node").toBe(runtime);
@@ -25,6 +32,6 @@ const mayOverlap = fixture.broker !== "real" || generation !== "0.4";
 
 for (const testCase of casesFor(cases, versionOf(generation))) {
   test(testCase.name, { concurrent: mayOverlap && isConcurrent(testCase.name) }, () =>
-    runCase(testCase, fixture, nodeInstruments),
+    runCase(testCase, fixture, instruments),
   );
 }

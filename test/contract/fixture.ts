@@ -1,5 +1,6 @@
 import { type ConnectOptions, connect, type Danube, type TransportName } from "@danube-messaging/client";
 import type { Admin, connectAdmin } from "@danube-messaging/client/admin";
+import type { Telemetry } from "@danube-messaging/client/otel";
 import type { openReader, Reader } from "@danube-messaging/client/testing";
 import { type Feature, hasFeature, type Version } from "../../src/testing/versions/features.ts";
 import { findOwners, type OpenTransport } from "./lookups.ts";
@@ -24,6 +25,8 @@ export interface Instruments {
   openTransport: OpenTransport;
   /** Not in Workers and browsers. */
   connectAdmin?: typeof connectAdmin;
+  /** Instruments the clients under test. */
+  telemetry?: Telemetry | undefined;
 }
 
 /** The fixture of a case: the brokers, unique names, and resources that are closed when the case ends. */
@@ -74,7 +77,7 @@ export async function runCase({ run }: Case, fixture: Fixture, instruments: Inst
   const id = Array.from(crypto.getRandomValues(new Uint8Array(5)), (byte) => byte.toString(16).padStart(2, "0")).join(
     "",
   );
-  const { openReader, openTransport, connectAdmin } = instruments;
+  const { openReader, openTransport, connectAdmin, telemetry } = instruments;
   const clients: Danube[] = [];
   const admins: Admin[] = [];
   const readers: Reader[] = [];
@@ -89,7 +92,13 @@ export async function runCase({ run }: Case, fixture: Fixture, instruments: Inst
     await run({
       ...fixture,
       connect(options = {}) {
-        const danube = connect({ brokers: fixture.urls, transport: fixture.transport, onEvent: () => {}, ...options });
+        const danube = connect({
+          brokers: fixture.urls,
+          transport: fixture.transport,
+          onEvent: () => {},
+          ...(telemetry && { telemetry }),
+          ...options,
+        });
         clients.push(danube);
         return danube;
       },

@@ -49,6 +49,7 @@ function nameOf(suiteName: string, { run, label }: Run): string {
     brokers && (brokers === 1 ? "1 broker" : `${brokers} brokers`),
     transport && `${transport} transport`,
     proxy && `behind ${proxy}`,
+    run.telemetry,
     label,
   ].filter(Boolean);
   return parts.length === 0 ? suiteName : `${suiteName}: ${parts.join(", ")}`;

@@ -14,6 +14,7 @@ export interface Parameters {
   /** The number of embedded brokers. */
   brokers?: number;
   proxy?: "envoy" | "envoy-grpc-web" | "nghttpx" | "caddy" | "nginx" | "haproxy";
+  telemetry?: "otel";
   host?: HostName;
   entry?: Entry;
   browser?: "chromium" | "firefox" | "webkit";
@@ -98,6 +99,7 @@ const contractRuns: Run[] = [
   ...tieredRuns({ generation: "0.15", brokers: 3 }, { node: "extended", deno: "extended" }),
   ...tieredRuns({ generation: "0.19", brokers: 3, transport: "node" }, { deno: "extended" }),
   ...tieredRuns({ generation: "0.15", brokers: 3, transport: "node" }, { node: "extended", bun: "extended" }),
+  ...tieredRuns({ generation: "0.19", brokers: 3, telemetry: "otel" }, { node: "extended" }),
   ...(["0.17", "0.15"] as const).flatMap((generation) => tieredRuns({ generation, brokers: 1 }, { node: "extended" })),
   ...(["0.7", "0.6", "0.5", "0.4"] as const).flatMap((generation) =>
     tieredRuns({ generation, brokers: 3 }, { node: "extended" }),

@@ -1,5 +1,6 @@
 import * as api from "@opentelemetry/api";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { connectAdmin } from "../../../src/entries/admin.ts";
 import { connect, type Danube } from "../../../src/entries/main.ts";
 import { openTelemetry } from "../../../src/entries/otel.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
@@ -105,10 +106,44 @@ test("records the age of a message only on the first handler attempt", async () 
 test("sets the stall metric to 1 during a stall and to 0 afterwards", () => {
   const stall = { code: "RUN_FAILED", topic: "/default/orders", subscription, message: "" };
   const stalls = [stall];
-  const readings = new ClientMetrics({ status: () => ({ counters: {}, stalls }) } as unknown as Danube);
+  const readings = new ClientMetrics({ status: () => ({ counters: {}, stalls }) } as unknown as Danube, (name) => name);
   const read = () => readings.read().filter(({ name }) => name === "stalls");
   const attributes = expect.objectContaining({ "messaging.danube.stall.code": "RUN_FAILED" });
   expect(read()).toContainEqual({ name: "stalls", value: 1, attributes });
   stalls.pop();
   expect(read()).toEqual([{ name: "stalls", value: 0, attributes }]);
+});
+
+test("temporary subscriptions share their series, while spans and durable subscriptions keep their names", async () => {
+  const topic = "/default/chat";
+  await broker.createTopic(topic);
+  await using admin = connectAdmin(broker.adminUrl);
+  const danube = newClient();
+  async function visit(temporary: boolean): Promise<string> {
+    await using chat = await danube.subscribe({ topic, subscription: `v-${crypto.randomUUID()}`, temporary, admin });
+    await broker.publish(topic, "hello");
+    await chat.run(() => {}, { limit: 1 });
+    return chat.subscription;
+  }
+  const names = [await visit(true), await visit(true), await visit(false)];
+  const labels = Object.keys(await sdk.metrics(topic)).flatMap((series) => /"(v-.*?)"/.exec(series)?.[1] ?? []);
+  expect(new Set(labels)).toEqual(new Set(["v-{uuid}", names[2]]));
+  for (const operation of ["process", "ack"]) {
+    const spans = sdk.ended(operation, topic);
+    expect(spans.map(({ attributes }) => attributes["messaging.destination.subscription.name"])).toEqual(names);
+  }
+});
+
+test("close() in a traced loop does not wait for that loop", async () => {
+  const topic = "/default/quit";
+  await broker.createTopic(topic);
+  const danube = newClient();
+  const jobs = await danube.subscribe({ topic, subscription });
+  await broker.publish(topic, "quit");
+  for await (const message of jobs) {
+    message.ack();
+    // Outlasts the test's own timeout.
+    await jobs.close({ timeoutMs: 3_600_000 });
+  }
+  expect(danube.status()).toMatchObject({ subscriptions: [], warnings: [] });
 });
