@@ -1,4 +1,5 @@
 import type { AcknowledgedMessage, AcknowledgeHook, OnEnd } from "../consumer/hooks.ts";
+import { syncResult } from "../lib/user-callbacks.ts";
 import type { SendAttemptHook, SentMessage } from "../producer/hooks.ts";
 import type { CreateProducer } from "../producer/types.ts";
 import type { Danube } from "./danube.ts";
@@ -43,10 +44,10 @@ export function createClientTelemetry(telemetry: Telemetry): ClientTelemetry {
       telemetry.acknowledging &&
       ((message) => {
         const onEnd = logFailure(() => telemetry.acknowledging?.(message));
-        return (error) => logFailure(() => onEnd?.(error));
+        return (error) => logFailure(() => (typeof onEnd === "function" ? onEnd(error) : undefined));
       }),
     instrument(danube) {
-      instrumented = telemetry.instrument(danube);
+      instrumented = syncResult(telemetry.instrument(danube));
       return instrumented;
     },
     createProducer: ((options) => instrumented.createProducer(options as never)) as CreateProducer,
@@ -54,10 +55,11 @@ export function createClientTelemetry(telemetry: Telemetry): ClientTelemetry {
 }
 
 function logFailure<T>(hook: () => T): T | undefined {
+  const log = (error: unknown) => console.error("danube: telemetry failed", error);
   try {
-    return hook();
+    return syncResult(hook(), log);
   } catch (error) {
-    console.error("danube: telemetry failed", error);
+    log(error);
     return undefined;
   }
 }

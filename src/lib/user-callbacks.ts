@@ -2,13 +2,15 @@ import { classOf, isError } from "./cross-realm.ts";
 
 // Helpers for calling application callbacks safely.
 
+const ignore = (): void => {};
+
 /**
  * Returns the result of a callback that must be synchronous. If the callback returned a promise anyway, the promise is
  * marked as handled, because an unhandled rejection would terminate the process.
  */
-export function syncResult<T>(result: T): T {
+export function syncResult<T>(result: T, onRejected: (error: unknown) => void = ignore): T {
   if (typeof result === "object" && classOf(result) === "Promise") {
-    (result as Promise<unknown>).catch(() => {});
+    (result as Promise<unknown>).catch(onRejected);
   }
   return result;
 }

@@ -1,3 +1,4 @@
+import { syncResult } from "../lib/user-callbacks.ts";
 import type { Schema } from "../schema/schema.ts";
 import type { RegisteredSchema } from "./schemas.ts";
 
@@ -6,9 +7,10 @@ type ComparableSchema = Pick<Schema<never, unknown>, "compare" | "definition">;
 const summarize = (items: readonly string[]) =>
   items.slice(0, 3).join("; ") + (items.length > 3 ? `; and ${items.length - 3} more` : "");
 
-function findIncompatibilities({ compare }: ComparableSchema, reader = "", writer = ""): string[] | undefined {
+function findIncompatibilities(schema: ComparableSchema, reader = "", writer = ""): string[] | undefined {
   try {
-    return compare?.(reader, writer);
+    const found = syncResult(schema.compare?.(reader, writer));
+    return Array.isArray(found) ? found : undefined;
   } catch {
     // Brokers accept some definitions that this client cannot parse. A parse error must not fail the producer.
     return undefined;

@@ -141,7 +141,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     for (const candidate of versions) {
       try {
         const { definition: registered } = await registry.get(candidate.schemaId, candidate.version, signal);
-        if (isSame(schema, registered)) {
+        if (await isSame(schema, registered)) {
           return candidate;
         }
       } catch (error) {
@@ -319,8 +319,9 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
 /** Definitions that accept any value. They are registered for a new subject if the schema has no definition. */
 const emptyDefinitions: Partial<Record<SchemaType, string>> = { json_schema: "{}" };
 
-function isSame(schema: NamedSchema, registered: string): boolean {
-  return schema.isSame?.(registered) || isSameDefinition(registered, schema.definition ?? "");
+async function isSame(schema: NamedSchema, registered: string): Promise<boolean> {
+  // The promise of an async function would otherwise match every definition.
+  return (await schema.isSame?.(registered)) || isSameDefinition(registered, schema.definition ?? "");
 }
 
 function checkType({ subject, type = "bytes" }: NamedSchema, registered: RegisteredSchema): void {
