@@ -26,7 +26,7 @@ async function warningsOf(
 export const dispatchCases: Case[] = [
   {
     name: "publishes a message with the default producer options",
-    async run({ connect, topic, read }) {
+    async run({ connect, topic, read, untraced }) {
       const { send, dispatch, partitions, name } = await connect().createProducer({ topic: topic() });
       equal([dispatch, partitions, name], ["non-reliable", 0, "danube-js"]);
       const reader = await read(topic());
@@ -34,7 +34,7 @@ export const dispatchCases: Case[] = [
       ok(!("partition" in id), "no partition in the id");
       const [message] = await reader.take(1);
       equal([message?.text, message?.producer, message?.key], ["Hello Danube", "danube-js", undefined]);
-      equal(message?.attributes, {});
+      equal(untraced(message?.attributes), {});
     },
   },
   {

@@ -32,6 +32,8 @@ export interface Instruments {
 /** The fixture of a case: the brokers, unique names, and resources that are closed when the case ends. */
 export interface CaseContext extends Fixture {
   connect(options?: Partial<ConnectOptions>): Danube;
+  /** Omits the attribute that telemetry adds, if this run has telemetry. */
+  untraced(attributes: Readonly<Record<string, string>> | undefined): Record<string, string> | undefined;
   /**
    * Returns a topic name that is unique to this case. Two names are prefixes of each other only if their labels are.
    */
@@ -102,6 +104,9 @@ export async function runCase({ run }: Case, fixture: Fixture, instruments: Inst
         clients.push(danube);
         return danube;
       },
+      untraced: (attributes) =>
+        attributes &&
+        Object.fromEntries(Object.entries(attributes).filter(([name]) => !telemetry || name !== "traceparent")),
       topic: (label = "contract") => `/default/${id}-${label}`,
       subject: (label = "subject") => `${id}-${label}`,
       subscription: (label = "subscription") => `${id}-${label}`,

@@ -45,7 +45,7 @@ export const acknowledgementCases: Case[] = [
         void consumer.run(async ({ id, attributes, text }) => {
           started.resolve();
           await new Promise((resolve) => setTimeout(resolve, 100));
-          equal(attributes, { of: "it" });
+          equal(context.untraced(attributes), { of: "it" });
           handled.push(text());
           ids.add(id);
           if (handled.length === texts.length) {

@@ -6,7 +6,7 @@ export const deadLetterCases: Case[] = [
   {
     name: "retains dead-lettered messages until they are consumed",
     needs: ["sharedBacklog"],
-    async run({ connect, topic, subscription }) {
+    async run({ connect, topic, subscription, untraced }) {
       const [orders, dead] = [topic("orders"), topic("dead")];
       const { send } = await connect().createProducer({ topic: orders, dispatch: "reliable" });
       const texts = numberedTexts(6);
@@ -32,7 +32,7 @@ export const deadLetterCases: Case[] = [
       equal(textsOf(letters).sort(), texts);
       for (const { text, key, deadLetter } of letters) {
         equal(key, text());
-        equal(deadLetter?.attributes, { text: text() });
+        equal(untraced(deadLetter?.attributes), { text: text() });
         equal([deadLetter?.topic, deadLetter?.offset, deadLetter?.reason], [orders, texts.indexOf(text()), "poison"]);
       }
       // The failed messages were acknowledged, so the next consumer receives only new messages.

@@ -24,7 +24,7 @@ async function started({ connect, topic, subscription }: CaseContext, dispatch?:
 export const subscriptionCases: Case[] = [
   {
     name: "shared and exclusive subscriptions receive a message's payload, attributes and metadata",
-    async run({ connect, topic, subscription }) {
+    async run({ connect, topic, subscription, untraced }) {
       const danube = connect();
       const { send } = await danube.createProducer({ topic: topic(), name: "sender" });
       const before = Date.now();
@@ -34,7 +34,7 @@ export const subscriptionCases: Case[] = [
         const [message] = await take(consumer, 1);
         ok(message, "a message");
         equal([message.text(), new TextDecoder().decode(message.payload)], ["Hello Danube", "Hello Danube"]);
-        equal({ ...message.attributes }, { to: type });
+        equal(untraced(message.attributes), { to: type });
         equal([message.topic, message.partition, message.key], [topic(), undefined, undefined]);
         equal([message.producer, message.attempt], ["sender", 1]);
         ok(Math.abs(message.publishedAt.getTime() - before) < 60_000, `the time, got ${message.publishedAt}`);

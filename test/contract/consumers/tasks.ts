@@ -49,7 +49,7 @@ export const taskCases: Case[] = [
       });
       await first.close();
       const [redelivered] = await take(await subscribe("exclusive"), 1);
-      equal([redelivered?.checkpoint?.json(), redelivered?.attributes], [{ step: 3 }, {}]);
+      equal([redelivered?.checkpoint?.json(), context.untraced(redelivered?.attributes)], [{ step: 3 }, {}]);
     },
   },
   {
