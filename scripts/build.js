@@ -63,7 +63,6 @@ function requiring(entry, file, traced) {
   return `"use strict";
 try {
   module.exports = require("./${file}");
-  require("${traced}");
 } catch (error) {
   const [major, minor] = process.versions.node.split(".").map(Number);
   const able = major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19);
@@ -71,6 +70,11 @@ try {
     throw error;
   }
   throw new Error(\`require("${entry}") needs Node 20.19, 22.12 or later; found Node \${process.versions.node}\`);
+}
+try {
+  require("${traced}");
+} catch {
+  // Only file tracers need this file, and Jest may not transform it.
 }
 `;
 }

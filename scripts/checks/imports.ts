@@ -184,12 +184,20 @@ export function checkEagerImports(): void {
   }
 }
 
+/** The other entry points, and the runtime modules that each may load. */
+const otherEntries: Record<string, readonly string[]> = {
+  edge: ["cloudflare:sockets"],
+  web: [],
+  "edge-full": ["cloudflare:sockets"],
+  "web-full": [],
+};
+
 export async function checkEntryPoints(): Promise<void> {
-  const names = ["edge", "web", "edge-full", "web-full"];
+  const names = Object.keys(otherEntries);
   for (const name of names) {
     const { files, packages } = collectEagerImports(`src/entries/${name}.ts`);
     const runtimeModules = [...packages].filter((specifier) => specifier.includes(":"));
-    assertSame(`the runtime modules loaded by src/entries/${name}.ts`, runtimeModules, []);
+    assertSame(`the runtime modules loaded by src/entries/${name}.ts`, runtimeModules, otherEntries[name]);
     const globals = [...files].filter((file) =>
       /\b(Buffer|process|setImmediate|require)\b[.(]/.test(
         readFileSync(file, "utf8").replace(/^ *(\/\/|\/?\*).*$/gm, ""),

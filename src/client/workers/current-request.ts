@@ -1,5 +1,4 @@
 import { DanubeError } from "../../errors.ts";
-import { outsideWorkerMessage } from "../../lib/runtime-version.ts";
 
 /** The subset of the Workers global that is used here. */
 declare const WebSocketPair: new () => { 0: { readonly readyState: number } };
@@ -31,9 +30,6 @@ export function captureRequest(): () => boolean {
 }
 
 function createProbe() {
-  if (typeof WebSocketPair === "undefined") {
-    throw new DanubeError("UNSUPPORTED", outsideWorkerMessage, { outcome: "not-sent" });
-  }
   try {
     return new WebSocketPair()[0];
   } catch (cause) {

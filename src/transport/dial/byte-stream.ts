@@ -40,29 +40,5 @@ export function failedStream(listener: ByteStreamListener, failure: CallFailure)
   return { write: () => true, isFlushed: () => true, end() {}, destroy() {}, ref() {} };
 }
 
-/** Returns a stream that queues its calls until `ready` resolves, and then passes them to the stream from `open`. */
-export function deferredStream(ready: Promise<void>, open: () => ByteStream): ByteStream {
-  let stream: ByteStream | undefined;
-  const queued: ((stream: ByteStream) => unknown)[] = [];
-  void ready.then(() => {
-    stream = open();
-    for (const call of queued.splice(0)) {
-      call(stream);
-    }
-  });
-
-  function forward<T>(call: (stream: ByteStream) => T): T | undefined {
-    return stream ? call(stream) : void queued.push(call);
-  }
-
-  return {
-    write: (bytes) => forward((target) => target.write(bytes)) ?? true,
-    isFlushed: () => stream?.isFlushed() ?? queued.length === 0,
-    end: () => forward((target) => target.end()),
-    destroy: () => forward((target) => target.destroy()),
-    ref: (shouldRef) => forward((target) => target.ref(shouldRef)),
-  };
-}
-
 /** Opens a connection to a broker URL (`http://host:port`, or `https:` for TLS). */
 export type Dial = (url: string, options: DialOptions | undefined, listener: ByteStreamListener) => ByteStream;

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { builtinModules } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -95,14 +95,12 @@ test.each([
   ).toEqual(rounds.flat());
 });
 
-test.each([...servers, "edge-runtime"] as const)(
-  "a build for workerd loads on %s, and reports the remedy",
-  async (host) => {
-    await using broker = await startBroker();
-    const results = new Set(await postOn(host, "workerd", broker.urls.join()));
-    expect([...results]).toEqual([expect.stringMatching(/^UNSUPPORTED not-sent .*ssr\.external.*\/web\/full/)]);
-  },
-);
+// A dynamic import could report the remedy, but breaks mocks of the module and builds for older syntax.
+test.each(servers)("a build for workerd does not load on %s, and the manual explains the error", async (host) => {
+  await using broker = await startBroker();
+  await expect(postOn(host, "workerd", broker.urls.join())).rejects.toThrow("cloudflare:");
+  expect(readFileSync("docs/functions.md", "utf8")).toMatch(/ssr: \{ external[^#]*`cloudflare:`/);
+});
 
 test("a build for node rejects TLS on workerd, and reports the remedy", async () => {
   await using broker = await startBroker({ tls: { cert: pem("server.pem"), key: pem("server.key") } });
