@@ -3,13 +3,14 @@
 
 import { withoutPartition } from "../cluster/names/topic-name.ts";
 import { setBounded } from "../lib/bounded-collections.ts";
+import { now } from "../lib/time.ts";
 
 /** Maximum number of tracked subscriptions. An eviction starts a new epoch, which at worst causes duplicates. */
 const maxSubscriptions = 16_384;
 /** Epochs by topic and subscription, ordered from least to most recently used. */
 const epochs = new Map<string, number>();
 /** The epoch that began with the latest deletion of each topic. */
-const topicEpochs = new Map<string, number>();
+const topicEpochs = new Map<string, { epoch: number; since: number }>();
 let latestEpoch = 0;
 
 /**
@@ -28,14 +29,15 @@ export function forgetSubscription(topic: string, subscription: string): void {
   epochs.delete(`${withoutPartition(topic)} ${subscription}`);
 }
 
-/** Returns a number that identifies the topic until {@link forgetTopic} is called. */
-export function topicEpochOf(topic: string): number {
-  return topicEpochs.get(topic) ?? 0;
+/** Returns a number that identifies the topic since its latest deletion, or 0 if `time` is earlier. */
+export function topicEpochAt(topic: string, time: number): number {
+  const latest = topicEpochs.get(topic);
+  return latest && time >= latest.since ? latest.epoch : 0;
 }
 
 /** Ends the current epochs of a deleted topic and all of its subscriptions. */
 export function forgetTopic(topic: string): void {
-  setBounded(topicEpochs, topic, ++latestEpoch, maxSubscriptions);
+  setBounded(topicEpochs, topic, { epoch: ++latestEpoch, since: now() }, maxSubscriptions);
   for (const key of epochs.keys()) {
     if (key.startsWith(`${topic} `)) {
       epochs.delete(key);

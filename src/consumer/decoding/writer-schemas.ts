@@ -1,5 +1,6 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import { DanubeError, type DanubeErrorCode } from "../../errors.ts";
+import { unlessAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
@@ -26,6 +27,8 @@ export interface WriterSchemas {
   outage(): Outage | undefined;
   /** Number of messages that are waiting for a schema. */
   pendingCount(): number;
+  /** Makes an outage fail the waiting messages, so that they can be dead-lettered. Resolves when none is waiting. */
+  drain(): Promise<void>;
 }
 
 const fetchTimeoutMs = 10_000;
@@ -58,14 +61,22 @@ export function createWriterSchemas(
   let outage: Outage | undefined;
   let pendingCount = 0;
   let queueTail = Promise.resolve();
-  const isAbandoned = () => outage !== undefined && isClosed();
+  let isDraining = false;
+  const gaveUp = new AbortController();
+  const isAbandoned = () => outage !== undefined && isClosed() && !isDraining;
   const keyOf = ({ schemaId, schemaVersion }: DeliveredMessage) =>
     schemaId === undefined ? undefined : `${schemaId} ${schemaVersion ?? ""}`;
+
+  function giveUpIfDraining(): void {
+    if (isDraining && outage) {
+      gaveUp.abort(outage.error);
+    }
+  }
 
   /** Waits out an outage of any length, because a message whose schema fails to load is not retried. */
   async function fetchSchema(schemaId: bigint, version: number | undefined): Promise<RegisteredSchema | undefined> {
     const since = now();
-    while (!isAbandoned()) {
+    while (!isAbandoned() && !gaveUp.signal.aborted) {
       const limit = timeLimit(fetchTimeoutMs);
       try {
         return await registry.get(schemaId, version, limit.signal);
@@ -75,6 +86,7 @@ export function createWriterSchemas(
         }
         const message = `cannot load the writer schema: ${errorText(error)}`;
         outage = { since, error: new DanubeError("UNAVAILABLE", message, { cause: error }) };
+        giveUpIfDraining();
       } finally {
         limit.end();
       }
@@ -85,7 +97,7 @@ export function createWriterSchemas(
 
   async function load(key: string, { schemaId = 0n, schemaVersion }: DeliveredMessage): Promise<void> {
     try {
-      const writer = await fetchSchema(schemaId, schemaVersion);
+      const writer = await unlessAborted(fetchSchema(schemaId, schemaVersion), gaveUp.signal);
       if (!writer) {
         return;
       }
@@ -102,6 +114,11 @@ export function createWriterSchemas(
   return {
     outage: () => outage,
     pendingCount: () => pendingCount,
+    drain() {
+      isDraining = true;
+      giveUpIfDraining();
+      return queueTail;
+    },
     whenLoaded(message, callback) {
       const key = keyOf(message);
       if (pendingCount === 0 && (key === undefined || decoders.has(key))) {

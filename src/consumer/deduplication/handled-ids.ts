@@ -1,5 +1,5 @@
 import { RecentSet, setBounded } from "../../lib/bounded-collections.ts";
-import { epochOf, topicEpochOf } from "../../protocol/subscription-epochs.ts";
+import { epochOf, topicEpochAt } from "../../protocol/subscription-epochs.ts";
 import type { Delivery } from "../delivery.ts";
 import { createSequenceSet } from "./sequence-set.ts";
 
@@ -52,7 +52,7 @@ export class HandledIds {
     }
     return delivery.customId === undefined
       ? generatedIds.has(...parseSequenceKey(key))
-      : customIds.has(this.#inCurrentTopic(key));
+      : customIds.has(this.#withTopicEpoch(delivery, key));
   }
 
   add(delivery: Delivery, key: string): void {
@@ -74,13 +74,13 @@ export class HandledIds {
     if (delivery.customId === undefined) {
       generatedIds.add(...parseSequenceKey(key));
     } else {
-      customIds.add(this.#inCurrentTopic(key));
+      customIds.add(this.#withTopicEpoch(delivery, key));
     }
   }
 
   /** An open subscription keeps its scope, but may outlast its topic. The next topic may reuse the IDs. */
-  #inCurrentTopic(key: string): string {
-    const epoch = topicEpochOf(this.#topic);
+  #withTopicEpoch({ deliveredAt }: Delivery, key: string): string {
+    const epoch = topicEpochAt(this.#topic, deliveredAt);
     return epoch === 0 ? key : `${epoch}/${key}`;
   }
 

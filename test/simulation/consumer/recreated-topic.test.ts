@@ -26,3 +26,24 @@ scenario.each([
     await admin.topics.delete(topic);
   }
 });
+
+scenario("a handler that outlasts its topic does not mark the ID in the next one", async (sim) => {
+  const { cluster, danube, admin } = await setUp(sim);
+  await cluster.createTopic(topic);
+  const handled: string[] = [];
+  const orders = await danube.subscribe({ topic, subscription: "billing" });
+  void orders.run(async (message) => {
+    await sim.sleep(3_000);
+    handled.push(new TextDecoder().decode(message.payload));
+  });
+  for (const text of ["old", "new"]) {
+    const { send, close } = await danube.createProducer({ topic });
+    await send(text, { deduplicationId: "order-1" });
+    await close();
+    await sim.sleep(1_000);
+    await admin.topics.delete(topic);
+    await cluster.createTopic(topic);
+    await sim.sleep(20_000);
+  }
+  expect(handled).toEqual(["old", "new"]);
+});

@@ -6,7 +6,7 @@ import type { Simulation } from "../harness/simulation.ts";
 const topic = "/default/orders";
 const forever = { rpc: "GetSchema", times: Number.POSITIVE_INFINITY } as const;
 
-async function start(sim: Simulation, dispatch: "reliable" | "non-reliable" = "reliable") {
+async function start(sim: Simulation, dispatch: "reliable" | "non-reliable" = "reliable", type?: "key-shared") {
   const fixture = await setUp(sim);
   const { app, danube } = fixture;
   const schema = app.modules.avro<string>("orders-value", { schema: '"string"', encoding: "datum" });
@@ -14,7 +14,7 @@ async function start(sim: Simulation, dispatch: "reliable" | "non-reliable" = "r
   const handled: string[] = [];
   const letters: unknown[] = [];
   const deadLetter = (_: unknown, error: unknown) => letters.push(error);
-  const orders = await danube.subscribe({ topic, subscription: "billing", schema, deadLetter });
+  const orders = await danube.subscribe({ topic, subscription: "billing", type, schema, deadLetter });
   void orders.run(({ payload }) => handled.push(payload));
   return { ...fixture, send, orders, handled, letters };
 }
@@ -54,6 +54,20 @@ scenario("close() ends the wait, and dead-letters nothing", async (sim) => {
   const calls = cluster.calls("GetSchema");
   await sim.sleep(60_000);
   expect([cluster.calls("GetSchema"), letters]).toEqual([calls, []]);
+});
+
+scenario.each([
+  { method: "close", afterMs: 40_000 },
+  { method: "close", afterMs: 2_000 },
+  { method: "stop", afterMs: 40_000 },
+] as const)("a key-shared consumer dead-letters its waiting messages: %j", async (sim, { method, afterMs }) => {
+  const { cluster, send, orders, letters } = await start(sim, "reliable", "key-shared");
+  cluster.fault({ ...forever, code: 14 });
+  await Promise.all(["a", "b", "c"].map((key) => send(key, { key })));
+  await sim.sleep(afterMs);
+  await orders[method]();
+  await sim.sleep(1_000);
+  expect(letters).toHaveLength(3);
 });
 
 scenario("the waiting messages of a non-reliable topic are limited to 64 MiB", async (sim) => {
