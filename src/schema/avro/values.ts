@@ -32,6 +32,8 @@ const { RecordType, StringType, WrappedUnionType } = avsc.types;
 export interface UnknownField {
   readonly record: string;
   readonly field: string;
+  /** Whether it is read as a renamed field, and so not omitted. */
+  readonly isAlias: boolean;
 }
 
 /** A value that was encoded, but possibly not as its sender meant it. */
@@ -278,7 +280,8 @@ function convertRecord(
       if (strict) {
         throw prependPath(new Mismatch(`is not a field of ${type.name ?? "the record"}`), field);
       }
-      addWarning(unknownFields, { record: type.name ?? "the record", field });
+      const isAlias = context.json?.origin === "plain" && type.fields.some(({ aliases }) => aliases.includes(field));
+      addWarning(unknownFields, { record: type.name ?? "the record", field, isAlias });
     }
   }
   const record: Record<string, unknown> = {};
@@ -331,7 +334,8 @@ function convertUnion(union: avsc.types.WrappedUnionType, input: unknown, contex
   const matches = attempts.filter((attempt) => attempt.value !== undefined);
   // If the value specifies a branch, ignore other branches that would match only by omitting fields.
   const inexact =
-    matches.find(({ unknownFields }) => unknownFields.length === 0) ?? (explicitAttempt ? undefined : matches[0]);
+    matches.find(({ unknownFields }) => unknownFields.length === 0) ??
+    (explicitAttempt ? undefined : selectPartialMatch(matches));
   const best = explicitAttempt?.value !== undefined ? explicitAttempt : inexact;
   if (best) {
     return commitAttempt(best, context);
@@ -344,6 +348,15 @@ function convertUnion(union: avsc.types.WrappedUnionType, input: unknown, contex
   throw deepest && (deepest.depth > 0 || explicitAttempt?.mismatch || isLogical)
     ? deepest
     : new Mismatch(`must be ${union.toString()}, received ${kindOf(input)}`);
+}
+
+/** Returns the first match. If aliases are involved, prefers the one that omits the least, and then current names. */
+function selectPartialMatch(matches: ConversionAttempt[]): ConversionAttempt | undefined {
+  const aliases = ({ unknownFields }: ConversionAttempt) => unknownFields.filter(({ isAlias }) => isAlias).length;
+  const omitted = (match: ConversionAttempt) => match.unknownFields.length - aliases(match);
+  return matches.some((match) => aliases(match) > 0)
+    ? matches.toSorted((a, b) => omitted(a) - omitted(b) || aliases(a) - aliases(b))[0]
+    : matches[0];
 }
 
 function isNull({ typeName }: avsc.Type): boolean {

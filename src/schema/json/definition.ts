@@ -70,18 +70,23 @@ export function toValidatorInput(schema: unknown): ValidatorInput {
  * Removes repeated IDs, which the validator rejects and brokers accept. Generators repeat a subschema with its `$id`,
  * and the validator also takes the `id` in an OpenAPI `example` for one. An ID stays if references depend on it.
  */
-export function withoutRepeatedIds(schema: unknown, seen: Set<string>): unknown {
-  return mapKeywords(schema, (keyword, value) => {
-    if ((keyword !== "$id" && keyword !== "id") || typeof value === "object") {
-      return mapSubschemas(keyword, value, (subschema) => withoutRepeatedIds(subschema, seen));
-    }
-    const text = JSON.stringify(schema);
-    const key = keyword === "id" ? String(value) : text;
-    const dependentReference = String(value).includes("/") ? /[rR]ef":"(?!\w+:)/ : /[rR]ef":"#/;
-    const isRepeated = seen.has(key) && !dependentReference.test(text);
-    seen.add(key);
-    return isRepeated ? undefined : value;
-  });
+export function withoutRepeatedIds(root: unknown): unknown {
+  const hasIdReferences = /[rR]ef":"(?!#[/"])/.test(JSON.stringify(root));
+  const seen = new Set<string>();
+  const visit = (schema: unknown): unknown =>
+    mapKeywords(schema, (keyword, value) => {
+      if ((keyword !== "$id" && keyword !== "id") || typeof value === "object") {
+        return mapSubschemas(keyword, value, visit);
+      }
+      const text = JSON.stringify(schema);
+      // A reference to an ID is ambiguous unless its subschemas are equal.
+      const key = keyword === "$id" && hasIdReferences ? text : String(value);
+      const dependentReference = String(value).includes("/") ? /[rR]ef":"(?!\w+:)/ : /[rR]ef":"#/;
+      const isRepeated = seen.has(key) && !dependentReference.test(text);
+      seen.add(key);
+      return isRepeated ? undefined : value;
+    });
+  return visit(root);
 }
 
 function restrictToDraft(schema: unknown, draftVersion: number): unknown {

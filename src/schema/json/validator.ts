@@ -46,7 +46,7 @@ export function createJsonSchemaValidator(library: JsonSchemaLibrary, definition
     subschemas = library.dereference(schema);
   } catch {
     // Equal IDs do not always conflict: an anchor is local to its document.
-    schema = withoutRepeatedIds(schema, new Set()) as Definition;
+    schema = withoutRepeatedIds(schema) as Definition;
     subschemas = library.dereference(schema);
   }
   const reference = findDanglingReference(subschemas);

@@ -98,6 +98,21 @@ test("plain-json reads a renamed field through its alias", async () => {
   expect((await deliver(record("plain-json", note), reader, { note: "a" })).payload).toEqual({ comment: "a" });
 });
 
+test.each([
+  { written: { amount: 5 }, read: { Refund: { refunded: 5 } } },
+  { written: { amount: 5, card: 1, added: 2 }, read: { Payment: { amount: 5, card: 1 } } },
+])("an alias selects the record of a union only if that keeps more: $written", async ({ written, read }) => {
+  const int = (name: string, ...aliases: string[]) => ({ name, type: "int", aliases });
+  const type = [
+    { type: "record", name: "Canceled", fields: [] },
+    { type: "record", name: "Refund", fields: [int("refunded", "amount")] },
+    { type: "record", name: "Payment", fields: [int("amount"), int("card")] },
+  ];
+  const reader = record("plain-json", { name: "event", type });
+  await reader.prepare?.();
+  expect(reader.decode?.(new TextEncoder().encode(JSON.stringify({ event: written })))).toEqual({ event: read });
+});
+
 /** As in big.js, the prototype is an object literal. */
 const amountMethods = {
   toJSON(this: { cents: number }) {
@@ -117,9 +132,9 @@ test("a payload keeps its methods while a lazy producer prepares its schema", as
   expect(payload).toBe('["2.00"]');
 });
 
-test("a JSON Schema may repeat a subschema with its $id", async () => {
+test.each([{}, { title: "Shipping" }])("a JSON Schema may repeat a subschema with its ID: %j", async (extra) => {
   const address = { $id: "Address", type: "object", properties: { city: { type: "string" } } };
-  const schema = json(subject, { schema: { properties: { billing: address, shipping: address } } });
+  const schema = json(subject, { schema: { properties: { billing: address, shipping: { ...address, ...extra } } } });
   const value = { shipping: { city: "Linz" } };
   expect(await deliver(schema, schema, value)).toEqual({ payload: value, warnings: [] });
   expect(() => schema.encode({ shipping: { city: 1 } })).toThrow(/city/);
