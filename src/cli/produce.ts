@@ -190,7 +190,12 @@ async function run(rawValues: Values<typeof options>, [topic = "", ...files]: st
     const producerOf = values.schema === undefined ? createProducerCache(danube, producerOptions, log) : undefined;
     let exitCode = 0;
     for (const [i, { table, keyOf: extractKey, open }] of inputs.entries()) {
-      const source = (i === 0 && firstSource) || (await open());
+      const source =
+        (i === 0 && firstSource) ||
+        (await open().catch((error) => {
+          log(`files not sent: ${files.slice(i).join(", ")}`);
+          throw error;
+        }));
       const groups = types ? withLookahead(source.groups, table, types) : source.groups;
       const payloadOf = types && createRecordEncoder(source.name, table, schema, types, values.objects);
       const keyOf = payloadOf ? (line: Uint8Array) => ({ ...extractKey(line), data: payloadOf(line) }) : extractKey;
@@ -198,7 +203,9 @@ async function run(rawValues: Values<typeof options>, [topic = "", ...files]: st
         exitCode,
         await publish(producer, { ...source, groups }, { ...publishOptions, keyOf, producerOf }),
       );
-      if (files.length > 1 && (exitCode === interruptedExitCode || (exitCode > 0 && !publishOptions.keepGoing))) {
+      // For the last file, the hint only completes the line number in the summary.
+      const needsHint = i + 1 < files.length || (i > 0 && !publishOptions.quiet);
+      if (needsHint && (exitCode === interruptedExitCode || (exitCode > 0 && !publishOptions.keepGoing))) {
         const unsent = files.slice(i + 1).join(", ");
         log(`${unsent && `files not sent: ${unsent}; `}to resume, start with ${files[i]}`);
         break;

@@ -21,7 +21,10 @@ test.each([
     source.fault({ rpc: "TopicPartitions", ...denied });
   }
   using folder = mkdtempDisposableSync(join(tmpdir(), "copy-"));
-  const commands = codeWith("docs/cli.md", "other:6650", "sh").replaceAll("other:6650", target.urls.join());
+  const commands = ["reports --broker other", "> sales.jsonl &&"]
+    .map((text) => codeWith("docs/cli.md", text, "sh"))
+    .join("\n")
+    .replaceAll("other:6650", target.urls.join());
   const env = { CLI: resolve("dist/src/cli/main.js"), DANUBE_URL: source.urls.join() };
   const { code } = await run("sh", ["-c", `danube() { node "$CLI" "$@"; }; ${commands}`], { cwd: folder.path, env });
   expect({ succeeds: code === 0, copied: target.messages(topic).length }).toEqual(expected);

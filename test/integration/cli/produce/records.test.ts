@@ -150,6 +150,11 @@ test("the resume hint specifies the last file if that one fails", async () => {
   expect(stderr).toContain("to resume, start with c.csv");
 });
 
+test("a later file that cannot be opened is listed as not sent", async () => {
+  const { code, stderr } = await produce("a.csv . --header");
+  expect([code, stderr]).toEqual([1, expect.stringContaining("files not sent: .")]);
+});
+
 test("a resumed copy that fails on its first schema does not suggest an earlier line", async () => {
   const schema = { subject: "s", type: "avro", fingerprint: "sha256:0", definition: "invalid" };
   const dump = `${'{"payload":"plain"}\n'.repeat(3)}${JSON.stringify({ payload: "1", schema })}\n`;
