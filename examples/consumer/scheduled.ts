@@ -5,17 +5,21 @@
 import process from "node:process";
 import { connect } from "@danube-messaging/client";
 
-await using danube = connect(process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650");
-const reports = await danube.subscribe({
-  topic: "/default/scheduled-reports",
-  subscription: "nightly",
-  type: "exclusive",
-  create: { dispatch: "reliable" },
-});
+const danube = connect(process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650");
+try {
+  const reports = await danube.subscribe({
+    topic: "/default/scheduled-reports",
+    subscription: "nightly",
+    type: "exclusive",
+    create: { dispatch: "reliable" },
+  });
 
-let handled = 0;
-for await (const report of reports.messages({ limit: 100, forMs: 5_000 })) {
-  console.log(report.text());
-  handled++;
+  let handled = 0;
+  for await (const report of reports.messages({ limit: 100, forMs: 5_000 })) {
+    console.log(report.text());
+    handled++;
+  }
+  console.log(`${handled} reports`);
+} finally {
+  await danube.close();
 }
-console.log(`${handled} reports`);

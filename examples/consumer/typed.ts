@@ -12,13 +12,17 @@ interface Order {
 
 const order = json<Order>("orders");
 
-await using danube = connect(process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650");
-const topic = "/default/typed-orders";
-const producer = await danube.createProducer({ topic, schema: order });
-const orders = await danube.subscribe({ topic, subscription: "billing", schema: order });
+const danube = connect(process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650");
+try {
+  const topic = "/default/typed-orders";
+  const producer = await danube.createProducer({ topic, schema: order });
+  const orders = await danube.subscribe({ topic, subscription: "billing", schema: order });
 
-await producer.send({ id: 17, items: ["tea", "cups"] });
+  await producer.send({ id: 17, items: ["tea", "cups"] });
 
-for await (const { payload } of orders.messages({ limit: 1 })) {
-  console.log(`order ${payload.id}: ${payload.items.join(" and ")}`);
+  for await (const { payload } of orders.messages({ limit: 1 })) {
+    console.log(`order ${payload.id}: ${payload.items.join(" and ")}`);
+  }
+} finally {
+  await danube.close();
 }
