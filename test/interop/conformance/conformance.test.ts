@@ -1,4 +1,4 @@
-// Runs the public gRPC conformance suite against the transport. Requires Go, which downloads the runner; the runner is
+// Runs Connect's gRPC conformance cases against the transport. Requires Go, which downloads the runner; the runner is
 // not part of this repository.
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
