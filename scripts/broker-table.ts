@@ -80,7 +80,7 @@ const visibleRows: readonly Row[] = [
     feature: "servesAfterRestart",
     cells: [
       "A standalone broker serves its topics after a restart",
-      "After a restart, the broker rejects messages for its existing topics. A 0.15.1 broker usually [cannot restart](known-issues.md#rejoin-a-broker).",
+      "After a restart, the broker rejects messages for its existing topics. A 0.15.1 broker usually [cannot restart](recovery.md#rejoin-a-broker).",
     ],
   },
   {

@@ -15,7 +15,7 @@ export async function warnOfSecondOwner({ topic, brokers, query, warn }: LookupC
   if (owners.size > 1) {
     const problem = `${topic} is served by ${[...owners.keys()].join(" and ")}, because several clients created it concurrently`;
     const effect = "clients that reach different owners do not exchange messages";
-    const fix = 'to repair the topic, see "Two owners" in docs/known-issues.md, and create topics at deployment';
+    const fix = 'to repair the topic, see "Merge two owners" in docs/recovery.md, and create topics at deployment';
     warn("AMBIGUOUS_OWNER", `${problem}; ${effect}; ${fix}`);
   }
 }

@@ -1,4 +1,4 @@
-// Follows "Republish lost messages" in docs/known-issues.md.
+// Follows "Republish lost messages" in docs/recovery.md.
 
 import { describe, expect } from "vitest";
 import { allBugsOf, failoverMs, setUp } from "../fixture.ts";
