@@ -32,7 +32,8 @@ export function checkVersion(): void {
   const { version } = readManifest();
   for (const [file, pattern] of Object.entries(versionPatterns)) {
     const [actual] = readFileSync(file, "utf8").match(pattern) ?? [];
-    if (actual !== version) {
+    // A page that installs from the registries names no tarball.
+    if (actual !== version && (actual !== undefined || pattern !== tarballVersion)) {
       throw new Error(`version mismatch in ${file}: expected ${version}, found ${actual}`);
     }
   }

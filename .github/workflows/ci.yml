@@ -16,7 +16,7 @@ permissions:
 
 jobs:
   test:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - &checkout
@@ -45,7 +45,7 @@ jobs:
       - run: npm test
 
   real-broker:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     env:
       DANUBE_TAG: ${{ inputs.danube-tag || 'latest' }}

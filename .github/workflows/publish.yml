@@ -11,7 +11,7 @@ permissions:
 
 jobs:
   tag:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     steps:
       - &checkout
         uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
@@ -33,7 +33,7 @@ jobs:
 
   npm:
     needs: test
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     permissions: &publishing
       contents: read
       # npm and JSR authenticate the workflow with OIDC instead of a token. It also signs the npm provenance.
@@ -49,7 +49,7 @@ jobs:
   nestjs:
     needs: npm
     if: ${{ !contains(github.ref_name, '-') }}
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     permissions: *publishing
     steps:
       - *checkout
@@ -61,7 +61,7 @@ jobs:
 
   jsr:
     needs: test
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     permissions: *publishing
     steps:
       - *checkout
