@@ -1,6 +1,7 @@
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { DanubeError } from "../errors.ts";
 import { unlessAborted } from "../lib/abort.ts";
+import { detailsOf, withDetails } from "../lib/error-details.ts";
 import { timeLimit } from "../lib/timeout.ts";
 import { forgetSubscription } from "../protocol/subscription-epochs.ts";
 import type { TopicSummary } from "./admin.ts";
@@ -41,6 +42,16 @@ export async function unsubscribeFrom(calls: AdminCalls, topic: string, subscrip
     });
   }
   forgetSubscription(topic, subscription);
+}
+
+/** Adds the partitions that have already lost the subscription to the error of a later one. */
+export function withDeletedPartitions(error: unknown, deleted: readonly string[]): unknown {
+  if (error instanceof DanubeError && deleted.length > 0) {
+    const { code, message, cause, retryable } = error;
+    const effect = `the subscription was already deleted from ${deleted.join(", ")}`;
+    return withDetails(new DanubeError(code, `${message}; ${effect}`, { cause, retryable }), detailsOf(error));
+  }
+  return error;
 }
 
 function withOwnerHint({ code, message, cause, retryable }: DanubeError): DanubeError {

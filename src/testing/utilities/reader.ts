@@ -2,6 +2,7 @@ import { type ConnectOptions, resolveOptions } from "../../client/options.ts";
 import { createCluster } from "../../cluster/cluster.ts";
 import { findLayout } from "../../cluster/operations/find-layout.ts";
 import { runWithTimeout } from "../../cluster/operations/operation-timeout.ts";
+import { brokerTopicName } from "../../cluster/topics/partition-layout.ts";
 import { createPartitionConsumer } from "../../consumer/partition/partition-consumer.ts";
 import { DanubeError, isDanubeError, topicNotFound } from "../../errors.ts";
 import { checkOptions } from "../../lib/check.ts";
@@ -125,6 +126,12 @@ export async function openReaderWithTransports(
       const { kind } = await findLayout(cluster, topic, signal);
       if (kind === "none") {
         throw topicNotFound(topic);
+      }
+      if (kind === "partitioned") {
+        throw new DanubeError(
+          "UNSUPPORTED",
+          `${topic} is partitioned: open a reader for each partition, such as ${brokerTopicName(topic, 0)}`,
+        );
       }
       await partition.open(signal);
     });

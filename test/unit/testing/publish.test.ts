@@ -84,3 +84,13 @@ test("createTopic() and publish() reject invalid arguments", async () => {
   expect(await rejection(broker.createTopic("/default/t", { dispatch: "no" as "reliable" }))).toBeInstanceOf(TypeError);
   expect(await rejection(broker.publish("/default/nothing", "x"))).toBeInstanceOf(RangeError);
 });
+
+test("openReader() rejects a partitioned topic, and reads the partition that it suggests", async () => {
+  await using broker = await startBroker();
+  await broker.createTopic(topic, { partitions: 1 });
+  await expect(openReader({ brokers: broker.urls }, topic)).rejects.toThrow(/is partitioned.*orders-part-0/);
+  const reader = await openReader({ brokers: broker.urls }, `${topic}-part-0`);
+  await broker.publish(topic, "order");
+  expect(await reader.take(1)).toMatchObject([{ text: "order" }]);
+  reader.close();
+});
