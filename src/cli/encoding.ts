@@ -9,7 +9,8 @@ const unsupportedFormats: readonly [begin: readonly number[], what: string, reme
   [[0xfd, 0x37, 0x7a, 0x58, 0x5a], "xz-compressed", (file) => `pipe it through "xz -dc ${file}"`],
   [[0x42, 0x5a, 0x68, 0x39, 0x31, 0x41, 0x59], "bzip2-compressed", (file) => `pipe it through "bunzip2 -c ${file}"`],
   [[0x50, 0x4b, 0x03, 0x04], "a zip archive or an Office file", () => "unpack it, or save the sheet as CSV"],
-  [[0x50, 0x41, 0x52, 0x31], "a Parquet file", () => "export it as JSON Lines or CSV"],
+  // Text can start with "PAR1" too, so this includes the first byte of the Thrift header.
+  [[0x50, 0x41, 0x52, 0x31, 0x15], "a Parquet file", () => "export it as JSON Lines or CSV"],
   [[0x4f, 0x62, 0x6a, 0x01], "an Avro container file", () => "export it as JSON Lines"],
   [[0xff, 0xfe, 0x00, 0x00], "encoded as UTF-32", () => "save it as UTF-8"],
 ];

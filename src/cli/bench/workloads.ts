@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import type { Subscription } from "../../consumer/subscription.ts";
+import { unlessAborted } from "../../lib/abort.ts";
 import { nextTurn } from "../../lib/event-loop.ts";
 import { now } from "../../lib/time.ts";
 import { delay, sleep } from "../../lib/timers.ts";
@@ -89,13 +90,17 @@ export async function measureThroughput(
   let nextSequence = 0;
   let messages = 0;
   const isExpired = () => signal.aborted || now() - startedAt >= durationMs;
-  const lossTimeout = new Promise<void>((resolve) => delay(resolve, durationMs + lossTimeoutMs));
+  // Not a promise, which would retain every race that it takes part in.
+  const lossTimeout = new AbortController();
+  delay(() => lossTimeout.abort(), durationMs + lossTimeoutMs);
   async function runSender(): Promise<void> {
     while (!isExpired()) {
       const sequence = nextSequence++;
       const arrived = arrivals?.waitFor(sequence);
       await producer.send(createPayload(sequence, size));
-      await Promise.race([arrived, lossTimeout]);
+      if (arrived) {
+        await unlessAborted(arrived, lossTimeout.signal).catch(() => {});
+      }
       messages++;
     }
   }

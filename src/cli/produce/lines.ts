@@ -164,3 +164,20 @@ export function createByteQueue(): { bytes(): Buffer; add(chunk: Uint8Array): vo
 export function decodeLatin1(data: Uint8Array): string {
   return Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString("latin1");
 }
+
+/** Removes the first `count` lines of a byte stream. A line ends with LF, CRLF or CR; the LF of a final CRLF stays. */
+export async function* dropLines(chunks: AsyncIterable<Uint8Array>, count: number): AsyncGenerator<Uint8Array> {
+  let remaining = count;
+  let previous: number | undefined;
+  for await (const chunk of chunks) {
+    let start = 0;
+    while (remaining > 0 && start < chunk.length) {
+      const byte = chunk[start++];
+      if (byte === cr[0] || (byte === lf[0] && previous !== cr[0])) {
+        remaining--;
+      }
+      previous = byte;
+    }
+    yield chunk.subarray(start);
+  }
+}

@@ -9,7 +9,7 @@ import { parseDumpLine } from "./dump-line.ts";
 import { detectJsonLayout } from "./json-syntax.ts";
 import { splitJsonValues } from "./json-values.ts";
 import { invalidUtf8Error } from "./line-values.ts";
-import { type Line, splitLines } from "./lines.ts";
+import { dropLines, type Line, splitLines } from "./lines.ts";
 import { createLineChecker } from "./warnings.ts";
 
 /** How a file is split into messages. */
@@ -92,7 +92,7 @@ function splitText(
 ): AsyncGenerator<Line[]> {
   const { format, delimiter, maxBytes } = options;
   if (format === "json") {
-    return skipToLine(options.fromLine, splitJsonValues(chunks, maxBytes));
+    return skipToLine(options.fromLine, splitJsonValues(dropLines(chunks, options.skipLines), maxBytes));
   }
   const lineGroups = skipToLine(
     options.skipLines + 1,

@@ -1,6 +1,7 @@
 import { expect, test, vi } from "vitest";
-import { type ArrivalTracker, measureLatency } from "../../../src/cli/bench/workloads.ts";
+import { type ArrivalTracker, measureLatency, measureThroughput } from "../../../src/cli/bench/workloads.ts";
 import type { Producer } from "../../../src/producer/types.ts";
+import { heldBytes } from "../../support/held-bytes.ts";
 
 // A virtual clock whose timers fire only at its ticks. The simulation's timers are exact.
 const clock = vi.hoisted(() => ({ now: 3, tickMs: 1, turns: 0 }));
@@ -41,4 +42,20 @@ test.each([10, 1_000])("the timer tick of Windows distorts neither a rate of %i 
 test("fine timers need no busy wait", async () => {
   expect(await measureInstantBroker(1, 1_000)).toMatchObject({ count: 1_000, maxMs: 0 });
   expect(clock.turns).toBe(0);
+});
+
+test("a throughput measurement retains nothing per message", { timeout: 60_000 }, async () => {
+  const arrivals: ArrivalTracker = { waitFor: async () => {}, onMessage() {}, ended: Promise.resolve() };
+  const held: number[] = [];
+  clock.now = 0;
+  const producer = {
+    send: async () => ++clock.now % 20_000 === 0 && held.push(await heldBytes()),
+  } as unknown as Producer;
+  await measureThroughput(
+    { producer, size: 10, durationMs: 40_000, signal: new AbortController().signal },
+    1,
+    arrivals,
+  );
+  const [before, after] = held as [number, number];
+  expect((after - before) / 20_000).toBeLessThan(50);
 });

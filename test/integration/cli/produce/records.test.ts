@@ -173,3 +173,15 @@ test.each([
   });
   expect([code, stderr.split("read as Gregorian").length - 1]).toEqual([0, count]);
 });
+
+test.each(["\n", "\r\n", "\r"])("--skip-lines applies to JSON with the line ending %j", async (end) => {
+  const { broker, code } = await produce("d --format json --skip-lines 2", {
+    d: ["Export", "2026", "[1,", "2]"].join(end),
+  });
+  expect([code, broker.messages("/default/t").map(({ text }) => text)]).toEqual([0, ["1", "2"]]);
+});
+
+test("a CSV file may start like a Parquet file", async () => {
+  expect((await produce("c.csv", { "c.csv": "PAR1,PAR2\n1,2\n" })).code).toBe(0);
+  expect((await produce("c", { c: "PAR1\x15\x04\x15\x10" })).stderr).toContain("a Parquet file");
+});
