@@ -28,8 +28,8 @@ export interface Consumer {
   hasUnread(offset: bigint): boolean;
   /** Number of reads from the consumer's queue so far. */
   readCount(): number;
-  /** Truncates the queue of unread messages, keeping the first `length` entries. */
-  truncateQueue(length: number): void;
+  /** Truncates the queue of unread messages, keeping the first `length` entries. Returns the others. */
+  truncateQueue(length: number): LogEntry[];
   /** Handles a repeated Subscribe call for this consumer, and ends the consumer's open stream, if any. */
   resume(): void;
   /** Opens a stream and ends the previous one. */
@@ -92,7 +92,7 @@ export function createConsumer(
     unreadCount: () => unread.length,
     hasUnread: (offset) => unread.some((entry) => entry.offset === offset),
     readCount: () => readCount,
-    truncateQueue: (length) => void unread.splice(length),
+    truncateQueue: (length) => unread.splice(length),
     resume() {
       maxDisconnectedMs = Math.max(maxDisconnectedMs, disconnectedMs());
       disconnectedAt = initialDisconnectedAt();

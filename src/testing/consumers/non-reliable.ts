@@ -13,6 +13,7 @@ export function createNonReliableSubscription(
   type: SubscriptionType,
   { redelivery, faults, timers }: DispatchSettings,
   onConsumed: (entry: LogEntry) => void,
+  onOverflow: (entry: LogEntry) => void,
 ): Subscription {
   const consumers: Consumer[] = [];
   const selectConsumer = createConsumerSelector(type, redelivery.keyRetentionMs, faults);
@@ -25,7 +26,7 @@ export function createNonReliableSubscription(
     publish(entry) {
       const consumer = selectConsumer(entry.message.routingKey ?? entry.message.producerName, consumers);
       if (consumer !== undefined && consumer !== "unmatched") {
-        const capacity = capacities.get(consumer) ?? monitorReads(consumer, timers);
+        const capacity = capacities.get(consumer) ?? monitorReads(consumer, timers, onOverflow);
         capacities.set(consumer, capacity);
         if (consumer.offer(entry, capacity())) {
           onConsumed(entry);

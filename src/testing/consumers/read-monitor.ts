@@ -1,5 +1,6 @@
 import type { Timers } from "../lib/timers.ts";
 import type { Consumer } from "./consumer.ts";
+import type { LogEntry } from "./stored-message.ts";
 
 /**
  * Number of non-reliable messages that may be queued for a consumer. Real brokers buffer 4 messages before the stream
@@ -19,7 +20,7 @@ const checkIntervalMs = 20;
  * Monitors whether a consumer is reading its stream. The returned function reports the consumer's current queue
  * capacity.
  */
-export function monitorReads(consumer: Consumer, timers: Timers): () => number {
+export function monitorReads(consumer: Consumer, timers: Timers, onOverflow: (entry: LogEntry) => void): () => number {
   let stoppedAtCount: number | undefined;
   let isChecking = false;
 
@@ -29,7 +30,7 @@ export function monitorReads(consumer: Consumer, timers: Timers): () => number {
       timers.schedule(checkIntervalMs, () => check(count, remaining - 1));
     } else if (remaining === 0 && consumer.readCount() === count) {
       stoppedAtCount = count;
-      consumer.truncateQueue(capacity.stopped);
+      consumer.truncateQueue(capacity.stopped).forEach(onOverflow);
     }
   }
 

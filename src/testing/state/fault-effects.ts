@@ -9,6 +9,8 @@ export interface ClusterObserver {
    * non-reliable topic, it was passed to a consumer.
    */
   onConsumed(topic: string, subscription: string, entry: LogEntry): void;
+  /** Called when a non-reliable message is dropped from the queue of a consumer that does not keep up. */
+  onOverflow(subscription: string, entry: LogEntry): void;
 }
 
 /** Messages that the brokers will not deliver to a subscription. */

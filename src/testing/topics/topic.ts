@@ -165,7 +165,7 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
             onLoss: (bug, from, to) => reportLoss(bug, name, from, to),
             onConsumed,
           })
-        : createNonReliableSubscription(name, type, dispatch, onConsumed);
+        : createNonReliableSubscription(name, type, dispatch, onConsumed, (entry) => observer?.onOverflow(name, entry));
       subscriptions.set(name, subscription);
       return subscription;
     },

@@ -10,8 +10,6 @@ type Define<Values extends readonly unknown[] = []> = (
 interface Scenario extends Define {
   /** Like `test.each`. The script receives the simulation, followed by the case. A case that is an array is spread. */
   each<const Case>(cases: readonly Case[]): Define<[Case] extends [readonly unknown[]] ? [...Case] : [Case]>;
-  /** Like `test.fails`, for a scenario that a known bug breaks. The test fails once the bug is fixed. */
-  fails: Define;
 }
 
 const define: Define = (title, script, options) => test(title, () => simulate(script, options));
@@ -21,7 +19,5 @@ const each: Scenario["each"] = (cases) => (title, script, options) => {
   test.each(rows)(title, (...values) => simulate((sim) => script(sim, ...(values as never)), options));
 };
 
-const fails: Define = (title, script, options) => test.fails(title, () => simulate(script, options));
-
 /** Defines a test that runs in its own simulation. */
-export const scenario: Scenario = Object.assign(define, { each, fails });
+export const scenario: Scenario = Object.assign(define, { each });

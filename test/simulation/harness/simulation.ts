@@ -31,6 +31,8 @@ export interface SimulatedCluster extends SuspendableBroker {
   readonly losses: readonly (MessageLoss & { readonly at: number })[];
   /** Each time that a subscription was done with a message: see `ClusterObserver.onConsumed`. */
   readonly consumed: readonly ConsumedMessage[];
+  /** See `ClusterObserver.onOverflow`. */
+  readonly overflowed: readonly ConsumedMessage[];
   stalls(): BugStall[];
   /** Sets how long a moving topic rejects messages before its broker unloads it. */
   setDrainMs(ms: number): void;
@@ -73,13 +75,16 @@ export class Simulation {
     const { startObservedBroker } = new Process(this.#programs.broker, this.#environment()).modules;
     const losses: (MessageLoss & { at: number })[] = [];
     const consumed: ConsumedMessage[] = [];
+    const overflowed: ConsumedMessage[] = [];
     const { broker, stalls, setDrainMs } = await startObservedBroker(options, {
+      onOverflow: (subscription, { message: { payload } }) =>
+        overflowed.push({ subscription, payload, at: this.now() }),
       onLoss: (loss) => losses.push({ ...loss, at: this.now() }),
       onConsumed: (_, subscription, { message: { payload } }) =>
         consumed.push({ subscription, payload, at: this.now() }),
     });
     this.#addresses = broker;
-    return { ...broker, losses, consumed, stalls, setDrainMs };
+    return { ...broker, losses, consumed, overflowed, stalls, setDrainMs };
   }
 
   /** Starts an application process. */

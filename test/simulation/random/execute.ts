@@ -159,6 +159,9 @@ function recordBrokerState(stage: Stage): void {
   for (const { subscription, payload, at } of cluster.consumed.toReversed()) {
     history.consumedAt.set(`${subscription} ${idIn(payload)}`, at);
   }
+  for (const { subscription, payload } of cluster.overflowed) {
+    history.overflowed.add(`${subscription} ${idIn(payload)}`);
+  }
   for (const { payload, attributes } of cluster.messages(deadLetterTopic)) {
     history.deadLetters.push({ id: idIn(payload), subscription: attributes["x-original-subscription"] ?? "" });
   }

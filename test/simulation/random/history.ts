@@ -24,6 +24,8 @@ export interface History {
    * topic, when it passed the message to a consumer.
    */
   readonly consumedAt: Map<string, number>;
+  /** The `SUBSCRIPTION ID` of each non-reliable message that the broker dropped from a consumer's queue. */
+  readonly overflowed: Set<string>;
   readonly losses: LossRecord[];
   readonly bugStalls: StallRecord[];
   /** The periods during which a partition was being added. */

@@ -84,6 +84,7 @@ export class Stage {
       scriptStored: [],
       scriptReceipts: new Set(),
       consumedAt: new Map(),
+      overflowed: new Set(),
       losses: [],
       bugStalls: [],
       growths: [],

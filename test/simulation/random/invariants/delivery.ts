@@ -86,6 +86,9 @@ function excuseLoss(analysis: Analysis, service: ServiceHistory, send: Send): Ex
   if (hasExpired(analysis, service, send)) {
     return "expired messages are skipped";
   }
+  if (service.spec.link !== "lan" && history.overflowed.has(`${service.subscription} ${send.id}`)) {
+    return "non-reliable topics drop what a slow link cannot carry";
+  }
   if (scenario.topic.dispatch === "non-reliable") {
     return mayBeDropped(analysis, service, send)
       ? "non-reliable topics deliver only to connected consumers"
