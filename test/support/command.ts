@@ -4,6 +4,10 @@ import { fileURLToPath } from "node:url";
 // Runs the built CLI. The tests start it hundreds of times, and starting from source takes twice as long.
 const main = fileURLToPath(new URL("../../dist/src/cli/main.js", import.meta.url));
 
+/** On a busy machine, a healthy broker responds late enough for this notice. It has its own unit tests. */
+export const lateBrokerNotice: RegExp =
+  /^danube: no broker is responding: (\S+ has not responded; )+retrying.*\n(danube: connected to \S+\n)?/gm;
+
 export interface CommandResult {
   /** The exit code, or the signal that ended it. */
   code: number | NodeJS.Signals | null;
@@ -48,7 +52,9 @@ function startProgram(
   child.stdin.on("error", () => {});
   const ended = new Promise<CommandResult>((resolve, reject) => {
     child.once("error", reject);
-    child.once("close", (code, signal) => resolve({ code: code ?? signal, ...output }));
+    child.once("close", (code, signal) =>
+      resolve({ code: code ?? signal, stdout: output.stdout, stderr: output.stderr.replace(lateBrokerNotice, "") }),
+    );
   });
   return { child, ended };
 }

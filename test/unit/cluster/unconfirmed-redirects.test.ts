@@ -47,7 +47,10 @@ describe("if the target owns a topic with a longer name", () => {
   test.each<[string, Record<string, FakeBroker>]>([
     ["is down", {}],
     ["hangs", { [b]: { lookup: () => new Promise(() => {}) } }],
-    ["resumes after a hang", { [b]: { lookup: vi.fn(live.lookup).mockReturnValueOnce(after(2_000, redirectTo(c))) } }],
+    [
+      "resumes after a hang",
+      { [b]: { lookup: vi.fn(live.lookup).mockImplementationOnce(() => after(2_000, redirectTo(c))) } },
+    ],
   ])("the lookup fails like one of a lost broker while another broker %s", async (_, other) => {
     const { failure, warnings } = lookupAmong({ [a]: live, [c]: live, ...other });
     const reason = await failure();

@@ -5,6 +5,7 @@ import { zstdCompressSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { produce } from "../../../../src/cli/produce.ts";
 import { type EmbeddedBroker, startBroker } from "../../../../src/entries/testing.ts";
+import { lateBrokerNotice } from "../../../support/command.ts";
 
 // Publishes files in the formats that common editors and export tools write, and checks the resulting messages.
 
@@ -46,7 +47,7 @@ async function send(name: string, content: string | Uint8Array, ...args: string[
       code,
       payloads: messages.map(({ payload }) => Buffer.from(payload).toString("latin1")),
       keys: messages.map(({ key }) => key),
-      stderr: errorSpy.mock.calls.join("\n"),
+      stderr: `${errorSpy.mock.calls.join("\n")}\n`.replace(lateBrokerNotice, "").slice(0, -1),
     };
   } finally {
     errorSpy.mockRestore();
