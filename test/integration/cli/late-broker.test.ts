@@ -6,7 +6,10 @@ test("the CLI prints a notice while the broker is late, which other tests do not
   timeout: 60_000,
 }, async () => {
   const { broker } = await createFixture();
-  broker.fault({ rpc: "TopicPartitions", delayMs: 6_000 });
+  await broker.createTopic("/default/t");
+  for (const rpc of ["TopicPartitions", "TopicLookup"] as const) {
+    broker.fault({ rpc, delayMs: 6_000 });
+  }
   const { child, ended } = start(["produce", "/default/t", "-r", "--quiet"], { DANUBE_URL: broker.adminUrl });
   let printed = "";
   child.stderr.on("data", (text) => (printed += text));
