@@ -12,7 +12,8 @@ import type { Producers } from "../producer/create-producer.ts";
 import { createWithIntent } from "../producer/setup/intents.ts";
 import { prefetchOwners } from "../producer/setup/prefetch.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
-import { isBlocked, type Outage, type PartitionConsumer } from "./partition/interfaces.ts";
+import type { Outage } from "./outage.ts";
+import { isBlocked, type PartitionConsumer } from "./partition/interfaces.ts";
 import { setStartPosition, startAtBeginning } from "./provisioning/start-position.ts";
 import type { TemporarySubscription } from "./provisioning/temporary-subscription.ts";
 

@@ -10,7 +10,7 @@ import type { RegisteredSchema } from "../../registry/schemas.ts";
 import { isSameDefinition } from "../../schema/definitions.ts";
 import type { PayloadDecoder, Schema } from "../../schema/schema.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
-import type { Outage } from "../partition/interfaces.ts";
+import type { Outage } from "../outage.ts";
 
 type Decode = (bytes: Uint8Array) => unknown;
 

@@ -1,6 +1,6 @@
 import { type StallReport, sampleIntervalMs, stalledAfterMs } from "../../cluster/health/stall-monitor.ts";
 import { now } from "../../lib/time.ts";
-import type { Outage } from "../partition/interfaces.ts";
+import type { Outage } from "../outage.ts";
 
 /** The outages of a subscription, by partition name. */
 export type Outages = ReadonlyMap<string, Outage>;

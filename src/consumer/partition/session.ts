@@ -9,6 +9,7 @@ import { CallFailure } from "../../transport/call-failure.ts";
 import { compact, type DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { Delivery } from "../delivery.ts";
 import { classifyConsumerError } from "../errors.ts";
+import type { Outage } from "../outage.ts";
 import type { SubscribedPartition } from "../subscription.ts";
 import {
   type ConsumerRef,
@@ -18,15 +19,7 @@ import {
   type StreamEnd,
   streamEndDelayMs,
 } from "./consumer-stream.ts";
-import type {
-  AttachCalls,
-  Driver,
-  Outage,
-  PartitionConsumer,
-  PartitionOptions,
-  SessionView,
-  Suspicion,
-} from "./interfaces.ts";
+import type { AttachCalls, Driver, PartitionConsumer, PartitionOptions, SessionView, Suspicion } from "./interfaces.ts";
 import { releaseMessages } from "./release-messages.ts";
 import { createMessageState } from "./session-messages.ts";
 import { bufferUntilStable, type StreamContention, standBy } from "./standby.ts";
