@@ -100,8 +100,8 @@ describe("json with a schema", () => {
     }
   });
 
-  test("prepare() rejects with a TypeError if the schema has a duplicate $id", async () => {
-    const duplicateIds = { $id: "http://x/a", $defs: { b: { $id: "http://x/a" } } };
+  test("prepare() rejects with a TypeError if a reference points to a duplicate $id", async () => {
+    const duplicateIds = { $id: "http://x/a", items: { $ref: "http://x/a" }, $defs: { b: { $id: "http://x/a" } } };
     expect(await rejection(prepared({ schema: duplicateIds }))).toBeInstanceOf(TypeError);
   });
 
