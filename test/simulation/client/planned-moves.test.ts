@@ -107,6 +107,19 @@ scenario.each([
   expect(Math.round((sim.now() - startedAt) / rttMs)).toBe(roundTrips);
 });
 
+scenario("a producer per job on a partitioned topic takes at most five round trips", async (sim) => {
+  await (await sim.startCluster({ brokers: 3 })).createTopic(topic, { partitions: 3 });
+  await sim.sleep(5_000);
+  const danube = sim.spawn({ rttMs }).connect();
+  const runJob = async () => (await danube.createProducer({ topic, dispatch: "reliable" })).send("order");
+  await runJob();
+  for (let job = 0; job < 6; job++) {
+    const startedAt = sim.now();
+    await runJob();
+    expect(Math.round((sim.now() - startedAt) / rttMs)).toBeLessThanOrEqual(5);
+  }
+});
+
 scenario("a lost producer does not trust an owner that another producer has cached", async (sim) => {
   const { cluster, danube, move, expectOneOwner } = await start(sim);
   const [idle, busy] = [await danube.createProducer({ topic }), await danube.createProducer({ topic })];
