@@ -182,9 +182,11 @@ export function defaultOf({ defaults }: AvroType, field: avsc.types.Field): unkn
  */
 export function resolveAliases(type: avsc.types.RecordType, json: Record<string, unknown>): Record<string, unknown> {
   let resolved = json;
-  for (const { name, aliases } of type.fields) {
+  for (const { name, aliases, type: fieldType } of type.fields) {
     for (const alias of aliases) {
-      if (Object.hasOwn(resolved, alias) && !Object.hasOwn(resolved, name) && !type.field(alias)) {
+      // If the field is no longer nullable, its default replaces null.
+      const hasValue = Object.hasOwn(resolved, alias) && (json[alias] !== null || fieldType.isValid(null));
+      if (hasValue && !Object.hasOwn(resolved, name) && !type.field(alias)) {
         resolved = { ...resolved, [name]: json[alias] };
       }
     }

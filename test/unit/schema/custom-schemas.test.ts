@@ -113,6 +113,15 @@ test.each([
   expect(reader.decode?.(new TextEncoder().encode(JSON.stringify({ event: written })))).toEqual({ event: read });
 });
 
+test.each([
+  { type: "string", comment: "none" },
+  { type: ["string", "null"], comment: null },
+])("a renamed field of type $type reads null as $comment", async ({ type, comment }) => {
+  const writer = record("plain-json", { name: "note", type: ["null", "string"] });
+  const reader = record("plain-json", { name: "comment", aliases: ["note"], type, default: "none" });
+  expect((await deliver(writer, reader, { note: null })).payload).toEqual({ comment });
+});
+
 /** As in big.js, the prototype is an object literal. */
 const amountMethods = {
   toJSON(this: { cents: number }) {
