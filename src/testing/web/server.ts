@@ -45,8 +45,9 @@ export async function startWebServer({ host, port = 0, origins, tls, route }: We
   return {
     port: (server.address() as AddressInfo).port,
     stop() {
-      server.close();
+      // In this order, because older versions of Deno leave the connections of a closed server open.
       server.closeAllConnections();
+      server.close();
     },
   };
 }
