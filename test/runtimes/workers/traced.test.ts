@@ -8,8 +8,9 @@ import { runOn, runtimes } from "../../../scripts/runtimes.ts";
 // Nuxt, Next.js and Vercel deploy only the files that Node would load. The server may then run on another runtime.
 
 const { name, exports } = JSON.parse(readFileSync("package.json", "utf8"));
+// Only workerd can load the edge entry points.
 const specifiers = Object.keys(exports)
-  .filter((path) => path !== "./package.json")
+  .filter((path) => path !== "./package.json" && !path.startsWith("./edge"))
   .map((path) => name + path.slice(1));
 
 test.each([
@@ -24,7 +25,6 @@ test.each([
     metafile: true,
     format: "esm",
     platform: "node",
-    external: ["cloudflare:*"],
   });
   const folder = mkdtempSync(join(tmpdir(), "danube-traced-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
