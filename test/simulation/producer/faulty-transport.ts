@@ -27,6 +27,8 @@ export class FaultyTransport {
   readonly peaks = { sendsPerTopic: 0, sendsPerKey: 0, creationsPerTopic: 0 };
   /** Number of SendMessage calls that were already aborted when they were made. */
   abortedSends = 0;
+  /** When a fault last claimed that the call had created the topic. */
+  claimedCreationAt: number = Number.NEGATIVE_INFINITY;
   /** The transports that the client has not closed. */
   readonly open: Set<object> = new Set();
   readonly #sim: Simulation;
@@ -85,6 +87,9 @@ export class FaultyTransport {
     }
     if (!failure) {
       return new Promise(() => {});
+    }
+    if (failure.message.includes("metadata was created")) {
+      this.claimedCreationAt = this.#sim.now();
     }
     throw new this.#app.modules.CallFailure(failure.kind, failure.message, failure);
   }

@@ -29,6 +29,8 @@ const sendTimeoutMs = 300;
 const maxMessageBytes = 900;
 /** Timeouts that are close together fire in one batch. */
 const slackMs = 25;
+/** A producer that seems to have recreated its topic takes it for deleted, and holds its messages while it restores it. */
+const restoreMs = 2_500;
 
 /**
  * Operations on a producer whose calls fail at random. Each operation checks what it can observe. A check that fails in
@@ -160,6 +162,9 @@ export class Trial {
   async recover(): Promise<void> {
     this.transport.faults.rate = 0;
     await this.#sim.sleep(100);
+    if (this.#sim.now() < this.transport.claimedCreationAt + restoreMs) {
+      await this.#sim.sleep(restoreMs);
+    }
     // A failover hold can keep `ready()` callers waiting, and `flush()` does not cover their later messages.
     await this.#sim.until(() => this.waiting === 0, sendTimeoutMs);
     await this.#producer.flush();
