@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { createLatencyHistogram } from "../../../src/cli/bench/latency-histogram.ts";
 import { formatTextReport } from "../../../src/cli/bench/report.ts";
 import { type ArrivalTracker, measureLatency } from "../../../src/cli/bench/workloads.ts";
@@ -29,23 +29,27 @@ test("reports latency percentiles with an error of at most 0.5%", () => {
 });
 
 test("includes a broker stall in the latency of every message scheduled during the stall", async () => {
-  // No send completes for the first 300 ms. After that, sends complete immediately.
-  const responses = new Promise<void>((resolve) => setTimeout(resolve, 300));
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  // The first send starts a stall of 298 ms, which puts no latency on a bucket boundary. Later sends complete at once.
+  let responses: Promise<void> | undefined;
   const arrivals: ArrivalTracker = { waitFor: async () => {}, onMessage: () => {}, ended: new Promise(() => {}) };
   const send = async (payload: Uint8Array) => {
     const number = Buffer.from(payload).readUInt32BE();
+    responses ??= new Promise((resolve) => setTimeout(resolve, 298));
     await responses;
     arrivals.onMessage(number);
   };
   const producer = { send } as unknown as Producer;
   const load = { producer, size: 10, durationMs: 600, signal: new AbortController().signal };
-  const { acknowledged, received, planned, failed } = await measureLatency(load, 200, arrivals);
+  const measuring = measureLatency(load, 200, arrivals);
+  await vi.advanceTimersByTimeAsync(1_000);
+  const { acknowledged, received, planned, failed } = await measuring;
   expect([acknowledged.count, received.count, planned, failed]).toEqual([120, 120, 120, 0]);
   // 60 messages were due during the stall, and a third of them waited over 200 ms. A loop that awaits each send
   // would have recorded only one.
   for (const latencies of [acknowledged, received]) {
-    const [, , late = 0] = latencies.bucketCounts([100, 200, 10_000]);
-    expect(late).toBeGreaterThan(10);
+    expect(latencies.bucketCounts([100, 200, 10_000])).toEqual([80, 20, 20]);
   }
 });
 
