@@ -2,6 +2,7 @@ import process from "node:process";
 import type { Reporter, TestModule, Vitest } from "vitest/node";
 
 const slowestCount = 10;
+const maxMessageLength = 300;
 
 interface Counts {
   passed: number;
@@ -9,9 +10,9 @@ interface Counts {
 }
 
 /**
- * Prints a line for each project when it finishes, and the slowest files and `N passed, N failed` at the end.
- * Skipped tests, errors outside
- * of tests and an empty run all count as failures, except for tests that a title or line filter excludes.
+ * Prints a line for each project when it finishes, and at the end the slowest files, the failures and
+ * `N passed, N failed`. Skipped tests, errors outside of tests and an empty run all count as failures, except for tests
+ * that a title or line filter excludes.
  */
 export function summaryReporter(): Reporter {
   const projects = new Map<string, { remaining: number; finished: TestModule[] }>();
@@ -61,6 +62,7 @@ export function summaryReporter(): Reporter {
         process.exitCode = 1;
       }
       printSlowest(modules);
+      printFailures(modules);
       console.log(`${counts.passed} passed, ${failed} failed`);
     },
   };
@@ -72,6 +74,24 @@ function printSlowest(modules: readonly TestModule[]): void {
     console.log("slowest files:");
     for (const module of modules.toSorted((a, b) => secondsOf(b) - secondsOf(a)).slice(0, slowestCount)) {
       console.log(`${String(secondsOf(module)).padStart(5)} s  ${module.relativeModuleId} (${module.project.name})`);
+    }
+  }
+}
+
+/** Repeats each failure briefly, so that the end of a truncated log names all of them. */
+function printFailures(modules: readonly TestModule[]): void {
+  for (const module of modules) {
+    const print = (name: string, [error]: readonly { message: string }[] = []) => {
+      if (error) {
+        console.log(`FAIL ${module.relativeModuleId} (${module.project.name}) > ${name}`);
+        console.log(`     ${String(error.message).replace(/\s+/g, " ").slice(0, maxMessageLength)}`);
+      }
+    };
+    for (const suite of [module, ...module.children.allSuites()]) {
+      print("import or hook", suite.errors());
+    }
+    for (const test of module.children.allTests("failed")) {
+      print(test.fullName, test.result().errors);
     }
   }
 }
