@@ -22,7 +22,7 @@ let claim: Promise<Claim> | undefined;
 let refCount = 0;
 
 /** Returns the next port in this process's part of the range. The port may already be in use. */
-export async function nextPort(): Promise<number> {
+async function nextPort(): Promise<number> {
   claim ??= claimPortBlock();
   return (await claim).next();
 }
@@ -47,7 +47,8 @@ export function retainPorts(): () => Promise<void> {
   };
 }
 
-async function claimPortBlock(): Promise<Claim> {
+/** Claims an unclaimed part of the range. If there is none, the ports are random. */
+export async function claimPortBlock(): Promise<Claim> {
   const { first, parts, partSize } = range;
   const firstBlock = randomBelow(parts);
   for (let i = 0; i < parts; i++) {

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import type { ConnectOptions, Danube, DanubeError, DanubeEvent, TlsOptions, TlsSource } from "@danube-messaging/client";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { afterEach, describe, expect, test } from "vitest";
+import { freePort } from "../../support/external-programs.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 import { connect } from "./connect.ts";
 
@@ -21,10 +22,11 @@ afterEach(async () => {
 
 type ServerTls = { cert: string; key: string; ca?: string };
 
-async function serve(tls: ServerTls, port = 0): Promise<EmbeddedBroker & { port: number }> {
+async function serve(tls: ServerTls, previousPort?: number): Promise<EmbeddedBroker & { port: number }> {
+  const port = previousPort ?? (await freePort());
   const broker = await startBroker({ tls, port });
   closing.push(() => broker.close());
-  return { ...broker, port: Number(new URL(broker.urls[0] as string).port) };
+  return { ...broker, port };
 }
 
 /** Creates a client that records its warning codes. */

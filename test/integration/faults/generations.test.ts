@@ -1,21 +1,13 @@
 import { type DanubeEvent, int64, reliable, text } from "@danube-messaging/client";
-import {
-  type AcceptedMessage,
-  type BrokerOptions,
-  type EmbeddedBroker,
-  startBroker,
-} from "@danube-messaging/client/testing";
+import { type AcceptedMessage, type BrokerOptions, startBroker } from "@danube-messaging/client/testing";
 import { describe, expect, test } from "vitest";
+import { freePort } from "../../support/external-programs.ts";
 import { connect } from "./connect.ts";
 
 // Compatibility with older broker versions, including upgrades and downgrades while a client is running.
 
 const topic = "/default/generations";
 const fastBackoff = { backoff: () => 20 };
-
-function portOf(broker: EmbeddedBroker): number {
-  return Number(new URL(broker.urls[0] as string).port);
-}
 
 async function code(promise: Promise<unknown>): Promise<unknown> {
   return promise.then(
@@ -55,8 +47,8 @@ describe("protocol version detection", () => {
     "keeps publishing to a %s topic across broker upgrades and downgrades",
     async (dispatch) => {
       const generations = ["0.4", "0.5", "0.6", "0.7", "0.15", "0.5", "0.15", "0.4"] as const;
-      let broker = await startBroker({ generation: generations[0], loadMs: 10 });
-      const port = portOf(broker);
+      const port = await freePort();
+      let broker = await startBroker({ generation: generations[0], port, loadMs: 10 });
       const events: DanubeEvent[] = [];
       const danube = connect({ brokers: broker.urls, ...fastBackoff, onEvent: (event) => events.push(event) });
       try {
@@ -94,8 +86,8 @@ describe("protocol version detection", () => {
 
   test("keeps authenticating with a token across broker upgrades and downgrades", async () => {
     for (const token of ["a-token", () => "a-token"]) {
-      let broker = await startBroker({ generation: "0.7", tokens: ["a-token"], loadMs: 10 });
-      const port = portOf(broker);
+      const port = await freePort();
+      let broker = await startBroker({ generation: "0.7", tokens: ["a-token"], port, loadMs: 10 });
       const danube = connect({ brokers: broker.urls, token, ...fastBackoff });
       try {
         const { send } = await danube.createProducer({ topic });
@@ -114,8 +106,8 @@ describe("protocol version detection", () => {
   });
 
   test("no longer rejects a schema version as UNSUPPORTED after a broker upgrade", async () => {
-    let broker = await startBroker({ generation: "0.4", loadMs: 10 });
-    const port = portOf(broker);
+    const port = await freePort();
+    let broker = await startBroker({ generation: "0.4", port, loadMs: 10 });
     const danube = connect({ brokers: broker.urls, ...fastBackoff });
     try {
       await danube.createProducer({ topic: "/default/first" });
@@ -171,12 +163,12 @@ describe("API keys", () => {
   });
 
   test("requests a new token when a restarted broker rejects the old token", async () => {
-    let broker = await startBroker(withKey);
+    const port = await freePort();
+    let broker = await startBroker({ ...withKey, port });
     const danube = connect({ brokers: broker.urls, apiKey: "the key", ...fastBackoff });
     try {
       const { send } = await danube.createProducer({ topic });
       await send("before");
-      const port = portOf(broker);
       await broker.close();
       broker = await startBroker({ ...withKey, port });
       await send("after");
@@ -198,13 +190,11 @@ describe("API keys", () => {
   });
 
   test("retries the API key exchange until the broker is available", async () => {
-    let broker = await startBroker(withKey);
-    const port = portOf(broker);
-    await broker.close();
+    const port = await freePort();
     const danube = connect({ brokers: `http://127.0.0.1:${port}`, apiKey: "the key", ...fastBackoff });
     const creating = danube.createProducer({ topic });
     await new Promise((resolve) => setTimeout(resolve, 100));
-    broker = await startBroker({ ...withKey, port });
+    const broker = await startBroker({ ...withKey, port });
     try {
       const { send } = await creating;
       await send("x");
