@@ -4,7 +4,6 @@ import {
   type DispatchStrategy,
   TopicLookupResponse_LookupType as LookupType,
   type ProducerRequest,
-  type TopicLookupRequest,
   type TopicLookupResponse,
   type TopicPartitionsResponse,
 } from "../../../../gen/danube/danube_api_pb.ts";
@@ -133,16 +132,13 @@ export const createRows: ErrorRow[] = [
     async provoke(context) {
       const topic = context.topic();
       await context.other().createProducer({ topic, partitions: 2 });
-      // The client queries this exact name twice before creating the topic. Hide the partitions from both queries.
-      let lookupCount = 0;
-      const count = changed<TopicLookupRequest>(
-        "TopicPartitions",
-        (request) => (lookupCount += request.topic === topic ? 1 : 0),
-      );
+      // Hide the partitions until the client tries to create the topic. The number of queries before that can vary.
+      let isHidden = true;
+      const reveal = changed("CreateProducer", () => (isHidden = false));
       const noPartitions = tamperResponse<TopicPartitionsResponse>("TopicPartitions", (response) => {
-        response.partitions = lookupCount <= 2 ? [] : response.partitions;
+        response.partitions = isHidden ? [] : response.partitions;
       });
-      return creating(context.connect([{ ...count, ...noPartitions }]).createProducer({ topic }));
+      return creating(context.connect([noPartitions, reveal]).createProducer({ topic }));
     },
   },
   {
