@@ -79,10 +79,12 @@ test("opens a connection per subscription if the proxy allows only one concurren
   expect([eventsOfType("attached"), eventsOfType("disconnected")]).toEqual([4, 1]);
 });
 
-test("queues 10,000 concurrent sends on one connection without retries or duplicates", async () => {
+test("queues 10,000 concurrent sends on one connection without retries or duplicates", {
+  timeout: 300_000,
+}, async () => {
   proxy = await limitStreams(broker.urls[0] as string, 100);
-  // Long enough for a slow machine.
-  start(proxy.url, { attemptTimeoutMs: 60_000 });
+  // The node transport needs about 10 s of CPU time for this, and shares the machine with other test files.
+  start(proxy.url, { attemptTimeoutMs: 300_000, sendTimeoutMs: 300_000 });
   const { send } = await danube.createProducer({ topic, order: "none", maxInFlight: 10_000 });
   await Promise.all(Array.from({ length: 10_000 }, () => send("order")));
   expect(broker.messages(topic)).toHaveLength(10_000);
