@@ -58,7 +58,7 @@ export interface Suite {
 const cores = Math.min(availableParallelism(), 6);
 
 /** How many test files of each stage run at a time. Most tests spend more time waiting than computing. */
-export const workersByStage: readonly number[] = [3 * cores, cores + 1, 1, 4 * cores];
+export const workersByStage: readonly number[] = [3 * cores, cores + 1, 1, 4 * cores, cores];
 
 const onEachRuntime = (run: Parameters = {}, rest: Omit<Run, "run"> = {}): Run[] =>
   runtimes.map((runtime) => ({ run: { runtime, ...run }, ...rest }));
@@ -252,7 +252,8 @@ export const suites: Readonly<Record<string, Suite>> = {
     ],
   },
   errors: {
-    stage: 3,
+    // Each file needs a whole core, because its concurrent calls have short timeouts.
+    stage: 4,
     executesOnRuntime: true,
     test: { include: ["test/contract/errors/*.test.ts"], maxConcurrency: 16 },
     runs: [...onNodeByDefault(), { run: { runtime: "node", transport: "node" } }],
