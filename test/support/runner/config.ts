@@ -31,15 +31,19 @@ function projectOf({
   exclude,
 }: SelectedRun): TestProjectInlineConfiguration {
   const runtime = (suite.executesOnRuntime && run.runtime) || "node";
+  const needsHttp2Node = suite.executesOnRuntime && runtime === "node" && run.transport === "node";
   return {
     // Node and Bun get the built package from npm. Deno gets the sources from JSR. Projects without Vite options of
     // their own share one server, which transforms each module only once.
     ...(runtime === "deno" && { resolve: { alias: packageAlias(true) } }),
     test: {
       name,
-      pool: runtime === "node" ? "forks" : runtimePool(runtime),
+      pool: runtime === "node" && !needsHttp2Node ? "forks" : runtimePool(runtime),
       provide: { run },
-      globalSetup: suite.buildsOnDemand ? [] : ["test/support/runner/build.ts"],
+      globalSetup: [
+        ...(suite.buildsOnDemand ? [] : ["test/support/runner/build.ts"]),
+        ...(needsHttp2Node ? ["test/support/runner/http2-node.ts"] : []),
+      ],
       // The runtime itself loads the built package, as it does for users.
       server: { deps: { external: [/\/dist\/src\//] } },
       sequence: { groupOrder: stage + 1 },

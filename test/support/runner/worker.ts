@@ -1,4 +1,4 @@
-// The entry point of a vitest worker on Deno or Bun. Its argument is the port on which pool.ts listens.
+// The entry point of a vitest worker that pool.ts starts. Its argument is the port on which the pool listens.
 import { EventEmitter } from "node:events";
 import { connect } from "node:net";
 import process from "node:process";
