@@ -169,6 +169,12 @@ export const suites: Readonly<Record<string, Suite>> = {
     test: { include: ["test/simulation/lifetime/*.test.ts"], isolate: false, execArgv: largeYoungGeneration },
     runs: singleRun,
   },
+  promises: {
+    stage: 0,
+    buildsOnDemand: true,
+    test: { include: ["test/promises/**/*.test.ts"], isolate: false, execArgv: largeYoungGeneration },
+    runs: quickAndSlowRuns("test/promises"),
+  },
   load: { stage: 0, test: { include: ["test/stress/load/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
   released: { stage: 0, test: { include: ["test/released/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
   cli: { stage: 0, test: { include: ["test/integration/cli/**/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
