@@ -174,7 +174,7 @@ export interface WebOptions {
  * The following bugs are enabled only if they are listed explicitly:
  *
  * - `"key-shared-name-expires"` (0.17 and earlier): a key-shared consumer that was disconnected for 3 s receives no
- *   more messages under the same name.
+ *   more messages of a reliable topic under the same name.
  * - `"key-shared-loses-messages"` (0.18 and earlier): the unacknowledged messages of a disconnected key-shared consumer
  *   are not redelivered to other consumers.
  * - `"cold-reads-give-up"` (0.17 or later): the first admin API read at an offset returns nothing, unless that offset
@@ -203,6 +203,8 @@ export interface WebOptions {
  *   loaded. On a new topic with the same name, those subscriptions skip messages up to their old cursors.
  * - `"unload-skips-similar-names"`: unloading a broker reports success for a topic, but leaves it in place, if an
  *   earlier broker has a topic whose name contains its name.
+ * - `"key-shared-keeps-departed-consumers"`: on a non-reliable topic, a key-shared consumer that has disconnected keeps
+ *   its keys, and their messages are dropped.
  */
 export type BrokerFault =
   | "unread-stream-blocks-topic"
@@ -233,7 +235,8 @@ export type BrokerFault =
   | "early-producer-opens-second-log"
   | "log-query-opens-stale-log"
   | "deleted-topic-keeps-cursors"
-  | "unload-skips-similar-names";
+  | "unload-skips-similar-names"
+  | "key-shared-keeps-departed-consumers";
 
 /**
  * Name of a broker RPC. In Danube 0.6 or later, `"GetSchema"` is the schema registry RPC. In earlier versions, it is

@@ -14,12 +14,13 @@ export function createConsumerSelector(
   type: SubscriptionType,
   keyRetentionMs: number,
   faults: ReadonlySet<BrokerFault>,
+  isReliable = true,
 ): ConsumerSelector {
   switch (type) {
     case SubscriptionType.Shared:
       return createRoundRobinSelector(!faults.has("unread-stream-blocks-topic"));
     case SubscriptionType.KeyShared:
-      return createKeySharedSelector(keyRetentionMs, faults.has("key-shared-name-expires"));
+      return createKeySharedSelector(keyRetentionMs, isReliable && faults.has("key-shared-name-expires"));
     case SubscriptionType.Failover:
       return faults.has("standby-never-takes-over") ? selectFirst : createFailoverSelector();
     default:

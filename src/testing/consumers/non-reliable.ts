@@ -16,7 +16,10 @@ export function createNonReliableSubscription(
   onOverflow: (entry: LogEntry) => void,
 ): Subscription {
   const consumers: Consumer[] = [];
-  const selectConsumer = createConsumerSelector(type, redelivery.keyRetentionMs, faults);
+  const keyRetentionMs = faults.has("key-shared-keeps-departed-consumers")
+    ? Number.POSITIVE_INFINITY
+    : redelivery.keyRetentionMs;
+  const selectConsumer = createConsumerSelector(type, keyRetentionMs, faults, false);
   const capacities = new Map<Consumer, () => number>();
   const noop = () => Promise.resolve();
   return {

@@ -37,6 +37,7 @@ export const faultRanges: Readonly<Record<BrokerFault, VersionRange>> = {
   "log-query-opens-stale-log": { from: "0.17" },
   "deleted-topic-keeps-cursors": {},
   "unload-skips-similar-names": {},
+  "key-shared-keeps-departed-consumers": {},
 };
 
 /** Bugs that are part of the protocol, and are therefore enabled by the `generation` option. */
@@ -64,6 +65,7 @@ const optInFaults: readonly BrokerFault[] = [
   "log-query-opens-stale-log",
   "deleted-topic-keeps-cursors",
   "unload-skips-similar-names",
+  "key-shared-keeps-departed-consumers",
 ];
 
 const faultNames = Object.keys(faultRanges) as readonly BrokerFault[];
