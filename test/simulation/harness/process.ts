@@ -118,10 +118,15 @@ export class Application extends Process<ClientModules> {
       ...options,
       brokers: options.brokers ?? this.#addresses().urls,
       onEvent: (event) => {
-        this.events.push({ ...event, at: this.loop.clock.now });
+        this.record(event);
         return options.onEvent?.(event);
       },
     });
+  }
+
+  /** The `onEvent` option for a client that {@link connect} does not create. */
+  record(event: DanubeEvent): void {
+    this.events.push({ ...event, at: this.loop.clock.now });
   }
 
   connectAdmin(options: Partial<AdminOptions> = {}): Admin {

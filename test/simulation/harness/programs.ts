@@ -3,6 +3,7 @@ import type * as net from "node:net";
 import { fileURLToPath } from "node:url";
 import { compileFunction } from "node:vm";
 import { build, type Plugin } from "esbuild";
+import type * as nest from "../../../packages/nestjs/src/index.ts";
 import type * as admin from "../../../src/entries/admin.ts";
 import type * as avro from "../../../src/entries/avro.ts";
 import type * as main from "../../../src/entries/main.ts";
@@ -16,6 +17,7 @@ export type ClientModules = typeof main &
   typeof admin &
   typeof avro &
   Pick<typeof testing, "openReader"> & {
+    importNest(): Promise<typeof nest>;
     /** The in-memory network, for proxies. */
     net: Pick<typeof net, "connect" | "createServer">;
     /** Creates a Connect transport on the process's link, for plain gRPC calls and custom transports. */
@@ -52,6 +54,7 @@ export async function buildPrograms(plugins: Plugin[] = []): Promise<Programs> {
     export * from "./entries/admin.ts";
     export * from "./entries/avro.ts";
     export { openReader } from "./testing/utilities/open-reader.ts";
+    export const importNest = () => import("../packages/nestjs/src/index.ts");
     export * as net from "node:net";
     import { dialNode } from "./transport/dial/node.ts";
     import { socketConnect } from "./transport/socket/intercepted.ts";
@@ -82,9 +85,18 @@ async function compile<T>(name: string, contents: string, plugins: Plugin[]): Pr
     // Loading a module from disk would take real time.
     supported: { "dynamic-import": false },
     define: { "Math.random": "seededRandom" },
+    alias: { "@danube-messaging/client": fileURLToPath(new URL("../../../src/entries/main.ts", import.meta.url)) },
     logLevel: "error",
     // These packages use neither timers nor randomness, so all processes can share them.
-    external: ["@bufbuild/protobuf", "@cfworker/json-schema", "@connectrpc/connect-node", "avsc", "protobufjs"],
+    external: [
+      "@bufbuild/protobuf",
+      "@cfworker/json-schema",
+      "@connectrpc/connect-node",
+      "@nestjs/*",
+      "avsc",
+      "protobufjs",
+      "rxjs",
+    ],
     plugins,
   });
   const evaluate = compileFunction(outputFiles[0]?.text ?? "", ["module", "require", ...globalNames], {
