@@ -2,6 +2,8 @@ import process from "node:process";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
 import { isDanubeError } from "../errors.ts";
+import type { DanubeEvent } from "../events.ts";
+import { detailsOf } from "../lib/error-details.ts";
 import { timeLimit } from "../lib/timeout.ts";
 import { subscriptionTypes } from "../protocol/subscription-type.ts";
 import { type Command, defineCommand } from "./command.ts";
@@ -20,6 +22,7 @@ import { watchOutputPipe } from "./consume/pipe.ts";
 import { parseRange, prepareRange, rangeOptions } from "./consume/range.ts";
 import { deleteTemporarySubscription, generateSubscriptionName } from "./consume/temporary-subscription.ts";
 import { writeAll } from "./consume/write-all.ts";
+import { createEventReporter } from "./event-reporter.ts";
 import { interruptedExitCode, watchInterrupt } from "./interrupt.ts";
 import type { Values } from "./options.ts";
 import { printError } from "./output.ts";
@@ -190,7 +193,10 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
   for (const signal of [interrupt.signal, pipe?.readerExited]) {
     signal?.addEventListener("abort", () => controller.abort());
   }
-  const danube = await connectClient(values, { createTimeoutMs });
+  const report = createEventReporter(createTimeoutMs);
+  // A temporary subscription has no next consumer that could miss keys.
+  const onEvent = (event: DanubeEvent) => (isTemporary && detailsOf(event).lostAtClose ? undefined : report(event));
+  const danube = await connectClient(values, { createTimeoutMs, onEvent });
   try {
     const { schema, isJson } = await withUsageErrors(() => resolveDecoding(values, topic, danube));
     const end = await prepareRange(

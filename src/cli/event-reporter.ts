@@ -15,6 +15,10 @@ export function createEventReporter(
   let hasConnected = false;
   let isReported = false;
   return (event) => {
+    // A user who ends a command wants no more messages.
+    if (detailsOf(event).lostAtClose === "messages") {
+      return;
+    }
     if (event.type === "connected") {
       if (isReported) {
         report(`connected to ${event.url}`);

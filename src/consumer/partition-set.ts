@@ -11,6 +11,7 @@ import { sleep } from "../lib/timers.ts";
 import type { Producers } from "../producer/create-producer.ts";
 import { createWithIntent } from "../producer/setup/intents.ts";
 import { prefetchOwners } from "../producer/setup/prefetch.ts";
+import type { DispatchState } from "../protocol/dispatch.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 import type { Outage } from "./outage.ts";
 import { isBlocked, type PartitionConsumer } from "./partition/interfaces.ts";
@@ -45,8 +46,7 @@ interface PartitionSetHost {
   readonly context: { cluster: Cluster; producers: Producers; lock: KeyedLock };
   readonly options: ResolvedSubscribeOptions;
   readonly temporary: TemporarySubscription | undefined;
-  /** Whether a message had an offset above 0, which only a reliable topic assigns. */
-  readonly hasOffsets: boolean;
+  readonly dispatch: DispatchState;
   createConsumer(partition: number | undefined): PartitionConsumer;
 }
 
@@ -256,7 +256,7 @@ export class PartitionSet {
   /** Running producers would reject a recreated topic with another layout or dispatch. */
   #asLastSeen(create: CreateOptions): CreateOptions {
     const partitions = this.#partitionCount || undefined;
-    const mustBeReliable = this.#host.hasOffsets && create.dispatch !== "reliable";
+    const mustBeReliable = this.#host.dispatch === "reliable" && create.dispatch !== "reliable";
     return mustBeReliable ? { dispatch: "reliable", partitions } : { ...create, partitions };
   }
 

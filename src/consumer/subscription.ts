@@ -195,7 +195,10 @@ export interface SubscriptionStatus {
   deadLettered: number;
   /** Number of times `run` left a message unacknowledged because every attempt to handle it had failed. */
   setAside: number;
-  /** Number of messages dropped because the receive buffer was full. Applies only to non-reliable topics. */
+  /**
+   * Number of messages of a non-reliable topic that were received but will not be handled, because the receive buffer was
+   * full, another consumer took over, or the subscription was closed.
+   */
   dropped: number;
   /** Number of received messages that were skipped because their time to live had expired. */
   expired: number;

@@ -70,6 +70,12 @@ export function timeLimit(ms: number, ...signals: (AbortSignal | undefined)[]): 
   return createTimeLimit((onExpired) => expireAfter(onExpired, ms), signals);
 }
 
+/** Runs `operation` with a signal that aborts after `ms`. */
+export function withTimeLimit<T>(ms: number, operation: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const limit = timeLimit(ms);
+  return operation(limit.signal).finally(limit.end);
+}
+
 /** @param startTimer Returns a function that cancels the timer. */
 export function createTimeLimit(
   startTimer: (onExpired: () => void) => () => void,

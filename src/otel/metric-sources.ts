@@ -11,7 +11,7 @@ const counters = {
   missed: ["subscription.missed.messages", "{message}", "Number of messages known to be lost."],
   setAside: ["subscription.set_aside.messages", "{message}", "Number of messages parked after their handler failed."],
   deadLettered: ["subscription.dead_lettered.messages", "{message}", "Number of dead-lettered messages."],
-  dropped: ["subscription.dropped.messages", "{message}", "Number of messages dropped because of a slow consumer."],
+  dropped: ["subscription.dropped.messages", "{message}", "Number of non-reliable messages dropped unhandled."],
   duplicates: ["subscription.duplicate.messages", "{message}", "Number of duplicate messages discarded."],
 } as const;
 

@@ -4,6 +4,9 @@ import { defaultRetention } from "./retention.ts";
 /** Whether the broker stores messages until they are acknowledged. See `ProducerOptions.dispatch`. */
 export type Dispatch = "reliable" | "non-reliable";
 
+/** What a consumer knows about the dispatch of its topic. */
+export type DispatchState = Dispatch | "unknown";
+
 /** Options for {@link reliable}. They configure the retention of a reliable topic on Danube 0.4 and earlier. */
 export interface ReliableOptions {
   /** Size of a log segment, in MiB. The broker deletes old messages one segment at a time. Default: 20. */

@@ -7,6 +7,7 @@ import { isStatusFailure } from "../transport/call-failure.ts";
 import { isHttpFailure } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
 import { extendVisibilityProbe, keySharedProbe } from "../wire/probes.ts";
+import type { DispatchState } from "./dispatch.ts";
 
 /**
  * Whether the broker supports key-shared subscriptions (Danube 0.12 or later). The feature added no new call, only the
@@ -59,20 +60,21 @@ export async function supportsExtendVisibility(
 const missingSubject = "danube-js: no schema";
 
 /**
- * Whether the owner reports the topic as non-reliable. No consumer call returns the dispatch mode, so this function
- * requests a producer with a nonexistent schema. Brokers check the dispatch mode first and then reject the schema, so
- * the request has no side effect. Returns `false` if the check is inconclusive, for example without the permission to
- * produce or on Danube 0.5 and earlier.
+ * Asks the owner for a topic's dispatch. No consumer call returns it, so this function requests a reliable producer with
+ * a nonexistent schema. Brokers check the dispatch first and then reject the schema, so the request has no side effect.
+ * Never rejects. The result is `"unknown"` without a response, without the permission to produce, and on Danube 0.5 and
+ * earlier.
  *
- * `target` must have just been found to serve the topic, because the request would create a missing topic, and could
- * make a former owner reclaim it.
+ * @param isConfirmed Whether `target` has just been found to serve the topic. Otherwise, a lookup comes first, because
+ * the request would create a missing topic, and could make a former owner reclaim it.
  */
-export async function isNonReliable(
+export async function queryDispatch(
   brokers: BrokerClient,
   target: Target,
   topicName: string,
   options: CallOptions,
-): Promise<boolean> {
+  isConfirmed: boolean,
+): Promise<DispatchState> {
   const request = {
     producerName: "danube-js",
     topicName,
@@ -83,20 +85,15 @@ export async function isNonReliable(
     schemaRef: { subject: missingSubject, pinnedVersion: 1 },
   };
   try {
-    await brokers.unary(target, createProducer, request, options);
-    return false;
+    if (isConfirmed || (await hasLoaded((rpc, query) => brokers.unary(target, rpc, query, options), topicName))) {
+      await brokers.unary(target, createProducer, request, options);
+    }
+    return "unknown";
   } catch (reason) {
-    return isStatusFailure(reason) && /dispatch strategy does not match/i.test(reason.message);
+    const response = isStatusFailure(reason) ? reason.message : "";
+    if (/dispatch strategy does not match/i.test(response)) {
+      return "non-reliable";
+    }
+    return response.includes(missingSubject) ? "reliable" : "unknown";
   }
-}
-
-/** Like {@link isNonReliable}, for a broker that may have lost the topic. Takes another round trip. */
-export async function servesNonReliable(
-  brokers: BrokerClient,
-  target: Target,
-  topicName: string,
-  options: CallOptions,
-): Promise<boolean> {
-  const lookup = hasLoaded((rpc, request) => brokers.unary(target, rpc, request, options), topicName);
-  return (await lookup.catch(() => false)) && isNonReliable(brokers, target, topicName, options);
 }

@@ -8,7 +8,7 @@ import { ConsumerRequest_SubscriptionType as WireType } from "../../gen/danube/d
  * - `"failover"`: the same as `"exclusive"`.
  * - `"key-shared"`: messages with the same key go to the same consumer, in order. Requires Danube 0.12 or later.
  *
- * On Danube 0.18 and earlier, key-shared subscriptions can lose messages from reliable topics. On those versions, use
+ * On Danube 0.18 and earlier, key-shared subscriptions can lose messages. On those versions, use
  * `"exclusive"` with `partitions: { share, of }` instead.
  */
 export type SubscriptionType = "shared" | "exclusive" | "failover" | "key-shared";

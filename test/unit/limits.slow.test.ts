@@ -116,7 +116,7 @@ test("remembers at least 50,000 and at most 100,000 deduplication IDs", () => {
 
 test("a Worker request remembers 10,000 deduplication IDs whose Ack is unconfirmed", () => {
   const handled = new HandledIds(topic, "unconfirmed", "cluster", new Map());
-  const source = { isReliable: () => true };
+  const source = { dispatch: "reliable" };
   const deliveries = range(10_001).map((i) => ({ customId: `row ${i}`, source }) as Delivery);
   const keyOf = (delivery: Delivery) => handled.keyOf(delivery) as string;
   for (const delivery of deliveries) {

@@ -56,7 +56,7 @@ export class HandledIds {
   }
 
   add(delivery: Delivery, key: string): void {
-    if (this.#unconfirmed && delivery.source.isReliable()) {
+    if (this.#unconfirmed && delivery.source.dispatch !== "non-reliable") {
       setBounded(this.#unconfirmed, key, true, maxUnconfirmed);
     } else {
       this.#commit(delivery, key);

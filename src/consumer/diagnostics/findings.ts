@@ -1,6 +1,7 @@
 import type { Condition, Level } from "../../cluster/health/stall-monitor.ts";
 import { now } from "../../lib/time.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
+import type { DispatchState } from "../../protocol/dispatch.ts";
 import type { DispatcherSnapshot } from "../dispatch/dispatcher.ts";
 import { isStopped } from "../dispatch/dispatcher-state.ts";
 import type { PartitionConsumer } from "../partition/interfaces.ts";
@@ -11,6 +12,7 @@ type Finding = Pick<Condition, "level" | "message">;
 export function collectFindings<T>(
   dispatcher: DispatcherSnapshot<T>,
   consumers: readonly PartitionConsumer[],
+  dispatch: DispatchState,
   stuckAfterMs: number = Number.POSITIVE_INFINITY,
 ): Finding[] {
   const { failure, reader, queued, inFlight } = dispatcher;
@@ -59,7 +61,7 @@ export function collectFindings<T>(
   } else if (reader && waitingCount > 0 && inFlight.size === 0) {
     add("info", `${waitingCount} message(s) waiting for a retry; see the "handler-failed" event for the errors`);
   }
-  for (const { topic, unacknowledged } of partitions.filter(({ isFull }) => isFull)) {
+  for (const { topic, unacknowledged } of partitions.filter(({ isFull }) => isFull && dispatch === "reliable")) {
     add(
       "info",
       `the delivery window for ${topic} is full: the broker pauses delivery until one of ${unacknowledged} outstanding messages is acknowledged`,

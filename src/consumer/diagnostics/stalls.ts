@@ -67,7 +67,7 @@ function detectMissingAcks<T>({
     const count = overdue.filter(({ delivery }) => delivery.source === source).length;
     // Allow for one message fewer: the client holds back the Ack of the newest message, even if the application has
     // acknowledged that message.
-    if (count >= source.windowSize() - 1 && source.isReliable()) {
+    if (count >= source.windowSize() - 1 && source.dispatch === "reliable") {
       const problem = `${count} messages from ${source.topic} have been waiting for message.ack() for at least ${Math.floor(waitMs / 1_000)} s, so the delivery window is full or nearly full`;
       const fix =
         "unless they are still being processed, call ack() or nack() for every message, including skipped ones";

@@ -2,7 +2,7 @@
 
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { EventLog } from "../../events.ts";
-import { isNonReliable } from "../../protocol/feature-probes.ts";
+import { queryDispatch } from "../../protocol/feature-probes.ts";
 import { createKeyMatcher } from "../../protocol/key-filters.ts";
 import type { Delivery } from "../delivery.ts";
 import type { InFlightMessage } from "../dispatch/in-flight-message.ts";
@@ -17,7 +17,8 @@ const queryTimeoutMs = 5_000;
 /** Warns if the topic is non-reliable. Another application may have created it with the `createProducer` default. */
 export async function checkDispatch(cluster: Cluster, topic: string, topicName: string): Promise<void> {
   const { assigned, target } = await cluster.ownership.owner(topicName);
-  if (assigned && (await isNonReliable(cluster.brokers, target, topicName, { timeoutMs: queryTimeoutMs }))) {
+  const limits = { timeoutMs: queryTimeoutMs };
+  if (assigned && (await queryDispatch(cluster.brokers, target, topicName, limits, true)) === "non-reliable") {
     const problem = `"create" requests a reliable topic, but ${topic} already exists as non-reliable, so messages published while no consumer is connected are lost`;
     const fix = `use another name; or, if no other topic's name starts with this one, stop its producers and consumers, delete the topic (danube topics delete ${topic}) and set dispatch: "reliable" on its producers`;
     cluster.events.warn("TOPIC_NOT_RELIABLE", `${problem}; ${fix}`, { options: ["create"] });
@@ -92,6 +93,16 @@ export function warnIfCloseTimedOut<T>(
     ? "; call ack() or nack() for every message, including skipped ones"
     : '; increase "timeoutMs" for slow handlers, and exit loops with break or stop() before calling close()';
   events.warn("CLOSE_WAITS", `${problem}${apiHint}`, { apiHint });
+}
+
+export function warnOfDroppedBacklog(
+  events: EventLog,
+  { topic, subscription }: ResolvedSubscribeOptions,
+  count: number,
+): void {
+  const problem = `closing subscription ${subscription} dropped ${count} unhandled message(s) from non-reliable topic ${topic}`;
+  const fix = "to keep them for the next consumer, use a reliable topic";
+  events.warn("MESSAGES_DROPPED", `${problem}; ${fix}`, { lostAtClose: "messages" });
 }
 
 export function warnOfUnconfirmedAcks(events: EventLog, { topic, subscription }: ResolvedSubscribeOptions): void {

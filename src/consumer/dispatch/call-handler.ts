@@ -9,7 +9,7 @@ import type { InFlightMessage } from "./in-flight-message.ts";
 /** The maximum time to wait for a timed-out handler to settle. */
 const maxSettleWaitMs = 5_000;
 
-interface HandlerFailure {
+export interface HandlerFailure {
   readonly error: unknown;
   /** Set if the handler has timed out. Resolves when the handler has settled, or is no longer waited for. */
   readonly stopped: Promise<void> | undefined;

@@ -25,7 +25,7 @@ const maxBuffered = 10_000;
 
 /** Whether `count` waiting messages are too many. A non-reliable topic has no window that would limit them. */
 export function isOverflowing(source: DeliverySource, count: number): boolean {
-  return !source.isReliable() && count > (source.isBufferFull() ? 0 : maxBuffered);
+  return source.dispatch === "non-reliable" && count > (source.isBufferFull() ? 0 : maxBuffered);
 }
 
 export function retryDelayMs(attempt: number): number {
@@ -55,6 +55,8 @@ export interface DispatcherSnapshot<T> {
   readonly failure: DanubeError | undefined;
   /** The rejection of the latest `run`. Cleared when the next reader starts. */
   readonly runFailure: { readonly error: unknown; readonly at: number } | undefined;
+  /** Whether the latest reader still wanted messages. One that ends by `limit`, `forMs` or `break` does not. */
+  readonly wasInterrupted: boolean;
   /** When each message last failed. */
   readonly failedAt: Pick<WeakMap<Delivery, number>, "get" | "has"> | undefined;
   /** The longest time that the application has taken to ack or nack a message after its handler or loop body ended. */
@@ -85,6 +87,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
   #resumeController: AbortController | undefined;
   #failure: DanubeError | undefined;
   #runFailure: DispatcherSnapshot<T>["runFailure"];
+  #wasInterrupted = false;
   #failedAt: WeakMap<Delivery, number> | undefined;
   #longestAckDelayMs = 0;
   #nackCounts: WeakMap<Delivery, number> | undefined;
@@ -118,6 +121,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
       inFlight: this.#inFlight,
       failure: this.#failure,
       runFailure: this.#runFailure,
+      wasInterrupted: this.#reader ? this.#state !== "running" : this.#wasInterrupted,
       failedAt: this.#failedAt,
       longestAckDelayMs: this.#longestAckDelayMs,
     };
@@ -156,7 +160,8 @@ export class Dispatcher<T> implements InFlightListener<T> {
     const { source } = delivery;
     this.#queue.push(delivery);
     while (isOverflowing(source, this.#queue.size())) {
-      const message = `dropping the oldest messages from non-reliable topic ${source.topic}: they arrive faster than they are handled`;
+      const ackHint = this.config.options.ack === "manual" ? ", or ack() is not called for every message" : "";
+      const message = `dropping the oldest messages from non-reliable topic ${source.topic}: they arrive faster than they are handled${ackHint}`;
       this.drop(this.#queue.shift(), message);
     }
   }
@@ -168,6 +173,10 @@ export class Dispatcher<T> implements InFlightListener<T> {
     this.config.events.warn("MESSAGES_DROPPED", warning);
   }
 
+  countDropped(count: number): void {
+    this.#counts.dropped += count;
+  }
+
   /**
    * Drops queued messages that were lost to another consumer. If the loss is certain, also drops parked messages and
    * aborts running handlers.
@@ -175,7 +184,9 @@ export class Dispatcher<T> implements InFlightListener<T> {
   dropLost(source: DeliverySource, isCertain: boolean): void {
     const isLost = (delivery: Delivery) => delivery.isLost && delivery.source === source;
     const parked = (isCertain && this.#reader?.info.parked?.().filter(isLost)) || [];
-    for (const delivery of [...this.#queue.remove(isLost), ...parked]) {
+    // A reliable message keeps its place in `run`, because it may be redelivered.
+    const waiting = (source.dispatch === "non-reliable" && this.#reader?.info.waiting?.().filter(isLost)) || [];
+    for (const delivery of [...this.#queue.remove(isLost), ...parked, ...waiting]) {
       source.discard(delivery);
     }
     this.abort((delivery) => isCertain && isLost(delivery));
@@ -234,6 +245,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     const reason = this.#reader?.reason;
     this.#reader?.dispose();
     this.#reader = undefined;
+    this.#wasInterrupted = error !== undefined || reason === "signal" || this.#state !== "running";
     if (error !== undefined) {
       this.#runFailure = { error, at: now() };
     } else if (reason !== "time" && reason !== "signal") {

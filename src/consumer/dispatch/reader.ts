@@ -4,12 +4,14 @@ import { expireAfter } from "../../lib/timeout.ts";
 import type { Delivery } from "../delivery.ts";
 import type { ReadOptions, RunResult } from "../subscription.ts";
 
-/** What diagnostics need to know about a reader. Only `run` has the optional members. */
+/** What the dispatcher and diagnostics need to know about a reader. Only `run` has the optional members. */
 export interface ReaderInfo {
   readonly concurrency: number;
   readonly hasHandlerTimeout?: boolean;
   /** While a handler slot is idle, returns the messages that are waiting for an earlier message with the same key. */
   waitingForKey?(): Delivery[];
+  /** Returns the messages that have been taken from the queue, and whose handler has not started. */
+  waiting?(): Delivery[];
   /** Returns the parked messages that are still unacknowledged. */
   parked?(): Delivery[];
 }

@@ -59,7 +59,7 @@ export class ReceivedMessage<T> implements Message<T> {
     this.id = publicId(delivery);
     this.topic = source.topic;
     this.partition = source.partition;
-    this.offset = source.isReliable() ? offsetOf(message) : undefined;
+    this.offset = source.dispatch === "non-reliable" ? undefined : offsetOf(message);
     this.key = message.routingKey;
     this.attributes = { ...message.attributes };
     this.producer = message.producerName;

@@ -5,12 +5,14 @@ import { sleep } from "../../lib/timers.ts";
 import { errorText, syncResult } from "../../lib/user-callbacks.ts";
 import { type Delivery, publicId } from "../delivery.ts";
 import type { Handler, RunOptions, RunResult } from "../subscription.ts";
-import { callHandler } from "./call-handler.ts";
+import { callHandler, type HandlerFailure } from "./call-handler.ts";
 import { type Dispatcher, defaultRetries, retryDelayMs } from "./dispatcher.ts";
+import type { InFlightMessage } from "./in-flight-message.ts";
 import { checkReadOptions, type ReaderInfo } from "./reader.ts";
 
-const deadLetterHint =
-  '; set "deadLetter" in subscribe() to send failed messages to another topic (on Danube 0.16 and earlier, a parked message causes duplicates among the replicas of a shared subscription, and can stall it)';
+const deadLetterHint = '; set "deadLetter" in subscribe() to send failed messages to another topic';
+const replicaHint =
+  " (on Danube 0.16 and earlier, a parked message causes duplicates among the replicas of a shared subscription, and can stall it)";
 
 /** Limits how many messages may wait for a handler while `run` reads ahead to find messages with other keys. */
 const maxWaiting = 1_000;
@@ -44,6 +46,7 @@ export async function run<T>(
   const { events, deadLetters } = dispatcher.config;
   const endController = new AbortController();
   const waiting = new Set<Task>();
+  const getWaiting = () => Array.from(waiting, ({ delivery }) => delivery);
   let parked: Delivery[] = [];
   // A parked message is acknowledged once a duplicate has superseded it.
   const getParked = () => parked.filter(({ isHandled }) => !isHandled);
@@ -75,12 +78,17 @@ export async function run<T>(
     if (dispatcher.skipIfExpired(delivery)) {
       return void dequeuedCount--;
     }
-    for (let attempt = 1; !delivery.isLost && !reader.reason; attempt++) {
+    let attempt = delivery.nextAttempt;
+    delivery.nextAttempt = 1;
+    for (; !delivery.isLost && !reader.reason; attempt++) {
       const inFlight = dispatcher.startAttempt(delivery);
       const handlerFailure = await callHandler(dispatcher, handler, inFlight, handlerTimeoutMs);
       try {
         const nack = typeof inFlight.outcome === "object" ? inFlight.outcome : undefined;
         if (inFlight.outcome === "ack" || !(nack || handlerFailure)) {
+          if (handlerFailure) {
+            reportFailureAfterAck(inFlight, handlerFailure);
+          }
           handled++;
           return dispatcher.finish(inFlight);
         }
@@ -102,6 +110,10 @@ export async function run<T>(
           return outcome === "settled" ? undefined : park(delivery, error);
         }
         await sleep(nack?.delayMs ?? delayMs, endController.signal);
+        if (reader.reason) {
+          // The next run retries before the delay has passed, which must not use up a retry.
+          break;
+        }
       } finally {
         // A timed-out handler keeps its slot and key, so that it does not overlap its retry or the next message.
         if (handlerFailure?.stopped) {
@@ -109,10 +121,26 @@ export async function run<T>(
         }
       }
     }
+    // Short runs that each started at the first attempt would never exhaust the retries.
+    if (reader.reason === "time" || options.signal?.reason?.name === "TimeoutError") {
+      delivery.nextAttempt = attempt;
+    }
     dispatcher.requeue(delivery);
     if (delivery.isLost) {
       // If the partition comes back, a later message that kept its place would overtake the redelivery of this one.
       requeueWaiting(({ isLost }) => isLost);
+    }
+  }
+
+  function reportFailureAfterAck(
+    { delivery, controller }: InFlightMessage<T>,
+    { error, stopped }: HandlerFailure,
+  ): void {
+    dispatcher.reportFailure(delivery, error);
+    // A handler is expected to throw when a shutdown aborts it. Only a timeout sets `stopped`.
+    if (stopped || !controller.signal.aborted) {
+      const problem = `a handler for ${delivery.source.topic} failed after ack(), so its message is not retried`;
+      events.warn("FAILED_AFTER_ACK", `${problem}: ${errorText(error)}; call ack() last, or catch the error`);
     }
   }
 
@@ -134,12 +162,16 @@ export async function run<T>(
     const { source, attempts } = delivery;
     dispatcher.park(delivery);
     parked = [...getParked(), delivery];
-    const hint = deadLetters ? "" : deadLetterHint;
+    const hint = deadLetters ? "" : `${deadLetterHint}${source.dispatch === "reliable" ? replicaHint : ""}`;
     const problem = `message ${publicId(delivery)} failed after ${attempts} attempt(s) and is parked until the next run`;
     events.warn("MESSAGE_SET_ASIDE", `${problem}: ${errorText(cause)}${hint}`);
     const count = parked.filter((other) => other.source === source && !other.isLost).length;
     if (count >= source.windowSize() / 2) {
-      const message = `${count} messages from ${source.topic} failed and are parked, filling at least half of the delivery window`;
+      const effect =
+        source.dispatch === "non-reliable"
+          ? "and will be lost on close() because the topic is non-reliable"
+          : "filling at least half of the delivery window";
+      const message = `${count} messages from ${source.topic} failed and are parked, ${effect}`;
       failure ??= new DanubeError("HANDLER_FAILED", `${message}: ${errorText(cause)}`, { cause });
       reader.end();
     }
@@ -148,8 +180,8 @@ export async function run<T>(
   const info: ReaderInfo = {
     concurrency,
     hasHandlerTimeout: handlerTimeoutMs !== undefined,
-    waitingForKey: () =>
-      order === "key" && running < concurrency ? Array.from(waiting, ({ delivery }) => delivery) : [],
+    waiting: getWaiting,
+    waitingForKey: () => (order === "key" && running < concurrency ? getWaiting() : []),
     parked: getParked,
   };
   const reader = dispatcher.startReader(options, info, () => {

@@ -6,7 +6,6 @@ import { wasCanceledLocally } from "../../protocol/canceled-tasks.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
 import { attribute } from "../../wire/attributes.ts";
 import type { Delivery, DeliverySource } from "../delivery.ts";
-import { isFromNonReliableTopic } from "./checkpoint.ts";
 import { continueIfExpired, isExpiredJob } from "./expired-jobs.ts";
 
 const pollIntervalMs = 2_000;
@@ -38,7 +37,10 @@ export class CancellationPoller {
     const { attributes } = delivery.message;
     // A delivery shows that the subscription has resumed.
     this.#blocked.delete(delivery.source);
-    if ((attribute.root in attributes || attribute.parent in attributes) && delivery.source.isReliable()) {
+    if (
+      (attribute.root in attributes || attribute.parent in attributes) &&
+      delivery.source.dispatch !== "non-reliable"
+    ) {
       this.#watched.set(delivery, false);
       this.#schedulePoll();
     }
@@ -95,11 +97,16 @@ export class CancellationPoller {
       return wasCanceledLocally(message);
     }
     this.#blocked.delete(source);
-    if (
-      response === "unsupported" ||
-      (response === "gone" && (await isFromNonReliableTopic(cluster, target, delivery, signal)))
-    ) {
+    if (response === "extended") {
+      source.markReliable();
+    }
+    const dispatch = response === "gone" ? await source.resolveDispatch(signal, target) : source.dispatch;
+    if (response === "unsupported" || dispatch === "non-reliable") {
       this.#watched.delete(delivery);
+    }
+    // A non-reliable topic reports every message as gone, and would lose an abandoned one.
+    if (dispatch !== "reliable") {
+      return dispatch === "unknown" && wasCanceledLocally(message);
     }
     const wasGone = this.#watched.get(delivery);
     if (wasGone !== undefined) {

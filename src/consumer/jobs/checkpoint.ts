@@ -1,6 +1,4 @@
 import { reportProgress } from "../../../gen/danube/danube_api_wire.ts";
-import type { Cluster } from "../../cluster/cluster.ts";
-import type { Target } from "../../cluster/connections/connection-pool.ts";
 import { type FeatureRequirement, queryOwner, type TimedQuery } from "../../cluster/operations/admin-query.ts";
 import { runWithTimeout } from "../../cluster/operations/operation-timeout.ts";
 import type { ClientContext } from "../../context.ts";
@@ -12,11 +10,10 @@ import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
 import { type DispatcherCall, runUnlessBlocked } from "../../protocol/blocked-dispatcher.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
-import { servesNonReliable } from "../../protocol/feature-probes.ts";
 import { epochOf } from "../../protocol/subscription-epochs.ts";
 import { attribute } from "../../wire/attributes.ts";
 import { checkpointAttributes, checkpointOwner, ownerName } from "../../wire/checkpoint-owner.ts";
-import { type Delivery, offsetOf, publicId } from "../delivery.ts";
+import { type Delivery, publicId } from "../delivery.ts";
 import { handlerCallLimits } from "./call-limits.ts";
 import { continueIfExpired, isExpiredJob } from "./expired-jobs.ts";
 import { type Contents, createContents, encodeContents } from "./payload.ts";
@@ -64,23 +61,6 @@ export function deleteLocalCheckpoint(delivery: Delivery): void {
   }
 }
 
-/**
- * Whether the topic is non-reliable. If the message has offset 0, queries the broker, because offset 0 occurs on both
- * reliable and non-reliable topics.
- */
-export async function isFromNonReliableTopic(
-  { brokers, attemptTimeoutMs: timeoutMs }: Cluster,
-  target: Target,
-  { source, message }: Delivery,
-  signal: AbortSignal,
-): Promise<boolean> {
-  return (
-    !source.isReliable() ||
-    (offsetOf(message) === 0 &&
-      servesNonReliable(brokers, target, message.msgId?.topicName ?? "", { timeoutMs, signal }))
-  );
-}
-
 /** Why a checkpoint is kept only in this process. */
 type LocalOnlyReason = "unsupported" | "blocked" | "expired";
 
@@ -106,7 +86,8 @@ export function createCheckpointWriter({
     checkpoint: Uint8Array,
     signal: AbortSignal,
   ): Promise<LocalOnlyReason | undefined> {
-    const topic = delivery.message.msgId?.topicName ?? "";
+    const { source, message } = delivery;
+    const topic = message.msgId?.topicName ?? "";
     const isRunning = !delivery.isLost && !delivery.isHandled;
     if (isRunning && isExpiredJob(delivery)) {
       return "expired";
@@ -115,7 +96,7 @@ export function createCheckpointWriter({
       return "blocked";
     }
     return queryOwner<LocalOnlyReason | undefined>(cluster, feature, topic, signal, async (query, target) => {
-      if (await isFromNonReliableTopic(cluster, target, delivery, signal)) {
+      if ((await source.resolveDispatch(signal, target)) === "non-reliable") {
         return "unsupported";
       }
       const result = await sendCheckpoint(delivery, checkpoint, { target, topic, signal }, query);
@@ -124,7 +105,11 @@ export function createCheckpointWriter({
         return "blocked";
       }
       blockedAt.delete(delivery);
-      return result ? undefined : onRejected(delivery);
+      if (!result) {
+        return onRejected(delivery);
+      }
+      source.markReliable();
+      return undefined;
     }).catch((error) => (isDanubeError(error) && error.code === "UNSUPPORTED" ? "unsupported" : Promise.reject(error)));
   }
 
@@ -175,6 +160,10 @@ export function createCheckpointWriter({
   }
 
   function onRejected(delivery: Delivery): LocalOnlyReason {
+    // A non-reliable topic rejects every checkpoint, and would lose an abandoned job.
+    if (delivery.source.dispatch !== "reliable" && !delivery.isLost && !delivery.isHandled) {
+      return "unsupported";
+    }
     if (continueIfExpired(delivery, cluster.events)) {
       return "expired";
     }

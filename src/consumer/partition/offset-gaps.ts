@@ -94,17 +94,26 @@ export class OffsetGaps {
     this.next = undefined;
   }
 
+  /** Reports the remaining gaps without further delay, because the process may be about to exit. */
+  flush(): void {
+    for (const gap of this.#gaps) {
+      this.#report(gap);
+    }
+  }
+
+  #report(gap: Gap): void {
+    if (this.#gaps.has(gap) && !gap.isReported) {
+      gap.isReported = true;
+      this.#listener.onMissed(
+        { count: countMissing(gap), from: gap.from, to: gap.to },
+        gap.uncertainSince !== undefined,
+      );
+    }
+  }
+
   #addGap(gap: Gap): void {
     this.#gaps.add(gap);
-    delay(() => {
-      if (this.#gaps.has(gap)) {
-        gap.isReported = true;
-        this.#listener.onMissed(
-          { count: countMissing(gap), from: gap.from, to: gap.to },
-          gap.uncertainSince !== undefined,
-        );
-      }
-    }, reorderWaitMs);
+    delay(() => this.#report(gap), reorderWaitMs);
     const [oldest] = this.#gaps;
     if (this.#gaps.size > maxGaps && oldest?.isReported) {
       this.#gaps.delete(oldest);

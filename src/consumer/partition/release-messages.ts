@@ -91,6 +91,7 @@ export function releaseMessages(
 
   async function watch(): Promise<void> {
     let supportsNack: boolean | undefined;
+    let dispatchQuery: Promise<unknown> | undefined;
     // The messages that were queued at the first poll. Later arrivals may have been released by another consumer that
     // is stopping.
     let initialBatch: Delivery[] | undefined;
@@ -101,8 +102,14 @@ export function releaseMessages(
       await sleep(pollIntervalMs, resumed)
     ) {
       const { stream, messages } = session;
-      const hasUnhandled = messages?.ledger.isReliable() && messages.ledger.unhandledCount() > 0;
       initialBatch ??= getFirstDeliveries();
+      const hasMessages = (messages?.ledger.unhandledCount() ?? 0) > 0;
+      if (hasMessages) {
+        dispatchQuery ??= session.resolveDispatch(resumed);
+        await dispatchQuery;
+      }
+      // While the dispatch is unknown, keeping a message only delays it, whereas releasing it could lose it.
+      const hasUnhandled = hasMessages && session.dispatch === "reliable";
       supportsNack ??= hasUnhandled ? await probeNack() : undefined;
       if (supportsNack && isBusy()) {
         await nackInRounds(initialBatch.splice(0));

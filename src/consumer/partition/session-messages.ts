@@ -2,9 +2,11 @@ import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { offsetOf } from "../delivery.ts";
 import { continueIfExpired } from "../jobs/expired-jobs.ts";
 import type { ConsumerStream } from "./consumer-stream.ts";
+import type { DispatchDetector } from "./dispatch-detector.ts";
+import { reportIfDropped } from "./dropped-messages.ts";
 import type { SessionView } from "./interfaces.ts";
 import { createLeases } from "./leases.ts";
-import { Ledger } from "./ledger.ts";
+import { Ledger, type LedgerListener } from "./ledger.ts";
 import { LossThrottle, republishAdvice } from "./loss-reports.ts";
 import { type GapListener, OffsetGaps } from "./offset-gaps.ts";
 import type { Workaround } from "./workarounds/workaround.ts";
@@ -12,7 +14,11 @@ import type { Workaround } from "./workarounds/workaround.ts";
 type MessageState = NonNullable<SessionView["messages"]>;
 
 /** Connects the ledger of a session with its leases, its workarounds and its driver. */
-export function createMessageState(session: SessionView, workarounds: readonly Workaround[]): MessageState {
+export function createMessageState(
+  session: SessionView,
+  workarounds: readonly Workaround[],
+  detector: DispatchDetector,
+): MessageState {
   const { options, driver, closing } = session;
   const { topicName, type, listener, ackTimeoutMs = 30_000 } = options;
   const stream = () => session.stream as ConsumerStream;
@@ -40,13 +46,19 @@ export function createMessageState(session: SessionView, workarounds: readonly W
   const leases = createLeases({
     ackTimeoutMs,
     // A blocked subscription keeps the request in its queue, which the retries after a short timeout would fill.
-    extend: ({ message }, ms) =>
-      closing.withSignal((signal) => driver.extend(stream().owner, message, ms, { signal, timeoutMs: ms })),
+    async extend({ message }, ms) {
+      const { owner } = stream();
+      const result = await closing.withSignal((signal) => driver.extend(owner, message, ms, { signal, timeoutMs: ms }));
+      if (result === "extended") {
+        ledger.markReliable();
+      }
+      return result;
+    },
     onGone(delivery) {
       // An exclusive consumer receives any redelivery itself. For a non-reliable topic, the response is meaningless.
       if (
         !isSingleConsumer(type) &&
-        ledger.hasOffsets() &&
+        ledger.dispatch === "reliable" &&
         !delivery.isHandled &&
         !continueIfExpired(delivery, driver.events)
       ) {
@@ -54,10 +66,10 @@ export function createMessageState(session: SessionView, workarounds: readonly W
       }
     },
   });
-  const ledger: Ledger = new Ledger(options, {
+  const ledgerListener: LedgerListener = {
     onDelivery(delivery) {
       gaps?.record(offsetOf(delivery.message), delivery.message.publishTime, ledger.windowSize());
-      if (ledger.isBufferFull() && ledger.isReliable()) {
+      if (ledger.isBufferFull() && ledger.dispatch === "reliable") {
         const problem = `paused reading from ${topicName}: 64 MiB of messages are waiting to be handled`;
         driver.events.warn(
           "SUBSCRIPTION_BEHIND",
@@ -74,7 +86,10 @@ export function createMessageState(session: SessionView, workarounds: readonly W
     },
     isLeased: (delivery) => !closing.isEnded && (stream().result ? undefined : !leases.isExpired(delivery)),
     onAbandoned: (delivery) => session.markLost(true, [delivery]),
+    onLostDiscarded: () => void reportIfDropped(session, "takeover", 1),
+    resolveDispatch: (signal, target) => session.resolveDispatch(signal, target),
     onCapacity: (bytes) => stream().call?.release(bytes),
-  });
+  };
+  const ledger = new Ledger(options, ledgerListener, detector);
   return { ledger, leases, gaps, losses };
 }

@@ -1,3 +1,4 @@
+import type { Target } from "../../cluster/connections/connection-pool.ts";
 import { brokerUrlOf } from "../../cluster/connections/connection-pool.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { DanubeError } from "../../errors.ts";
@@ -5,6 +6,7 @@ import { LazyAbortController, unlessAborted, untilAborted } from "../../lib/abor
 import { detailsOf } from "../../lib/error-details.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
+import type { DispatchState } from "../../protocol/dispatch.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { compact, type DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { Delivery } from "../delivery.ts";
@@ -19,6 +21,8 @@ import {
   type StreamEnd,
   streamEndDelayMs,
 } from "./consumer-stream.ts";
+import { DispatchDetector } from "./dispatch-detector.ts";
+import { reportIfDropped } from "./dropped-messages.ts";
 import type { AttachCalls, Driver, PartitionConsumer, PartitionOptions, SessionView, Suspicion } from "./interfaces.ts";
 import { releaseMessages } from "./release-messages.ts";
 import { createMessageState } from "./session-messages.ts";
@@ -44,6 +48,7 @@ export class Session implements PartitionConsumer, SessionView {
   stream: ConsumerStream | undefined;
   messages: SessionView["messages"];
   readonly #workarounds: readonly Workaround[];
+  readonly #detector: DispatchDetector;
   readonly #subscribedAt = now();
   #state: SubscribedPartition["state"] = "recovering";
   /** The stream whose end triggers recovery. Set to `stream` once the attempt that opened it has completed. */
@@ -67,6 +72,22 @@ export class Session implements PartitionConsumer, SessionView {
     this.options = options;
     this.driver = driver;
     this.#workarounds = workarounds;
+    this.#detector = new DispatchDetector(options.topicDispatch);
+  }
+
+  get dispatch(): DispatchState {
+    return this.#detector.dispatch;
+  }
+
+  async resolveDispatch(
+    signal: AbortSignal,
+    target: Target | undefined = this.stream?.owner.target,
+    isConfirmed = false,
+  ): Promise<DispatchState> {
+    if (this.dispatch === "unknown" && target) {
+      this.#detector.record(await this.driver.queryDispatch(target, signal, isConfirmed));
+    }
+    return this.dispatch;
   }
 
   async open(signal: AbortSignal): Promise<void> {
@@ -94,7 +115,7 @@ export class Session implements PartitionConsumer, SessionView {
       state: this.#state,
       url: this.#state === "attached" ? this.stream?.owner.target.url : undefined,
       unacknowledged: unacked.length,
-      oldestMs: unacked[0]?.source.isReliable() ? Math.round(now() - oldestAt) : undefined,
+      oldestMs: unacked.length > 0 && this.dispatch !== "non-reliable" ? Math.round(now() - oldestAt) : undefined,
       error: this.outage()?.error ?? this.#slowResponseError(),
     };
   }
@@ -129,9 +150,14 @@ export class Session implements PartitionConsumer, SessionView {
     return ledger !== undefined && ledger.unacked.size + (this.driver.hasLateAck() ? 1 : 0) >= ledger.windowSize();
   }
 
+  unhandled(): Delivery[] {
+    return [...(this.messages?.ledger.unacked.values() ?? [])].filter(({ isHandled }) => !isHandled);
+  }
+
   blockingDeliveries(ms: number): Delivery[] {
     const ledger = this.messages?.ledger;
-    const isBlocked = this.#state === "attached" && ledger?.isReliable() && this.isFull() && ledger.idleMs() >= ms;
+    const isBlocked =
+      this.#state === "attached" && ledger?.dispatch === "reliable" && this.isFull() && ledger.idleMs() >= ms;
     return ledger && isBlocked ? [...ledger.unacked.values()] : [];
   }
 
@@ -185,6 +211,7 @@ export class Session implements PartitionConsumer, SessionView {
       this.stream?.end({ kind: "ended" });
       this.driver.setMonitoring(false);
       this.driver.close();
+      this.messages?.gaps?.flush();
       this.messages?.losses.flush();
       this.#closed = Promise.all([this.#recovery, ...this.#workarounds.map((workaround) => workaround.close?.(this))]);
     }
@@ -199,6 +226,9 @@ export class Session implements PartitionConsumer, SessionView {
     }
     if (!isSameConsumer || this.stream?.result?.kind !== "renew") {
       this.#receivingSince = now();
+    }
+    if (!isSameConsumer) {
+      this.#detector.onNewConsumer();
     }
     this.stream = opened;
     this.#liveness = this.driver.livenessOf(opened.owner);
@@ -216,7 +246,8 @@ export class Session implements PartitionConsumer, SessionView {
   }
 
   onMessage(message: DeliveredMessage, bytes: number): void {
-    this.messages ??= createMessageState(this, this.#workarounds);
+    this.messages ??= createMessageState(this, this.#workarounds, this.#detector);
+    this.#detector.observe(message);
     if (this.#workarounds.every((workaround) => workaround.onMessage?.(this, message) !== "skip")) {
       this.messages.ledger.receive(message, bytes);
     }
@@ -233,7 +264,7 @@ export class Session implements PartitionConsumer, SessionView {
       compact(message);
     }
     const isExpiring =
-      this.messages?.ledger.isReliable() && this.messages.leases.tick(this.messages.ledger.currentDeliveries());
+      this.dispatch !== "non-reliable" && this.messages?.leases.tick(this.messages.ledger.currentDeliveries());
     for (const workaround of this.#workarounds) {
       workaround.onTick?.(this, isExpiring === true);
     }
@@ -271,7 +302,7 @@ export class Session implements PartitionConsumer, SessionView {
   renew(): void {
     const activeStream = this.#activeStream;
     if (this.options.type !== "key-shared") {
-      if (activeStream && this.messages?.ledger.isReliable() === false) {
+      if (activeStream && this.dispatch === "non-reliable") {
         this.#overlappingStream ??= this.closing.withSignal((signal) => this.#handOver(activeStream, signal));
       } else {
         activeStream?.end({ kind: "renew" });
@@ -473,7 +504,8 @@ export class Session implements PartitionConsumer, SessionView {
     }
     // If this broker still serves the topic, the other consumer held the stream only briefly, so the application is not
     // notified.
-    const reclaimed = isKnown && (await contention.takeStream(bufferUntilStable(this)));
+    const listener = this.dispatch === "non-reliable" ? this : bufferUntilStable(this, contention.discard);
+    const reclaimed = isKnown && (await contention.takeStream(listener));
     return (
       reclaimed || ((await this.driver.isOwner(previous.owner, signal).catch(() => false)) ? "subscribe" : "moved")
     );
@@ -509,6 +541,12 @@ export class Session implements PartitionConsumer, SessionView {
       losses: this.#streamLossCount,
       takeStream: (streamListener) =>
         this.#withNameLock(signal, () => this.driver.receive(consumer, streamListener, signal)).catch(() => undefined),
+      discard: (messages) => {
+        for (const message of messages) {
+          this.#detector.observe(message);
+        }
+        void reportIfDropped(this, "contention", messages.length);
+      },
       onOtherConsumer: () => this.#workarounds.forEach((workaround) => void workaround.onOtherConsumer?.()),
       concede: (isCertain) => {
         this.#state = "standby";

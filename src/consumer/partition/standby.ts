@@ -32,6 +32,8 @@ export interface StreamContention {
    * the stream immediately, without interrupting its handlers.
    */
   takeStream(listener: ConsumerStreamListener): Promise<ConsumerStream | undefined>;
+  /** Gives up messages that have arrived on a stream from `takeStream`. */
+  discard(messages: readonly DeliveredMessage[]): void;
   /** Yields to another consumer that is, or appears to be, active. */
   concede(isCertain: boolean): void;
   /** Called whenever a standby finds that another consumer is still active. */
@@ -181,6 +183,7 @@ async function standByWithProbes(
     });
     if (probeStream) {
       await waitFor(untilAborted(streamEnded.signal, signal), probeTimeoutMs);
+      contention.discard(received);
       if (!probeStream.result) {
         return probeStream.end({ kind: "ended" });
       }
@@ -198,9 +201,12 @@ const stableAfterMs = 300;
 
 /**
  * Buffers the messages of a reclaimed stream until the stream is stable, because another consumer may receive the same
- * messages.
+ * messages. `discard` gets them if the stream ends first.
  */
-export function bufferUntilStable(listener: Required<ConsumerStreamListener>): ConsumerStreamListener {
+export function bufferUntilStable(
+  listener: Required<ConsumerStreamListener>,
+  discard: StreamContention["discard"],
+): ConsumerStreamListener {
   const buffered: [message: DeliveredMessage, bytes: number][] = [];
   let stopWaiting: (() => void) | undefined;
   return {
@@ -219,6 +225,7 @@ export function bufferUntilStable(listener: Required<ConsumerStreamListener>): C
     onMessage: (message, bytes) => (stopWaiting ? buffered.push([message, bytes]) : listener.onMessage(message, bytes)),
     onEnd(stream, end) {
       stopWaiting?.();
+      discard(buffered.splice(0).map(([message]) => message));
       listener.onEnd(stream, end);
     },
   };

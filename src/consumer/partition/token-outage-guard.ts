@@ -30,8 +30,8 @@ export class TokenOutageGuard implements Workaround {
       return;
     }
     const { ledger, leases } = messages;
-    // A non-reliable topic needs no acknowledgements. A single delivery at offset 0 does not reveal the dispatch mode.
-    const isReliable = ledger.hasOffsets() || (ledger.isReliable() && this.#deliveryCount > 1);
+    // A non-reliable topic needs no acknowledgements. If two deliveries leave the dispatch unknown, one is a redelivery.
+    const isReliable = ledger.dispatch === "reliable" || (ledger.dispatch === "unknown" && this.#deliveryCount > 1);
     // Closing the stream would hand a long job to another consumer, although its lease may outlast the outage.
     const hasExtendedLease = ledger
       .currentDeliveries()

@@ -4,7 +4,7 @@ import type { Target } from "../../cluster/connections/connection-pool.ts";
 import { type FeatureRequirement, isUnavailableFeature, queryOwner } from "../../cluster/operations/admin-query.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
-import { isNonReliable } from "../../protocol/feature-probes.ts";
+import { queryDispatch } from "../../protocol/feature-probes.ts";
 import { forgetSubscription } from "../../protocol/subscription-epochs.ts";
 import { fetchSubscriptionRecord, hasStoredCursor } from "../../protocol/topic-admin.ts";
 import type { RpcInvoker } from "../../wire/rpc.ts";
@@ -37,7 +37,7 @@ export async function setStartPosition(
   const { brokers, events, attemptTimeoutMs: timeoutMs } = cluster;
   await queryOwner(cluster, feature, name, signal, async (query, target) => {
     const isNew = await isCertainlyNew(query, name, subscription);
-    if (await isNonReliable(brokers, target, name, { timeoutMs, signal })) {
+    if ((await queryDispatch(brokers, target, name, { timeoutMs, signal }, true)) === "non-reliable") {
       throw withDetails(
         new DanubeError("DISPATCH_MISMATCH", `cannot use "from": ${topic} is non-reliable and does not store messages`),
         details,
@@ -70,7 +70,7 @@ export async function startAtBeginning(
   const { brokers, attemptTimeoutMs: timeoutMs } = cluster;
   async function seekIfNew(query: RpcInvoker, target: Target): Promise<void> {
     const isNew = await isCertainlyNew(query, name, subscription);
-    if (isNew && !(await isNonReliable(brokers, target, name, { timeoutMs, signal }))) {
+    if (isNew && (await queryDispatch(brokers, target, name, { timeoutMs, signal }, true)) !== "non-reliable") {
       await seek(query, name, subscription, "beginning");
     }
   }

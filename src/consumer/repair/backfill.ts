@@ -4,6 +4,7 @@ import { sleep } from "../../lib/timers.ts";
 import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { type Delivery, offsetOf } from "../delivery.ts";
+import { DispatchDetector } from "../partition/dispatch-detector.ts";
 import { Ledger } from "../partition/ledger.ts";
 import { LogPosition } from "../partition/log-position.ts";
 import { type Loss, rangeBetween, republishAdvice, unhandledLoss } from "../partition/loss-reports.ts";
@@ -33,7 +34,11 @@ export class Backfill {
 
   constructor(context: RepairContext) {
     this.#context = context;
-    this.#ledger = new Ledger(context.options, context.options.listener);
+    this.#ledger = new Ledger(
+      context.options,
+      context.options.listener,
+      new DispatchDetector(context.options.topicDispatch),
+    );
   }
 
   isActive(): boolean {

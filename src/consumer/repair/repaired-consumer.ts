@@ -89,6 +89,7 @@ export function createRepairedConsumer(
     receivingSince: () => repairer.consumer.receivingSince(),
     outage: () => repairer.consumer.outage(),
     isFull: () => repairer.consumer.isFull(),
+    unhandled: () => repairer.consumer.unhandled(),
     blockingDeliveries: (ms) => repairer.consumer.blockingDeliveries(ms),
     suspicions: () => watcher.suspicions(),
     flush: () => repairer.consumer.flush(),

@@ -22,6 +22,14 @@ describe("consume output", () => {
     expect(await subscriptionsOf(topic)).toEqual([]);
   });
 
+  test("does not warn of the non-reliable keys that a temporary subscription leaves", testOptions, async () => {
+    const topic = "/default/unstored";
+    await broker.createTopic(topic, { dispatch: "non-reliable" });
+    const { ended } = await consuming(topic, "--type", "key-shared", "--count", "3");
+    await Promise.all(Array.from({ length: 8 }, () => broker.publish(topic, "tick")));
+    expect((await ended).stderr).toMatch(/^subscribed .*\n3 messages from \S+\n$/);
+  });
+
   test("--json prints all message fields, with binary payloads as base64", testOptions, async () => {
     const topic = await newTopic();
     const { ended } = await consuming(topic, "--json", "--count", "2", "--quiet");

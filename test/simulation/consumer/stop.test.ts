@@ -42,23 +42,6 @@ const readers: [string, ReadFn][] = [
 ];
 
 describe.each(readers)("%s", (_, read) => {
-  scenario.each(["shared", "exclusive", "failover"])("can consume again after stop() (%s)", async (sim, type) => {
-    const { cluster, app, subscription } = await open(sim, { type });
-    const seen: string[] = [];
-    const readLoop = read(app, subscription, (message) => {
-      seen.push(message.text());
-      subscription.stop();
-    });
-    await cluster.publish(topic, "one");
-    await readLoop;
-    await cluster.publish(topic, "two");
-    await sim.sleep(20);
-    expect(seen).toEqual(["one"]);
-    await read(app, subscription, (message) => seen.push(message.text()), 100);
-    expect(seen).toEqual(["one", "two"]);
-    await cluster.acknowledged(topic, "s", 1_000);
-  });
-
   scenario("calling stop() on an idle subscription ends only the next read", async (sim) => {
     const { cluster, app, subscription } = await open(sim);
     await cluster.publish(topic, "one");

@@ -51,26 +51,6 @@ describe("broker support for key-shared subscriptions", () => {
   });
 });
 
-test("warns about a key-shared subscription only if the topic is reliable", async () => {
-  const broker = await start();
-  const other = "/default/other";
-  await broker.createTopic(other, { dispatch: "non-reliable" });
-  const { subscribe, warnings } = client(broker);
-  const read = async (topicName: string) => {
-    const subscriptions = [await subscribe({ topic: topicName }), await subscribe({ topic: topicName })];
-    for (let i = 0; i < 20; i++) {
-      await broker.publish(topicName, "x", { key: String(i) });
-    }
-    // At least 10 messages arrive before an acknowledgement, however the keys are distributed.
-    const received = () => subscriptions.reduce((sum, subscription) => sum + subscription.status().received, 0);
-    await expect.poll(received).toBeGreaterThanOrEqual(10);
-  };
-  await read(other);
-  expect(warnings()).toEqual([]);
-  await read(topic);
-  expect(warnings()).toEqual(["KEY_SHARED_UNRELIABLE"]);
-});
-
 test("keeps consuming when a topic moves between brokers repeatedly", async () => {
   const broker = await start({ brokers: 2 });
   const { subscribe } = client(broker);

@@ -1,6 +1,7 @@
 import { type Delivery, offsetOf } from "../../../src/consumer/delivery.ts";
 import { Dispatcher } from "../../../src/consumer/dispatch/dispatcher.ts";
 import { createTaskServices } from "../../../src/consumer/jobs/services.ts";
+import { DispatchDetector } from "../../../src/consumer/partition/dispatch-detector.ts";
 import { Ledger } from "../../../src/consumer/partition/ledger.ts";
 import type { DanubeError } from "../../../src/errors.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
@@ -36,6 +37,7 @@ export function fakePartition(partition?: number): FakePartition {
   const handled: number[] = [];
   const forgotten: number[] = [];
   let latest: Delivery | undefined;
+  const detector = new DispatchDetector();
   const source = new Ledger(
     { subscription: "billing", topic: "/default/t", partition },
     {
@@ -44,13 +46,16 @@ export function fakePartition(partition?: number): FakePartition {
       },
       onSettled: ({ isHandled, message }) => (isHandled ? handled : forgotten).push(offsetOf(message)),
     },
+    detector,
   );
   return {
     source,
     handled,
     forgotten,
     deliver(offset, overrides) {
-      source.receive(delivered(offset, overrides), 0);
+      const message = delivered(offset, overrides);
+      detector.observe(message);
+      source.receive(message, 0);
       return latest as Delivery;
     },
   };

@@ -108,8 +108,9 @@ export class CursorIsStoredLate implements Workaround {
    * Checks whether the cursor may be past the end of the log. Danube 0.17 is indistinguishable from later versions, so
    * on 0.17 or later this method uses the end offset to determine whether the log survived the failover.
    */
-  async #mayBeStranded({ driver, messages }: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
-    if (!messages?.ledger.hasOffsets() && !(await driver.isReliable(owner, signal, true))) {
+  async #mayBeStranded(session: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
+    const { driver } = session;
+    if ((await session.resolveDispatch(signal, owner.target)) === "non-reliable") {
       return false;
     }
     if (!(await driver.supports(owner, "ExtendVisibility", signal))) {

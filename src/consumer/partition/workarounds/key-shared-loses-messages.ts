@@ -1,11 +1,11 @@
 import { now } from "../../../lib/time.ts";
+import { withTimeLimit } from "../../../lib/timeout.ts";
 import { sleep } from "../../../lib/timers.ts";
-import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { type Delivery, offsetOf } from "../../delivery.ts";
 import { streamEndDelayMs } from "../consumer-stream.ts";
 import type { SessionView } from "../interfaces.ts";
 import { republishAdvice, unhandledLoss } from "../loss-reports.ts";
-import type { Workaround } from "./workaround.ts";
+import { closeQueryTimeoutMs, type Workaround } from "./workaround.ts";
 
 /**
  * Initial delay before an idle consumer resubscribes. After roughly this time, the broker may start to drop messages.
@@ -32,17 +32,14 @@ export class KeySharedLosesMessages implements Workaround {
   /** The lowest offset whose acknowledgement is delayed. */
   #minDelayedOffset = Number.POSITIVE_INFINITY;
 
-  onMessage({ driver, options }: SessionView, message: DeliveredMessage): undefined {
+  onMessage(session: SessionView): undefined {
     this.#waitMs = initialDelayMs;
     this.#lastMessageAt = now();
     this.#dueAt = this.#lastMessageAt + initialDelayMs;
     this.#waitController?.abort();
-    if (!this.#hasWarned && offsetOf(message) > 0) {
+    if (!this.#hasWarned && session.dispatch !== "unknown") {
       this.#hasWarned = true;
-      const problem = `key-shared subscription ${options.subscription} on reliable topic ${options.topic} can lose or delay messages on Danube 0.18 and earlier`;
-      const fix =
-        'for per-key ordering, set "type" to exclusive and use "partitions" to divide the partitions among processes';
-      driver.events.warn("KEY_SHARED_UNRELIABLE", `${problem}; ${fix}`, { options: ["type", "partitions"] });
+      warnOfLosses(session);
     }
   }
 
@@ -69,15 +66,10 @@ export class KeySharedLosesMessages implements Workaround {
     }
   }
 
-  async close({ messages, driver, options }: SessionView): Promise<void> {
+  async close(session: SessionView): Promise<void> {
+    const { messages, driver } = session;
     this.#waitController?.abort();
-    const loss = messages?.ledger.hasOffsets() && unhandledLoss(messages.ledger.unacked.values());
-    if (loss) {
-      const problem = `key-shared subscription ${options.subscription} on ${options.topicName} was closed and may have lost ${loss.count} unhandled message(s)`;
-      const cause = "Danube 0.18 and earlier do not redeliver them to other consumers";
-      driver.events.warn("MESSAGES_MISSED", `${problem} (${cause}); ${republishAdvice(loss)}`);
-    }
-    await sleep(streamEndDelayMs);
+    await Promise.all([reportUnhandled(session), sleep(streamEndDelayMs)]);
     const remaining = messages?.ledger.currentDeliveries() ?? [];
     // An unhandled message stays unacknowledged anyway, so no handled one has to.
     this.#minDelayedOffset = remaining.every(({ isHandled }) => isHandled)
@@ -85,5 +77,31 @@ export class KeySharedLosesMessages implements Workaround {
       : Number.POSITIVE_INFINITY;
     messages?.ledger.release();
     await driver.flush();
+  }
+}
+
+function warnOfLosses({ dispatch, driver, options: { subscription, topic, temporary } }: SessionView): void {
+  const subject = `key-shared subscription ${subscription} on ${dispatch} topic ${topic}`;
+  const fix = 'set "type" to exclusive and use "partitions" to divide the partitions among processes';
+  const options = ["type", "partitions"];
+  if (dispatch === "reliable") {
+    const problem = `${subject} can lose or delay messages on Danube 0.18 and earlier`;
+    driver.events.warn("KEY_SHARED_UNRELIABLE", `${problem}; for per-key ordering, ${fix}`, { options });
+  } else if (!temporary?.isNew()) {
+    const problem = `${subject} permanently loses a share of its keys whenever a consumer exits, on Danube 0.15 and possibly later`;
+    // An exclusive consumer that joins the existing subscription is treated as one more key-shared consumer.
+    const message = `${problem}; for per-key ordering, choose a new subscription name, ${fix}`;
+    driver.events.warn("KEY_SHARED_UNRELIABLE", message, { options, lostAtClose: "keys" });
+  }
+}
+
+/** The subscription itself reports the messages of a non-reliable topic. */
+async function reportUnhandled(session: SessionView): Promise<void> {
+  const { messages, driver, options } = session;
+  const loss = messages && unhandledLoss(messages.ledger.unacked.values());
+  if (loss && (await withTimeLimit(closeQueryTimeoutMs, (signal) => session.resolveDispatch(signal))) === "reliable") {
+    const problem = `key-shared subscription ${options.subscription} on ${options.topicName} was closed and may have lost ${loss.count} unhandled message(s)`;
+    const cause = "Danube 0.18 and earlier do not redeliver them to other consumers";
+    driver.events.warn("MESSAGES_MISSED", `${problem} (${cause}); ${republishAdvice(loss)}`);
   }
 }

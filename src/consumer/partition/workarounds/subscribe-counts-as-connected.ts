@@ -37,7 +37,10 @@ export class SubscribeCountsAsConnected implements Workaround {
     const supportQuery = session.driver.supports(consumer.owner, "ExtendVisibility", signal).catch(() => undefined);
     const [isNewerBroker, wasOpen] = await Promise.all([supportQuery, isOpen()]);
     if (isNewerBroker === false && (wasOpen || isStandby)) {
-      const isLossy = !isStandby && contention.mayBeTaken && !(await isReliable(session, contention));
+      const isLossy =
+        !isStandby &&
+        contention.mayBeTaken &&
+        (await session.resolveDispatch(signal, consumer.owner.target, true)) === "non-reliable";
       if (isLossy && now() - this.#resubscribedAt > reprobeDelayMs) {
         this.#resubscribedAt = now();
         return true;
@@ -95,11 +98,4 @@ export class SubscribeCountsAsConnected implements Workaround {
     } while (!signal.aborted && this.#lateSubscribes && now() < this.#lateSubscribes.until);
     this.#lateSubscribes = undefined;
   }
-}
-
-async function isReliable({ driver, messages }: SessionView, { consumer, signal }: StreamContention): Promise<boolean> {
-  if (messages?.ledger.isReliable() === false) {
-    return false;
-  }
-  return messages?.ledger.hasOffsets() || driver.isReliable(consumer.owner, signal).catch(() => true);
 }

@@ -15,6 +15,9 @@ export type Attach = (calls: AttachCalls, signal: AbortSignal) => Promise<Consum
  */
 export const lossReportTtlMs = 300_000;
 
+/** How long `close` may wait for a query that decides whether to report a loss. */
+export const closeQueryTimeoutMs = 1_000;
+
 /** A workaround for one broker bug. Sessions do not depend on any workaround being present. */
 export interface Workaround {
   /** The stall or message loss that the bug may have caused, or `undefined` if there is currently nothing to report. */

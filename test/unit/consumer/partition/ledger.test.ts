@@ -118,7 +118,7 @@ test("treats a topic as non-reliable if two different messages have offset 0", a
   const { session, acknowledged, receive, handle } = await openSession();
   receive(0);
   handle(receive(0, { requestId: 2n }));
-  expect(session.messages?.ledger.isReliable()).toBe(false);
+  expect(session.dispatch).toBe("non-reliable");
   expect(acknowledged).toEqual([]);
 });
 

@@ -98,7 +98,7 @@ export function newSession(
     isAlive: async () => true,
     isConnected: async () => false,
     probe: async () => "present",
-    isReliable: async () => true,
+    queryDispatch: async () => "reliable",
     fetchPosition: async () => undefined,
     supports: async () => true,
     async extend(_, message) {

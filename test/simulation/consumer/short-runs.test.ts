@@ -1,0 +1,63 @@
+import { expect } from "vitest";
+import type { RunOptions, Subscription } from "../../../src/entries/main.ts";
+import { setUp } from "../fixture.ts";
+import type { Application } from "../harness/process.ts";
+import { scenario } from "../harness/scenario.ts";
+
+const topic = "/default/events";
+const options = { topic, subscription: "job" };
+
+scenario.each<[string, (subscription: Subscription, app: Application) => unknown]>([
+  ["limit", ({ run }) => run(() => {}, { limit: 1 })],
+  ["forMs", ({ run }, app) => run(() => app.sleep(200), { forMs: 100 })],
+  [
+    "break",
+    async (subscription) => {
+      for await (const { ack } of subscription) {
+        ack();
+        break;
+      }
+    },
+  ],
+])("after %s, close() counts the non-reliable backlog without a warning", async (sim, _, read) => {
+  const { app, danube } = await setUp(sim);
+  const { send } = await danube.createProducer({ topic });
+  const subscription = await danube.subscribe(options);
+  await Promise.all(["a", "b", "c"].map((payload) => send(payload)));
+  await sim.sleep(100);
+  await read(subscription, app);
+  await danube.close();
+  expect(subscription.status()).toMatchObject({ received: 3, handled: 1, dropped: 2 });
+  expect(app.warnings()).toEqual([]);
+});
+
+scenario.each([
+  ["exclusive", "0.15.1", 266, ["MESSAGES_MISSED"]],
+  ["shared", "0.15.1", 266, ["BACKLOG_SUSPECT"]],
+  ["shared", "0.19", 266, []],
+])("a job that closes at once reports a skipped backlog (%s, %s)", async (sim, type, faults, limit, codes) => {
+  const { cluster, app, danube } = await setUp(sim, { generation: faults === "0.19" ? faults : "0.15", faults });
+  await cluster.createTopic(topic, { dispatch: "reliable" });
+  const { run } = await danube.subscribe({ ...options, type });
+  for (let i = 0; i < 400; i++) {
+    await cluster.publish(topic, String(i));
+    await sim.sleep(1);
+  }
+  await run(() => {}, { limit });
+  await danube.close();
+  expect(app.warnings().map(({ code }) => code)).toEqual(codes);
+});
+
+scenario.each<[string, number, (app: Application) => RunOptions]>([
+  ["forMs", 1, () => ({ forMs: 1_000 })],
+  ["a timeout signal", 1, (app) => ({ signal: app.timeoutSignal(1_000) })],
+  ["less than the retry delay", 0, () => ({ forMs: 1_000, retries: (_, attempt) => attempt < 3 && 60_000 })],
+])("runs that are limited by %s dead-letter %i failing message(s)", async (sim, _, deadLettered, runOptions) => {
+  const { cluster, app, danube } = await setUp(sim);
+  const { run, status } = await danube.subscribe({ ...options, create: { dispatch: "reliable" }, deadLetter() {} });
+  await cluster.publish(topic, "bad");
+  for (let i = 0; i < 8; i++) {
+    await run(() => app.sleep(400).then(() => Promise.reject(new Error("failed"))), runOptions(app));
+  }
+  expect(status().deadLettered).toBe(deadLettered);
+});
