@@ -1,0 +1,14 @@
+import process from "node:process";
+import { allCells, cellsCovering, testCells } from "./table.ts";
+
+const cells = allCells();
+// A failover subscription differs from an exclusive one only on the wire.
+const distinctCells = cells.filter(({ type }) => type !== "failover");
+const sample = cellsCovering(
+  distinctCells,
+  ["disturbance", "dispatch", "type", "path"],
+  ["disturbance", "dispatch", "type", "generation", "token"],
+  ["disturbance", "dispatch", "type", "earlier", "backlog"],
+);
+
+testCells(process.env["ALL_CELLS"] ? cells : sample);

@@ -1,0 +1,89 @@
+import { expect } from "vitest";
+import { scenario } from "../../simulation/harness/scenario.ts";
+import { seeded } from "../../support/random.ts";
+import { type Cell, disturbances } from "./disturbances.ts";
+import { exemptions } from "./exemptions.ts";
+import { paths } from "./paths.ts";
+import { laterCount, promises } from "./promises.ts";
+import { deniedCalls, Trial } from "./trial.ts";
+
+const rowsOf = <Row>(table: Record<string, Row>) => Object.entries(table).map(([name, row]) => ({ name, ...row }));
+const labelOf = (value: Cell[keyof Cell]) => (typeof value === "object" ? value.name : value);
+
+const dimensions: { readonly [Name in keyof Cell]: readonly Cell[Name][] } = {
+  disturbance: rowsOf(disturbances),
+  path: rowsOf(paths),
+  dispatch: ["reliable", "non-reliable"],
+  type: ["shared", "exclusive", "failover", "key-shared"],
+  generation: ["0.15", "0.19"],
+  token: Object.keys(deniedCalls) as Cell["token"][],
+  partitions: [0, 2],
+  earlier: [0, 1, 5],
+  // The larger one exceeds the window.
+  backlog: [1, 12],
+};
+
+export function allCells(): Cell[] {
+  let cells: Partial<Cell>[] = [{}];
+  for (const [name, values] of Object.entries(dimensions)) {
+    cells = cells.flatMap((cell) => values.map((value) => ({ ...cell, [name]: value })));
+  }
+  return (cells as Cell[]).filter((cell) => cell.disturbance.appliesTo?.(cell) ?? true);
+}
+
+/** Selects cells such that each group of dimensions occurs with every combination of its values. */
+export function cellsCovering(cells: readonly Cell[], ...groups: (keyof Cell)[][]): Cell[] {
+  const random = seeded(1);
+  const candidates = cells
+    .map((cell) => {
+      const combinations = groups.map((group) => `${group}: ${group.map((name) => labelOf(cell[name]))}`);
+      return { cell, combinations, rank: random.next() };
+    })
+    .sort((a, b) => a.rank - b.rank);
+  const covered = new Set<string>();
+  const selected: Cell[] = [];
+  // Cells that add a combination to many groups go first, so that fewer are needed.
+  for (let minGain = groups.length; minGain > 0; minGain--) {
+    for (const { cell, combinations } of candidates) {
+      if (combinations.filter((combination) => !covered.has(combination)).length >= minGain) {
+        selected.push(cell);
+        combinations.forEach(covered.add, covered);
+      }
+    }
+  }
+  return selected;
+}
+
+/** Defines one test per cell, which checks every promise that applies. */
+export function testCells(cells: readonly Cell[]): void {
+  for (const cell of cells) {
+    const { disturbance, partitions, earlier, backlog, ...rest } = cell;
+    const counts = `${partitions} partitions, ${earlier} earlier, ${backlog} unhandled`;
+    scenario(`${disturbance.name}: ${Object.values(rest).map(labelOf).join(", ")}, ${counts}`, async (sim) => {
+      const trial = await Trial.create(sim, cell);
+      const first = await trial.startReplica(disturbance);
+      await trial.publish(earlier);
+      await disturbance.run(trial, first);
+      // Slowly, because brokers redeliver the messages that a shared consumer has released only at a later publish.
+      await trial.publish(laterCount, 600);
+      await trial.settle();
+      await Promise.all(trial.replicas.map(({ consumer }) => consumer.close()));
+      await sim.sleep(100);
+      const broken = brokenPromises(cell, trial);
+      expect(broken, broken.join("\n")).toEqual([]);
+    });
+  }
+}
+
+function brokenPromises(cell: Cell, trial: Trial): string[] {
+  const exempt = exemptions.flatMap((exemption) => (exemption.appliesTo(cell, trial) ? exemption.promises : []));
+  const due = rowsOf(promises).filter(({ name, appliesTo }) => (appliesTo?.(cell) ?? true) && !exempt.includes(name));
+  return due.flatMap(({ name, check }) => {
+    try {
+      check(trial);
+      return [];
+    } catch (error) {
+      return `${name}: ${(error as Error).message}`;
+    }
+  });
+}
