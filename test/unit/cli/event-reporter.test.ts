@@ -49,3 +49,10 @@ test("replaces option names with CLI flags in warnings", () => {
     linesFor(withDetails({ type: "warning", code: "AMBIGUOUS_OWNER", message }, { options: ["brokers"] })),
   ).toEqual(["list all brokers in --broker"]);
 });
+
+test("reports dropped messages, except those that are left when the command ends", () => {
+  const dropped = (message: string): DanubeEvent => ({ type: "warning", code: "MESSAGES_DROPPED", message });
+  expect(linesFor(dropped("overflow"), withDetails(dropped("closed"), { lostAtClose: "messages" }))).toEqual([
+    "overflow",
+  ]);
+});
