@@ -32,7 +32,8 @@ export function withResponsePacing(transport: BrokerTransport, url: string, isCu
   let isPumping = false;
   let isClosed = false;
 
-  const fits = (call: PacedCall) => callsInFlight === 0 || bytesInFlight + call.bytes <= window.size();
+  // Extra calls overtake the one whose turn it is, and may never stop coming, so it does not wait for them.
+  const fits = (call: PacedCall) => bytesInFlight === extraBytes || bytesInFlight + call.bytes <= window.size();
   // A hung partition can fill the window, so a partition with nothing in flight may use a second window.
   const fitsExtra = (call: PacedCall) =>
     !callsByPartition.get(call.partition) && extraBytes + call.bytes <= window.size();
