@@ -149,6 +149,8 @@ export function createSocketSession({ url, options, dial, limits }: SocketSessio
             };
             // Use a timer, so that pending data on both connections is read first.
             probe = open(() => delay(dropIfUnresponsive, 0));
+            // A probe has no calls, so it must not keep the process alive.
+            probe.updateRef();
           }
         },
         onActivity: closeProbe,
