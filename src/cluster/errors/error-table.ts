@@ -238,6 +238,11 @@ function namespaceHint(call: string, topic: string): string | undefined {
 
 export const classify: Classifier<CallName> = classifierFromRules([...commonRules, ...fallbackRules]);
 
+/** Whether a broker may have stored the message of a send that failed in this way. */
+export function mayBeStored(failure: CallFailure): boolean {
+  return classify("SendMessage", failure, "").error.outcome === "unknown";
+}
+
 function matchesRule<C extends string>(rule: ErrorRule<C>, call: C, failure: CallFailure, message: string): boolean {
   const { httpStatus, resetCode, isIntercepted } = detailsOf(failure);
   return (

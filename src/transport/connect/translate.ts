@@ -1,10 +1,11 @@
-import { Code, ConnectError, type Transport } from "@connectrpc/connect";
+import { Code, ConnectError, createContextValues, type Transport } from "@connectrpc/connect";
 import { describe } from "../../lib/check.ts";
 import { syncResult } from "../../lib/user-callbacks.ts";
 import type { CreateStreamingTransport } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import { precedesHandshake, tcpFailure } from "../dial/failure.ts";
 import { findCause, messageOf } from "../error-causes.ts";
+import { failureTranslator } from "../failure-translator.ts";
 import type { TransportFactory } from "../select-transport.ts";
 import type { TransportOptions } from "../transport-options.ts";
 import { type ConnectTransport, fromConnectTransport } from "./adapter.ts";
@@ -51,7 +52,8 @@ function translateErrors(
   toFailure: (reason: unknown, signal: AbortSignal | undefined) => CallFailure,
 ): Transport {
   return {
-    async unary(method, signal, timeoutMs, header, input, contextValues) {
+    async unary(method, signal, timeoutMs, header, input, contextValues = createContextValues()) {
+      contextValues.set(failureTranslator, (reason) => toFailure(reason, signal));
       try {
         return await transport.unary(method, signal, timeoutMs, header, input, contextValues);
       } catch (reason) {
