@@ -4,6 +4,7 @@ import {
   receiveMessages as receiveByTable,
   StreamMessage,
 } from "../../gen/danube/danube_api_wire.ts";
+import { copyBytes } from "../lib/bytes.ts";
 import { map, string } from "./message.ts";
 import type { RpcMethod } from "./rpc.ts";
 
@@ -38,7 +39,7 @@ const attributesField = map(7);
 export function compact(message: DeliveredMessage): void {
   const { payload } = message;
   if (payload.buffer.byteLength - payload.length > maxRetainedBytes) {
-    message.payload = payload.slice();
+    message.payload = copyBytes(payload);
   }
 }
 

@@ -1,4 +1,4 @@
-import { concat, utf8 } from "../lib/bytes.ts";
+import { concat, copyBytes, utf8 } from "../lib/bytes.ts";
 import { isBytes } from "../lib/cross-realm.ts";
 
 // Encodes and decodes Protobuf with the field tables that `buf generate` writes to gen/. Loading protobuf-es would take
@@ -152,7 +152,7 @@ export const string: (no: number) => Field<string> = delimitedField(
 export const bytes: (no: number) => Field<Uint8Array> = /* @__PURE__ */ delimitedField(
   /* @__PURE__ */ new Uint8Array(0),
   (value) => value,
-  (raw) => raw.slice(),
+  copyBytes,
 );
 export const bool: (no: number) => Field<boolean> = varintField(false, Number, Boolean);
 export const uint32: (no: number) => Field<number> = varintField(0, Number, (raw) =>

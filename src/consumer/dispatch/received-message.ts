@@ -1,4 +1,4 @@
-import { toBase64 } from "../../lib/bytes.ts";
+import { copyBytes, toBase64 } from "../../lib/bytes.ts";
 import { checkInteger, checkOptions, checkString } from "../../lib/check.ts";
 import { parseJson } from "../../lib/json.ts";
 import { attribute } from "../../wire/attributes.ts";
@@ -66,7 +66,7 @@ export class ReceivedMessage<T> implements Message<T> {
     this.publishedAt = new Date(message.publishTime);
     this.attempt = delivery.attempts;
     this.deadLetter = readDeadLetter(message);
-    this.bytes = message.payload.slice();
+    this.bytes = copyBytes(message.payload);
     const checkpoint = checkpointOf(delivery);
     if (checkpoint) {
       this.checkpoint = checkpoint;
