@@ -10,6 +10,25 @@ export function parseJson(text: string): unknown {
   }
 }
 
+/** Older runtimes lack these functions. */
+type RawJsonApi = { rawJSON?(text: string): unknown; isRawJSON?(value: unknown): boolean };
+
+export function isRawJson(value: unknown): boolean {
+  return (JSON as RawJsonApi).isRawJSON?.(value) ?? false;
+}
+
+/** Parses the output of `JSON.stringify` without rounding the numbers that were written with `JSON.rawJSON`. */
+export function parseLosslessly(text: string): unknown {
+  const parsed = JSON.parse(text);
+  // A reviver is slow, and rarely needed.
+  return JSON.stringify(parsed) === text ? parsed : JSON.parse(text, keepDigits);
+}
+
+function keepDigits(_: string, value: unknown, { source }: { source?: string } = {}): unknown {
+  const isAltered = typeof value === "number" && source !== undefined && source !== String(value);
+  return isAltered ? ((JSON as RawJsonApi).rawJSON?.(source) ?? value) : value;
+}
+
 /** Checks whether a JSON value is an object, as opposed to an array, a scalar or `null`. */
 export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
