@@ -19,7 +19,7 @@ export interface RequesterOptions<T = unknown, R = Uint8Array> {
    */
   replyTopic?: string | undefined;
   /**
-   * The name of this client's subscription to the reply topic. No other process may use the same name concurrently.
+   * The name of this client's subscription to the reply topic. No other client may use the same name concurrently.
    * Default: a random name.
    */
   replySubscription?: string | undefined;

@@ -72,6 +72,15 @@ scenario("rejects a pending request on timeout, abort or close()", async (sim) =
   await expect(request("closed")).rejects.toMatchObject({ code: "CLOSED" });
 });
 
+scenario("a client that closes without waiting still deletes its reply subscription", async (sim) => {
+  const { danube, admin } = await setUp(sim);
+  void (await danube.subscribe(service)).run(({ reply }) => reply("3"));
+  const caller = sim.spawn({ rttMs: 100 }).connect();
+  await (await caller.createRequester({ topic })).request("tea");
+  await caller.close({ timeoutMs: 0 });
+  expect(await admin.subscriptions.list(replies)).toEqual([]);
+});
+
 scenario("replies to requests from the Rust client", async (sim) => {
   const { danube, cluster, admin } = await setUp(sim, { brokers: 3 });
   const foreignTopic = "/default/theirs";
@@ -127,4 +136,27 @@ scenario("rejects a reply topic whose name starts with the request topic name", 
   await danube.createRequester({ topic: "/default/_re" });
   expect(cluster.topics().map((info) => info.topic)).toEqual(["/default/_re", "/default/0-replies"]);
   await expect(danube.createRequester({ topic, replyTopic: `${topic}-replies` })).rejects.toThrow(TypeError);
+});
+
+scenario.each(["reliable", "non-reliable"])(
+  "a timeout blames the dispatch only if it drops requests (%s)",
+  async (sim, dispatch) => {
+    const { danube, cluster } = await setUp(sim);
+    await cluster.createTopic(topic, { dispatch });
+    const { request } = await danube.createRequester({ topic });
+    const reason = dispatch === "reliable" ? /was published; check/ : /was published to a non-reliable topic/;
+    await expect(request("tea")).rejects.toMatchObject(failure("TIMEOUT", reason));
+  },
+);
+
+scenario("a timeout names a reply subscription that another client has taken over", async (sim) => {
+  const { danube } = await setUp(sim);
+  void (await danube.subscribe(service)).run(({ reply }) => reply("3"));
+  const options = { topic, replySubscription: "gateway-0" };
+  const older = await sim.spawn().connect().createRequester(options);
+  const newer = await sim.spawn().connect().createRequester(options);
+  expect((await newer.request("tea")).text()).toBe("3");
+  await expect(older.request("tea", { timeoutMs: 8_000 })).rejects.toMatchObject(
+    failure("TIMEOUT", /another client uses the "replySubscription" gateway-0/),
+  );
 });
