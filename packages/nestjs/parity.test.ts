@@ -181,6 +181,12 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
       { error: { error: { statusCode: 400, message: ["age"] } } },
       asRpc,
     ],
+    [
+      "an Error with secrets, if the filter itself throws it",
+      raise(Object.assign(new Error("HTTP 500"), { headers: { authorization: "secret" } })),
+      { values: [], error: internal },
+      { catch: (error: unknown) => raise(error)() },
+    ],
   ])("sends the handler's result to the caller: %s", async (_, handler, expected, filter) => {
     const { client } = await start([
       [[MessagePattern("p"), ...(filter ? [UseFilters(filter as never)] : [])], handler],

@@ -1,17 +1,15 @@
 import { Logger } from "@nestjs/common";
+import { RpcException } from "@nestjs/microservices";
 import "reflect-metadata";
 import { concat, delay, lastValueFrom, of, throwError } from "rxjs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createFixture, pollOptions } from "../../test/support/fixture.ts";
 import { DanubeClient, DanubeRecord, DanubeServer } from "./src/index.ts";
 
-async function service(add: (server: DanubeServer) => void) {
+async function service(add: (server: DanubeServer) => void, consumer: object = { retries: 0 }) {
   const { broker } = await createFixture();
   const options = { brokers: broker.urls, onEvent: () => {} };
-  const [server, client] = [
-    new DanubeServer({ ...options, subscription: "s", consumer: { retries: 0 } }),
-    new DanubeClient(options),
-  ];
+  const [server, client] = [new DanubeServer({ ...options, subscription: "s", consumer }), new DanubeClient(options)];
   onTestFinished(async () => void (await Promise.all([server.close(), client.close()])));
   add(server);
   return { broker, server, client, failure: await new Promise((resolve) => server.listen(resolve)) };
@@ -50,6 +48,75 @@ test("close() flushes a pending event", async () => {
   client.emit("orders", "tea");
   await client.close();
   expect(broker.messages("/default/orders")).toMatchObject([{ text: '"tea"' }]);
+});
+
+test("reports an event that cannot be serialized, even without a subscriber", async () => {
+  using log = vi.spyOn(console, "error").mockImplementation(() => {});
+  const { client } = await service(() => {});
+  const errors: unknown[] = [];
+  client.on("error", (error) => errors.push(error));
+  client.emit("orders", { id: 7n });
+  await client.close();
+  expect(errors).toEqual([expect.any(TypeError)]);
+  expect(log.mock.calls).toEqual([[expect.stringContaining("failed to publish an event to /default/orders")]]);
+});
+
+test("logs and hides what a filter throws, unless it is a reply", async () => {
+  using log = vi.spyOn(Logger.prototype, "error").mockImplementation(() => {});
+  const thrown = [Object.assign(new Error("HTTP 500"), { token: "secret" }), new RpcException("no"), { code: 7 }];
+  // Nest rejects the handler's promise with the filter's error.
+  const { client } = await service((server) => server.addHandler("pay", (i: number) => Promise.reject(thrown[i])));
+  const errors = await Promise.all(thrown.map((_, i) => lastValueFrom(client.send("pay", i)).catch((error) => error)));
+  expect(errors).toEqual([
+    { status: "error", message: "Internal server error" },
+    expect.objectContaining({ error: "no" }),
+    { code: 7 },
+  ]);
+  expect(log.mock.calls).toEqual([[thrown[0]]]);
+});
+
+test.each(["concurrency", "order", "retries", "handlerTimeoutMs"])(
+  "fails before it subscribes for exactly those values of %s that run() rejects",
+  async (name) => {
+    const { broker, danube } = await createFixture();
+    const { run } = await danube.subscribe({ topic: "/default/direct", subscription: "s", create: {} });
+    for (const value of [undefined, null, -1, 0, 1, 1.5, Infinity, "8", "key", "partition", "none", () => 1]) {
+      const [{ status }] = await Promise.allSettled([run(() => {}, { [name]: value, forMs: 1 })]);
+      const subscribesBefore = broker.calls("Subscribe");
+      const server = new DanubeServer({ brokers: broker.urls, subscription: "s", consumer: { [name]: value } });
+      server.addHandler("orders", async () => {}, true);
+      const failure = await new Promise((resolve) => server.listen(resolve));
+      await server.close();
+      expect([failure, broker.calls("Subscribe") > subscribesBefore], String(value)).toEqual(
+        status === "rejected" ? [expect.any(TypeError), false] : [undefined, true],
+      );
+    }
+  },
+);
+
+test.each([
+  [{ create: { partitions: 3 } }, {}, 1],
+  [{}, { create: { partitions: 3 } }, 1],
+  [{ create: { dispatch: "reliable" } }, { create: {} }, 1],
+  [{ create: { dispatch: "non-reliable" } }, { create: { partitions: 3 } }, 0],
+  [{ create: { intent: "realtime" } }, { create: { partitions: 3 } }, 0],
+  [{ create: { partitions: 3 } }, { create: { dispatch: "reliable" } }, 0],
+  [{ create: { intent: "audit_log" } }, {}, 0],
+])("server options %j and handler options %j log %i warning(s) about the dispatch", async (consumer, danube, count) => {
+  using warn = vi.spyOn(Logger.prototype, "warn").mockImplementation(() => {});
+  const { failure } = await service(
+    (server) => server.addHandler("orders", async () => {}, true, { danube }),
+    consumer,
+  );
+  expect(failure).toBeUndefined();
+  expect(warn.mock.calls).toEqual(Array(count).fill([expect.stringContaining('no "dispatch" for pattern orders')]));
+});
+
+test("a client's partitions keep the topic reliable", async () => {
+  const { broker } = await createFixture();
+  const client = new DanubeClient({ brokers: broker.urls, onEvent() {}, producer: { partitions: 2 } });
+  await lastValueFrom(client.emit("orders", 1)).finally(() => client.close());
+  expect(broker.topics().map(({ dispatch }) => dispatch)).toEqual(["reliable", "reliable"]);
 });
 
 test("rejects two patterns that map to the same topic", async () => {

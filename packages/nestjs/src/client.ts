@@ -142,9 +142,14 @@ export class DanubeClient extends ClientProxy {
   }
 
   protected async dispatchEvent<T>(packet: ReadPacket): Promise<T> {
-    const { topic, payload, options } = this.#toMessage(packet);
+    const topic = this.#topicOf(packet);
     const { connection, producer, pendingEmits } = this.#session;
-    const sending = producer(topic).then(({ send }) => send(payload, options));
+    // Data that cannot be serialized is reported like any other failure.
+    const send = async () => {
+      const { payload, options } = this.#toMessage(packet);
+      return (await producer(topic)).send(payload, options);
+    };
+    const sending = send();
     pendingEmits.add(sending);
     sending.then(
       () => connection.onResponse(),
@@ -158,11 +163,11 @@ export class DanubeClient extends ClientProxy {
   }
 
   protected publish(packet: ReadPacket, callback: (packet: WritePacket) => void): () => void {
-    const { topic, payload, options } = this.#toMessage(packet);
+    const { payload, options } = this.#toMessage(packet);
     const { connection, requester } = this.#session;
     const controller = new AbortController();
     const attributes = { ...options.attributes, [outcomeAttribute]: "1" };
-    requester(topic)
+    requester(this.#topicOf(packet))
       .then(({ request }) => request(payload, { ...options, attributes, signal: controller.signal }))
       .then(({ attributes, json }) => {
         connection.onResponse();
@@ -176,15 +181,18 @@ export class DanubeClient extends ClientProxy {
     return () => controller.abort();
   }
 
-  #toMessage({ pattern, data: input, metadata }: ReadPacket): { topic: string; payload: string; options: SendOptions } {
+  #topicOf({ pattern }: ReadPacket): string {
+    return topicOf(this.normalizePattern(pattern), this.#options.namespace);
+  }
+
+  #toMessage({ data: input, metadata }: ReadPacket): { payload: string; options: SendOptions } {
     const { data, options } = input instanceof DanubeRecord ? input : new DanubeRecord(input);
     const attributes: Record<string, string> = { ...metadata, ...options.attributes };
     // If inherited from a request, this attribute would make an event handler reply instead of failing.
     if (options.controlAttributes === "drop") {
       delete attributes[outcomeAttribute];
     }
-    const topic = topicOf(this.normalizePattern(pattern), this.#options.namespace);
-    return { topic, payload: JSON.stringify(data), options: { ...options, attributes } };
+    return { payload: JSON.stringify(data), options: { ...options, attributes } };
   }
 }
 

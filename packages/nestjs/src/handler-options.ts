@@ -28,6 +28,34 @@ export function mergeHandlerOptions(route: string, first: MessageHandler): Danub
   return merged;
 }
 
+/**
+ * Rejects the options that `run` would reject. By then, the replica would have joined the subscription, and would hold
+ * up the messages of the others.
+ */
+export function checkRunOptions(route: string, options: DanubeHandlerOptions): void {
+  const { concurrency, order, retries, handlerTimeoutMs } = options;
+  const isAtLeast = (min: number, value: unknown) => Number.isSafeInteger(value) && (value as number) >= min;
+
+  function check(name: keyof DanubeHandlerOptions, isValid: boolean, expected: string): void {
+    const value = options[name];
+    if (value !== undefined && !isValid) {
+      const received = typeof value === "string" ? `"${value}"` : String(value);
+      throw new TypeError(`"${name}" for pattern ${route} must be ${expected}; received ${received}`);
+    }
+  }
+
+  check("concurrency", isAtLeast(1, concurrency), "an integer of at least 1");
+  check("order", order === "key" || order === "partition" || order === "none", '"key", "partition" or "none"');
+  check("retries", typeof retries === "function" || isAtLeast(0, retries), "a function or an integer of at least 0");
+  check("handlerTimeoutMs", isAtLeast(1, handlerTimeoutMs), "an integer of at least 1");
+}
+
+/** Whether a handler's `create` makes its topic non-reliable, although neither it nor the server has asked for that. */
+export function isNonReliableByOmission({ create }: DanubeHandlerOptions, server: DanubeHandlerOptions): boolean {
+  const isServerNonReliable = server.create?.dispatch === "non-reliable" || server.create?.intent === "realtime";
+  return Boolean(create) && create?.dispatch === undefined && create?.intent === undefined && !isServerNonReliable;
+}
+
 function isDeepEqual(a: unknown, b: unknown): boolean {
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null || a === b) {
     return a === b;

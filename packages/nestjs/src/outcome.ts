@@ -9,6 +9,8 @@ const deadlineAttribute = "x-danube-deadline-ms";
 const maxClockSkewMs = 2_000;
 const maxTimerMs = 2 ** 31 - 1;
 
+export const internalError = { status: "error", message: "Internal server error" } as const;
+
 export function isRequest({ attributes }: Message<unknown>): boolean {
   return replyAttribute in attributes;
 }
@@ -71,6 +73,6 @@ export async function replyWithOutcome(
       throw error;
     }
     logError(error);
-    await send({ values: [], err: { status: "error", message: "Internal server error" } });
+    await send({ values: [], err: internalError });
   }
 }

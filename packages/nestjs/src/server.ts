@@ -1,5 +1,5 @@
 import { type Danube, type HandlerContext, isDanubeError, type Message } from "@danube-messaging/client";
-import { type CustomTransportStrategy, type MessageHandler, Server } from "@nestjs/microservices";
+import { type CustomTransportStrategy, type MessageHandler, RpcException, Server } from "@nestjs/microservices";
 import { throwError } from "rxjs";
 import {
   type CommonOptions,
@@ -11,8 +11,13 @@ import {
 } from "./common.ts";
 import { Connection, Listeners } from "./connection.ts";
 import { DanubeContext } from "./context.ts";
-import { type DanubeHandlerOptions, mergeHandlerOptions } from "./handler-options.ts";
-import { collect, isRequest, replyWithOutcome } from "./outcome.ts";
+import {
+  checkRunOptions,
+  type DanubeHandlerOptions,
+  isNonReliableByOmission,
+  mergeHandlerOptions,
+} from "./handler-options.ts";
+import { collect, internalError, isRequest, replyWithOutcome } from "./outcome.ts";
 
 /** Options for {@link DanubeServer}. Includes all options of the Danube client's `connect()` function. */
 export interface DanubeServerOptions extends CommonOptions {
@@ -135,7 +140,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     }
     try {
       const routes = new Map<string, string>();
-      for (const [route, handler] of this.messageHandlers) {
+      for (const route of this.messageHandlers.keys()) {
         const topic = topicOf(route, this.#namespace);
         if (routes.has(topic)) {
           throw new TypeError(`patterns ${routes.get(topic)} and ${route} both map to topic ${topic}`);
@@ -144,9 +149,10 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
           throw new TypeError(`cannot derive a topic name from pattern ${route}: it must contain a letter or digit`);
         }
         // Validate the options before any consumer starts.
-        mergeHandlerOptions(route, handler);
+        checkRunOptions(route, this.#optionsOf(route));
         routes.set(topic, route);
       }
+      this.#warnOfOmittedDispatch([...routes.values()]);
       // Subscribe in sorted order, because brokers reject a new topic whose name is a prefix of an existing topic name.
       for (const topic of [...routes.keys()].sort()) {
         await this.#consume(topic, routes.get(topic) as string);
@@ -190,13 +196,27 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     return this.#connection.danube as T;
   }
 
-  async #consume(topic: string, route: string): Promise<void> {
-    const connection = this.#connection;
+  #optionsOf(route: string): DanubeHandlerOptions & { subscription: string } {
     const handler = this.messageHandlers.get(route) as MessageHandler;
     // Requests are not retried here: the caller decides whether to retry.
     const requestDefaults = handler.isEventHandler ? {} : ({ concurrency: 10, order: "none", retries: 0 } as const);
-    const mergedOptions = { ...this.#defaults, ...requestDefaults, ...mergeHandlerOptions(route, handler) };
-    const { concurrency, order, retries, handlerTimeoutMs, ...options } = mergedOptions;
+    return { ...this.#defaults, ...requestDefaults, ...mergeHandlerOptions(route, handler) };
+  }
+
+  #warnOfOmittedDispatch(routes: string[]): void {
+    const affected = routes.filter((route) => isNonReliableByOmission(this.#optionsOf(route), this.#defaults));
+    if (affected.length > 0) {
+      const problem = `"create" has no "dispatch" for pattern ${affected.join(", ")}, so a new topic is non-reliable: it stores no events, and drops concurrent requests`;
+      const fix =
+        'add dispatch: "reliable" and recreate the topic if it is non-reliable, or add dispatch: "non-reliable"';
+      this.logger.warn(`${problem}; ${fix}`);
+    }
+  }
+
+  async #consume(topic: string, route: string): Promise<void> {
+    const connection = this.#connection;
+    const handler = this.messageHandlers.get(route) as MessageHandler;
+    const { concurrency, order, retries, handlerTimeoutMs, ...options } = this.#optionsOf(route);
     const { run } = await connection.danube.subscribe({ ...options, topic });
     let resumeDelayMs = initialResumeDelayMs;
 
@@ -238,12 +258,14 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
 
   async #handle(handler: MessageHandler, context: DanubeContext, repliesEnabled: boolean): Promise<void> {
     const { message } = context;
-    const outcome = await this.#invokeHandler(handler, context).catch((error) => holdSlotIfTimedOut(error, context));
     const expectsReply = repliesEnabled && isRequest(message);
+    const sendsOutcome = expectsReply && outcomeAttribute in message.attributes;
+    const invocation = this.#invokeHandler(handler, context, sendsOutcome);
+    const outcome = await invocation.catch((error) => holdSlotIfTimedOut(error, context));
     if (!outcome) {
       return;
     }
-    if (expectsReply && outcomeAttribute in message.attributes) {
+    if (sendsOutcome) {
       if (isEmptyEventOutcome(handler, outcome)) {
         this.#warnEmptyReply(context.getPattern());
       }
@@ -269,12 +291,21 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
    * Invokes a handler and collects its outcome. Nest's `handleEvent` is not used, because it does not wait for
    * observables to complete, so messages would be acknowledged too early.
    */
-  async #invokeHandler(handler: MessageHandler, context: DanubeContext): Promise<Outcome | undefined> {
+  async #invokeHandler(
+    handler: MessageHandler,
+    context: DanubeContext,
+    sendsOutcome: boolean,
+  ): Promise<Outcome | undefined> {
     const { payload } = context.message;
     const call = async () => {
       try {
         return await handler(payload, context);
       } catch (error) {
+        // An exception filter has thrown. Unless it chose a reply, the error may hold secrets, such as request headers.
+        if (sendsOutcome && error instanceof Error && !(error instanceof RpcException)) {
+          this.logger.error(error);
+          return throwError(() => internalError);
+        }
         return throwError(() => error);
       }
     };
