@@ -133,6 +133,7 @@ const edgeHosts: Run[] = (["edge-runtime", "workerd", "miniflare"] as const).map
 
 const producerPage = "test/package/examples/producer-page.test.ts";
 const webKitTest = "test/runtimes/browser/webkit.test.ts";
+const realSockets = "test/promises/sending/real-sockets.slow.test.ts";
 const fakeTime = ["test/support/fake-time.ts"];
 /** Simulations allocate many short-lived objects. */
 const largeYoungGeneration = ["--min-semi-space-size=64"];
@@ -171,9 +172,19 @@ export const suites: Readonly<Record<string, Suite>> = {
   },
   promises: {
     stage: 0,
+    executesOnRuntime: true,
     buildsOnDemand: true,
-    test: { include: ["test/promises/**/*.test.ts"], isolate: false, execArgv: largeYoungGeneration },
-    runs: quickAndSlowRuns("test/promises"),
+    test: {
+      include: ["test/promises/**/*.test.ts"],
+      isolate: false,
+      maxConcurrency: 12,
+      execArgv: largeYoungGeneration,
+    },
+    runs: [
+      ...quickAndSlowRuns("test/promises").map((run) => ({ ...run, exclude: [...(run.exclude ?? []), realSockets] })),
+      // `transport` selects the Node version of http2-node.ts.
+      { run: { transport: "node" }, include: [realSockets] },
+    ],
   },
   load: { stage: 0, test: { include: ["test/stress/load/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
   released: { stage: 0, test: { include: ["test/released/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },

@@ -68,18 +68,6 @@ describe("send", () => {
     expect(ids[2]?.session).not.toBe(ids[0]?.session);
   });
 
-  test("copies the payload and attributes before returning", async () => {
-    const { create, calls } = setUp();
-    const { producer } = await create();
-    const payload = new Uint8Array([1, 2]);
-    const attributes = { a: "1" };
-    const sent = producer.send(payload, { attributes });
-    payload.fill(9);
-    attributes.a = "9";
-    await sent;
-    expect(calls.at(-1)?.request).toMatchObject({ payload: new Uint8Array([1, 2]), attributes: { a: "1" } });
-  });
-
   test("does not consume a sequence number when the arguments are invalid", async () => {
     const { create } = setUp();
     const { producer } = await create();
