@@ -7,7 +7,7 @@ import type { App, World } from "./world.ts";
 
 export type Stored = { text?: string | undefined; key?: string | undefined; attributes?: Record<string, string> };
 
-export interface Sender {
+interface Sender {
   /** Does what must precede a call, such as receiving the request for a reply. */
   prepare?(draft: Draft): Promise<unknown>;
   call(draft: Draft): Promise<unknown>;
