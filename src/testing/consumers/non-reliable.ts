@@ -1,9 +1,16 @@
-import type { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
+import { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
+import type { BrokerFault } from "../types.ts";
 import { createConsumerSelector } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";
 import { monitorReads } from "./read-monitor.ts";
 import type { LogEntry } from "./stored-message.ts";
 import type { DispatchSettings, Subscription } from "./subscription.ts";
+
+interface NonReliableListener {
+  onConsumed(entry: LogEntry): void;
+  onOverflow(entry: LogEntry): void;
+  onLoss(bug: BrokerFault, entry: LogEntry): void;
+}
 
 /**
  * Creates a subscription that dispatches each message to one currently connected consumer. Unread messages are lost.
@@ -12,13 +19,11 @@ export function createNonReliableSubscription(
   name: string,
   type: SubscriptionType,
   { redelivery, faults, timers }: DispatchSettings,
-  onConsumed: (entry: LogEntry) => void,
-  onOverflow: (entry: LogEntry) => void,
+  { onConsumed, onOverflow, onLoss }: NonReliableListener,
 ): Subscription {
   const consumers: Consumer[] = [];
-  const keyRetentionMs = faults.has("key-shared-keeps-departed-consumers")
-    ? Number.POSITIVE_INFINITY
-    : redelivery.keyRetentionMs;
+  const keepsDeparted = type === SubscriptionType.KeyShared && faults.has("key-shared-keeps-departed-consumers");
+  const keyRetentionMs = keepsDeparted ? Number.POSITIVE_INFINITY : redelivery.keyRetentionMs;
   const selectConsumer = createConsumerSelector(type, keyRetentionMs, faults, false);
   const capacities = new Map<Consumer, () => number>();
   const noop = () => Promise.resolve();
@@ -34,6 +39,8 @@ export function createNonReliableSubscription(
         if (consumer.offer(entry, capacity())) {
           onConsumed(entry);
         }
+      } else if (consumer === undefined && keepsDeparted && consumers.some((other) => other.isActive())) {
+        onLoss("key-shared-keeps-departed-consumers", entry);
       }
       return undefined;
     },

@@ -165,7 +165,12 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
             onLoss: (bug, from, to) => reportLoss(bug, name, from, to),
             onConsumed,
           })
-        : createNonReliableSubscription(name, type, dispatch, onConsumed, (entry) => observer?.onOverflow(name, entry));
+        : createNonReliableSubscription(name, type, dispatch, {
+            onConsumed,
+            onOverflow: (entry) => observer?.onOverflow(name, entry),
+            onLoss: (cause, entry) =>
+              observer?.onLoss({ cause, topic: record.name, subscription: name, messages: () => [entry] }),
+          });
       subscriptions.set(name, subscription);
       return subscription;
     },

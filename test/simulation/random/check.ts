@@ -15,6 +15,8 @@ export interface Result extends Execution {
   readonly expectedFailures: ReadonlyMap<string, number>;
   /** Number of acknowledged messages. A message counts once for each subscription that should receive it. */
   readonly messages: number;
+  /** The names of the invariants that had something to check. */
+  readonly inForce: readonly string[];
 }
 
 /** Runs a scenario and checks the invariants. */
@@ -26,13 +28,15 @@ export async function check(scenario: Scenario, programs?: Programs): Promise<Re
     violations: [] as Violation[],
     exceptions: new Map<string, number>(),
     expectedFailures: new Map<string, number>(),
+    inForce: [] as string[],
     messages: error ? 0 : countMessages(history),
   };
   if (error) {
     result.violations.push({ kind: `uncaught: ${error.message.slice(0, 40)}`, message: String(error.stack) });
     return result;
   }
-  const { analysis, violations } = checkInvariants(history);
+  const { analysis, violations, inForce } = checkInvariants(history);
+  result.inForce = inForce;
   const excused = new Set<string>();
   for (const violation of violations) {
     const { exception, subscription, send, id = send?.id } = violation;

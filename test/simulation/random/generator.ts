@@ -29,7 +29,7 @@ const cluster: fc.Arbitrary<ClusterSpec> = fc.record({
 });
 
 const topic: fc.Arbitrary<TopicSpec> = fc.record({
-  dispatch: oneOf(...Array<"reliable">(9).fill("reliable"), "non-reliable"),
+  dispatch: oneOf("reliable", "reliable", "non-reliable"),
   partitions: oneOf(0, 0, 2, 3),
   hasSchema: rarely,
 });
@@ -228,8 +228,29 @@ const plannedMove: fc.Arbitrary<Scenario> = fc.record({
   ...withoutConsumers,
 });
 
+/** A service is deployed while its replicas have a backlog that they could handle within the stop timeout. */
+const busyDeploy: fc.Arbitrary<Scenario> = fc.record({
+  seed,
+  events: deploy.map((event) => [{ ...event, atS: 2, stopTimeoutS: 20, times: 1 }]),
+  cluster,
+  topic,
+  publishers: publisher.map((spec) => [{ ...spec, messages: 30, intervalMs: 100, bytes: 0, keys: 50 }]),
+  services: fc
+    .tuple(service, oneOf("shared", "exclusive", "key-shared"))
+    .map(([spec, type]): ServiceSpec[] => [
+      { ...spec, type, replicas: 1, concurrency: 1, slowJobs: 30, slowJobMs: 500, spread: false, failures: "none" },
+    ]),
+  requester: fc.constant(null),
+});
+
 export const scenarios: fc.Arbitrary<Scenario> = fc
-  .oneof({ arbitrary: publishersOnly, weight: 6 }, { arbitrary: application, weight: 4 }, longOutage, plannedMove)
+  .oneof(
+    { arbitrary: publishersOnly, weight: 6 },
+    { arbitrary: application, weight: 4 },
+    longOutage,
+    plannedMove,
+    busyDeploy,
+  )
   .map(feasible)
   .map(withReplica)
   .map(withSimilarNames);

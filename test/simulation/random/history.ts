@@ -62,6 +62,10 @@ export interface ProcessRecord {
   linkHungAt?: number;
   /** One sample per second, from `runningAt` to `stoppedAt`, except while the process is paused. */
   readonly samples: Sample[];
+  /** How many messages a replica held at `stop()`, and how many it completed before its reader ended. */
+  stop?: { backlog: number; completed: number; hasTimedOut: boolean };
+  /** The last call of `close()`, unless the process was killed. */
+  close?: { calledAt: number; resolvedAt: number; timeoutMs: number };
   /** Number of timers and sockets that were still open after `close()`. */
   leakedHandles: number;
   /** Whether the process gives itself a reason for warnings, for example with a timeout that is too short. */

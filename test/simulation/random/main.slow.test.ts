@@ -14,8 +14,10 @@ test("an unknown option is a usage error", () => {
   expect(simulate("--minute", "1")).toMatchObject({ status: 2, stderr: expect.stringContaining("usage:") });
 });
 
-test("the report says how many messages were checked in full", () => {
+test("the report says how many messages were checked in full, and how often each invariant applied", () => {
   const { status, stdout } = simulate("--from", "1", "--count", "3");
   expect(stdout).toMatch(/^\d+ of [1-9]\d* acknowledged messages \([\d.]+ %\) were checked in full$/m);
+  expect(stdout).toMatch(/^ +3 +outcomesAreTrue$/m);
+  expect(stdout).toMatch(/^ +0 +bugStallsAreReported$/m);
   expect(status).toBe(0);
 });

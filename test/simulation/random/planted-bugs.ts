@@ -120,6 +120,26 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     original: "this.#handledIds.add(delivery, id);",
     replacement: "",
   },
+  "non-reliable-consumer-never-reconnects": {
+    file: "consumer/partition/session.ts",
+    original: "if (stream === this.#activeStream && !this.closing.isEnded) {",
+    replacement: 'if (stream === this.#activeStream && !this.closing.isEnded && this.dispatch !== "non-reliable") {',
+  },
+  "close-takes-five-minutes": {
+    file: "consumer/open-subscription.ts",
+    original: "await this.#waitForHandlers(timeoutMs);",
+    replacement: "await waitFor(new Promise(() => {}), this.options.deadLetter ? 300_000 : 0);",
+  },
+  "created-subscription-is-reported-as-missing": {
+    file: "consumer/provisioning/subscription-setup.ts",
+    original: "const release = hold(key, maxLockMs);",
+    replacement: "const release = hold(key, maxLockMs); warnOfMissing(cluster, options, spec);",
+  },
+  "key-shared-consumer-does-not-drain": {
+    file: "consumer/open-subscription.ts",
+    original: "if (!isKeyShared) {",
+    replacement: "if (true) {",
+  },
 };
 
 /** Builds the programs with one planted bug. Rejects if the line that it replaces no longer exists. */

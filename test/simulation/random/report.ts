@@ -1,9 +1,11 @@
 import type { Result } from "./check.ts";
 import { exceptions, isException } from "./exceptions.ts";
+import { invariantNames } from "./invariants/index.ts";
 
-/** Sums up the results of an exploration, and shows how much was excused. */
+/** Sums up the results of an exploration, and shows how much was checked and excused. */
 export class Report {
   readonly #excuses = new Map<string, { scenarios: number; messages: number }>();
+  readonly #inForce = new Map(invariantNames.map((name) => [name, 0]));
   readonly #totals = { passed: 0, failed: 0, messages: 0, excused: 0, simulatedMs: 0 };
 
   add(result: Result): void {
@@ -11,6 +13,9 @@ export class Report {
     totals[result.violations.length === 0 ? "passed" : "failed"]++;
     totals.messages += result.messages;
     totals.simulatedMs += result.history.endedAt;
+    for (const name of result.inForce) {
+      this.#inForce.set(name, (this.#inForce.get(name) ?? 0) + 1);
+    }
     for (const [name, messages] of [...result.exceptions, ...result.expectedFailures]) {
       const counts = this.#excuses.get(name) ?? { scenarios: 0, messages: 0 };
       this.#excuses.set(name, { scenarios: counts.scenarios + 1, messages: counts.messages + messages });
@@ -30,6 +35,8 @@ export class Report {
     const labelOf = (name: string) =>
       isException(name) ? `${name} (docs/${exceptions[name]})` : `expected failure: ${name}`;
     return [
+      row("scenarios", "", "invariant in force"),
+      ...[...this.#inForce].map(([name, scenarios]) => row(scenarios, "", name)),
       row("scenarios", "messages", "excused by"),
       ...[...this.#excuses]
         .sort(([, a], [, b]) => b.messages - a.messages || b.scenarios - a.scenarios)

@@ -95,8 +95,7 @@ class ScriptProcess {
 
   async run(disruption: ScriptDisruption | null): Promise<void> {
     const { application, record } = this.#actor;
-    const { createTimeoutMs, sendTimeoutMs, runs } = this.#spec;
-    record.mayWarn = runs > 1 || this.#spec.disruption !== null || createTimeoutMs !== null || sendTimeoutMs !== null;
+    record.mayWarn = this.#spec.disruption !== null && this.#spec.disruption.kind !== "abort";
     const { promise: killed, resolve: onKilled } = Promise.withResolvers<void>();
     let steps = 0;
     application.afterEachCallback(() => {

@@ -21,6 +21,7 @@ export interface Actor {
 
 const failoverMs = 30_000;
 const restartDelayMs = 1_000;
+const exitTimeoutMs = 5_000;
 const similarSuffix = "-dlq";
 
 const definition = {
@@ -175,7 +176,9 @@ export class Stage {
   async exit(actor: Actor): Promise<void> {
     const { application, record, danube, admin } = actor;
     record.stoppedAt ??= this.sim.now();
-    await danube.close({ timeoutMs: 5_000 });
+    const calledAt = this.sim.now();
+    await danube.close({ timeoutMs: exitTimeoutMs });
+    record.close = { calledAt, resolvedAt: this.sim.now(), timeoutMs: exitTimeoutMs };
     await admin?.close();
     // The application's own request for a token may still be in flight.
     await this.sim.sleep(this.tokens ? 1_000 : 0);

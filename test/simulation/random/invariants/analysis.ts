@@ -19,7 +19,7 @@ export interface Violation {
   readonly overtaken?: Send;
   /** The ID of the message concerned, if it is one of the script. */
   readonly id?: string;
-  /** When the call concerned failed, if any. */
+  /** When the call concerned failed, or the warning was emitted. */
   readonly at?: number;
 }
 

@@ -70,15 +70,32 @@ function hasExpiredDuringRepair({ losses }: Analysis["history"], service: Servic
  * A non-reliable topic drops a message if no consumer is connected. One that the broker has passed on is lost only if a
  * replica stops or loses its connection afterwards, or parks it.
  */
-function mayBeDropped({ scenario, history }: Analysis, service: ServiceHistory, { id }: Send): boolean {
+function mayBeDropped({ scenario, history }: Analysis, service: ServiceHistory, { id, startedAt }: Send): boolean {
   const passedAt = history.consumedAt.get(`${service.subscription} ${id}`);
   if (passedAt === undefined) {
-    return scenario.events.length > 0 || service.spec.link !== "lan";
+    // Once the faults have ended, every subscription has a consumer again.
+    return startedAt < history.quietAt && (scenario.events.length > 0 || service.spec.link !== "lan");
   }
   const isDisturbed = ({ startedAt, stoppedAt = 0, events }: ProcessRecord) =>
     startedAt <= passedAt &&
     (stoppedAt < history.quietAt || events.some(({ type, at }) => at >= passedAt && interruptions.includes(type)));
   return service.attemptsById.has(id) || service.processes.some(isDisturbed);
+}
+
+/** A key-shared consumer departs with its process, or if it is interrupted before two messages show the dispatch. */
+function wentToDepartedConsumer({ history }: Analysis, service: ServiceHistory, { id }: Send): boolean {
+  const loss = history.losses.find(
+    ({ cause, subscription, ids }) =>
+      cause === "key-shared-keeps-departed-consumers" && subscription === service.subscription && ids.has(id),
+  );
+  const hasDeparted = (process: ProcessRecord, time: number) => {
+    const firstAttempts = service.attempts.filter((attempt) => attempt.process === process && attempt.number === 1);
+    // Both messages must come from one partition.
+    const knownAt = firstAttempts[Math.max(1, history.scenario.topic.partitions)]?.startedAt ?? time;
+    const wasInterrupted = process.events.some(({ type, at }) => type === "retrying" && at < knownAt);
+    return wasInterrupted || (process.stoppedAt ?? time) < time;
+  };
+  return loss !== undefined && service.processes.some((process) => hasDeparted(process, loss.at));
 }
 
 function excuseLoss(analysis: Analysis, service: ServiceHistory, send: Send): ExceptionName | undefined {
@@ -88,6 +105,9 @@ function excuseLoss(analysis: Analysis, service: ServiceHistory, send: Send): Ex
   }
   if (service.spec.link !== "lan" && history.overflowed.has(`${service.subscription} ${send.id}`)) {
     return "non-reliable topics drop what a slow link cannot carry";
+  }
+  if (wentToDepartedConsumer(analysis, service, send)) {
+    return "key-shared-keeps-departed-consumers";
   }
   if (scenario.topic.dispatch === "non-reliable") {
     return mayBeDropped(analysis, service, send)

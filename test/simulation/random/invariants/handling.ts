@@ -1,5 +1,5 @@
 import type { ExceptionName } from "../exceptions.ts";
-import { type Attempt, isAcknowledged, type Send } from "../history.ts";
+import { type Attempt, isAcknowledged, type ProcessRecord, type Send } from "../history.ts";
 import { isExclusive } from "../scenario.ts";
 import { type Analysis, type ServiceHistory, seconds, type Violation } from "./analysis.ts";
 
@@ -131,6 +131,11 @@ export function* handlingOrderHolds(analysis: Analysis): Iterable<Violation> {
   }
 }
 
+export function promisesOrder(analysis: Analysis): boolean {
+  const { services, history } = analysis;
+  return services.some((service) => history.sends.some((send) => orderScope(analysis, service, send) !== undefined));
+}
+
 /** Returns the group within a partition in which the manual promises order, if it does. */
 function orderScope({ scenario }: Analysis, { spec, processes }: ServiceHistory, { key }: Send): string | undefined {
   const isLoop = spec.reader === "loop";
@@ -177,6 +182,27 @@ export function* concurrencyIsLimited({ services }: Analysis): Iterable<Violatio
           yield { kind: "too many handlers", subscription, message };
         }
       }
+    }
+  }
+}
+
+/** The key-shared replicas that had a backlog at `stop()`, and nothing that kept them from handling it. */
+function drainingReplicas({ services, hasFaults }: Analysis): ProcessRecord[] {
+  return services
+    .filter(({ spec }) => spec.type === "key-shared" && spec.failures === "none" && !hasFaults)
+    .flatMap(({ processes }) => processes)
+    .filter(({ stop }) => stop !== undefined && stop.backlog > 0 && !stop.hasTimedOut);
+}
+
+export const hasDrain = (analysis: Analysis): boolean => drainingReplicas(analysis).length > 0;
+
+/** A key-shared replica handles the messages that it has received before it stops, because no other replica would. */
+export function* keySharedReplicasDrain(analysis: Analysis): Iterable<Violation> {
+  for (const process of drainingReplicas(analysis)) {
+    const { backlog = 0, completed = 0 } = process.stop ?? {};
+    if (completed < backlog) {
+      const message = `${process.name} stopped after ${completed} of its ${backlog} remaining message(s)`;
+      yield { kind: "key-shared replica did not drain", process, subscription: process.subscription, message };
     }
   }
 }

@@ -1,7 +1,8 @@
 import type { Warning } from "../../harness/process.ts";
 import type { ExceptionName } from "../exceptions.ts";
 import type { ProcessRecord, Send } from "../history.ts";
-import { type Analysis, type ServiceHistory, seconds, type Violation } from "./analysis.ts";
+import { isExclusive } from "../scenario.ts";
+import { type Analysis, type ServiceHistory, seconds, slackMs, type Violation } from "./analysis.ts";
 
 export function warningsOf({ events }: ProcessRecord): Warning[] {
   return events.filter((event) => event.type === "warning");
@@ -21,6 +22,7 @@ export function* healthyApplicationsAreSilent(analysis: Analysis): Iterable<Viol
         kind: `healthy application warned ${warning.code}`,
         process,
         subscription: process.subscription,
+        at: warning.at,
         message: `${process.name} at ${seconds(warning.at)}: ${warning.message}`,
         exception: excuseWarning(analysis, process, warning),
       };
@@ -28,7 +30,8 @@ export function* healthyApplicationsAreSilent(analysis: Analysis): Iterable<Viol
   }
 }
 
-function excuseWarning(analysis: Analysis, process: ProcessRecord, { code, at }: Warning): ExceptionName | undefined {
+function excuseWarning(analysis: Analysis, process: ProcessRecord, warning: Warning): ExceptionName | undefined {
+  const { code, at } = warning;
   const { scenario, history, services } = analysis;
   const service = services.find(({ subscription }) => subscription === process.subscription);
   const hasFailures = service?.attempts.some(({ result }) => result === "failed");
@@ -48,6 +51,10 @@ function excuseWarning(analysis: Analysis, process: ProcessRecord, { code, at }:
       return service && scenario.cluster.generation === "0.15" && maxLagOf(analysis, service) >= 240
         ? "a lag of about 256 messages looks like a loss, before 0.17"
         : undefined;
+    case "MESSAGES_DROPPED":
+      return service && hasLeftBacklog(analysis, service, process, at)
+        ? "a replica that stops or is replaced drops its non-reliable messages"
+        : undefined;
     case "DEAD_LETTER_FAILED":
       return service?.spec.deadLetter === "failing" ? "failed messages are reported" : undefined;
     case "DEAD_LETTERED":
@@ -64,6 +71,21 @@ function excuseWarning(analysis: Analysis, process: ProcessRecord, { code, at }:
     default:
       return undefined;
   }
+}
+
+/** Whether a replica had stopped or got a rival by `time`, and a non-reliable message was passed on but not handled. */
+function hasLeftBacklog(
+  { scenario, history }: Analysis,
+  service: ServiceHistory,
+  replica: ProcessRecord,
+  time: number,
+): boolean {
+  const hasStopped = (replica.stoppedAt ?? Number.POSITIVE_INFINITY) <= time;
+  const hasRival = isExclusive(service.spec) && service.processes.length > 1;
+  const isUnhandled = ({ id }: Send) =>
+    (history.consumedAt.get(`${service.subscription} ${id}`) ?? Number.POSITIVE_INFINITY) <= time &&
+    !service.attemptsById.get(id)?.some(({ result, endedAt = time }) => result === "succeeded" && endedAt < time);
+  return scenario.topic.dispatch === "non-reliable" && (hasStopped || hasRival) && history.sends.some(isUnhandled);
 }
 
 /** Whether a replica may have held a message when it expired. */
@@ -133,6 +155,19 @@ export function* callsDoNotFail({ history, hasFaults }: Analysis): Iterable<Viol
         message,
         exception: isBlocked ? "unread-stream-blocks-topic" : undefined,
       };
+    }
+  }
+}
+
+/** After its timeout, `close()` still gives consumers this long to disconnect. */
+const disconnectMs = 1_000;
+
+export function* closeKeepsItsTimeout({ history }: Analysis): Iterable<Violation> {
+  for (const process of history.processes) {
+    const { calledAt = 0, resolvedAt = 0, timeoutMs = 0 } = process.close ?? {};
+    if (resolvedAt - calledAt > timeoutMs + disconnectMs + slackMs(process, calledAt, resolvedAt)) {
+      const message = `close() of ${process.name} took ${seconds(resolvedAt - calledAt)}`;
+      yield { kind: "close resolved late", process, message };
     }
   }
 }

@@ -13,6 +13,13 @@ function isUnready({ samples }: ProcessRecord, from: number, to: number): boolea
   return samples.some(({ at, ready }) => !ready && at >= from && at <= to + sampleMs);
 }
 
+export function hasWaitingSends({ history }: Analysis): boolean {
+  return history.sends.some(
+    ({ startedAt, settledAt = history.endedAt, error }) =>
+      error?.code === "TIMEOUT" || settledAt - startedAt >= reportWithinMs,
+  );
+}
+
 /**
  * A publisher whose messages have been pending or timing out for 30 s, without any acknowledgement, is not ready and
  * has warned.
@@ -60,13 +67,21 @@ export function* consumerStallsAreReported({ history }: Analysis): Iterable<Viol
   }
 }
 
+const detectableBugs = ["cursor-is-stored-late", "lag-stops-subscription"];
+
+export function hasDetectableStall({ history, services }: Analysis): boolean {
+  return (
+    services.length > 0 &&
+    history.bugStalls.some(({ bug, to }) => detectableBugs.includes(bug) && to + sampleMs >= history.endedAt)
+  );
+}
+
 /** A lasting stall from a broker bug is reported by a consumer that was running when the stall began. */
 export function* bugStallsAreReported(analysis: Analysis): Iterable<Violation> {
   const { history, services } = analysis;
   for (const { bug, topic, subscription, from, to } of history.bugStalls) {
     const service = services.find((entry) => entry.subscription === subscription);
-    const isDetectable = bug === "cursor-is-stored-late" || bug === "lag-stops-subscription";
-    if (!service || !isDetectable || to + sampleMs < history.endedAt) {
+    if (!service || !detectableBugs.includes(bug) || to + sampleMs < history.endedAt) {
       continue;
     }
     // Only a consumer that has received messages can compare the new log with the old one.
