@@ -45,9 +45,10 @@ export class KeySharedLosesMessages implements Workaround {
 
   onTick(session: SessionView): void {
     // The next acknowledgement has the same effect, whereas a new stream may hand a running message to another
-    // consumer.
+    // consumer. The same goes for the handled messages whose acknowledgements a departing consumer delays.
     const isBusy = (session.messages?.ledger.unhandledCount() ?? 0) > 0;
-    if (now() >= this.#dueAt && !isBusy) {
+    const isDeparting = this.#minDelayedOffset === 0;
+    if (now() >= this.#dueAt && !isBusy && !isDeparting) {
       this.#waitMs = Math.min(maxDelayMs, 2 * this.#waitMs);
       this.#dueAt = now() + this.#waitMs;
       session.renew();
