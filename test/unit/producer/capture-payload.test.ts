@@ -1,0 +1,18 @@
+import { expect, test } from "vitest";
+import { capturePayload } from "../../../src/producer/lazy/capture-payload.ts";
+
+const unprepared = { type: "bytes", async prepare() {}, encode: () => new Uint8Array() };
+
+class Day extends Date {
+  toJSON() {
+    return "Thursday";
+  }
+}
+
+test.each([
+  ["a toJSON that is not enumerable", Object.defineProperty({ secret: 1 }, "toJSON", { value: () => "hidden" })],
+  ["a subclass of Date", new Day(0)],
+])("a copy serializes like its original with %s", (_, value) => {
+  const { payload } = capturePayload(unprepared, { value }, false, () => {});
+  expect(JSON.stringify(payload)).toBe(JSON.stringify({ value }));
+});
