@@ -136,9 +136,9 @@ export async function run<T>(
     { delivery, controller }: InFlightMessage<T>,
     { error, stopped }: HandlerFailure,
   ): void {
-    dispatcher.reportFailure(delivery, error);
     // A handler is expected to throw when a shutdown aborts it. Only a timeout sets `stopped`.
     if (stopped || !controller.signal.aborted) {
+      dispatcher.reportFailure(delivery, error);
       const problem = `a handler for ${delivery.source.topic} failed after ack(), so its message is not retried`;
       events.warn("FAILED_AFTER_ACK", `${problem}: ${errorText(error)}; call ack() last, or catch the error`);
     }

@@ -104,7 +104,8 @@ export function releaseMessages(
       const { stream, messages } = session;
       initialBatch ??= getFirstDeliveries();
       const hasMessages = (messages?.ledger.unhandledCount() ?? 0) > 0;
-      if (hasMessages) {
+      // A message whose handler is running is not at stake.
+      if (hasMessages && (!isBusy() || messages?.ledger.currentDeliveries().some(({ attempts }) => attempts === 0))) {
         dispatchQuery ??= session.resolveDispatch(resumed);
         await dispatchQuery;
       }

@@ -24,6 +24,6 @@ scenario.each([
     { forMs: 10_000, handlerTimeoutMs: 1_000 },
   );
   expect(result).toMatchObject({ handled: 1, failed: 0 });
-  expect(app.events.filter(({ type }) => type === "handler-failed")).toHaveLength(1);
+  expect(app.events.filter(({ type }) => type === "handler-failed")).toHaveLength(codes.length);
   expect(app.warnings().map(({ code }) => code)).toEqual(codes);
 });

@@ -61,3 +61,19 @@ scenario.each<[string, number, (app: Application) => RunOptions]>([
   }
   expect(status().deadLettered).toBe(deadLettered);
 });
+
+scenario("a job that handles a backlog of 255 messages and closes does not warn", async (sim) => {
+  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", faults: "0.15.1" });
+  await (await danube.subscribe({ ...options, create: { dispatch: "reliable" } })).close();
+  for (const limit of [3, 255]) {
+    await sim.sleep(1_000);
+    for (let i = 0; i < limit; i++) {
+      await cluster.publish(topic, String(i));
+    }
+    await sim.sleep(1_000);
+    const { run, close } = await danube.subscribe(options);
+    await run(() => {}, { limit });
+    await close();
+  }
+  expect(app.warnings()).toEqual([]);
+});

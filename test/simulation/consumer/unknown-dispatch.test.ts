@@ -8,9 +8,11 @@ const options = { topic, subscription: "worker" };
 scenario.each(["reliable", "non-reliable"])("a healthy consumer of a %s topic never asks", async (sim, dispatch) => {
   const { cluster, app, danube } = await setUp(sim);
   await cluster.createTopic(topic, { dispatch });
-  const { run, close, status } = await danube.subscribe(options);
+  const { run, stop, close, status } = await danube.subscribe(options);
   void run(() => app.sleep(40_000));
   await cluster.publish(topic, "first");
+  await sim.sleep(38_000);
+  stop();
   await sim.until(() => status().handled === 1);
   await close();
   expect(cluster.calls("CreateProducer")).toBe(0);
