@@ -51,6 +51,8 @@ export class RepairSchedule {
   #checkedAt = 0;
   #reopenedAt = Number.NEGATIVE_INFINITY;
   #attemptedAt = 0;
+  /** The start of the latest attempt that has ended. */
+  #endedAttemptAt = 0;
 
   constructor(evidence: StallEvidence, subscription: Repairable) {
     this.#evidence = evidence;
@@ -59,7 +61,8 @@ export class RepairSchedule {
 
   /** Whether an attempt has failed and the subscription is still silent. A busy replica alone is no reason to warn. */
   isOverdue(): boolean {
-    return this.#evidence.hasSeenReload && this.#hasAttempted() && this.#evidence.idleMs() >= overdueMs;
+    const hasFailed = this.#endedAttemptAt > this.#evidence.idleSince;
+    return this.#evidence.hasSeenReload && hasFailed && this.#evidence.idleMs() >= overdueMs;
   }
 
   /** Called whenever the disconnected consumer finds the subscription blocked. */
@@ -110,6 +113,7 @@ export class RepairSchedule {
     this.#attemptedAt = now();
     this.#blockedChecks = 0;
     await this.#subscription.recreate(ms);
+    this.#endedAttemptAt = this.#attemptedAt;
     await sleep(deliveryWaitMs, signal);
   }
 

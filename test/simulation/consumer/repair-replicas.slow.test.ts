@@ -238,6 +238,19 @@ describe("a dead subscription", () => {
     expect(deletions(cluster)).toHaveLength(1);
   });
 
+  scenario.each([500, 1_500])("is not reported while a deletion of %d ms succeeds", async (sim, adminDelayMs) => {
+    const { cluster, startReplica, publishFor, storeCursor } = await startCluster(sim, ["resumed-subscription-stops"]);
+    const replicas = await Promise.all([startReplica({ adminDelayMs }), startReplica({ adminDelayMs })]);
+    const { send } = await sim.spawn().connect().createProducer({ topic, order: "none" });
+    await storeCursor();
+    // The replicas close their witnesses, so the repair starts just before the stall would be reported.
+    await publishFor(40_000);
+    await Promise.all(["a", "b", "c", "d"].map((text) => send(text)));
+    await publishFor(25_000);
+    expect(deletions(cluster)).toHaveLength(1);
+    expect(replicas.flatMap(({ app }) => app.warnings("SUBSCRIPTION_SUSPECT"))).toEqual([]);
+  });
+
   scenario("loses no message of a burst that the witness reads slowly", async (sim) => {
     const { cluster, handled, sent, startReplica, publishFor, storeCursor } = await startCluster(sim, staleCursor);
     await startReplica({}, { type: "exclusive" });
