@@ -49,7 +49,9 @@ export function createFaultInjector(): FaultInjector {
     add(fault) {
       checkOptions("the options of fault()", fault, ["rpc", "broker", "times", "delayMs", "code", "message", "drop"]);
       const entry = { fault, remaining: fault.times ?? 1 };
-      pending.add(entry);
+      if (entry.remaining !== 0) {
+        pending.add(entry);
+      }
       return () => pending.delete(entry);
     },
     async intercept(rpc, broker, exchange, handler) {
