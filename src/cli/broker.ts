@@ -1,5 +1,5 @@
 import process from "node:process";
-import { startBroker } from "../testing/start.ts";
+import { startUnrecordedBroker } from "../testing/start.ts";
 import { faultyVersions } from "../testing/state/broker-faults.ts";
 import type { BrokerFault, BrokerOptions } from "../testing/types.ts";
 import { generations, hasAdminPort } from "../testing/versions/generations.ts";
@@ -97,8 +97,8 @@ Run the embedded broker, an in-memory implementation of the Danube protocol for 
     const embedded = await withUsageErrors(() =>
       // Prefer the port that the admin commands use by default, but fall back if it is in use.
       usesDefaultPorts
-        ? startBroker({ ...options, adminPort: 50_051 }).catch(() => startBroker(options))
-        : startBroker(options),
+        ? startUnrecordedBroker({ ...options, adminPort: 50_051 }).catch(() => startUnrecordedBroker(options))
+        : startUnrecordedBroker(options),
     );
     const { urls, adminUrl, webUrl } = embedded;
     const lines = [

@@ -11,6 +11,8 @@ const maxSubscriptions = 16_384;
 const epochs = new Map<string, number>();
 /** The epoch that began with the latest deletion of each topic. */
 const topicEpochs = new Map<string, { epoch: number; since: number }>();
+/** The epoch that began when an embedded broker last started on each port. */
+const portEpochs = new Map<string, number>();
 let latestEpoch = 0;
 
 /**
@@ -43,4 +45,18 @@ export function forgetTopic(topic: string): void {
       epochs.delete(key);
     }
   }
+}
+
+/** Distinguishes a cluster from earlier embedded brokers at its address. `cluster` ends with one of its URLs. */
+export function clusterEpochOf(cluster: string): number {
+  return portEpochs.get(portOf(cluster)) ?? 0;
+}
+
+/** Starts a new epoch for the cluster at this URL, under any host name. */
+export function forgetCluster(url: string): void {
+  portEpochs.set(portOf(url), ++latestEpoch);
+}
+
+function portOf(url: string): string {
+  return url.slice(url.lastIndexOf(":"));
 }

@@ -1,5 +1,6 @@
 import type { ConnectRouter } from "@connectrpc/connect";
 import { withoutPartition } from "../cluster/names/topic-name.ts";
+import { forgetCluster } from "../protocol/subscription-epochs.ts";
 import type { AccessRecords } from "./admin/access.ts";
 import type { AdminCluster } from "./admin/cluster.ts";
 import { type Broker, createBroker } from "./broker.ts";
@@ -61,10 +62,16 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Suspenda
   return (await startObservedBroker(options)).broker;
 }
 
+/** Like {@link startBroker}, but keeps no history for `messages()`, which would fill a long-running process's memory. */
+export async function startUnrecordedBroker(options: BrokerOptions): Promise<SuspendableBroker> {
+  return (await startObservedBroker(options, undefined, false)).broker;
+}
+
 /** Like {@link startBroker}, but also reports the losses and stalls of emulated bugs, and can slow down unloads. */
 export async function startObservedBroker(
   options: BrokerOptions,
   observer?: ClusterObserver,
+  recordsMessages = true,
 ): Promise<{ broker: SuspendableBroker; stalls(): BugStall[]; setDrainMs(ms: number): void }> {
   const cluster = resolveBrokerOptions(options);
   const { version, count, standalone, port, adminPort, host, urlHost, advertisedHost, connectUrl } = cluster;
@@ -90,6 +97,7 @@ export async function startObservedBroker(
     dispatch,
     assignTopic: (record) => nodes.assignTopic(record),
     observer,
+    recordsMessages,
     publish: (topic, payload, options) => publish(topic, payload, options),
   };
 
@@ -250,6 +258,10 @@ export async function startObservedBroker(
     close,
     [Symbol.asyncDispose]: close,
   };
+  // An earlier test may have had the same port by chance. A test that asks for a port may be simulating a restart.
+  if (port === 0 && !cluster.web?.port) {
+    broker.urls.concat(broker.webUrl ?? []).forEach(forgetCluster);
+  }
   const stalls = () =>
     nodes.all.flatMap(({ broker }) => [...broker.loadedTopics.values()].flatMap((topic) => topic.stalls()));
   return { broker, stalls, setDrainMs: (ms) => (nodes.drainMs = ms) };

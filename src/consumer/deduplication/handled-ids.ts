@@ -1,5 +1,5 @@
 import { RecentSet, setBounded } from "../../lib/bounded-collections.ts";
-import { epochOf, topicEpochAt } from "../../protocol/subscription-epochs.ts";
+import { clusterEpochOf, epochOf, topicEpochAt } from "../../protocol/subscription-epochs.ts";
 import type { Delivery } from "../delivery.ts";
 import { createSequenceSet } from "./sequence-set.ts";
 
@@ -34,7 +34,7 @@ export class HandledIds {
   constructor(topic: string, subscription: string, cluster: string, unconfirmed?: Map<string, true>) {
     this.#topic = topic;
     this.#subscription = subscription;
-    this.#cluster = cluster;
+    this.#cluster = `${clusterEpochOf(cluster)} ${cluster}`;
     this.#unconfirmed = unconfirmed;
   }
 

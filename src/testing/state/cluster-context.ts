@@ -21,6 +21,8 @@ export interface ClusterContext {
   /** Assigns a new topic to the standalone broker, or to the broker that the cluster leader would choose. */
   assignTopic(record: TopicRecord): void;
   readonly observer: ClusterObserver | undefined;
+  /** Whether accepted messages are kept for `messages()`. */
+  readonly recordsMessages: boolean;
   /** Publishes a message without a producer. Resolves when the message is accepted. */
   publish(topic: string, payload: Uint8Array, options: PublishOptions): Promise<void>;
 }

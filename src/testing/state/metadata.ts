@@ -36,7 +36,7 @@ export interface TopicRecord {
   readonly acceptedMessages: { readonly order: number; readonly message: AcceptedMessage }[];
   /**
    * Failure policies by subscription name. Includes explicit policies, and the default policy of each other
-   * subscription of a reliable topic that has had a consumer.
+   * subscription that has had a consumer.
    */
   readonly policies: Map<string, ResolvedPolicy>;
   /**

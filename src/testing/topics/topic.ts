@@ -128,7 +128,9 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
       if (record.reliable) {
         log.messages.push(entry);
       }
-      recordAccepted(record, message, broker);
+      if (clusterContext.recordsMessages) {
+        recordAccepted(record, message, broker);
+      }
       const dispatches = [...subscriptions.values()].map((subscription) => subscription.publish(entry));
       return dispatches.length > 0 ? Promise.all([...dispatches, lock.waitForExclusiveRelease()]) : undefined;
     },
@@ -143,9 +145,7 @@ export function loadTopic(record: TopicRecord, clusterContext: ClusterContext, b
         reportLoss("cursor-is-stored-late", name, Number(log.cursors.get(name) ?? 0), end);
       }
       const policy = record.policies.get(name) ?? defaultPolicyForTopic(clusterContext, record, name);
-      if (record.reliable) {
-        record.policies.set(name, policy);
-      }
+      record.policies.set(name, policy);
       record.usedSubscriptions.add(name);
       record.subscriptionTypes.set(name, type);
       const onConsumed = (entry: LogEntry) => observer?.onConsumed(record.name, name, entry);

@@ -1,7 +1,7 @@
 import process from "node:process";
 import { expect, test, vi } from "vitest";
 import { broker } from "../../../src/cli/broker.ts";
-import { startBroker } from "../../../src/testing/start.ts";
+import { startUnrecordedBroker } from "../../../src/testing/start.ts";
 
 // A real start would bind the default ports, which other processes may be using.
 vi.mock("../../../src/testing/start.ts");
@@ -13,9 +13,9 @@ test.each<[string, string[], (number | undefined)[]]>([
   ["the client port for Danube 0.17 or later", ["--generation", "0.17"], [undefined]],
 ])("the admin port is %s", async (_, args, expected) => {
   const log = vi.spyOn(console, "log").mockImplementation(() => {});
-  const start = vi.mocked(startBroker).mockReset();
+  const start = vi.mocked(startUnrecordedBroker).mockReset();
   const running = { urls: ["http://a"], adminUrl: "http://b", close: async () => {} };
-  start.mockResolvedValue(running as unknown as Awaited<ReturnType<typeof startBroker>>);
+  start.mockResolvedValue(running as unknown as Awaited<ReturnType<typeof startUnrecordedBroker>>);
   const ended = broker.run(args);
   await expect.poll(() => log).toHaveBeenCalled();
   process.emit("SIGINT");
@@ -26,7 +26,7 @@ test.each<[string, string[], (number | undefined)[]]>([
 });
 
 test("falls back to a free admin port when 50051 is in use", async () => {
-  const start = vi.mocked(startBroker).mockReset();
+  const start = vi.mocked(startUnrecordedBroker).mockReset();
   start.mockRejectedValue(new Error("taken"));
   await expect(broker.run([])).rejects.toThrow("taken");
   expect(start.mock.calls.map(([options]) => options?.adminPort)).toEqual([50_051, undefined]);

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
+import { createFixture } from "../../support/fixture.ts";
 
 /** Lists the brokers at this URL. */
 async function brokersAt(url: string | undefined, token?: string) {
@@ -28,5 +29,16 @@ test.each<BrokerOptions>([{}, { generation: "0.7" }, { generation: "0.17", admin
     if (options.generation !== "0.17") {
       await expect(brokersAt(broker.urls[0])).rejects.toMatchObject({ code: "UNSUPPORTED" });
     }
+  },
+);
+
+test.each(["reliable", "non-reliable"] as const)(
+  "finds a subscription with a slash in its name on a %s topic",
+  async (dispatch) => {
+    const { danube, admin } = await createFixture({ generation: "0.15" });
+    const topic = "/default/scores";
+    await danube.subscribe({ topic, subscription: "team/board", create: { dispatch } });
+    expect(await admin.subscriptions.exists(topic, "team/board")).toBe(true);
+    expect(await admin.subscriptions.exists(topic, "team/other")).toBe(false);
   },
 );

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { DanubeError } from "../../../src/errors.ts";
 import { hashModulo } from "../../../src/producer/routing.ts";
-import { startBroker } from "../../../src/testing/start.ts";
+import { startBroker, startUnrecordedBroker } from "../../../src/testing/start.ts";
 import { openReader } from "../../../src/testing/utilities/open-reader.ts";
 import { rejection } from "../../support/outcomes.ts";
 
@@ -94,3 +94,16 @@ test("openReader() rejects a partitioned topic, and reads the partition that it 
   expect(await reader.take(1)).toMatchObject([{ text: "order" }]);
   reader.close();
 });
+
+test.each(["reliable", "non-reliable"] as const)(
+  "the CLI's broker delivers %s messages without keeping a history",
+  async (dispatch) => {
+    await using broker = await startUnrecordedBroker({});
+    await broker.createTopic(topic, { dispatch });
+    const reader = await openReader({ brokers: broker.urls }, topic);
+    await broker.publish(topic, "order 1");
+    expect(await reader.take(1)).toMatchObject([{ text: "order 1" }]);
+    reader.close();
+    expect(broker.messages(topic)).toEqual([]);
+  },
+);
