@@ -36,8 +36,13 @@ export async function readBacklogs(admin: Admin, topic: string, options: Backlog
   const backlogs = (await Promise.all(urls.map((url) => fetchMetrics(url, options.timeoutMs)))).flatMap(parseBacklogs);
   return subscriptions.flatMap((subscription) =>
     partitions.map((partition) => {
+      // A former owner keeps reporting its last value, and is queried if it owns another partition.
+      const nonOwners = brokers.filter(({ id }) => partition.broker !== undefined && id !== partition.broker);
       const entry = backlogs.find(
-        (candidate) => candidate.topic === partition.topic && candidate.subscription === subscription,
+        (candidate) =>
+          candidate.topic === partition.topic &&
+          candidate.subscription === subscription &&
+          !nonOwners.some(({ id }) => id === candidate.broker),
       );
       return { topic: partition.topic, subscription, backlog: entry?.backlog ?? null };
     }),
@@ -74,7 +79,7 @@ async function fetchMetrics(url: string, timeoutMs: number): Promise<string> {
 }
 
 /** Extracts backlogs from metrics in the Prometheus text format. */
-function parseBacklogs(metrics: string): Backlog[] {
+function parseBacklogs(metrics: string): (Backlog & { broker: string | undefined })[] {
   return metrics.split("\n").flatMap((line) => {
     const [, labels, value] = /^danube_subscription_lag_messages\{(.*)\}\s+(\S+)/.exec(line) ?? [];
     if (labels === undefined) {
@@ -84,7 +89,7 @@ function parseBacklogs(metrics: string): Backlog[] {
       name,
       text.replace(/\\(.)/g, (_, escaped: string) => (escaped === "n" ? "\n" : escaped)),
     ]);
-    const { topic = "", subscription = "" } = Object.fromEntries(labelPairs) as Record<string, string>;
-    return [{ topic, subscription, backlog: Number(value) }];
+    const { topic = "", subscription = "", broker } = Object.fromEntries(labelPairs) as Record<string, string>;
+    return [{ topic, subscription, broker, backlog: Number(value) }];
   });
 }

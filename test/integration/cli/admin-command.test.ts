@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFin
 import { namespaces, subscriptions, topics } from "../../../src/cli/admin.ts";
 import type { Command } from "../../../src/cli/command.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
+import type { TopicDescription } from "../../../src/entries/admin.ts";
 import { connect, type Danube } from "../../../src/entries/main.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { run } from "../../support/command.ts";
@@ -48,6 +49,14 @@ async function subscribedTopic(subscription: string): Promise<string> {
   const topic = newTopic();
   await (await danube.subscribe({ topic, subscription, create: { dispatch: "reliable" } })).close();
   return topic;
+}
+
+/** Serves `text` until the test ends, and returns its URL. */
+async function serveMetrics(text: string): Promise<string> {
+  const server = createServer((_, response) => response.end(text));
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => void server.close());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/metrics`;
 }
 
 describe("topics", () => {
@@ -193,14 +202,9 @@ describe("subscriptions", () => {
     const topic = await subscribedTopic("billing");
     const lag = (topicName: string, subscription: string, value: number) =>
       `danube_subscription_lag_messages{broker="1",topic="${topicName}",subscription="${subscription}"} ${value}\n`;
-    const metrics = createServer((_, response) => {
-      response.end(
-        `# TYPE danube_subscription_lag_messages gauge\n${lag("/default/other", "billing", 3)}${lag(topic, "billing", 12)}`,
-      );
-    });
-    await new Promise<void>((resolve) => metrics.listen(0, "127.0.0.1", resolve));
-    onTestFinished(() => void metrics.close());
-    const url = `http://127.0.0.1:${(metrics.address() as AddressInfo).port}/metrics`;
+    const url = await serveMetrics(
+      `# TYPE danube_subscription_lag_messages gauge\n${lag("/default/other", "billing", 3)}${lag(topic, "billing", 12)}`,
+    );
     const lagging = { topic, subscription: "billing", backlog: 12 };
     expect(await json("subscriptions", "backlog", topic, "--metrics", url)).toEqual([lagging]);
 
@@ -210,6 +214,25 @@ describe("subscriptions", () => {
     const unreachableUrl = `http://127.0.0.1:${await refusingPort()}/metrics`;
     const expectedError = { code: "UNAVAILABLE", message: expect.stringContaining(unreachableUrl) };
     expect(await failure("subscriptions", "backlog", topic, "--metrics", unreachableUrl)).toMatchObject(expectedError);
+  });
+
+  test("subscriptions backlog ignores the last value of a partition's former owner", async () => {
+    await using cluster = await startBroker({ brokers: 2 });
+    await using client = connect({ brokers: cluster.urls });
+    vi.stubEnv("DANUBE_ADMIN_URL", cluster.adminUrl);
+    const topic = newTopic();
+    await client.subscribe({ topic, subscription: "billing", create: { dispatch: "reliable", partitions: 2 } });
+    const { partitions } = (await json("topics", "describe", topic)) as TopicDescription;
+    expect(new Set(partitions.map(({ broker }) => broker)).size).toBe(2);
+    const lines = partitions.flatMap(({ broker }) =>
+      partitions.map((partition) => {
+        const labels = `broker="${broker}",topic="${partition.topic}",subscription="billing"`;
+        return `danube_subscription_lag_messages{${labels}} ${partition.broker === broker ? 500 : 0}`;
+      }),
+    );
+    const url = await serveMetrics(lines.join("\n"));
+    const backlogs = await json("subscriptions", "backlog", topic, "--metrics", url);
+    expect(backlogs).toMatchObject([{ backlog: 500 }, { backlog: 500 }]);
   });
 });
 
