@@ -32,6 +32,8 @@ const { RecordType, StringType, WrappedUnionType } = avsc.types;
 export interface UnknownField {
   readonly record: string;
   readonly field: string;
+  /** The nesting level of the record. */
+  readonly depth: number;
   /** Whether it is read as a renamed field, and so not omitted. */
   readonly isAlias: boolean;
 }
@@ -281,7 +283,7 @@ function convertRecord(
         throw prependPath(new Mismatch(`is not a field of ${type.name ?? "the record"}`), field);
       }
       const isAlias = context.json?.origin === "plain" && type.fields.some(({ aliases }) => aliases.includes(field));
-      addWarning(unknownFields, { record: type.name ?? "the record", field, isAlias });
+      addWarning(unknownFields, { record: type.name ?? "the record", field, depth: context.depth, isAlias });
     }
   }
   const record: Record<string, unknown> = {};
@@ -350,13 +352,20 @@ function convertUnion(union: avsc.types.WrappedUnionType, input: unknown, contex
     : new Mismatch(`must be ${union.toString()}, received ${kindOf(input)}`);
 }
 
-/** Returns the first match. If aliases are involved, prefers the one that omits the least, and then current names. */
+/**
+ * Returns the first match, unless a later one keeps all of its fields and more. If aliases are involved, prefers the
+ * one that omits the least, and then current names.
+ */
 function selectPartialMatch(matches: ConversionAttempt[]): ConversionAttempt | undefined {
   const aliases = ({ unknownFields }: ConversionAttempt) => unknownFields.filter(({ isAlias }) => isAlias).length;
   const omitted = (match: ConversionAttempt) => match.unknownFields.length - aliases(match);
+  const sorted = matches.toSorted((a, b) => omitted(a) - omitted(b) || aliases(a) - aliases(b));
+  // The count alone would prefer omitting a whole nested record to omitting two of its fields.
+  const isOmittedByFirst = ({ field, depth }: UnknownField) =>
+    matches[0]?.unknownFields.some((other) => other.field === field && other.depth === depth);
   return matches.some((match) => aliases(match) > 0)
-    ? matches.toSorted((a, b) => omitted(a) - omitted(b) || aliases(a) - aliases(b))[0]
-    : matches[0];
+    ? sorted[0]
+    : sorted.find(({ unknownFields }) => unknownFields.every(isOmittedByFirst));
 }
 
 function isNull({ typeName }: avsc.Type): boolean {

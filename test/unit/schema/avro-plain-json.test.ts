@@ -48,3 +48,17 @@ test.each(['{"referrer":"mail"}', '{"id":null,"price":null,"user":{"name":"Ada"}
     expect(() => wrapped.decode?.(utf8(text))).toThrow('use the encoding "plain-json"');
   },
 );
+
+test.each([
+  [{ id: 1, cents: 500, fee: 2 }, { Paid: { id: 1, cents: 500 } }],
+  [{ id: 1, fee: 2 }, { Created: { id: 1 } }],
+])("an added field does not change the record that a union selects: %j", (event, expected) => {
+  const record = (name: string, ...fields: string[]) => ({
+    type: "record",
+    name,
+    fields: fields.map((name) => ({ name, type: "int", default: 0 })),
+  });
+  const fields = [{ name: "event", type: [record("Created", "id"), record("Paid", "id", "cents")] }];
+  const { decode } = avro("s", { schema: { type: "record", name: "Envelope", fields }, encoding: "plain-json" });
+  expect(decode?.(utf8(JSON.stringify({ event })))).toEqual({ event: expected });
+});
