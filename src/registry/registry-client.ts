@@ -22,8 +22,8 @@ export interface RegistryClient {
     create: (reference: SchemaReference) => Promise<T>,
   ): Promise<T>;
   /**
-   * Whether a broker reports that the subject has another ID, or no longer has the version. Resolves with `false` if
-   * the query fails or takes more than a second.
+   * Whether a broker reports that the subject has another ID, or that the version is gone or has another definition.
+   * Resolves with `false` if the query fails or takes more than a second.
    */
   isStale(schema: ResolvedSchema, broker: Target): Promise<boolean>;
 }
@@ -49,12 +49,13 @@ export function createRegistryClient(cluster: Cluster): RegistryClient {
       // A topic created by a standalone broker has no subject yet. The second CreateProducer call attaches it.
       return isNew ? attempt() : created;
     },
-    isStale({ schemaId, version, reference: { subject } }, broker) {
+    isStale({ schemaId, version, fingerprint, reference: { subject } }, broker) {
       // Independent of the caller's signal, because an aborted check would confirm a stale ID.
       const { signal, end } = timeLimit(staleCheckTimeoutMs, cluster.closed);
       return cluster.brokers
         .unary(broker, listVersions, { subject }, { timeoutMs: cluster.attemptTimeoutMs, signal })
-        .then(({ versions }) => !versions.some((listed) => listed.schemaId === schemaId && listed.version === version))
+        .then(({ versions }) => versions.find((listed) => listed.version === version))
+        .then((listed) => listed?.schemaId !== schemaId || listed.fingerprint !== fingerprint)
         .catch(() => false)
         .finally(end);
     },

@@ -16,6 +16,7 @@ import type { RegisteredSchema, Registration } from "./schemas.ts";
 export interface ResolvedSchema {
   readonly schemaId: bigint;
   readonly version: number;
+  readonly fingerprint: string;
   readonly reference: SchemaReference;
 }
 
@@ -47,9 +48,8 @@ const maxLookupAttempts = 20;
 /** The default author of a registered version. */
 export const defaultCreatedBy = "danube-js";
 
-type VersionId = Pick<RegisteredSchema, "schemaId" | "version">;
 /** The fields of a version that ListVersions provides. */
-type ListedVersion = VersionId & Pick<RegisteredSchema, "fingerprint">;
+type ListedVersion = Pick<RegisteredSchema, "schemaId" | "version" | "fingerprint">;
 type NamedSchema = Schema<never, unknown> & { readonly subject: string };
 
 export function createSchemaResolver(registry: Registry, events: EventLog, sweeper: Sweeper): SchemaResolver {
@@ -57,7 +57,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
   const latestCalls = singleFlight<string, RegisteredSchema>();
   const latestCache = new Map<string, { schema: RegisteredSchema; fetchedAt: number }>();
   // Versions are immutable, so a list is valid while the latest version stays the same. The sweeper clears both caches.
-  const versionsCache = new Map<string, { latestVersion: number; versions: readonly ListedVersion[] }>();
+  const versionsCache = new Map<string, { latestKey: string; versions: readonly ListedVersion[] }>();
   // Counts this client's registry writes. A lookup that started before a write is not cached or shared with later
   // callers.
   let writeCount = 0;
@@ -96,17 +96,19 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
    * Lists the versions of a subject, newest first. Requires permission on this subject only, not on the whole cluster.
    */
   async function listVersions(
-    { subject, version }: RegisteredSchema,
+    { subject, schemaId, version, fingerprint, createdAtMs }: RegisteredSchema,
     signal: AbortSignal,
   ): Promise<readonly ListedVersion[]> {
+    // A registry that has lost its data reuses IDs and version numbers.
+    const latestKey = `${schemaId} ${version} ${fingerprint} ${createdAtMs}`;
     const cached = versionsCache.get(subject);
-    if (cached?.latestVersion === version) {
+    if (cached?.latestKey === latestKey) {
       return cached.versions;
     }
     const writeCountAtStart = writeCount;
     const versions = [...(await registry.versions(subject, signal))].reverse();
     if (writeCountAtStart === writeCount) {
-      versionsCache.set(subject, { latestVersion: version, versions });
+      versionsCache.set(subject, { latestKey, versions });
       sweeper.add(sweep);
     }
     return versions;
@@ -167,7 +169,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
    * Registers the definition as a new version and verifies that it was stored, because brokers lose one of two
    * concurrent registrations.
    */
-  async function evolve(schema: NamedSchema, signal: AbortSignal): Promise<VersionId> {
+  async function evolve(schema: NamedSchema, signal: AbortSignal): Promise<ListedVersion> {
     for (let attempt = 1; ; attempt++) {
       const registration = await register(schema, signal);
       if (!registration.isNewVersion || schema.definition === undefined || attempt === maxRegisterAttempts) {
@@ -215,7 +217,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     return getLatest(subject, signal);
   }
 
-  async function selectVersion(schema: NamedSchema, signal: AbortSignal): Promise<VersionId> {
+  async function selectVersion(schema: NamedSchema, signal: AbortSignal): Promise<ListedVersion> {
     const { subject, version, definition, register: registerMode } = schema;
     let latest = await getOrRegister(schema, signal);
     checkType(schema, latest);
@@ -292,8 +294,8 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
   }
 
   async function resolve(schema: NamedSchema, signal: AbortSignal): Promise<ResolvedSchema> {
-    const { schemaId, version } = await selectVersion(schema, signal);
-    return { schemaId, version, reference: createReference(schema, version) };
+    const { schemaId, version, fingerprint } = await selectVersion(schema, signal);
+    return { schemaId, version, fingerprint, reference: createReference(schema, version) };
   }
 
   const isNamed = (schema: Schema<never, unknown>): schema is NamedSchema => schema.subject !== undefined;

@@ -5,6 +5,7 @@ import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
+import { optionalTimeoutMs } from "../../protocol/optional-query.ts";
 import { createRegistry } from "../../registry/registry.ts";
 import type { RegisteredSchema } from "../../registry/schemas.ts";
 import { isSameDefinition } from "../../schema/definitions.ts";
@@ -23,6 +24,8 @@ export interface WriterSchemas {
   whenLoaded(message: DeliveredMessage, callback: () => void): void;
   /** Returns the decoder for the message. Throws a `DanubeError` if its writer schema failed to load. */
   decoderFor(message: DeliveredMessage): Decode;
+  /** Fetches the schemas again for later messages. A broker that has lost its data gives their IDs to other schemas. */
+  expire(): void;
   /** Returns the registry outage that is holding up messages, if any. */
   outage(): Outage | undefined;
   /** Number of messages that are waiting for a schema. */
@@ -56,6 +59,9 @@ export function createWriterSchemas(
   const bound = schema.warning?.(schema as Schema<never, unknown>, cluster.events.warn) ?? schema;
   const registry = createRegistry(cluster);
   const decoders = new Map<string, Decode>();
+  const expired = new Set<string>();
+  /** A queued message keeps the decoder that its schema ID stood for when it arrived. */
+  const assigned = new WeakMap<DeliveredMessage, Decode | undefined>();
   // A failed load is retried for each message that uses the schema.
   const failures = new Map<string, DanubeError>();
   let outage: Outage | undefined;
@@ -66,6 +72,7 @@ export function createWriterSchemas(
   const isAbandoned = () => outage !== undefined && isClosed() && !isDraining;
   const keyOf = ({ schemaId, schemaVersion }: DeliveredMessage) =>
     schemaId === undefined ? undefined : `${schemaId} ${schemaVersion ?? ""}`;
+  const isLoaded = (key: string) => decoders.has(key) && !expired.has(key);
 
   function giveUpIfDraining(): void {
     if (isDraining && outage) {
@@ -73,15 +80,28 @@ export function createWriterSchemas(
     }
   }
 
+  /** Brokers still give producers a deleted version as the latest one, but no longer find it by its number. */
+  function getVersion(schemaId: bigint, version: number | undefined, signal: AbortSignal): Promise<RegisteredSchema> {
+    return registry.get(schemaId, version, signal).catch(async (error: DanubeError) => {
+      const latest = error.code === "SCHEMA_NOT_FOUND" && (await registry.get(schemaId, undefined, signal));
+      return latest && latest.version === version ? latest : Promise.reject(error);
+    });
+  }
+
   /** Waits out an outage of any length, because a message whose schema fails to load is not retried. */
-  async function fetchSchema(schemaId: bigint, version: number | undefined): Promise<RegisteredSchema | undefined> {
+  async function fetchSchema(key: string, schemaId: bigint, version?: number): Promise<RegisteredSchema | undefined> {
     const since = now();
     while (!isAbandoned() && !gaveUp.signal.aborted) {
-      const limit = timeLimit(fetchTimeoutMs);
+      const limit = timeLimit(decoders.has(key) ? optionalTimeoutMs(fetchTimeoutMs) : fetchTimeoutMs);
       try {
-        return await registry.get(schemaId, version, limit.signal);
+        return await getVersion(schemaId, version, limit.signal);
       } catch (error) {
         if (finalCodes.includes((error as DanubeError).code)) {
+          throw error;
+        }
+        if (decoders.has(key)) {
+          // The expired decoders stay in use, because they are wrong only if the registry has lost its data.
+          expired.clear();
           throw error;
         }
         const message = `cannot load the writer schema: ${errorText(error)}`;
@@ -96,11 +116,14 @@ export function createWriterSchemas(
   }
 
   async function load(key: string, { schemaId = 0n, schemaVersion }: DeliveredMessage): Promise<void> {
+    expired.delete(key);
     try {
-      const writer = await unlessAborted(fetchSchema(schemaId, schemaVersion), gaveUp.signal);
+      const writer = await unlessAborted(fetchSchema(key, schemaId, schemaVersion), gaveUp.signal);
       if (!writer) {
         return;
       }
+      // An expired decoder must not stand in for a schema that turns out to be unreadable.
+      decoders.delete(key);
       const isOwn = isSameDefinition(writer.definition, definition);
       decoders.set(key, isOwn ? defaultDecoder : ((await bound.decodeWith?.(writer.definition)) as Decode));
       failures.delete(key);
@@ -114,6 +137,11 @@ export function createWriterSchemas(
   return {
     outage: () => outage,
     pendingCount: () => pendingCount,
+    expire() {
+      for (const key of decoders.keys()) {
+        expired.add(key);
+      }
+    },
     drain() {
       isDraining = true;
       giveUpIfDraining();
@@ -121,15 +149,17 @@ export function createWriterSchemas(
     },
     whenLoaded(message, callback) {
       const key = keyOf(message);
-      if (pendingCount === 0 && (key === undefined || decoders.has(key))) {
+      if (pendingCount === 0 && (key === undefined || isLoaded(key))) {
+        assigned.set(message, decoders.get(key ?? ""));
         callback();
         return;
       }
       pendingCount++;
       queueTail = queueTail.then(async () => {
-        if (key !== undefined && !decoders.has(key)) {
+        if (key !== undefined && !isLoaded(key)) {
           await load(key, message);
         }
+        assigned.set(message, decoders.get(key ?? ""));
         pendingCount--;
         if (!isAbandoned()) {
           callback();
@@ -138,11 +168,12 @@ export function createWriterSchemas(
     },
     decoderFor(message) {
       const key = keyOf(message) ?? "";
+      const decoder = assigned.get(message) ?? decoders.get(key);
       const failure = failures.get(key);
-      if (failure) {
+      if (failure && !decoder) {
         throw failure;
       }
-      return decoders.get(key) ?? defaultDecoder;
+      return decoder ?? defaultDecoder;
     },
   };
 }

@@ -229,6 +229,7 @@ export class Session implements PartitionConsumer, SessionView {
     }
     if (!isSameConsumer) {
       this.#detector.onNewConsumer();
+      this.options.listener.onNewConsumer?.();
     }
     this.stream = opened;
     this.#liveness = this.driver.livenessOf(opened.owner);

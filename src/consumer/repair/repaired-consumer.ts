@@ -37,7 +37,12 @@ export function createRepairedConsumer(
       return policy.ackTimeoutMs();
     },
     beforeSubscribe: async (owner, signal) => (isWatched() ? watcher.beforeSubscribe(owner, signal) : undefined),
-    listener: { onDelivery, onSettled: (delivery) => backfill.onSettled(delivery), onEvent },
+    listener: {
+      onDelivery,
+      onSettled: (delivery) => backfill.onSettled(delivery),
+      onNewConsumer: () => listener.onNewConsumer?.(),
+      onEvent,
+    },
   };
   const failovers = new FailoverReporter();
   const repairer = new Repairer(context, policy, () => createPartitionConsumer(cluster, consumerOptions, failovers));
