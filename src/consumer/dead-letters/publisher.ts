@@ -1,4 +1,4 @@
-import { closedError } from "../../errors.ts";
+import { closedError, isDanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
 import { LazyAbortController, unlessAborted } from "../../lib/abort.ts";
 import { delay } from "../../lib/timers.ts";
@@ -85,6 +85,32 @@ export function createDeadLetterPublisher<T>(
     }
   }
 
+  async function sendLetter(
+    message: DeliveredMessage,
+    attributes: Record<string, string>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (closing.isEnded) {
+      throw closedError(`the subscription ${subscription}`);
+    }
+    const key = schemaKeyOf(message);
+    const producer =
+      producers.get(key) ?? closing.withSignal((closeSignal) => createProducer(key, message, closeSignal));
+    producers.set(key, producer);
+    const { send, close } = await unlessAborted(producer, signal);
+    try {
+      await send(message.payload, { attributes, controlAttributes: "keep", key: message.routingKey, signal });
+    } catch (error) {
+      if (isConflict(error) && producers.get(key) === producer) {
+        // The topic was recreated with other partitions, and perhaps without its subscription.
+        prepared = undefined;
+        producers.delete(key);
+        close().catch(() => {});
+      }
+      throw error;
+    }
+  }
+
   function reportCount(): void {
     cancelReportTimer?.();
     cancelReportTimer = total > reportedCount && !closing.isEnded ? delay(reportCount, reportIntervalMs) : undefined;
@@ -97,17 +123,10 @@ export function createDeadLetterPublisher<T>(
 
   return {
     async publish(_, delivery, error, signal) {
-      if (closing.isEnded) {
-        throw closedError(`the subscription ${subscription}`);
-      }
-      const { message } = delivery;
-      const key = `${message.schemaId} ${message.schemaVersion}`;
-      const producer =
-        producers.get(key) ?? closing.withSignal((closeSignal) => createProducer(key, message, closeSignal));
-      producers.set(key, producer);
       const attributes = deadLetterAttributes(delivery, subscription, error);
-      const { send } = await unlessAborted(producer, signal);
-      await send(message.payload, { attributes, controlAttributes: "keep", key: message.routingKey, signal });
+      const attempt = () => sendLetter(delivery.message, attributes, signal);
+      const wasCached = producers.has(schemaKeyOf(delivery.message));
+      await attempt().catch((reason) => (wasCached && isConflict(reason) ? attempt() : Promise.reject(reason)));
       cancelReportTimer ??= delay(reportCount, reportIntervalMs);
       if (++total === 1) {
         const problem = `message ${publicId(delivery)} failed (${errorText(error)}) and was dead-lettered to ${topic}`;
@@ -122,6 +141,14 @@ export function createDeadLetterPublisher<T>(
       reportCount();
     },
   };
+}
+
+function schemaKeyOf({ schemaId, schemaVersion }: DeliveredMessage): string {
+  return `${schemaId} ${schemaVersion}`;
+}
+
+function isConflict(error: unknown): boolean {
+  return isDanubeError(error) && error.code === "TOPIC_CONFLICT";
 }
 
 /** A pass-through codec that preserves the message's schema ID and version. */

@@ -1,0 +1,37 @@
+import { expect } from "vitest";
+import { replaceWithEmpty, setUp } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+
+const topic = "/default/orders";
+const worker = { topic, subscription: "worker", type: "exclusive", create: { dispatch: "reliable" } } as const;
+
+scenario.each([
+  ["0.15", "0.19"],
+  ["0.19", "0.15"],
+] as const)("long jobs keep their leases after a change from %s to %s", async (sim, before, after) => {
+  const { app, cluster, danube } = await setUp(sim, { generation: before });
+  const { run, status } = await danube.subscribe(worker);
+  void run((_, { signal }) => app.sleep(400_000, signal), { concurrency: 2, order: "none" });
+  const { send } = await danube.createProducer({ topic });
+  const runJobs = () => Promise.all([send("a"), send("b"), sim.sleep(410_000)]);
+  await runJobs();
+  const next = await replaceWithEmpty(sim, cluster, { generation: after });
+  await sim.sleep(15_000);
+  await runJobs();
+  await runJobs();
+  expect(status()).toMatchObject({ received: 6, handled: 6 });
+  expect(next.stalls()).toEqual([]);
+});
+
+scenario("a client fetches another token for a broker that rejects the cached one", async (sim) => {
+  let token = "first";
+  const cluster = await sim.startCluster({ generation: "0.19", tokens: [token] });
+  const { send } = await sim
+    .spawn()
+    .connect({ token: () => token })
+    .createProducer({ topic });
+  token = "second";
+  const next = await replaceWithEmpty(sim, cluster, { tokens: [token] });
+  await send("a");
+  expect(next.messages(topic)).toHaveLength(1);
+});
