@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { capturePayload } from "../../../src/producer/lazy/capture-payload.ts";
 
-const unprepared = { type: "bytes", async prepare() {}, encode: () => new Uint8Array() };
+const unprepared = { subject: undefined, async prepare() {}, encode: () => new Uint8Array() };
 
 class Day extends Date {
-  toJSON() {
+  override toJSON() {
     return "Thursday";
   }
 }
