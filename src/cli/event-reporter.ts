@@ -35,7 +35,8 @@ export function createEventReporter(
       }
     } else if (event.type === "warning" && !(event.code === "NO_BROKER_ANSWERS" && isReported)) {
       isReported ||= event.code === "NO_BROKER_ANSWERS";
-      report(toCliMessage(event));
+      // Only consumers are advised to select partitions.
+      report(toCliMessage(event, { partitions: "--partition" }));
     }
   };
 }

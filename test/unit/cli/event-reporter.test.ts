@@ -56,3 +56,8 @@ test("reports dropped messages, except those that are left when the command ends
     "overflow",
   ]);
 });
+
+test("names the flag with which a consumer selects partitions", () => {
+  const warning: DanubeEvent = { type: "warning", code: "KEY_SHARED_UNRELIABLE", message: 'use "partitions"' };
+  expect(linesFor(withDetails(warning, { options: ["partitions"] }))).toEqual(["use --partition"]);
+});
