@@ -3,7 +3,7 @@ import type { Danube, Message, SubscribeOptions, Subscription } from "../../../s
 import type { Application } from "../../simulation/harness/process.ts";
 
 /** The application's work for one message. Only paths with a handler have a signal. */
-export type Work = (message: Message<unknown>, signal?: AbortSignal) => Promise<void>;
+type Work = (message: Message<unknown>, signal?: AbortSignal) => Promise<void>;
 
 /** A subscription that is being read. */
 export interface Consumer {
