@@ -32,8 +32,8 @@ const { RecordType, StringType, WrappedUnionType } = avsc.types;
 export interface UnknownField {
   readonly record: string;
   readonly field: string;
-  /** The nesting level of the record. */
-  readonly depth: number;
+  /** The object that has the field. */
+  readonly owner: object;
   /** Whether it is read as a renamed field, and so not omitted. */
   readonly isAlias: boolean;
 }
@@ -283,7 +283,7 @@ function convertRecord(
         throw prependPath(new Mismatch(`is not a field of ${type.name ?? "the record"}`), field);
       }
       const isAlias = context.json?.origin === "plain" && type.fields.some(({ aliases }) => aliases.includes(field));
-      addWarning(unknownFields, { record: type.name ?? "the record", field, depth: context.depth, isAlias });
+      addWarning(unknownFields, { record: type.name ?? "the record", field, owner: members, isAlias });
     }
   }
   const record: Record<string, unknown> = {};
@@ -361,11 +361,11 @@ function selectPartialMatch(matches: ConversionAttempt[]): ConversionAttempt | u
   const omitted = (match: ConversionAttempt) => match.unknownFields.length - aliases(match);
   const sorted = matches.toSorted((a, b) => omitted(a) - omitted(b) || aliases(a) - aliases(b));
   // The count alone would prefer omitting a whole nested record to omitting two of its fields.
-  const isOmittedByFirst = ({ field, depth }: UnknownField) =>
-    matches[0]?.unknownFields.some((other) => other.field === field && other.depth === depth);
-  return matches.some((match) => aliases(match) > 0)
-    ? sorted[0]
-    : sorted.find(({ unknownFields }) => unknownFields.every(isOmittedByFirst));
+  const isOmittedByFirst = ({ field, owner }: UnknownField) =>
+    matches[0]?.unknownFields.some((other) => other.field === field && other.owner === owner);
+  const losesNoMore = ({ unknownFields, isInexact }: ConversionAttempt) =>
+    unknownFields.every(isOmittedByFirst) && (!isInexact || matches[0]?.isInexact);
+  return matches.some((match) => aliases(match) > 0) ? sorted[0] : sorted.find(losesNoMore);
 }
 
 function isNull({ typeName }: avsc.Type): boolean {

@@ -62,3 +62,23 @@ test.each([
   const { decode } = avro("s", { schema: { type: "record", name: "Envelope", fields }, encoding: "plain-json" });
   expect(decode?.(utf8(JSON.stringify({ event })))).toEqual({ event: expected });
 });
+
+const recordOf = (name: string, types: object) => ({
+  type: "record",
+  name,
+  fields: Object.entries(types).map(([name, type]) => ({ name, type })),
+});
+
+test.each([
+  ["round a number", { n: "double" }, { n: "float", unit: "int" }, { n: 16777217.25, unit: 1, added: 1 }],
+  [
+    "omit another object's field",
+    { from: recordOf("Named", { name: "int" }), to: recordOf("Empty", {}) },
+    { from: "Empty", to: "Named", unit: "int" },
+    { from: { name: 1 }, to: { name: 2 }, unit: 1 },
+  ],
+])("a union keeps its first record if a later one would %s", (_, first, second, event) => {
+  const schema = recordOf("Envelope", { event: [recordOf("First", first), recordOf("Second", second)] });
+  const { decode } = avro("s", { schema, encoding: "plain-json" });
+  expect(decode?.(utf8(JSON.stringify({ event })))).toHaveProperty("event.First");
+});
