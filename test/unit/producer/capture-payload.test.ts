@@ -16,3 +16,10 @@ test.each([
   const { payload } = capturePayload(unprepared, { value }, false, () => {});
   expect(JSON.stringify(payload)).toBe(JSON.stringify({ value }));
 });
+
+test("copies a subclass of Date that serializes like a Date", () => {
+  const date = new (class extends Date {})(0);
+  const { payload } = capturePayload(unprepared, date, false, () => {});
+  date.setTime(1);
+  expect(payload.getTime()).toBe(0);
+});
