@@ -4,6 +4,7 @@ import {
   type RoleDefinition,
   SecurityAdmin,
 } from "../../../gen/danube_admin/danube_admin_pb.ts";
+import { hasFeature } from "../versions/features.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 
 /**
@@ -16,7 +17,7 @@ export interface AccessRecords {
 
 export function registerSecurityAdmin(
   router: ConnectRouter,
-  { intercept }: AdminServiceOptions,
+  { clusterContext, intercept }: AdminServiceOptions,
   { roles, bindings }: AccessRecords,
 ): void {
   const success = { success: true };
@@ -40,6 +41,9 @@ export function registerSecurityAdmin(
     createRole: (request, context) =>
       intercept("CreateRole", context, () => {
         const role = requireField(request.role, "role");
+        if (role.permissions.includes("ReadPayload") && !hasFeature(clusterContext.version, "readPayloadPermission")) {
+          throw new ConnectError("unknown permission: ReadPayload", Code.InvalidArgument);
+        }
         roles.set(role.name, role);
         return success;
       }),

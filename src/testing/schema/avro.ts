@@ -2,8 +2,11 @@ import { Buffer } from "node:buffer";
 import { inflateRawSync } from "node:zlib";
 import type avsc from "avsc";
 import { type AvroLibrary, createAvroContainers } from "../../schema/avro/container.ts";
-import { compileUnsupportedDefaults, toAvscDefinition } from "../../schema/avro/definition.ts";
-import { type Json, toCanonicalJson } from "./json.ts";
+import { toAvscDefinition } from "../../schema/avro/definition.ts";
+import { hasFeature, type Version } from "../versions/features.ts";
+import { checkDefaults, checkValue, fromDecoded } from "./avro-resolution.ts";
+import { isSameType, toAvroType } from "./avro-types.ts";
+import type { Json } from "./json.ts";
 
 /**
  * Loads the optional avsc package. The import must be directly inside a `try`, so that bundlers tolerate its absence.
@@ -16,30 +19,29 @@ export async function loadAvroLibrary(): Promise<AvroLibrary> {
   }
 }
 
-/** Creates a schema parser. */
+/** Creates a parser for the schemas that payloads are written with. */
 function createSchemaParser(library: AvroLibrary): (schema: Json) => avsc.Type {
   // By default, avsc rejects `long` values that a JavaScript number cannot represent exactly. Validation does not need
   // exact values.
   const long = library.types.LongType.__with({
     fromBuffer: (bytes: Buffer) => Number(bytes.readBigInt64LE()),
     isValid: Number.isInteger,
-    fromJSON(value: unknown) {
-      if (!Number.isInteger(value)) {
-        throw new TypeError(`invalid "long": ${JSON.stringify(value)}`);
-      }
-      return value;
-    },
+    fromJSON: Number,
     toJSON: (value: number) => value,
     toBuffer: () => Buffer.alloc(8),
     compare: () => 0,
   });
   return (schema) => {
-    const definition = toAvscDefinition(schema, false);
-    const options = { noAnonymousTypes: true, registry: { long } };
-    // Validate the schema's default values. This throws if one is invalid.
-    compileUnsupportedDefaults(library.Type.forSchema(definition.schema, { ...options, wrapUnions: true }), definition);
-    return library.Type.forSchema(definition.schema, { ...options, registry: { long } });
+    const definition = toAvscDefinition(withoutFieldDefaults(schema), false);
+    return library.Type.forSchema(definition.schema, { noAnonymousTypes: true, wrapUnions: true, registry: { long } });
   };
+}
+
+/** Decoding needs no defaults, and avsc rejects some that real brokers accept. */
+function withoutFieldDefaults(schema: Json): Json {
+  return JSON.parse(JSON.stringify(schema), (key, value: unknown) =>
+    key === "fields" && Array.isArray(value) ? value.map((field) => ({ ...field, default: undefined })) : value,
+  );
 }
 
 /**
@@ -47,10 +49,16 @@ function createSchemaParser(library: AvroLibrary): (schema: Json) => avsc.Type {
  * object container files, and decode the first record with the file's own schema. The decoded value must be valid
  * against `schema`, ignoring record names.
  */
-export function createAvroValidator(library: AvroLibrary, schema: Json): (payload: Uint8Array) => void {
+export function createAvroValidator(
+  library: AvroLibrary,
+  schema: Json,
+  version: Version,
+): (payload: Uint8Array) => void {
   const parseType = createSchemaParser(library);
   const { readBlock } = createAvroContainers(library);
-  const reader = parseType(schema);
+  const isStrict = hasFeature(version, "strictAvroResolution");
+  const reader = toAvroType(schema);
+  checkDefaults(reader, isStrict);
   return (payload) => {
     if (Buffer.from(payload.subarray(0, 4)).toString("latin1") !== "Obj\x01") {
       throw new Error("wrong magic in header");
@@ -65,13 +73,10 @@ export function createAvroValidator(library: AvroLibrary, schema: Json): (payloa
     if (offset < 0) {
       throw new Error("truncated buffer");
     }
-    if (toCanonicalJson(writer) === toCanonicalJson(schema)) {
-      return;
+    const writerType = toAvroType(writer);
+    checkDefaults(writerType, isStrict);
+    if (!(isStrict && isSameType(writerType, reader))) {
+      checkValue(fromDecoded(value, writerType), reader, isStrict);
     }
-    reader.isValid(value, {
-      errorHook(path, invalidValue, type) {
-        throw new Error(`invalid ${type}: ${JSON.stringify(invalidValue)} (${path.join(".")})`);
-      },
-    });
   };
 }

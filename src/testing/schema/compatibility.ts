@@ -1,5 +1,6 @@
 import { isObject } from "../../lib/json.ts";
 import { canRead } from "./avro-compatibility.ts";
+import { toAvroType } from "./avro-types.ts";
 import type { ParsedSchema } from "./definitions.ts";
 import type { Json, JsonObject } from "./json.ts";
 
@@ -42,9 +43,11 @@ export function findIncompatibilities(previous: ParsedSchema, next: ParsedSchema
 
 const avroRules = {
   backward: (previous: Json, next: Json) =>
-    canRead(next, previous) ? [] : ["Reader schema cannot read data written with writer schema"],
+    canRead(toAvroType(next), toAvroType(previous))
+      ? []
+      : ["Reader schema cannot read data written with writer schema"],
   forward: (previous: Json, next: Json) =>
-    canRead(previous, next) ? [] : ["Old schema cannot read data written with new schema"],
+    canRead(toAvroType(previous), toAvroType(next)) ? [] : ["Old schema cannot read data written with new schema"],
 };
 const jsonRules = { backward: checkJsonBackward, forward: checkJsonForward };
 

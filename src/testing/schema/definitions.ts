@@ -1,16 +1,11 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { isObject } from "../../lib/json.ts";
 import { toCanonicalText } from "../../schema/fingerprint.ts";
-import {
-  createJsonSchemaValidator,
-  type JsonSchemaLibrary,
-  loadJsonSchemaLibrary,
-} from "../../schema/json/validator.ts";
-import { createValidationBudget } from "../../schema/limits.ts";
+import { loadJsonSchemaLibrary } from "../../schema/json/validator.ts";
 import { panic } from "../lib/panic.ts";
+import type { Version } from "../versions/features.ts";
 import { createAvroValidator, loadAvroLibrary } from "./avro.ts";
 import { fromUtf8, type Json, sha256, withErrorPrefix } from "./json.ts";
-import { findSchemaProblem } from "./meta-schema.ts";
+import { compileJsonSchema } from "./json-schema.ts";
 
 type StoredSchemaType = "bytes" | "string" | "number" | "avro" | "json_schema" | "protobuf";
 
@@ -44,7 +39,7 @@ const types: Record<string, StoredSchemaType> = {
 };
 
 /** Parses a schema. Rejects with the real broker's error if the schema is invalid. */
-export async function parseSchema(typeName: string, bytes: Uint8Array): Promise<ParsedSchema> {
+export async function parseSchema(typeName: string, bytes: Uint8Array, version: Version): Promise<ParsedSchema> {
   const lowercaseName = typeName.toLowerCase();
   const type = Object.hasOwn(types, lowercaseName) ? types[lowercaseName] : undefined;
   switch (type) {
@@ -57,19 +52,25 @@ export async function parseSchema(typeName: string, bytes: Uint8Array): Promise<
     case "number":
       return { type, fingerprint: type, definition: "Number", check: checkNumber };
     case "avro":
-      return parseAvroSchema(withErrorPrefix("Invalid UTF-8 in Avro schema", () => fromUtf8(bytes)));
+      return parseAvroSchema(
+        withErrorPrefix("Invalid UTF-8 in Avro schema", () => fromUtf8(bytes)),
+        version,
+      );
     case "json_schema":
-      return parseJsonSchema(withErrorPrefix("Invalid UTF-8 in JSON schema", () => fromUtf8(bytes)));
+      return parseJsonSchema(
+        withErrorPrefix("Invalid UTF-8 in JSON schema", () => fromUtf8(bytes)),
+        version,
+      );
     case "protobuf":
       return parseProtobufSchema(withErrorPrefix("Invalid UTF-8 in Protobuf schema", () => fromUtf8(bytes)));
   }
 }
 
-async function parseAvroSchema(rawSchema: string): Promise<ParsedSchema> {
+async function parseAvroSchema(rawSchema: string, version: Version): Promise<ParsedSchema> {
   const library = await loadPackage("avsc", loadAvroLibrary);
   const { json, check } = withErrorPrefix("Invalid Avro schema", () => {
     const json = JSON.parse(rawSchema) as Json;
-    return { json, check: createAvroValidator(library, json) };
+    return { json, check: createAvroValidator(library, json, version) };
   });
   const fingerprint = sha256(toCanonicalText("avro", rawSchema));
   const definition = { Avro: { raw_schema: rawSchema, fingerprint } };
@@ -77,11 +78,13 @@ async function parseAvroSchema(rawSchema: string): Promise<ParsedSchema> {
   return { type: "avro", fingerprint, definition, json, check: checkPayload };
 }
 
-async function parseJsonSchema(rawSchema: string): Promise<ParsedSchema> {
+async function parseJsonSchema(rawSchema: string, version: Version): Promise<ParsedSchema> {
   const json = withErrorPrefix("Invalid JSON in schema", () => JSON.parse(rawSchema) as Json);
   // json() without a schema registers `{}`, which accepts everything and so needs no validator package.
   const library = rawSchema === "{}" ? undefined : await loadPackage("@cfworker/json-schema", loadJsonSchemaLibrary);
-  const check = library ? withErrorPrefix("Invalid JSON Schema", () => compileJsonSchema(library, json)) : () => {};
+  const check = library
+    ? withErrorPrefix("Invalid JSON Schema", () => compileJsonSchema(library, json, version))
+    : () => {};
   const fingerprint = sha256(toCanonicalText("json_schema", rawSchema));
   const definition = { JsonSchema: { raw_schema: rawSchema, fingerprint } };
   const checkPayload = (payload: Uint8Array) => {
@@ -115,25 +118,4 @@ async function loadPackage<T>(name: string, load: () => Promise<T>): Promise<T> 
     const message = `the embedded broker requires the package ${name} for this schema; run npm install ${name} and restart the broker`;
     throw new ConnectError(message, Code.Unimplemented);
   }
-}
-
-const draftUrlPattern = /^https?:\/\/json-schema\.org\/(draft-0[467]|draft\/(2019-09|2020-12))\/schema#?$/;
-
-/** Compiles a JSON schema and returns a validator that throws for invalid values. */
-function compileJsonSchema(library: JsonSchemaLibrary, schema: Json): (value: Json) => void {
-  const metaSchema = isObject(schema) ? schema["$schema"] : undefined;
-  const draft = typeof metaSchema === "string" ? metaSchema : "https://json-schema.org/draft/2020-12/schema";
-  const draftProblem = draftUrlPattern.test(draft) ? undefined : `Unknown meta-schema: '${draft}'`;
-  const problem = draftProblem ?? findSchemaProblem(library, schema, draft);
-  if (problem !== undefined) {
-    throw new Error(problem);
-  }
-  const validate = createJsonSchemaValidator(library, JSON.stringify(schema));
-  return (value) => {
-    const size = JSON.stringify(value).length;
-    const violation = validate(value, size, createValidationBudget(size));
-    if (violation !== undefined) {
-      throw new Error(violation);
-    }
-  };
 }

@@ -6,6 +6,10 @@ export interface JsonObject {
   [key: string]: Json;
 }
 
+export function isCount(value: Json | undefined): value is number {
+  return Number.isInteger(value) && Number(value) >= 0;
+}
+
 /** Serializes a value canonically, with sorted keys and no whitespace. */
 export function toCanonicalJson(value: Json): string {
   if (Array.isArray(value)) {

@@ -36,7 +36,7 @@ export function registerSchemaService(
       intercept("RegisterSchema", context, () =>
         withErrorStatus("Failed to register schema", Code.Internal, async () => {
           const { subject, description, createdBy, tags } = request;
-          const schema = await parseSchema(request.schemaType, request.schemaDefinition);
+          const schema = await parseSchema(request.schemaType, request.schemaDefinition, clusterContext.version);
           const { id, version, isNew } = schemas.register(subject, schema, { description, createdBy, tags });
           return { schemaId: id, version, isNewVersion: isNew, fingerprint: schema.fingerprint };
         }),
@@ -76,7 +76,7 @@ export function registerSchemaService(
     checkCompatibility: (request, context) =>
       intercept("CheckCompatibility", context, () =>
         withErrorStatus("Failed to check compatibility", Code.Internal, async () => {
-          const schema = await parseSchema(request.schemaType, request.newSchemaDefinition);
+          const schema = await parseSchema(request.schemaType, request.newSchemaDefinition, clusterContext.version);
           const { mode } = schemas.subject(request.subject);
           const newest = schemas.latest(request.subject).schema;
           // Real brokers ignore an unknown mode.

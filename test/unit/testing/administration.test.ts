@@ -42,3 +42,11 @@ test.each(["reliable", "non-reliable"] as const)(
     expect(await admin.subscriptions.exists(topic, "team/other")).toBe(false);
   },
 );
+
+test("the permission ReadPayload requires Danube 0.17", async () => {
+  const role = { name: "support", permissions: ["ReadPayload"] } as const;
+  const older = await createFixture({ generation: "0.15" });
+  await expect(older.admin.roles.put(role)).rejects.toMatchObject({ code: "UNSUPPORTED" });
+  const newer = await createFixture({ generation: "0.17" });
+  await newer.admin.roles.put(role);
+});

@@ -200,8 +200,8 @@ test.each([
   try {
     const { parseSchema } = await import("../../../src/testing/schema/definitions.ts");
     // This is the definition that json() registers without a schema.
-    await parseSchema("json", new TextEncoder().encode("{}"));
-    const parsing = parseSchema(type, new TextEncoder().encode(definition));
+    await parseSchema("json", new TextEncoder().encode("{}"), "0.15.1");
+    const parsing = parseSchema(type, new TextEncoder().encode(definition), "0.15.1");
     await expect(parsing).rejects.toThrow(`the embedded broker requires the package ${name} for this schema`);
   } finally {
     vi.doUnmock(name);

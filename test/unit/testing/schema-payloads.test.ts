@@ -3,6 +3,8 @@ import { Code } from "@connectrpc/connect";
 import avsc from "avsc";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { openReader } from "../../../src/entries/testing.ts";
+import { createAvroValidator } from "../../../src/testing/schema/avro.ts";
+import type { Json } from "../../../src/testing/schema/json.ts";
 import { type Fixture, failure, integer, object, record, type Send, startFixture, text } from "./registry.ts";
 
 // The rejected payloads and the error prefixes match a real Danube 0.15.1. The rest of each error message comes from
@@ -135,6 +137,12 @@ describe("json", () => {
     expect(await rejectionOf(payload)).toContain(`Payload validation failed: ${prefix}`);
   });
 
+  // A real broker validates the payload.
+  test("reports a pattern that JavaScript cannot express", async () => {
+    const { rejectionOf } = await checked("json", { pattern: "a++" });
+    expect(await rejectionOf('"a"')).toContain("the embedded broker cannot validate payloads of this schema");
+  });
+
   test('validates the "format" keyword in older JSON Schema drafts', async () => {
     const $schema = "http://json-schema.org/draft-07/schema#";
     const { send, rejectionOf } = await checked("json", { $schema, format: "email" });
@@ -184,6 +192,50 @@ describe("avro", () => {
     await numbers.send(file(record([{ name: "a", type: "int" }]), long(3)));
   });
 
+  const decimal = { type: "bytes", logicalType: "decimal", precision: 9 };
+  const status = { type: "enum", name: "shop.Status", symbols: ["A"] };
+
+  test.each<[written: unknown, value: unknown, registered: unknown, isAccepted: boolean]>([
+    ["bytes", Buffer.from("a"), "string", true],
+    ["bytes", Buffer.from([0xff]), "string", false],
+    ["string", "a", "bytes", true],
+    ["int", 1, ["int", "long"], true],
+    ["double", 1, "int", false],
+    [["null", status], "A", status, true],
+    [status, "A", "string", false],
+    ["string", "a", { type: "string", logicalType: "uuid" }, false],
+    [{ type: "int", logicalType: "date" }, 1, "int", false],
+    [decimal, Buffer.alloc(4), decimal, true],
+    [decimal, Buffer.alloc(1), decimal, false],
+  ])("converts another version's %j value %j to %j: %s", async (written, value, registered, isAccepted) => {
+    const { send, rejectionOf } = await checked("avro", record([{ name: "a", type: registered }]));
+    const next = record([
+      { name: "a", type: written },
+      { name: "b", type: "int" },
+    ]);
+    const payload = file(next, avsc.Type.forSchema(next as never).toBuffer({ a: value, b: 0 }));
+    await (isAccepted ? send(payload) : expect(rejectionOf(payload)).resolves.toMatch(reason));
+  });
+
+  test("fills a missing field only with a default of the union's first branch", async () => {
+    const withUnion = (type: string[]) => checked("avro", record([{ name: "b", type, default: null }]));
+    await (await withUnion(["null", "string"])).send(file(writer, datum));
+    expect(await (await withUnion(["string", "null"])).rejectionOf(file(writer, datum))).toMatch(reason);
+  });
+
+  test("does not apply the strict conversions of 0.15 to later versions", () => {
+    const price = { name: "a", type: decimal };
+    const payload = file(record([price]), Buffer.from([2, 1]));
+    const registered = record([price, { name: "b", type: ["string", "null"], default: null }]) as Json;
+    expect(() => createAvroValidator(avsc, registered, "0.15")(payload)).toThrow('the field "a"');
+    expect(() => createAvroValidator(avsc, registered, "0.17")(payload)).not.toThrow();
+  });
+
+  test("ignores field names if all field types are equal", async () => {
+    const { send } = await checked("avro", record([{ name: "renamed", type: "string" }]));
+    await send(file(writer, datum));
+  });
+
   test("accepts a union that the avsc library considers ambiguous", async () => {
     const numbers = record([{ name: "a", type: ["int", "long", "null"] }]);
     const { send } = await checked("avro", numbers);
@@ -214,6 +266,7 @@ describe("avro", () => {
       file(writer, datum.subarray(0, 3)),
       file({ type: "nope" }, datum),
       file(other, long(3)),
+      file(record([{ name: "a", type: "string", default: 1 }]), datum),
     ]) {
       expect(await rejectionOf(payload)).toMatch(reason);
     }
