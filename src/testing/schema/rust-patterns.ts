@@ -22,9 +22,9 @@ export function isInvalidInRust(pattern: string): boolean {
   if (!tokens || !hasBalancedGroups(tokens) || tokens.some(isInvalidBackreference)) {
     return true;
   }
-  // At the first lookaround or backreference, a more lenient parser takes over.
+  // At the first lookaround or backreference, a more lenient parser takes over. It still checks ranges.
   const end = tokens.findIndex(({ text }) => /^(\(\?<?[=!]|\\\d)$/.test(text));
-  return tokens.slice(0, end < 0 ? undefined : end).some(isInvalidToken);
+  return tokens.some((token, i) => (end < 0 || i < end || token.text === "-") && isInvalidToken(token, i, tokens));
 }
 
 /** Returns `undefined` if a class stays open. Unlike in JavaScript, classes nest, and `[]` does not close one. */

@@ -44,7 +44,7 @@ test.each<Row>([
   field({ type: "array", items: "int" }),
   field({ type: "double", default: "NaN" }),
   field({ type: { type: "fixed", name: "F", size: 2 }, default: "" }),
-  ...patterns(String.raw`[\w.-] [a-z-\d] []a] [^\[\]] [[:alpha:]] \{a} a++ \p{Greek} (?=a)[\w-.] (?<n>a)\1 [(]`),
+  ...patterns(String.raw`[\w.-] [a-z-\d] []a] [^\[\]] [[:alpha:]] \{a} a++ \p{Greek} (?=a)[\b] (?<n>a)\1 [(]`),
   ["json", { $defs: { unused: { $ref: "#/missing" } } }],
   ["json", { $ref: "https://json-schema.org/draft/2020-12/schema" }],
   ["json", { $ref: "#/$defs/a%20b", $defs: { "a b": {} } }],
@@ -60,7 +60,7 @@ test.each<Row>([
 test.each<Row>([
   field({ type: { type: "enum", name: "E", symbols: ["A"] }, default: "B" }),
   field({ type: record([{ name: "x", type: "int" }], { name: "Inner" }), default: {} }),
-  ...patterns(String.raw`(a a) *a [z-a] a{2,1} ^{a}$ [\w-.] \e`),
+  ...patterns(String.raw`(a a) *a [z-a] a{2,1} ^{a}$ [\w-.] (?=a)[\w-.] \e`),
   ["json", { properties: { a: { examples: "a" } } }],
   ["json", { properties: { a: { $id: "#/properties/a" } } }],
   ["json", { $ref: "#/$defs/Line Item", $defs: { "Line Item": {} } }],
