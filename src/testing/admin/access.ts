@@ -4,7 +4,7 @@ import {
   type RoleDefinition,
   SecurityAdmin,
 } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import { hasFeature } from "../versions/features.ts";
+import { isWithin } from "../versions/features.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 
 /**
@@ -41,7 +41,7 @@ export function registerSecurityAdmin(
     createRole: (request, context) =>
       intercept("CreateRole", context, () => {
         const role = requireField(request.role, "role");
-        if (role.permissions.includes("ReadPayload") && !hasFeature(clusterContext.version, "readPayloadPermission")) {
+        if (role.permissions.includes("ReadPayload") && isWithin(clusterContext.version, { to: "0.16" })) {
           throw new ConnectError("unknown permission: ReadPayload", Code.InvalidArgument);
         }
         roles.set(role.name, role);

@@ -3,7 +3,7 @@ import type { AvroField, AvroType } from "./avro-types.ts";
 import type { Json } from "./json.ts";
 
 // Real brokers apply one rule to field defaults and to payloads of another schema version: the value must convert to
-// the registered type. `isStrict` selects the feature "strictAvroResolution".
+// the registered type. `isStrict` enables the limits that `hasSchemaLibraryLimits` describes.
 
 /** A value, labelled with the type that it was written as. */
 export interface AvroValue extends Pick<AvroType, "base" | "kind"> {

@@ -3,7 +3,8 @@ import { inflateRawSync } from "node:zlib";
 import type avsc from "avsc";
 import { type AvroLibrary, createAvroContainers } from "../../schema/avro/container.ts";
 import { toAvscDefinition } from "../../schema/avro/definition.ts";
-import { hasFeature, type Version } from "../versions/features.ts";
+import type { Version } from "../versions/features.ts";
+import { hasSchemaLibraryLimits } from "../versions/schema-limits.ts";
 import { checkDefaults, checkValue, fromDecoded } from "./avro-resolution.ts";
 import { isSameType, toAvroType } from "./avro-types.ts";
 import type { Json } from "./json.ts";
@@ -56,7 +57,7 @@ export function createAvroValidator(
 ): (payload: Uint8Array) => void {
   const parseType = createSchemaParser(library);
   const { readBlock } = createAvroContainers(library);
-  const isStrict = hasFeature(version, "strictAvroResolution");
+  const isStrict = hasSchemaLibraryLimits(version);
   const reader = toAvroType(schema);
   checkDefaults(reader, isStrict);
   return (payload) => {

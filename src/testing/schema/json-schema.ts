@@ -6,7 +6,8 @@ import {
   type JsonSchemaValidator,
 } from "../../schema/json/validator.ts";
 import { createValidationBudget } from "../../schema/limits.ts";
-import { hasFeature, type Version } from "../versions/features.ts";
+import type { Version } from "../versions/features.ts";
+import { hasSchemaLibraryLimits } from "../versions/schema-limits.ts";
 import type { Json } from "./json.ts";
 import { checkJsonSchema } from "./meta-schema.ts";
 import { isInvalidInRust } from "./rust-patterns.ts";
@@ -17,8 +18,7 @@ const draftUrlPattern = /^https?:\/\/json-schema\.org\/(draft-0[467]|draft\/(201
 export function compileJsonSchema(library: JsonSchemaLibrary, schema: Json, version: Version): (value: Json) => void {
   const { mayHaveDanglingReference } = checkJsonSchema(schema, {
     draft: draftOf(schema),
-    isPattern: (pattern) =>
-      !isInvalidInRust(pattern) || (!hasFeature(version, "onlyRustPatterns") && isJsPattern(pattern)),
+    isPattern: (pattern) => !isInvalidInRust(pattern) || (!hasSchemaLibraryLimits(version) && isJsPattern(pattern)),
   });
   const validate = createValidator(library, schema, mayHaveDanglingReference);
   return (value) => {

@@ -40,7 +40,10 @@ const rules: [keywords: string, rule: (value: Json, draft: number) => boolean][]
   ["uniqueItems readOnly writeOnly deprecated", (value) => typeof value === "boolean"],
   ["minLength maxLength minItems maxItems minProperties maxProperties minContains maxContains", isCount],
   ["minimum maximum", (value) => typeof value === "number"],
-  ["exclusiveMinimum exclusiveMaximum", (value, draft) => typeof value === (draft === 4 ? "boolean" : "number")],
+  [
+    "exclusiveMinimum exclusiveMaximum",
+    (value, draft) => (draft === 4 ? typeof value === "boolean" : typeof value === "number"),
+  ],
   ["multipleOf", (value) => typeof value === "number" && value > 0],
   ["enum examples", (value) => Array.isArray(value)],
   ["required", (value, draft) => isStringSet(value) && (draft > 4 || value.length > 0)],

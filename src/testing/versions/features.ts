@@ -47,9 +47,6 @@ export type Feature =
   | "producerTopicCheck"
   | "topicScopedPermissions"
   | "servesAfterRestart"
-  | "readPayloadPermission"
-  | "strictAvroResolution"
-  | "onlyRustPatterns"
   | "cursorTimer";
 
 export const features: Readonly<Record<Feature, VersionRange>> = {
@@ -133,15 +130,6 @@ export const features: Readonly<Record<Feature, VersionRange>> = {
    * consumer. Earlier versions require a cluster-wide permission.
    */
   topicScopedPermissions: { from: "0.17" },
-  /** Roles may have the permission ReadPayload. */
-  readPayloadPermission: { from: "0.17" },
-  /**
-   * Avro defaults and payloads must convert to a field's logical type, not just to its underlying type. No default
-   * converts to a decimal. Observed on 0.15.1, and unknown for other versions.
-   */
-  strictAvroResolution: { from: "0.15", to: "0.15" },
-  /** The registry rejects patterns that only JavaScript compiles. Observed on 0.15.1, and unknown for other versions. */
-  onlyRustPatterns: { from: "0.15", to: "0.15" },
   /** A standalone broker serves its topics after a restart. */
   servesAfterRestart: { from: "0.18" },
   /** Cursors are stored periodically, so the backlog that ExplainConsumerStall reports is up to date. */
