@@ -9,8 +9,8 @@ import { needsRepairs, type RepairContext } from "./context.ts";
 const lenientPolicy = { ackTimeoutMs: 10 * 60_000, maxRedeliveryCount: 1_000_000 };
 
 /**
- * A subscription's failure policy, which brokers read when the first consumer connects. Every subscription of a
- * reliable topic has one, so it also shows whether the subscription exists.
+ * A subscription's failure policy, which brokers read when the first consumer connects. Every subscription has
+ * one, so it also shows whether the subscription exists.
  */
 export class SubscriptionPolicy {
   /** Whether the next Subscribe call creates the subscription. */
@@ -25,7 +25,7 @@ export class SubscriptionPolicy {
     this.#context = context;
   }
 
-  /** Whether `load` has found or set a policy. A non-reliable topic has none. */
+  /** Whether `load` has found or set a policy. None can be set on a non-reliable topic. */
   isKnown(): boolean {
     return this.#policy !== undefined;
   }

@@ -75,12 +75,12 @@ export class SubscriptionWatcher {
    */
   async beforeSubscribe({ target, isAuthoritative }: Owner, signal: AbortSignal): Promise<"no-response" | undefined> {
     const { cluster, options } = this.#context;
-    const isStandby = this.#watched.consumer.status().state === "standby";
+    const needsWitness = this.#needsWitness();
     if (this.#policy.isNew || !(await needsRepairs(this.#context, signal))) {
       return undefined;
     }
-    // Until the admin API has responded, a witness might never be deleted. A standby has no deliveries to compare.
-    if (this.#policy.isKnown() && !isStandby) {
+    // Until the admin API has responded, a witness might never be deleted.
+    if (this.#policy.isKnown() && needsWitness) {
       // During a repair, a change of witness would leave a gap. The watcher repeats a step that fails, and reports it.
       const steps = [!this.#watched.isRepairing() && this.#openWitness(), this.#policy.restore()];
       const limit = timeLimit(prepareTimeoutMs, signal);
@@ -205,7 +205,7 @@ export class SubscriptionWatcher {
     }
     for (let isFirst = true; !signal.aborted; isFirst = false) {
       await (isBlocked(this.#watched.consumer) ? this.#schedule.tickWhileBlocked(signal) : this.#schedule.tick(signal));
-      if (this.#watched.consumer.status().state === "standby") {
+      if (!this.#needsWitness()) {
         await this.#closeWitness();
       } else if (
         !this.#witness.isActive() &&
@@ -217,6 +217,12 @@ export class SubscriptionWatcher {
       }
       await sleep(tickMs, signal);
     }
+  }
+
+  /** A standby has no deliveries to compare, and a non-reliable topic has no cursor that could stall. */
+  #needsWitness(): boolean {
+    const { topicDispatch } = this.#context.options;
+    return this.#watched.consumer.status().state !== "standby" && topicDispatch?.dispatch !== "non-reliable";
   }
 
   #readySince(): number | undefined {

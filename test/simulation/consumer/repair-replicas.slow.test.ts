@@ -146,13 +146,17 @@ describe("a working subscription", () => {
     expect(deletions(cluster)).toEqual([]);
   });
 
-  scenario("gets no witness on a non-reliable topic", async (sim) => {
+  scenario("has no witness once its topic has proven non-reliable", async (sim) => {
     const { cluster, startReplica } = await startCluster(sim);
     await cluster.createTopic("/default/ticks", { dispatch: "non-reliable" });
     await startReplica({}, { topic: "/default/ticks" });
     await startReplica({}, { topic: "/default/ticks" });
-    await sim.sleep(5_000);
-    expect(cluster.calls("Subscribe")).toBe(2);
+    for (const payload of ["a", "b", "c", "d"]) {
+      await cluster.publish("/default/ticks", payload);
+    }
+    await sim.sleep(60_000);
+    expect(await sim.spawn().connectAdmin().subscriptions.list("/default/ticks")).toHaveLength(1);
+    expect(cluster.calls("Subscribe")).toBe(3);
   });
 
   scenario("keeps a large backlog that is slow to download", async (sim) => {
