@@ -165,7 +165,9 @@ export class SubscriptionWatcher {
     const consumer = this.#watched.consumer;
     if (this.#schedule.isOverdue()) {
       const problem = `subscription ${subscription} is not receiving the messages published to ${topicName} and could not be recreated`;
-      const fix = "unless its other consumers are busy with long jobs, stop all of them, then start one consumer";
+      // Stopping a replica before the next round would lose the messages that its witness has received.
+      const fix =
+        "the client tries again within a minute; if that fails too and its other consumers are not busy with long jobs, stop all of them, then start one consumer";
       return [{ code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${fix}` }];
     }
     // A consumer suspects a subscription that is silent after a failover. The witness shows that the topic is idle.
