@@ -7,7 +7,7 @@ import type { Version } from "../versions/features.ts";
 import { hasSchemaLibraryLimits } from "../versions/schema-limits.ts";
 import { checkDefaults, checkValue, fromDecoded } from "./avro-resolution.ts";
 import { isSameType, toAvroType } from "./avro-types.ts";
-import type { Json } from "./json.ts";
+import { type Json, toCanonicalJson } from "./json.ts";
 
 /**
  * Loads the optional avsc package. The import must be directly inside a `try`, so that bundlers tolerate its absence.
@@ -33,16 +33,20 @@ function createSchemaParser(library: AvroLibrary): (schema: Json) => avsc.Type {
     compare: () => 0,
   });
   return (schema) => {
-    const definition = toAvscDefinition(withoutFieldDefaults(schema), false);
+    const definition = toAvscDefinition(forDecoding(schema), false);
     return library.Type.forSchema(definition.schema, { noAnonymousTypes: true, wrapUnions: true, registry: { long } });
   };
 }
 
-/** Decoding needs no defaults, and avsc rejects some that real brokers accept. */
-function withoutFieldDefaults(schema: Json): Json {
-  return JSON.parse(JSON.stringify(schema), (key, value: unknown) =>
-    key === "fields" && Array.isArray(value) ? value.map((field) => ({ ...field, default: undefined })) : value,
-  );
+function forDecoding(schema: Json): Json {
+  return JSON.parse(JSON.stringify(schema), (key, value: unknown) => {
+    // Real brokers inherit the enclosing namespace, whereas avsc would use none.
+    if (key === "namespace" && value === null) {
+      return undefined;
+    }
+    // Decoding needs no defaults, and avsc rejects some that real brokers accept.
+    return key === "fields" && Array.isArray(value) ? value.map((field) => ({ ...field, default: undefined })) : value;
+  });
 }
 
 /**
@@ -76,7 +80,8 @@ export function createAvroValidator(
     }
     const writerType = toAvroType(writer);
     checkDefaults(writerType, isStrict);
-    if (!(isStrict && isSameType(writerType, reader))) {
+    const isSame = isStrict ? isSameType(writerType, reader) : toCanonicalJson(writer) === toCanonicalJson(schema);
+    if (!isSame) {
       checkValue(fromDecoded(value, writerType), reader, isStrict);
     }
   };

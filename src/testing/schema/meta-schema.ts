@@ -15,7 +15,7 @@ const types: readonly Json[] = ["array", "boolean", "integer", "null", "number",
 /** The draft that introduced each keyword. Earlier drafts allow any value for it. */
 // biome-ignore format: a table
 const firstDrafts = new Map(Object.entries({
-  $id: 6, examples: 6, contains: 6, propertyNames: 6, contentEncoding: 6, contentMediaType: 6,
+  $id: 6, examples: 6, contains: 6, propertyNames: 6, contentEncoding: 7, contentMediaType: 7,
   // biome-ignore lint/suspicious/noThenProperty: a JSON Schema keyword
   $comment: 7, readOnly: 7, writeOnly: 7, if: 7, then: 7, else: 7,
   $anchor: 2019, $defs: 2019, deprecated: 2019, minContains: 2019, maxContains: 2019, dependentRequired: 2019,

@@ -231,6 +231,13 @@ describe("avro", () => {
     expect(() => createAvroValidator(avsc, registered, "0.17")(payload)).not.toThrow();
   });
 
+  test("converts a union branch whose namespace is null", () => {
+    const field = { name: "a", type: ["null", { type: "record", name: "Inner", namespace: null, fields: [] }] };
+    const inShop = (...fields: unknown[]) => ({ type: "record", name: "shop.Order", fields });
+    const payload = file(inShop(field, { name: "b", type: "int" }), Buffer.from([2, 0]));
+    expect(() => createAvroValidator(avsc, inShop(field) as Json, "0.15")(payload)).not.toThrow();
+  });
+
   test("ignores field names if all field types are equal", async () => {
     const { send } = await checked("avro", record([{ name: "renamed", type: "string" }]));
     await send(file(writer, datum));
