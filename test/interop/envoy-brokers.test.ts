@@ -1,12 +1,11 @@
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { createSecureServer, createServer, type ServerHttp2Stream } from "node:http2";
 import { expect, onTestFinished, test } from "vitest";
 import { freePort, type GrpcWebOptions, startGrpcWebEnvoy } from "../support/external-programs.ts";
+import { pem } from "../support/pem.ts";
 
 // Tests which broker examples/edge/envoy.yaml selects, and which certificates it accepts.
 
-const pem = (name: string) => readFileSync(`test/support/certs/${name}`, "utf8");
 const polling = { timeout: 30_000, interval: 100 };
 
 /** Starts a fake broker that responds with its port. */

@@ -1,7 +1,6 @@
+import { sleep } from "../../support/sleep.ts";
 import { equal } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
-
-const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 async function deploy(context: CaseContext, label: string, partitions: number | undefined): Promise<void> {
   const topic = context.topic(label);

@@ -1,9 +1,8 @@
 import { numberedTexts, take, takeUnacked, textsOf } from "../../support/collect.ts";
+import { sleep } from "../../support/sleep.ts";
 import { equal } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
 import { reliableTopic } from "./reliable-topic.ts";
-
-const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Moves a topic to another broker. Returns false if there is only one broker. */
 async function move({ admin, brokerUrls }: CaseContext, topic: string): Promise<boolean> {

@@ -1,9 +1,8 @@
 import { collect, numberedTexts, take, textsOf } from "../../support/collect.ts";
+import { sleep } from "../../support/sleep.ts";
 import { equal } from "../assert.ts";
 import { type Case, withRequiredFeatures } from "../fixture.ts";
 import { reliableTopic } from "./reliable-topic.ts";
-
-const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 export const positionCases: Case[] = withRequiredFeatures(
   ["adminOnClientPort"],

@@ -1,4 +1,5 @@
 import { collect, numberedTexts, take, textsOf } from "../../support/collect.ts";
+import { sleep } from "../../support/sleep.ts";
 import { equal, ok } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
 import { reliableTopic } from "./reliable-topic.ts";
@@ -11,8 +12,6 @@ async function shortTimeoutTopic(context: CaseContext, label: string) {
   await subscriptions.setFailurePolicy(context.topic(label), context.subscription(label), policy);
   return reliable;
 }
-
-const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Delivery on reliable topics: bursts, deadlines, ack timeouts and failure policies. */
 export const redeliveryCases: Case[] = [

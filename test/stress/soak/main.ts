@@ -20,12 +20,12 @@
 //                                                 brokers must share their storage
 //   --pids N,N,N       broker process IDs, in the order of DANUBE_TEST_URL; each is occasionally suspended
 
-import { readFileSync } from "node:fs";
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { connect, type DanubeEvent } from "@danube-messaging/client";
 import { sleep } from "../../../src/lib/timers.ts";
 import type { BrokerGeneration } from "../../../src/testing/versions/generations.ts";
+import { pem } from "../../support/pem.ts";
 import { seeded } from "../../support/random.ts";
 import { realBrokers } from "../../support/real-brokers.ts";
 import { randomFaults } from "./faults.ts";
@@ -57,7 +57,6 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
   process.once(signal, () => process.exit(1));
 }
 
-const pem = (name: string) => readFileSync(new URL(`../../support/certs/${name}`, import.meta.url), "utf8");
 const pids = values.pids?.split(",").map(Number);
 const fixture = await createFixture();
 let listener = (_: DanubeEvent) => {};

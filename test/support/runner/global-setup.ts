@@ -11,6 +11,10 @@ export default function setup(): () => void {
       delete process.env[name];
     }
   }
+  // Beside NO_COLOR, it would make every child process print a warning.
+  delete process.env["FORCE_COLOR"];
+  // `fetch` would send calls to local brokers through the proxy.
+  delete process.env["NODE_USE_ENV_PROXY"];
   // The CLI reads contexts, with their endpoints and tokens, from this folder.
   const emptyConfig = mkdtempSync(join(tmpdir(), "danube-config-"));
   Object.assign(process.env, environment(), { DANUBE_CONFIG_DIR: emptyConfig });

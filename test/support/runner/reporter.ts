@@ -63,6 +63,9 @@ export function summaryReporter(): Reporter {
       }
       printSlowest(modules);
       printFailures(modules);
+      for (const { message } of unhandledErrors) {
+        printFailure("unhandled error", message);
+      }
       console.log(`${counts.passed} passed, ${failed} failed`);
     },
   };
@@ -83,8 +86,7 @@ function printFailures(modules: readonly TestModule[]): void {
   for (const module of modules) {
     const print = (name: string, [error]: readonly { message: string }[] = []) => {
       if (error) {
-        console.log(`FAIL ${module.relativeModuleId} (${module.project.name}) > ${name}`);
-        console.log(`     ${String(error.message).replace(/\s+/g, " ").slice(0, maxMessageLength)}`);
+        printFailure(`${module.relativeModuleId} (${module.project.name}) > ${name}`, error.message);
       }
     };
     for (const suite of [module, ...module.children.allSuites()]) {
@@ -93,7 +95,16 @@ function printFailures(modules: readonly TestModule[]): void {
     for (const test of module.children.allTests("failed")) {
       print(test.fullName, test.result().errors);
     }
+    const unfinished = [...module.children.allTests("pending")].length;
+    if (unfinished > 0 || module.state() === "queued") {
+      print("unfinished", [{ message: `The worker crashed or was stopped. Tests without a result: ${unfinished}.` }]);
+    }
   }
+}
+
+function printFailure(title: string, message: unknown): void {
+  console.log(`FAIL ${title}`);
+  console.log(`     ${String(message).replace(/\s+/g, " ").slice(0, maxMessageLength)}`);
 }
 
 /** An import or a hook threw. */
