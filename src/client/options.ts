@@ -14,6 +14,7 @@ import {
   checkOneOf,
   checkOptions,
 } from "../lib/check.ts";
+import { classOf } from "../lib/cross-realm.ts";
 import { optionError } from "../lib/error-details.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import type { ProducerCache } from "../producer/cache/snapshot.ts";
@@ -159,6 +160,9 @@ export const brokerMessageLimit = 4_194_304;
 export type ConnectArgument = (ConnectOptions<TlsSource> & TelemetryOptions) | string | readonly string[];
 
 export function resolveOptions(argument: ConnectArgument): ResolvedOptions {
+  if (classOf(argument) === "URL") {
+    throw optionError("brokers", "must be a string; pass url.href");
+  }
   const options = (
     typeof argument === "object" && !Array.isArray(argument) ? argument : { brokers: argument }
   ) as ConnectOptions<TlsSource> & TelemetryOptions;

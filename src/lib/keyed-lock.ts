@@ -22,9 +22,8 @@ export function createKeyedLock(): KeyedLock {
       return await operation();
     } finally {
       release();
-      if (tails.get(key) === tail) {
-        tails.delete(key);
-      }
+      // An aborted call can end before the calls ahead of it.
+      void tail.then(() => tails.get(key) === tail && tails.delete(key));
     }
   };
 }

@@ -141,7 +141,8 @@ function delimitedField<V>(
   return (no) => ({ no, wireType: 2, zero, write, read: read as Field<V>["read"] });
 }
 
-const decoder = new TextDecoder();
+// By default, a key or attribute would lose a leading U+FEFF.
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export const string: (no: number) => Field<string> = delimitedField(
   "",

@@ -2,6 +2,7 @@
 import { connect as dial } from "node:net";
 import process from "node:process";
 import type { ConnectOptions, Danube } from "@danube-messaging/client";
+import { sleep } from "../support/sleep.ts";
 
 export interface TestContext {
   runtime: "node" | "deno" | "bun";
@@ -40,7 +41,6 @@ async function client(options: Partial<ConnectOptions> = {}): Promise<Danube> {
 
 let topics = 0;
 const topic = () => `/default/handles-${process.pid}-${++topics}`;
-const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
 /** The code that a promise rejects with. */
 const codeOf = (promise: Promise<unknown>) =>

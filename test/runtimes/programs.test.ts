@@ -1,7 +1,9 @@
-// Programs that a runtime executes directly, without vitest. Each must exit by itself, with code 0 and in time.
+// Programs that a runtime executes directly, without vitest. Each must exit by itself, and in time.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { expect, inject, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
-import { runOn } from "../../scripts/runtimes.ts";
+import { commandOf, runOn } from "../../scripts/runtimes.ts";
 import { refusingPort } from "../support/refusing-port.ts";
 
 const { runtime = "node" } = inject("run");
@@ -36,4 +38,13 @@ test("handlers and message loops run in the OpenTelemetry context of the current
 test('"danube quickstart" delivers every input line', async () => {
   const output = await outputOf(["src/cli/main.ts", "quickstart"], 60_000);
   expect(output).toContain("1,024 lines: every line arrived, once and in order");
+});
+
+test('"danube produce" exits after a failed line, even if its input stays open', async () => {
+  await using broker = await startBrokerProcess();
+  const [command, ...flags] = commandOf(runtime);
+  const args = ["src/cli/main.ts", "produce", "/default/idle", "--key-from", "json:id", "--broker", broker.urls.join()];
+  const child = spawn(command, [...flags, ...args], { timeout: 60_000, killSignal: "SIGKILL" });
+  child.stdin.write("{}\n");
+  expect(await once(child, "exit")).toEqual([1, null]);
 });

@@ -15,7 +15,7 @@ import type { RequestContext, RequestContexts } from "./request-contexts.ts";
  * @param handle The producer that was created for the current request.
  */
 export function createSharedProducer<T>(
-  contexts: RequestContexts<Client>,
+  contexts: Pick<RequestContexts<Client>, "getOrCreate" | "find">,
   context: RequestContext<Client>,
   handle: ProducerHandle<T>,
 ): Producer<T> {

@@ -6,6 +6,7 @@ import {
 } from "../../cluster/health/stall-monitor.ts";
 import type { DanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
+import type { MessageId } from "../message.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import type { PartitionSender } from "../pipeline/partition-sender.ts";
 import type { QueueEntry } from "../pipeline/queue-entry.ts";
@@ -80,8 +81,8 @@ export class SendProgress implements ConditionSource {
     }
   }
 
-  #onFailure({ sender, deadline, limitMs, failure }: QueueEntry, error: DanubeError): void {
-    const partition = this.#partitions.find((candidate) => candidate.sender === sender) as PartitionProgress;
+  #onFailure({ sender, deadline, limitMs, failure, result }: QueueEntry, error: DanubeError): void {
+    const partition = this.#partitions[(result as MessageId).partition ?? 0] as PartitionProgress;
     // The message may have spent most of its time behind others that were acknowledged.
     const waitedMs = Math.min(now() - (deadline - limitMs), partition.unresponsiveMs + sampleIntervalMs);
     this.#sendStalls.onFailure(sender.destination, waitedMs, error, sender.currentError() ?? failure);
@@ -92,8 +93,9 @@ export class SendProgress implements ConditionSource {
   }
 
   sample(): boolean {
+    const oldest = this.#queue.oldestBySender();
     for (const partition of this.#partitions) {
-      this.#samplePartition(partition);
+      this.#samplePartition(partition, oldest.get(partition.sender));
     }
     // Growth caused by an unresponsive partition is not a throughput problem.
     const isResponsive = this.#partitions.every(({ unresponsiveMs }) => unresponsiveMs < longWaitMs);
@@ -116,13 +118,13 @@ export class SendProgress implements ConditionSource {
       : waiting;
   }
 
-  #samplePartition(partition: PartitionProgress): void {
+  #samplePartition(partition: PartitionProgress, oldest: QueueEntry | undefined): void {
     const { sender } = partition;
     const { responses } = sender.counts;
     if (responses > partition.responses || pendingCount(sender) === 0) {
       partition.unresponsiveMs = 0;
       partition.delayedMs = 0;
-    } else if (this.#queue.isDelayed(sender)) {
+    } else if (oldest?.isDelayed()) {
       partition.delayedMs += sampleIntervalMs;
     } else {
       partition.unresponsiveMs += sampleIntervalMs;

@@ -1,10 +1,20 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
+import type { EventLog } from "../../events.ts";
 import { makeSerializable } from "../../lib/bigint-json.ts";
+import { copyOptions } from "../../lib/copy-options.ts";
 import { nextTurn } from "../../lib/event-loop.ts";
 import { now } from "../../lib/time.ts";
 import { countdown, expireAfter } from "../../lib/timeout.ts";
+import { attribute } from "../../wire/attributes.ts";
+import { resolveAttributes } from "../diagnostics/forwarded-attributes.ts";
 import type { MessageId } from "../message.ts";
-import { type CloseOptions, checkSendOptions, type ResolvedProducerOptions, type SendOptions } from "../options.ts";
+import {
+  type CloseOptions,
+  checkSendOptions,
+  type ResolvedProducerOptions,
+  type SendOptions,
+  sendOptionNames,
+} from "../options.ts";
 import { tooLargeError } from "../pipeline/partition-sender.ts";
 import { sendAbortedError } from "../pipeline/queue-entry.ts";
 import { createQueueLimit, queueFullError } from "../pipeline/queue-limit.ts";
@@ -39,6 +49,8 @@ export function createScopedProducer<T>(
   let producer: Producer<T> | undefined;
   let creation: CreationAttempt<T> | undefined;
   let latestAttempt = Promise.resolve();
+  /** Resolves when the messages buffered so far have left the buffer. Shared, because each send may have a `flush()`. */
+  let allRemoved = Promise.resolve();
   let failed = 0;
 
   function ensureCreation(): CreationAttempt<T> {
@@ -78,13 +90,14 @@ export function createScopedProducer<T>(
       throw queueFullError(topic, limit);
     }
     const queuedAt = now();
-    const remainingMs = (ms: number) => Math.max(1, Math.round(ms - (now() - queuedAt)));
+    const remainingMs = (ms: number) => Math.round(ms - (now() - queuedAt));
     const created = producer ? Promise.resolve(producer) : ensureCreation().wait({ timeoutMs, signal });
 
     // The callbacks run in the caller's async context, so that its trace continues.
     return new Promise((resolve, reject) => {
       function forward(target: Producer<T>): void {
-        const timeouts = { timeoutMs: remainingMs(timeoutMs), ...(ttlMs && { ttlMs: remainingMs(ttlMs) }) };
+        const expiry = ttlMs ? expiryOptions(sendOptions, remainingMs(ttlMs), cluster.events) : undefined;
+        const timeouts = { timeoutMs: Math.max(1, remainingMs(timeoutMs)), ...expiry };
         const forwarded = { ...sendOptions, ...timeouts, ...withEncodedPayload(captured.bytes) };
         target.send(captured.payload, forwarded).then(resolve, reject);
         remove();
@@ -107,6 +120,7 @@ export function createScopedProducer<T>(
 
       const removed = created.then(forward, fail).catch(fail);
       buffered.add(removed);
+      allRemoved = waitForBoth(allRemoved, removed);
       pending.add(pendingProducer);
     });
   }
@@ -124,7 +138,7 @@ export function createScopedProducer<T>(
   }
 
   async function flush(): Promise<void> {
-    await Promise.all(buffered);
+    await allRemoved;
     await producer?.flush();
   }
 
@@ -160,9 +174,27 @@ export function createScopedProducer<T>(
   return { send, ready, flush, close };
 }
 
+/** Returns the options that make a message expire in `ms`. A deadline in the past cannot be expressed as `ttlMs`. */
+function expiryOptions(options: SendOptions, ms: number, events: EventLog): SendOptions {
+  if (ms > 0) {
+    return { ttlMs: ms };
+  }
+  const attributes = { ...resolveAttributes(options, events), [attribute.deadline]: String(Date.now() + ms) };
+  return { ttlMs: undefined, attributes, controlAttributes: "keep" };
+}
+
+/** Unlike a closure or `Promise.all`, a chain of these retains neither payloads nor results. */
+async function waitForBoth(first: Promise<void>, second: Promise<void>): Promise<void> {
+  await first;
+  await second;
+}
+
 /** Validates the options of `send`, and copies them, because the caller may reuse the objects. */
 function captureOptions(options: SendOptions): SendOptions {
   checkSendOptions(options);
   withTaskAttributes(undefined, options);
-  return { ...options, ...(options.attributes && { attributes: { ...options.attributes } }) };
+  return {
+    ...copyOptions(options, sendOptionNames),
+    ...(options.attributes && { attributes: { ...options.attributes } }),
+  };
 }

@@ -1,12 +1,13 @@
 import { DanubeError } from "../../errors.ts";
 import type { Tally } from "../../events.ts";
 import type { Deadlines } from "../../lib/deadlines.ts";
+import { createLinkedList, type LinkedItem } from "../../lib/linked-list.ts";
 import { now } from "../../lib/time.ts";
 import { expireAfter } from "../../lib/timeout.ts";
 import type { EncodedMessage } from "../message.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import type { PartitionSender } from "./partition-sender.ts";
-import { QueueEntry, type SettlementListener } from "./queue-entry.ts";
+import { type MessageSender, QueueEntry, type SettlementListener } from "./queue-entry.ts";
 import type { QueueLimit } from "./queue-limit.ts";
 import { createSendRate, shortQueueMs } from "./send-rate.ts";
 import { backlogAdvice, timeoutError } from "./send-timeout.ts";
@@ -30,12 +31,18 @@ export interface SendQueue {
   oldestAgeMs(): number;
   /** Whether a new message would wait too long if `messages` others, of `bytes` in total, are ahead of it. */
   wouldBeLate(messages: number, bytes: number): boolean;
-  /** Whether the oldest message of `sender` is waiting for a slow link rather than for the broker. */
-  isDelayed(sender: PartitionSender): boolean;
+  /** Returns the oldest message of each sender that has any. Reads the whole queue in the worst case. */
+  oldestBySender(): ReadonlyMap<MessageSender, QueueEntry>;
   /** Returns the ways to keep the queue short that the application does not use yet. */
   advice(): string;
   acknowledged(): number;
   failed(): number;
+}
+
+/** A `flush()` call that waits for the messages up to `maxSequence`. */
+interface PendingFlush extends LinkedItem<PendingFlush> {
+  readonly maxSequence: number;
+  resolve(): void;
 }
 
 /** The fraction of its timeout that a message may wait before `ready()` applies backpressure. */
@@ -51,7 +58,7 @@ export function createSendQueue(
   onSettled: SettlementListener["settled"],
 ): SendQueue {
   const outstanding = deadlines.createGroup();
-  let flushes: { maxSequence: number; remaining: number; resolve(): void }[] = [];
+  const flushes = createLinkedList<PendingFlush>();
   // Whether the next message may be sent sooner than those that wait for the busiest key or partition.
   const mayOvertake = order === "key" || (order === "partition" && senders.length > 1);
   const rate = createSendRate(now());
@@ -64,12 +71,15 @@ export function createSendQueue(
   let failed = 0;
   const advice = () => backlogAdvice(order, limit.isPaced());
 
-  function advanceFlushes(sequence: number): void {
-    for (const flush of flushes) {
-      if (sequence <= flush.maxSequence && --flush.remaining === 0) {
-        flushes = flushes.filter((other) => other !== flush);
-        flush.resolve();
+  /** Both lists are in sequence order, so only their oldest items need to be compared. */
+  function advanceFlushes(): void {
+    for (let flush = flushes.oldest(); flush; flush = flushes.oldest()) {
+      const oldest = outstanding.oldest();
+      if (oldest && oldest.message.fields.sequence <= flush.maxSequence) {
+        return;
       }
+      flushes.delete(flush);
+      flush.resolve();
     }
   }
 
@@ -102,7 +112,7 @@ export function createSendQueue(
         rate.record(entry.size);
       }
       limit.release(entry.size);
-      advanceFlushes(entry.message.fields.sequence);
+      advanceFlushes();
       onSettled(entry, error);
     },
     expired: (entry) => entry.drop(timeoutError(entry, topic, advice())),
@@ -131,7 +141,7 @@ export function createSendQueue(
       outstanding.size() === 0
         ? Promise.resolve()
         : new Promise((resolve) =>
-            flushes.push({ maxSequence: latestSequence, remaining: outstanding.size(), resolve }),
+            flushes.add({ maxSequence: latestSequence, resolve, older: undefined, newer: undefined }),
           ),
     failAll(createError) {
       for (const entry of [...outstanding]) {
@@ -140,13 +150,14 @@ export function createSendQueue(
     },
     oldestAgeMs,
     wouldBeLate,
-    isDelayed(sender) {
+    oldestBySender() {
+      const oldest = new Map<MessageSender, QueueEntry>();
       for (const entry of outstanding) {
-        if (entry.sender === sender) {
-          return entry.isDelayed();
+        if (!oldest.has(entry.sender) && oldest.set(entry.sender, entry).size === senders.length) {
+          break;
         }
       }
-      return false;
+      return oldest;
     },
     advice,
     acknowledged: () => acknowledged,

@@ -20,7 +20,11 @@ export interface Environment {
 export const environments: Environment[] = [
   { name: "by default", run: simulated("process"), emphasizes: /./ },
   { name: "with an interceptor", run: simulated("process", () => ({ interceptors: [(next) => next] })) },
-  { name: "with telemetry", run: simulated("process", () => ({ telemetry: openTelemetry(api) })) },
+  {
+    name: "with telemetry",
+    emphasizes: /later send applies inherited/,
+    run: simulated("process", () => ({ telemetry: openTelemetry(api) })),
+  },
   // A Worker has no process, and the NestJS client does not recognize a simulated one.
   { name: "in a Worker", run: simulated("Worker"), omits: /process exit|NestJS/ },
   overRealSockets('with transport "node"', { transport: "node" }),

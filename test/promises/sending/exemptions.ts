@@ -1,6 +1,7 @@
 /** A part of a promise from which a path can be exempt. */
 export type Clause =
   | "synchronous capture"
+  | "inherited options"
   | "no warning"
   | "timeout includes the setup"
   | "signal"
@@ -30,6 +31,7 @@ export const exemptions: Record<Clause, Exemption[]> = {
     { paths: /writable/, manual: "docs/publishing.md#backpressure", quote: "await its `write`" },
     { paths: /NestJS/, manual: `${nest}#keys-and-attributes`, quote: "after `emit` or `send` has returned" },
   ],
+  "inherited options": [{ paths: /NestJS/, manual: `${nest}#keys-and-attributes`, quote: "ignores options that" }],
   "no warning": [{ paths: /dead letter/, manual: "docs/errors.md#warnings", quote: "`DEAD_LETTERED`" }],
   "timeout includes the setup": [
     { paths: /reply|dead letter/, manual: timeouts, quote: "also waits up to `createTimeoutMs`" },

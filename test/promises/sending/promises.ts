@@ -188,6 +188,15 @@ export const promises: Guarantee[] = [
       await expectStored(1);
     },
   },
+  {
+    title: "applies inherited options",
+    requires: ["inherited options"],
+    async check({ draft, call, expectStored }) {
+      Object.assign(draft, { options: Object.create(draft.options) });
+      await call();
+      await expectStored(1);
+    },
+  },
 ];
 
 async function within<T>({ now, toleranceMs }: World, limitMs: number, pending: Promise<T>): Promise<T> {

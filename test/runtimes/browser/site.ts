@@ -1,11 +1,7 @@
-import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
-import { fileURLToPath } from "node:url";
-
-const file = (name: string) => fileURLToPath(new URL(name, import.meta.url));
-const pem = (name: string) => readFileSync(file(`../../support/certs/${name}`), "utf8");
+import { pem } from "../../support/pem.ts";
 
 /** A site with a single page that runs a given script. */
 export interface Site {

@@ -1,15 +1,14 @@
-import { readFileSync } from "node:fs";
 import { startBroker } from "@danube-messaging/client/testing";
 import { EdgeRuntime } from "edge-runtime";
 import { expect, onTestFinished, test } from "vitest";
 import { bundle, withEntry } from "../../support/bundle.ts";
+import { pem } from "../../support/pem.ts";
 import { openPage, startBrowser } from "./browsers.ts";
 import { startSite } from "./site.ts";
 
 // `startBroker({ web: true })`, without Envoy.
 
 const script = new URL("round-trip-page.ts", import.meta.url);
-const pem = (name: string) => readFileSync(new URL(`../../support/certs/${name}`, import.meta.url), "utf8");
 const texts = ["a", "b", "c", "d"];
 
 test.for([

@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort, startProgram } from "../../support/external-programs.ts";
-import { pem } from "../workers/workerd.ts";
+import { pem } from "../../support/pem.ts";
 import type { Host } from "./hosts.ts";
 
 // Uses the workerd that miniflare pins, so that both hosts have the same version.

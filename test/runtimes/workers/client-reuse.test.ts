@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { pem } from "../../support/pem.ts";
 import type { Job, JobResult } from "./reuse-worker.ts";
 import { createWire, type Wire } from "./wire.ts";
-import { pem, startWorker, type Worker } from "./workerd.ts";
+import { startWorker, type Worker } from "./workerd.ts";
 
 // Workers that reuse their client, their producer or nothing across overlapping requests, in workerd.
 

@@ -7,7 +7,8 @@ import { EdgeRuntime } from "edge-runtime";
 import { build } from "esbuild";
 import { expect, onTestFinished, test } from "vitest";
 import { type Runtime, runOn } from "../../../scripts/runtimes.ts";
-import { pem, serveWorker } from "./workerd.ts";
+import { pem } from "../../support/pem.ts";
+import { serveWorker } from "./workerd.ts";
 
 // A framework resolves the package with one set of export conditions, and an adapter may run the result elsewhere.
 

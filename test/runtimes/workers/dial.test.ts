@@ -1,9 +1,10 @@
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { pem } from "../../support/pem.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 import type { DialResult, DialScript } from "./dial-worker.ts";
-import { pem, startWorker, type Worker } from "./workerd.ts";
+import { startWorker, type Worker } from "./workerd.ts";
 
 // Tests the Workers byte stream in workerd, and the events that it emits for each connection outcome.
 

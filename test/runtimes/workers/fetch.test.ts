@@ -3,9 +3,10 @@ import type { AddressInfo } from "node:net";
 import { startBroker } from "@danube-messaging/client/testing";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { bundle } from "../../support/bundle.ts";
+import { pem } from "../../support/pem.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 import type { PublishResult } from "./publisher.ts";
-import { pem, serveWorker, type Worker } from "./workerd.ts";
+import { serveWorker, type Worker } from "./workerd.ts";
 
 // Errors of the fetch transport in a Worker. The contract suite covers successful calls, through Envoy.
 

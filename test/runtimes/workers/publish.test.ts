@@ -2,9 +2,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectOptions } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, openReader, startBroker } from "@danube-messaging/client/testing";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { pem } from "../../support/pem.ts";
 import { startRelay } from "../../support/relay.ts";
 import type { Order, PublishResult } from "./publisher.ts";
-import { pem, startWorker, type Worker } from "./workerd.ts";
+import { startWorker, type Worker } from "./workerd.ts";
 
 // A Worker that creates a client per request, against a cluster of three brokers.
 

@@ -1,5 +1,6 @@
 // A typical Worker that publishes the requested messages and responds with their IDs.
 import { type ConnectOptions, connect, isDanubeError, json, type ProducerOptions } from "@danube-messaging/client";
+import { sleep } from "../../support/sleep.ts";
 
 /** The JSON body of a request. */
 export interface Order {
@@ -31,8 +32,6 @@ const problems: string[] = [];
 addEventListener("unhandledrejection", (event) => problems.push(String(event.reason?.stack ?? event.reason)));
 addEventListener("error", (event) => problems.push(event.message));
 
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-
 async function publish(order: Order): Promise<PublishResult> {
   const { producer, schema, messages, atOnce = false, pauseMs = 0 } = order;
   const ids: PublishResult["ids"] = [];
@@ -58,13 +57,13 @@ async function publish(order: Order): Promise<PublishResult> {
     } else {
       for (const message of messages) {
         await sendOne(message);
-        await pause(pauseMs);
+        await sleep(pauseMs);
       }
     }
   } catch (error) {
     return { ids, error: described(error) };
   }
-  await pause(order.lingerMs ?? 0);
+  await sleep(order.lingerMs ?? 0);
   return { ids };
 }
 

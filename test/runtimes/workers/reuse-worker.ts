@@ -10,6 +10,7 @@ import {
   type ProducerOptions,
   text,
 } from "@danube-messaging/client";
+import { sleep } from "../../support/sleep.ts";
 
 /** The JSON body of a request. */
 export interface Job {
@@ -51,8 +52,6 @@ export interface JobResult {
 const problems: string[] = [];
 addEventListener("unhandledrejection", (event) => problems.push(String(event.reason?.stack ?? event.reason)));
 addEventListener("error", (event) => problems.push(event.message));
-
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 // connect() performs no I/O, so it is allowed outside a request. createProducer() is not.
 const globalClient = connect("http://nobody.invalid:6650");
@@ -113,7 +112,7 @@ function createKeeper() {
         done.partitions = partitions;
         for (const message of messages) {
           if (pauseMs !== undefined) {
-            await pause(pauseMs);
+            await sleep(pauseMs);
           }
           const { written = 0 } = reuses ? new TextEncoder().encodeInto(message, buffer) : {};
           const sent = send(reuses ? buffer.subarray(0, written) : message);
@@ -122,7 +121,7 @@ function createKeeper() {
           done.ids.push({ partition, session, sequence: String(sequence) });
         }
         if (pauseMs !== undefined) {
-          await pause(pauseMs);
+          await sleep(pauseMs);
         }
         if (closes === "producer") {
           await close();

@@ -2,7 +2,7 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { createFrameReader } from "../../../src/transport/http2/frame-reader.ts";
 import { DATA, END_STREAM, HEADERS, prefaceText } from "../../support/http2-frames.ts";
-import { pem } from "./workerd.ts";
+import { pem } from "../../support/pem.ts";
 
 /**
  * Relays that count calls by inspecting HTTP/2 frames. They forward nothing until the client's first call is complete,

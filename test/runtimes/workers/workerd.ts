@@ -1,9 +1,7 @@
-import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { type Bundle, bundle as bundleFor } from "../../support/bundle.ts";
 
 const certificates = new URL("../../support/certs/", import.meta.url);
-export const pem = (name: string): string => readFileSync(new URL(name, certificates), "utf8");
 
 /** A Worker in workerd. */
 export interface Worker {

@@ -49,3 +49,22 @@ scenario("objects that exceed the limit close the connections of their evicted c
   await sim.sleep(61_000);
   expect(worker.link.connections.size).toBeLessThanOrEqual(48 + 16);
 });
+
+scenario("an object is healthy again after another request has restored their producer", async (sim) => {
+  const cluster = await sim.startCluster({ generation: "0.19" });
+  const worker = sim.startWorker();
+  const danube = worker.connect({ brokers: cluster.urls });
+  await worker.request(async () => {
+    const { send } = await danube.createProducer({ topic: "/default/chat" });
+    await cluster.kill(0);
+    await expect(send("during the outage", { timeoutMs: 1_000 })).rejects.toMatchObject({ code: "TIMEOUT" });
+    await cluster.restart(0);
+    await worker.request(() => send("from another request"));
+    await send("after the outage");
+
+    const pending = send("in flight");
+    expect(danube.health()).toEqual({ ready: true, live: true, reasons: [] });
+    expect(danube.status().producers).toMatchObject([{ recovering: [] }]);
+    await pending;
+  });
+});

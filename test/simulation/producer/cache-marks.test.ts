@@ -100,3 +100,14 @@ scenario.each([{}, { create: false }, { subscriptions: [{ name: "billing" }] }])
     expect(await invoke(2, 10_000)).toEqual(["sent", "sent"]);
   },
 );
+
+scenario("a running producer does not pass its outdated partition count to new clients", async (sim) => {
+  const { app, cluster, danube, cache } = await start(sim, { partitions: 2 });
+  const createProducer = () => app.connect({ cache }).createProducer({ topic });
+  const { send } = await createProducer();
+  await danube.createProducer({ topic, partitions: 5, grow: true });
+  await sim.sleep(61_000);
+  await cluster.moveTopic(`${topic}-part-0`, 0);
+  await send("click");
+  expect((await createProducer()).partitions).toBe(5);
+});

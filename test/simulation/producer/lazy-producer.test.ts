@@ -156,6 +156,17 @@ describe("a send that waits for the creation", () => {
     expect(deadline).toBeCloseTo(epochMs + startedAt + 10_000, -1);
   });
 
+  scenario("stays expired if its time to live ends during the wait", async (sim) => {
+    const { cluster, lazy } = await start(sim);
+    cluster.fault({ rpc: "CreateProducer", delayMs: 3_000 });
+    const startedAt = sim.now();
+    const attributes = { step: "1", "x-danube-reply-to": "/default/replies" };
+    await lazy().send("order", { ttlMs: 1_000, attributes, controlAttributes: "drop", task: "job" });
+    const { "x-danube-deadline-ms": deadline, ...others } = cluster.messages(topic)[0]?.attributes ?? {};
+    expect(Number(deadline)).toBeCloseTo(epochMs + startedAt + 1_000, -1);
+    expect(others).toEqual({ step: "1", "x-danube-root-msg-id": "job" });
+  });
+
   scenario("obeys the queue limits and its signal", async (sim) => {
     const { app, danube, lazy, stored } = await start(sim);
     const { send } = lazy({ maxQueuedBytes: 1_000 });
@@ -345,6 +356,18 @@ describe.each(["producer", "client"])("close() of the %s", (owner) => {
   });
 });
 
+scenario("a send that a telemetry hook aborts is not sent", async (sim) => {
+  const { app, lazy, stored } = await start(sim);
+  const controller = new AbortController();
+  const danube = app.connect({ telemetry: { instrument: (client) => client, sending: () => controller.abort() } });
+  const { send } = lazy({}, danube);
+  const error = await rejection(send("aborted", { signal: controller.signal }));
+  await send("kept");
+  expect(error).toMatchObject({ code: "CANCELED", outcome: "not-sent" });
+  expect(stored()).toEqual(["kept"]);
+  expect(danube.status().producers).toMatchObject([{ queuedMessages: 0 }]);
+});
+
 scenario("a fake client needs only createProducer", async (sim) => {
   const sent: unknown[] = [];
   const fake = { createProducer: async () => ({ send: async (payload: unknown) => sent.push(payload) }) };
@@ -353,4 +376,23 @@ scenario("a fake client needs only createProducer", async (sim) => {
     .modules.lazyProducer(fake as never, { topic })
     .send("order");
   expect(sent).toEqual(["order"]);
+});
+
+scenario("applies inherited options, as createProducer does", async (sim) => {
+  const { app, cluster, danube } = await setUp(sim);
+  const options = Object.assign(Object.create({ dispatch: "reliable", partitions: 2 }), { topic });
+  await app.modules.lazyProducer(danube, options).send("a");
+  expect(cluster.topics().map(({ dispatch }) => dispatch)).toEqual(["reliable", "reliable"]);
+});
+
+scenario("calls an inherited route as a method", async (sim) => {
+  const { app, danube } = await setUp(sim);
+  class Options {
+    topic = topic;
+    partitions = 3;
+    route() {
+      return this.partitions - 1;
+    }
+  }
+  expect(await app.modules.lazyProducer(danube, new Options()).send("a")).toMatchObject({ partition: 2 });
 });

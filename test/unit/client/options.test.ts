@@ -77,6 +77,12 @@ describe("invalid options throw a TypeError that names the option", () => {
     },
   );
 
+  test("asks for a string instead of a URL object", () => {
+    expect(() => resolveOptions(new URL("http://127.0.0.1:6650") as never)).toThrow(
+      '"brokers" must be a string; pass url.href',
+    );
+  });
+
   test('requires the "brokers" option', () => {
     expect(errorMessageFor({})).toContain('"brokers"');
   });

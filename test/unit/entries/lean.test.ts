@@ -1,5 +1,5 @@
 import type { Interceptor, Transport } from "@connectrpc/connect";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { publishOnlyBuild } from "../../../src/client/builds/publish-only.ts";
 import { connectWith } from "../../../src/client/create-client.ts";
 import type { Danube } from "../../../src/client/danube.ts";
@@ -30,16 +30,14 @@ const transports: TransportTable = {
 };
 const build = publishOnlyBuild(transports, full);
 
-const closing: (() => Promise<unknown>)[] = [];
-afterEach(() => Promise.all(closing.splice(0).map((close) => close())));
-
 async function client(
   options: Partial<ConnectOptions> = {},
   version?: "0.5" | "0.19",
 ): Promise<{ danube: Danube; broker: EmbeddedBroker }> {
   const broker = await startBroker(version ? { generation: version, brokers: 3 } : {});
   const danube = connectWith({ brokers: broker.urls, onEvent() {}, ...options }, build);
-  closing.push(danube.close, broker.close);
+  onTestFinished(() => broker.close());
+  onTestFinished(() => danube.close());
   return { danube, broker };
 }
 

@@ -34,3 +34,16 @@ test("runs tasks with the same key one at a time", async () => {
   resolvers[4]?.();
   expect(await Promise.all([first, second, fourth, other])).toEqual(["failed: a", "b", "d", "e"]);
 });
+
+test("stays locked after its last waiter has aborted", async () => {
+  const lock = createKeyedLock();
+  const neverAborted = new AbortController().signal;
+  const holder = Promise.withResolvers<void>();
+  const log: string[] = [];
+  void lock("k", neverAborted, () => holder.promise.then(() => log.push("holder")));
+  await lock("k", AbortSignal.abort(), async () => {});
+  const next = lock("k", neverAborted, async () => log.push("next"));
+  holder.resolve();
+  await next;
+  expect(log).toEqual(["holder", "next"]);
+});

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { CallFailure, type ProducerOptions } from "../../../src/entries/main.ts";
+import { CallFailure, lazyProducer, type ProducerOptions } from "../../../src/entries/main.ts";
 import { rejection, settled, trackPromise } from "../../support/outcomes.ts";
 import { type Handler, scriptedClient } from "../../support/scripted-cluster.ts";
 
@@ -173,6 +173,19 @@ describe("flush", () => {
     await vi.advanceTimersByTimeAsync(150);
     await failing;
     expect(flushed.state).toBe("resolved");
+  });
+
+  test.each([
+    ["an eager", 40_000, 1],
+    ["a lazy", 3_000, 2_000],
+  ])("of %s producer takes linear time for concurrent calls", async (kind, calls, messages) => {
+    const { danube, create } = setUp();
+    const producer = kind === "a lazy" ? lazyProducer(danube, { topic }) : (await create()).producer;
+    const sends = Array.from({ length: messages }, () => producer.send("x"));
+    // CPU time does not depend on the machine's load.
+    const before = process.cpuUsage();
+    await Promise.all([...sends, ...Array.from({ length: calls }, producer.flush)]);
+    expect(process.cpuUsage(before).user / 1_000).toBeLessThan(3_000);
   });
 });
 

@@ -213,3 +213,9 @@ test("round-trips attributes with names such as __proto__", () => {
   expect(Object.entries(read)).toEqual(Object.entries(attributes));
   expect(output.decode(new Uint8Array(0)).attributes).toEqual({});
 });
+
+test("keeps a leading byte order mark in keys and attributes", () => {
+  const message = { routingKey: "\ufeffkey", attributes: { "\ufeffid": "1", id: "\ufeff2" } };
+  const { output } = receiveMessages;
+  expect(output.decode(output.encode(message))).toMatchObject(message);
+});
