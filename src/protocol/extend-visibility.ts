@@ -12,7 +12,14 @@ export type LeaseResult = "extended" | "gone" | "unsupported";
  * The gRPC statuses that indicate a transient failure. INTERNAL is included because a broker returns it while the topic
  * is moving to another broker.
  */
-const transientStatuses: readonly (number | undefined)[] = [Code.Unavailable, Code.DeadlineExceeded, Code.Internal];
+const transientStatuses: readonly (number | undefined)[] = [
+  Code.Unavailable,
+  Code.DeadlineExceeded,
+  Code.Internal,
+  Code.Canceled,
+  Code.Aborted,
+  Code.ResourceExhausted,
+];
 
 /** Extends the acknowledgement deadline of a message. Rejects on a transient failure. */
 export async function extendLease(

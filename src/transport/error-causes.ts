@@ -13,6 +13,11 @@ export function isForbidden(text: string): boolean {
   return /Requires net access|ERR_ACCESS_DENIED/.test(text);
 }
 
+/** Whether an error message reports a damaged TLS record. Unlike a failed handshake, it can follow a processed call. */
+export function isDamagedRecord(text: string): boolean {
+  return /bad.?record.?mac|record.?overflow/i.test(text);
+}
+
 /** Joins the messages in a chain of causes, without duplicates. `getMessage` returns the message of one cause. */
 export function joinCauseMessages(reason: unknown, getMessage: (cause: unknown) => string = messageOf): string {
   const texts: string[] = [];

@@ -1,4 +1,5 @@
 import { CallFailure, type FailureKind } from "../../transport/call-failure.ts";
+import { findCause } from "../../transport/error-causes.ts";
 import { Canceled, DeadlineExceeded, NotFound, Unavailable } from "../../wire/code.ts";
 
 /**
@@ -20,10 +21,11 @@ const missingNamespacePattern = /find the namespace/i;
  * that one has caused. Returns `undefined` for a failure that says nothing about it, such as a denied permission.
  */
 export function classifyDisruption(reason: unknown): Disruption | undefined {
-  if (!(reason instanceof CallFailure)) {
-    return reason instanceof Error ? classifyDisruption(reason.cause) : undefined;
+  const failure = findCause(reason, (cause) => cause instanceof CallFailure) as CallFailure | undefined;
+  if (!failure) {
+    return undefined;
   }
-  const { kind, status, message } = reason;
+  const { kind, status, message } = failure;
   if (kind !== "status") {
     return noResponseKinds.includes(kind) ? "lost-broker" : kind === "refused" ? "move" : undefined;
   }

@@ -2,7 +2,7 @@ import { DanubeError, type DanubeErrorCode, type SendOutcome } from "../../error
 import { detailsOf, withDetails } from "../../lib/error-details.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import { CallFailure, type FailureKind, isStatusFailure } from "../../transport/call-failure.ts";
-import { inadequateSecurity } from "../../transport/http2/error-code.ts";
+import { enhanceYourCalm, inadequateSecurity } from "../../transport/http2/error-code.ts";
 import {
   Aborted,
   AlreadyExists,
@@ -99,6 +99,8 @@ const commonRules: readonly ErrorRule[] = [
   // A proxy's error may concern only this message, whose retries would then block its partition.
   { calls: sendCalls, kind: "lost", httpStatus: 500, code: "PROTOCOL" },
   { calls: sendCalls, kind: "lost", httpStatus: "any", code: "PROTOCOL", action: "health-check" },
+  // The client has reset the stream because of oversized headers, which a retry would receive again.
+  { calls: sendCalls, kind: "lost", resetCode: enhanceYourCalm, code: "PROTOCOL", hint: "the broker's error may be quoting a large payload that does not match the topic's schema" },
   { kind: "lost", code: "UNAVAILABLE", action: "locate" },
   // The other RST_STREAM codes are transient.
   { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },

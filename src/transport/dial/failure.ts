@@ -6,7 +6,7 @@ import { endpointOf } from "./endpoint.ts";
 
 /** Matches network errors that interrupt a TLS handshake, or whose phase the runtime does not report. */
 const networkErrorPattern =
-  /ECONN|ENOTFOUND|EAI_|ETIMEDOUT|EHOST|ENET|EPIPE|EADDR|refused|timed out|unreachable|getaddrinfo|failed to lookup|reset by peer|no route|socket (hang|was closed|disconnected)|was closed|aborted|unexpected end of file|handshake eof/i;
+  /ECONN|\bE(HOST|NET|PIPE|ADDR)|ENOTFOUND|EAI_|ETIMEDOUT|refused|timed out|unreachable|getaddrinfo|failed to lookup|reset by peer|no route|socket (hang|was closed|disconnected)|was closed|aborted|unexpected end of file|handshake eof/i;
 
 /** Matches runtime errors for a certificate from an unknown CA. */
 const unknownCaPattern = /self.signed|UnknownIssuer|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|unable to (get|verify)/i;

@@ -1,6 +1,6 @@
 import { bunBuildHint } from "../../lib/bun-build-hint.ts";
 import { CallFailure } from "../call-failure.ts";
-import { formatCauses, isForbidden } from "../error-causes.ts";
+import { formatCauses, isDamagedRecord, isForbidden } from "../error-causes.ts";
 import { describeRedirect, detectUnknownEncoding, failureFromHttpStatus, isUntypedError } from "../grpc/status.ts";
 
 // Runtimes report fetch failures differently. Node and edge-runtime put an error code in the chain of causes, Bun sets
@@ -10,7 +10,7 @@ import { describeRedirect, detectUnknownEncoding, failureFromHttpStatus, isUntyp
 const unreachablePattern =
   /ECONNREFUSED|ENOTFOUND|EAI_[A-Z]+|EHOSTUNREACH|ENETUNREACH|connect ETIMEDOUT|CONNECT_TIMEOUT|Unable to connect|client error \(Connect\)|bad port|are blocked/;
 const tlsErrorPattern =
-  /certificate|SELF_SIGNED|UNABLE_TO_VERIFY|\bCERT_|ERR_TLS_|WRONG_VERSION_NUMBER|wrong version number|\balert\b|TLS handshake|corrupt message/i;
+  /certificate|SELF_SIGNED|UNABLE_TO_VERIFY|\bCERT_|ERR_TLS_|WRONG_VERSION_NUMBER|wrong version number|\balert\b|TLS handshake(?! eof)|corrupt message/i;
 const notHttpPattern = /not match the HTTP|HPE_|invalid HTTP version|Malformed_HTTP_Response/i;
 
 const proxyRequiredHint = `fetch requires an Envoy proxy with gRPC-Web in front of the brokers, which support only HTTP/2 (see examples/edge/envoy.yaml)${bunBuildHint}`;
@@ -53,7 +53,7 @@ export function fetchFailure(reason: unknown, url: string, hasResponded: boolean
   if (isForbidden(textWithoutHost)) {
     return failure("forbidden", `cannot connect to ${url}: ${detail}`);
   }
-  if (tlsErrorPattern.test(textWithoutHost)) {
+  if (tlsErrorPattern.test(textWithoutHost) && !(hasResponded && isDamagedRecord(textWithoutHost))) {
     return failure("untrusted", `TLS handshake with ${url} failed: ${detail}`);
   }
   if (unreachablePattern.test(textWithoutHost)) {

@@ -105,7 +105,8 @@ export interface HttpResponseDetails {
 
 /** Classifies a response that has an HTTP status but no gRPC status. */
 export function failureFromHttpStatus(url: string, httpStatus: number, response: HttpResponseDetails): CallFailure {
-  const { detail, expectedProtocol = "gRPC", hint, cause } = response;
+  const { detail, expectedProtocol = "gRPC", cause } = response;
+  const hint = httpStatus === 413 ? "the request exceeds a proxy's size limit" : response.hint;
   const status = codesByHttpStatus[httpStatus] ?? Code.Unknown;
   const kind = proxyErrorCodes.includes(status) ? "status" : "garbled";
   const message = `${url} responded with HTTP ${httpStatus}${detail ? ` (${detail})` : ""} instead of ${expectedProtocol}`;

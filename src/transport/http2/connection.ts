@@ -398,6 +398,10 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       stream.done = true;
       stream.listener = noopListener;
       outgoing.drop(stream);
+      if (stream.gotHeaders) {
+        // The peer has accepted the stream, and delivers messages to it until the reset arrives.
+        resets.onResponse(stream);
+      }
       resets.add(stream);
       endIfDone();
     },

@@ -251,13 +251,19 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     try {
       onFrame(type, flags, streamId, bytes, start, length);
     } catch (error) {
-      if (!(error instanceof StreamError)) {
+      // An oversized header block ends the connection, but its own call must learn that it was the cause.
+      const isOversized =
+        type === FrameType.continuation && error instanceof ConnectionError && error.code === ErrorCode.enhanceYourCalm;
+      if (!(error instanceof StreamError || isOversized)) {
         throw error;
       }
       // §5.4.2: a stream error ends only that stream. Errors on streams that we already reset are ignored.
       const stream = outgoing.open.get(streamId);
       if (stream) {
         options.onFailure(stream, new StreamFailure("malformed", error.message, { code: error.code }), error.code);
+      }
+      if (isOversized) {
+        throw error;
       }
     }
   };

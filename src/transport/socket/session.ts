@@ -194,11 +194,12 @@ export function createSocketSession({ url, options, dial, limits }: SocketSessio
       const hint = `${url} did not respond with HTTP/2 (${detail}); ${notHttp2Hint(url)}`;
       return new CallFailure(failureKind, hint, { cause: failure });
     }
-    return kind === "reset"
-      ? withDetails(new CallFailure("reset", `${url} reset the call: ${detail}`, { cause: failure }), {
-          resetCode: failure.code,
-        })
-      : new CallFailure("lost", `the connection to ${url} was lost: ${detail}`, { cause: failure });
+    const callFailure =
+      kind === "reset"
+        ? new CallFailure("reset", `${url} reset the call: ${detail}`, { cause: failure })
+        : new CallFailure("lost", `the connection to ${url} was lost: ${detail}`, { cause: failure });
+    // A failure of the whole connection has a cause, or the code of a GOAWAY frame.
+    return kind === "lost" || failure.cause ? callFailure : withDetails(callFailure, { resetCode: code });
   }
 
   return {

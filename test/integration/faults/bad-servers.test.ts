@@ -1,14 +1,13 @@
-import { readFileSync } from "node:fs";
 import { createServer as createHttp1Server } from "node:http";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import type { ConnectOptions, DanubeError, DanubeEvent } from "@danube-messaging/client";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { pem } from "../../support/pem.ts";
 import { connect } from "./connect.ts";
 
 // Connecting to the wrong kind of server must fail promptly with a clear error and leave no connection open.
 
-const pem = (name: string) => readFileSync(new URL(`../../support/certs/${name}`, import.meta.url), "utf8");
 const closing: (() => unknown)[] = [];
 
 afterEach(async () => {

@@ -1,20 +1,11 @@
-import { readFileSync } from "node:fs";
 import { type AddressInfo, connect as dial } from "node:net";
 import { createServer, type TLSSocket } from "node:tls";
 import { startBroker } from "@danube-messaging/client/testing";
-import { afterEach, expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { pem } from "../../support/pem.ts";
 import { connect } from "./connect.ts";
 
 // A TLS-terminating proxy, such as an ingress, in front of plaintext brokers that are unaware of it.
-
-const pem = (name: string) => readFileSync(new URL(`../../support/certs/${name}`, import.meta.url), "utf8");
-const closing: (() => unknown)[] = [];
-
-afterEach(async () => {
-  for (const close of closing.splice(0).reverse()) {
-    await close();
-  }
-});
 
 /** Terminates TLS and forwards the plaintext to `port()`. */
 async function terminateTls(port: () => number): Promise<number> {
@@ -32,7 +23,7 @@ async function terminateTls(port: () => number): Promise<number> {
     }
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  closing.push(() => {
+  onTestFinished(() => {
     server.close();
     for (const socket of sockets) {
       socket.destroy();
@@ -49,11 +40,11 @@ test.each<[how: string, connectUrl: (port: number) => string]>([
   let inner = 0;
   const port = await terminateTls(() => inner);
   const broker = await startBroker({ connectUrl: connectUrl(port) });
-  closing.push(() => broker.close());
+  onTestFinished(() => broker.close());
   inner = Number(new URL(broker.urls[0] as string).port);
   const url = `https://127.0.0.1:${port}`;
   const danube = connect({ brokers: url, tls: { ca: pem("ca.pem") }, token: "secret", onEvent: () => {} });
-  closing.push(() => danube.close());
+  onTestFinished(() => danube.close());
   await (await danube.createProducer({ topic: "/default/behind-tls" })).send("x");
   expect(broker.messages("/default/behind-tls").map(({ text }) => text)).toEqual(["x"]);
   expect(new Set(danube.status().connections.map((connection) => connection.url))).toEqual(new Set([url]));

@@ -1,16 +1,15 @@
 import { execFile } from "node:child_process";
-import { readFileSync } from "node:fs";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { ConnectOptions } from "@danube-messaging/client";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { pem } from "../../support/pem.ts";
 
 // By default, the client trusts the CAs of its runtime. Each runtime configures them differently.
 
 const path = (name: string) => fileURLToPath(new URL(`../../support/certs/${name}`, import.meta.url));
-const pem = (name: string) => readFileSync(path(name), "utf8");
 const child = fileURLToPath(new URL("./ca-child.ts", import.meta.url));
 const runtime = "Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node";
 const command = runtime === "deno" ? ["run", "-A", child] : [child];

@@ -1,23 +1,17 @@
-import { readFileSync } from "node:fs";
 import { type CacheStore, type ConnectOptions, cacheIn, type DanubeEvent } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { pem } from "../../support/pem.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 import { connect } from "./connect.ts";
 
 // The producer cache that successive clients share, with valid and invalid entries.
 
-const closing: (() => Promise<unknown>)[] = [];
 const topic = "/default/cached";
-const pem = (name: string) => readFileSync(new URL(`../../support/certs/${name}`, import.meta.url), "utf8");
-
-afterEach(async () => {
-  await Promise.all(closing.splice(0).map((close) => close()));
-});
 
 async function start(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
   const broker = await startBroker({ loadMs: 20, failoverMs: 200, ...options });
-  closing.push(() => broker.close());
+  onTestFinished(() => broker.close());
   return broker;
 }
 
@@ -94,7 +88,7 @@ describe("the producer cache", () => {
       string,
     ];
     const danube = connect(options);
-    closing.unshift(() => danube.close());
+    onTestFinished(() => danube.close());
     await danube.createProducer({ topic, partitions: 3, grow: true });
     const old = JSON.parse(value);
     old[1] -= 60_000;

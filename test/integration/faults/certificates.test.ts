@@ -2,30 +2,25 @@ import { createPrivateKey } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { ConnectOptions, Danube, DanubeError, DanubeEvent, TlsOptions, TlsSource } from "@danube-messaging/client";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../support/external-programs.ts";
+import { pem } from "../../support/pem.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 import { connect } from "./connect.ts";
 
 // Certificates that are rotated at runtime, loaded asynchronously, encrypted or invalid.
 
-const pem = (name: string) => readFileSync(new URL(`../../support/certs/${name}`, import.meta.url), "utf8");
 const identity = (name: string) => ({ cert: pem(`${name}.pem`), key: pem(`${name}.key`) });
 const ca = pem("ca.pem");
 const otherCa = pem("other-ca.pem");
 const topic = "/default/certificates";
-const closing: (() => unknown)[] = [];
-
-afterEach(async () => {
-  await Promise.all(closing.splice(0).map((close) => close()));
-});
 
 type ServerTls = { cert: string; key: string; ca?: string };
 
 async function serve(tls: ServerTls, previousPort?: number): Promise<EmbeddedBroker & { port: number }> {
   const port = previousPort ?? (await freePort());
   const broker = await startBroker({ tls, port });
-  closing.push(() => broker.close());
+  onTestFinished(() => broker.close());
   return { ...broker, port };
 }
 
@@ -34,7 +29,7 @@ function client(options: ConnectOptions<TlsSource>): Danube & { warnings: string
   const warnings: string[] = [];
   const onEvent = (event: DanubeEvent) => void (event.type === "warning" && warnings.push(event.code));
   const danube = connect({ backoff: { maxMs: 200 }, onEvent, ...options });
-  closing.unshift(() => danube.close({ timeoutMs: 0 }));
+  onTestFinished(() => danube.close({ timeoutMs: 0 }));
   return { ...danube, warnings };
 }
 

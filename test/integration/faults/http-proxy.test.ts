@@ -1,38 +1,32 @@
-import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import type { ConnectOptions, Danube, DanubeError } from "@danube-messaging/client";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { type ConnectProxy, connectProxy, type ProxyRoute } from "../../support/connect-proxy.ts";
+import { pem } from "../../support/pem.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 import { connect } from "./connect.ts";
 
 // Hosts where all traffic goes through an HTTP proxy, and only the proxy can resolve broker host names.
 
-const pem = (name: string) => readFileSync(new URL(`../../support/certs/${name}`, import.meta.url), "utf8");
 const tls = { ca: pem("ca.pem"), serverName: "broker.test" };
 const topic = "/default/proxied";
-const closing: (() => unknown)[] = [];
-
-afterEach(async () => {
-  await Promise.all(closing.splice(0).map((close) => close()));
-});
 
 async function serve(options: Parameters<typeof startBroker>[0] = {}): Promise<EmbeddedBroker> {
   const broker = await startBroker(options);
-  closing.push(() => broker.close());
+  onTestFinished(() => broker.close());
   return broker;
 }
 
 async function proxyTo(route: (target: string) => ProxyRoute): Promise<ConnectProxy & { url: string }> {
   const proxy = await connectProxy(({ target }) => route(target));
-  closing.push(proxy.close);
+  onTestFinished(() => proxy.close());
   return { ...proxy, url: `http://127.0.0.1:${proxy.port}` };
 }
 
 function client(options: ConnectOptions): Danube {
   const danube = connect({ onEvent() {}, backoff: { maxMs: 200 }, ...options });
-  closing.unshift(() => danube.close({ timeoutMs: 0 }));
+  onTestFinished(() => danube.close({ timeoutMs: 0 }));
   return danube;
 }
 
@@ -112,7 +106,7 @@ describe("connecting through an HTTP proxy", () => {
         ? portOf(broker.urls[0])
         : (socket) => socket.end("HTTP/1.1 407 Who are you?\r\nProxy-Authenticate: Basic\r\n\r\n");
     });
-    closing.push(proxy.close);
+    onTestFinished(() => proxy.close());
     const events: unknown[] = [];
     const danube = client({
       brokers: "http://danube.invalid:6650",

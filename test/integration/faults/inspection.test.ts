@@ -1,5 +1,4 @@
 import { createPrivateKey } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { inspect } from "node:util";
 import { cacheIn, connect, json, lazyProducer } from "@danube-messaging/client";
 import { connectAdmin } from "@danube-messaging/client/admin";
@@ -7,12 +6,12 @@ import { openTelemetry } from "@danube-messaging/client/otel";
 import { openReader, startBroker } from "@danube-messaging/client/testing";
 import * as api from "@opentelemetry/api";
 import { expect, onTestFinished, test } from "vitest";
+import { pem } from "../../support/pem.ts";
 
 // Applications log the objects that the package returns, and each runtime prints other parts of them.
 
 const secret = "canary-secret-0123456789";
 const topic = "/default/orders";
-const pem = (name: string) => readFileSync(new URL(`../../support/certs/${name}`, import.meta.url), "utf8");
 const key = createPrivateKey(pem("client.key")).export({
   type: "pkcs8",
   format: "pem",

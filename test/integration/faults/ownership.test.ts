@@ -1,26 +1,20 @@
 import type { ConnectOptions, DanubeError, DanubeEvent } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { connect } from "./connect.ts";
 
 // Finding a topic's owner through proxies and with unroutable addresses.
 
-const closing: (() => Promise<unknown>)[] = [];
-
-afterEach(async () => {
-  await Promise.all(closing.splice(0).map((close) => close()));
-});
-
 async function start(options: BrokerOptions): Promise<EmbeddedBroker> {
   const broker = await startBroker({ loadMs: 20, failoverMs: 200, ...options });
-  closing.push(() => broker.close());
+  onTestFinished(() => broker.close());
   return broker;
 }
 
 function client(options: ConnectOptions) {
   const events: DanubeEvent[] = [];
   const danube = connect({ onEvent: (event) => events.push(event), ...options });
-  closing.unshift(() => danube.close({ timeoutMs: 0 }));
+  onTestFinished(() => danube.close({ timeoutMs: 0 }));
   return { danube, events };
 }
 

@@ -308,3 +308,33 @@ test("does not deadlock when a loop over the stream awaits close()", async () =>
     await rows.close({ timeoutMs: 600_000 });
   }
 });
+
+test.each(["messages", "batches", "readable"] as const)(
+  "a failed pipeline ends Readable.from(%s()) on an idle topic",
+  async (method) => {
+    const { rows } = await setUp({ ack: "manual" }, 1);
+    const failing = writable(() => sleep(20).then(() => Promise.reject(new Error("disk full"))));
+    await expect(pipeline(Readable.from(rows[method]()), failing)).rejects.toThrow("disk full");
+    await expect.poll(() => rows.run(() => {}, { forMs: 0 })).toMatchObject({ reason: "time" });
+  },
+);
+
+test("releases the subscription if the signal of pipeTo also fails the pending write", async () => {
+  const { rows } = await setUp();
+  const controller = new AbortController();
+  const { signal } = controller;
+  const destination = webWritable(() => {
+    setTimeout(() => controller.abort());
+    return sleep(60_000, undefined, { signal });
+  });
+  await expect(rows.readable().pipeTo(destination, { signal })).rejects.toMatchObject({ name: "AbortError" });
+  expect(await rows.run(() => {}, { limit: count })).toMatchObject({ handled: count });
+});
+
+test("an iterator that returns directly after next() acknowledges the previous message", async () => {
+  const { rows } = await setUp({}, 3);
+  const iterator = rows.readable().values();
+  await iterator.next();
+  await Promise.all([iterator.next(), iterator.return?.()]);
+  expect(rows.status().handled).toBe(1);
+});

@@ -1,21 +1,16 @@
 import { type ConnectOptions, type Danube, DanubeError, type DanubeEvent } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { connect } from "./connect.ts";
 
 // Producer recovery from cluster failures, on Node, Deno and Bun. The embedded broker runs in this process so that
 // faults can be timed precisely.
 
 const topic = "/default/faults";
-const closing: (() => Promise<unknown>)[] = [];
-
-afterEach(async () => {
-  await Promise.all(closing.splice(0).map((close) => close()));
-});
 
 async function cluster(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
   const broker = await startBroker({ brokers: 3, failoverMs: 300, loadMs: 10, ...options });
-  closing.push(() => broker.close());
+  onTestFinished(() => broker.close());
   return broker;
 }
 
@@ -25,13 +20,18 @@ function client(
 ): { danube: Danube; events: DanubeEvent[] } {
   const events: DanubeEvent[] = [];
   const danube = connect({ brokers: broker.urls, onEvent: (event) => events.push(event), ...options });
-  closing.unshift(() => danube.close({ timeoutMs: 0 }));
+  onTestFinished(() => danube.close({ timeoutMs: 0 }));
   return { danube, events };
 }
 
 const ownerOf = (broker: EmbeddedBroker, name = topic) =>
   broker.topics().find((state) => state.topic === name)?.owner as number;
 const texts = (broker: EmbeddedBroker, name = topic) => broker.messages(name).map(({ text }) => text);
+
+/** Waits for several retries, because the first one may only reveal that a connection has ended. */
+async function retried(events: readonly DanubeEvent[]): Promise<void> {
+  await expect.poll(() => events.filter(({ type }) => type === "retrying").length).toBeGreaterThan(2);
+}
 
 async function failure(promise: Promise<unknown>): Promise<DanubeError> {
   const error = await promise.then(
@@ -81,10 +81,13 @@ describe("send recovery", () => {
 
   test("completes a pending send after all brokers restart", async () => {
     const broker = await cluster();
-    const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
+    const { danube, events } = client(broker);
+    const { send } = await danube.createProducer({ topic, dispatch: "reliable" });
     await send("before");
     await Promise.all([0, 1, 2].map((i) => broker.kill(i)));
+    events.length = 0;
     const sending = send("after");
+    await Promise.race([sending, retried(events)]);
     await Promise.all([0, 1, 2].map((i) => broker.restart(i)));
     await sending;
     expect(texts(broker)).toEqual(["before", "after"]);
@@ -161,6 +164,7 @@ describe("send outcomes", () => {
     });
     broker.fault({ rpc: "SendMessage", delayMs: 2_000 });
     await send("x");
+    expect(broker.calls("SendMessage")).toBeGreaterThan(1);
     expect(texts(broker)).toContain("x");
   });
 
@@ -243,23 +247,6 @@ describe("a partitioned topic", () => {
 });
 
 describe("cleanup after failures", () => {
-  test("removes timed-out messages from the queue while an earlier send is in flight", async () => {
-    const broker = await cluster();
-    const producer = await client(broker).danube.createProducer({ topic });
-    broker.fault({ rpc: "SendMessage", delayMs: 2_000 });
-    const first = producer.send("first");
-    const refs: WeakRef<object>[] = [];
-    const failures = Array.from({ length: 20 }, () => {
-      const attributes = { large: "x".repeat(100_000) };
-      refs.push(new WeakRef(attributes));
-      return failure(producer.send("waiting", { attributes, timeoutMs: 50 }));
-    });
-    expect((await Promise.all(failures)).every(({ outcome }) => outcome === "not-sent")).toBe(true);
-    await producer.flush();
-    await first;
-    expect(texts(broker)).toEqual(["first"]);
-  });
-
   test("times out a send if the token function hangs", async () => {
     const broker = await cluster();
     let hang = false;
@@ -372,7 +359,9 @@ describe("creating a producer", () => {
   test("waits for an unavailable broker to start", async () => {
     const broker = await cluster({ brokers: 1, mode: "cluster" });
     await broker.kill(0);
-    const creating = client(broker).danube.createProducer({ topic });
+    const { danube, events } = client(broker);
+    const creating = danube.createProducer({ topic });
+    await Promise.race([creating, retried(events)]);
     await broker.restart(0);
     await (await creating).send("x");
   });

@@ -2,13 +2,13 @@ import { inspect } from "node:util";
 import { type ConnectOptions, type Danube, json, text } from "@danube-messaging/client";
 import { avro } from "@danube-messaging/client/avro";
 import { protobuf } from "@danube-messaging/client/protobuf";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { StreamMessageSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 import { connect } from "./connect.ts";
 import { type FakeResponse, type RawServer, type ReceivedCall, served, startRawServer } from "./raw-servers.ts";
 
-// Passes distinctive secrets (canaries) through many failures, then searches all output for them.
+// Passes distinctive secrets (canaries) through many failures, and searches the output of each test for them.
 
 const token = "eyJhbGciOiJIUzI1NiJ9.Y2FuYXJ5LXRva2VuLXRoYXQtc2luZ3M.C4n4rySignature-0123456789";
 const canaries = {
@@ -45,7 +45,7 @@ function dumpDeep(value: unknown, seen = new Set<unknown>()): string {
     .join("\n");
 }
 
-/** All collected output, with its source. */
+/** The output of the current test, with its source. */
 const found: { location: string; text: string }[] = [];
 const record = (location: string, value: unknown) => {
   found.push({ location, text: `${dumpDeep(value)}\n${JSON.stringify(value)}` });
@@ -56,6 +56,16 @@ beforeAll(() => {
   for (const method of ["log", "info", "warn", "error", "debug"] as const) {
     vi.spyOn(console, method).mockImplementation((...args) => record(`console.${method}`, args));
   }
+});
+afterEach(() => {
+  const output = found.splice(0);
+  expect(output.length).toBeGreaterThan(0);
+  const leaks = output.flatMap(({ location, text }) =>
+    Object.entries(canaries)
+      .filter(([, secret]) => text.includes(String(secret)))
+      .map(([name]) => `${name} in ${location}`),
+  );
+  expect([...new Set(leaks)], "secrets in errors, status() or console output").toEqual([]);
 });
 afterAll(() => {
   vi.restoreAllMocks();
@@ -124,6 +134,9 @@ test("redacts a token that the broker echoes in status messages, headers and tra
     }
   }
   expect(found.filter(({ text }) => text.includes("who is Bearer [secret]?")).length).toBeGreaterThan(10);
+  expect(found.length).toBeGreaterThan(100);
+  expect(servers.flatMap(({ calls }) => calls).map(({ header }) => header.authorization)).toContain(`Bearer ${token}`);
+  expect(found.some(({ location }) => location.startsWith("console."))).toBe(true);
 });
 
 test("handles malformed responses that contain the token", async () => {
@@ -315,17 +328,4 @@ test("rejects invalid credentials and URLs without revealing secrets", async () 
   expect(await use("an API key", { ...longTimeouts, brokers: authServer, token: undefined, apiKey })).toContain(
     "UNAUTHENTICATED",
   );
-});
-
-test("no secret appears in errors, status() or console output", () => {
-  expect(servers.flatMap(({ calls }) => calls).some(({ header }) => header.authorization === `Bearer ${token}`)).toBe(
-    true,
-  );
-  expect(found.length).toBeGreaterThan(200);
-  expect(found.some(({ location }) => location.startsWith("console."))).toBe(true);
-  const secrets = Object.entries(canaries).map(([name, secret]) => [name, String(secret)] as const);
-  const leaks = found.flatMap(({ location, text }) =>
-    secrets.filter(([, secret]) => text.includes(secret)).map(([name]) => `${name} in ${location}`),
-  );
-  expect([...new Set(leaks)]).toEqual([]);
 });

@@ -1,8 +1,8 @@
-import { readFileSync } from "node:fs";
 import type { ConnectOptions, DanubeError } from "@danube-messaging/client";
 import { startBroker } from "@danube-messaging/client/testing";
 import { afterEach, describe, expect, test } from "vitest";
 import { TopicPartitionsResponseSchema } from "../../../gen/danube/danube_api_pb.ts";
+import { pem } from "../../support/pem.ts";
 import { connect } from "./connect.ts";
 import {
   type FakeResponse,
@@ -16,7 +16,6 @@ import {
 
 // Hostile broker responses, and where tokens are sent. See docs/security.md for the guarantees.
 
-const pem = (name: string) => readFileSync(new URL(`../../support/certs/${name}`, import.meta.url), "utf8");
 const ca = pem("ca.pem");
 const server = { cert: pem("server.pem"), key: pem("server.key") };
 const token = "eyJhbGciOiJIUzI1NiJ9.c2VjcmV0LXRva2Vu.S3cr3tSignature";
@@ -207,6 +206,19 @@ describe("error messages from a broker", () => {
     });
     odd = false;
     await (await danube.createProducer({ topic })).send("x");
+  });
+
+  // Compressed, the first error is within the limit, and the second is not.
+  test.each([70_000, 200_000])("does not retry a send whose error has %i characters", async (length) => {
+    const broker = await startBroker();
+    const danube = connect({ brokers: broker.urls, transport: "socket", onEvent: () => {} });
+    closing.push(() => danube.close().then(() => broker.close()));
+    const { send } = await danube.createProducer({ topic, order: "none" });
+    broker.fault({ rpc: "SendMessage", code: 7, message: "a".repeat(length) });
+    expect(await Promise.allSettled([send("invalid"), send("valid")])).toMatchObject([
+      { reason: { code: "PROTOCOL", outcome: "unknown", retryable: false } },
+      { status: "fulfilled" },
+    ]);
   });
 });
 

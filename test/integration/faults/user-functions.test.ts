@@ -57,8 +57,7 @@ beforeAll(async () => {
 afterEach(async () => {
   // Unhandled rejections are reported at the end of the event loop turn.
   await new Promise((resolve) => setTimeout(resolve, 10));
-  const [first] = uncaught.splice(0);
-  expect(first).toBeUndefined();
+  expect(uncaught.splice(0)).toEqual([]);
 });
 afterAll(async () => {
   await broker.close();

@@ -26,3 +26,9 @@ test.for([
   );
   expect([failure, ...errors].map(classifyDisruption)).toEqual([expected, expected, expected, expected]);
 });
+
+test("an error that is its own cause says nothing about the broker", () => {
+  const error = new Error("the token service is down");
+  error.cause = error;
+  expect(classifyDisruption(error)).toBeUndefined();
+});

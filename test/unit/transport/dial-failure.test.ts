@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { classifySocketException, dialFailure, tcpFailure } from "../../../src/transport/dial/failure.ts";
+import { fetchFailure } from "../../../src/transport/fetch/failure.ts";
 
 const url = "https://broker.test:6650";
 const systemError = (syscall: string, code: string) => Object.assign(new Error(code), { syscall, code });
@@ -22,4 +23,21 @@ test("an unknown failure of the TCP connection is not a TLS error", () => {
 test("a failure during the handshake is a TLS error, unless the network caused it", () => {
   expect(dialFailure(url, systemError("write", "EPROTO")).kind).toBe("untrusted");
   expect(dialFailure(url, systemError("read", "ECONNRESET")).kind).toBe("unreachable");
+});
+
+test.each([
+  ["CertificateExpired", "untrusted"],
+  ["BadRecordMac", "lost"],
+])("with fetch, the TLS alert %s counts as %s", (alert, kind) => {
+  expect(fetchFailure(new Error(`received fatal alert: ${alert}`), url, true, true).kind).toBe(kind);
+});
+
+test("with fetch, a connection that closes during the handshake is not a TLS error", () => {
+  expect(fetchFailure(new Error("client error (Connect): tls handshake eof"), url, false, true).kind).toBe(
+    "unreachable",
+  );
+});
+
+test.each(["genetics.test", "somehost"])("the host name %s is not taken for a network error code", (host) => {
+  expect(dialFailure(url, new Error(`Host: ${host}. is not in the cert's altnames`)).kind).toBe("untrusted");
 });

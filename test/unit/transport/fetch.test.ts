@@ -256,6 +256,14 @@ describe.each([
     });
   });
 
+  test("attributes HTTP 413 to a proxy's size limit", async () => {
+    const response = { status: 413, header: { "content-type": "text/html" }, body: ["<html>"] };
+    expect(await failureOf(call(open(await serveResponse(response))))).toMatchObject({
+      kind: "garbled",
+      message: expect.stringMatching(/HTTP 413 .*; the request exceeds a proxy's size limit$/),
+    });
+  });
+
   test('reports a closed port or an unknown host as "unreachable"', async () => {
     const url = await serveRaw(() => {});
     closing.pop()?.();

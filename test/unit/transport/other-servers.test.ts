@@ -1,5 +1,4 @@
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { constants, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo, Server } from "node:net";
@@ -7,11 +6,11 @@ import { createServer as createTlsServer } from "node:tls";
 import type { Interceptor } from "@connectrpc/connect";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { type ConnectOptions, connect } from "../../../src/entries/main.ts";
+import { pem } from "../../support/pem.ts";
 
 // Covers responses that gRPC allows from proxies and other servers.
 
 const empty = Buffer.alloc(5);
-const pem = (name: string) => readFileSync(new URL(`../../support/certs/${name}`, import.meta.url), "utf8");
 
 function respond(stream: ServerHttp2Stream, header = {}, status = "0"): void {
   stream.respond({ "content-type": "application/grpc", ...header }, { waitForTrailers: true });

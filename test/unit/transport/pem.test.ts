@@ -1,12 +1,11 @@
 import { Buffer } from "node:buffer";
 import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { connect, type TlsOptions } from "../../../src/entries/main.ts";
 import { readPems } from "../../../src/transport/dial/pem.ts";
 import { thrown } from "../../support/outcomes.ts";
+import { pem } from "../../support/pem.ts";
 
-const pem = (name: string) => readFileSync(new URL(`../../support/certs/${name}`, import.meta.url), "utf8");
 const ca = pem("ca.pem");
 const cert = pem("client.pem");
 const key = pem("client.key");

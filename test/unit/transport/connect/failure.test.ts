@@ -163,6 +163,7 @@ describe("toCallFailure", () => {
       "untrusted",
     ],
     ["a TLS alert", localError(Code.Aborted, "x", new Error("tlsv1 alert unknown ca")), "untrusted"],
+    ["a damaged TLS record", localError(Code.Internal, "ssl/tls alert bad record mac"), "lost"],
     ["a Deno permission error", localError(Code.Internal, "x", new Error('Requires net access to "a:1"')), "forbidden"],
   ];
 

@@ -100,7 +100,9 @@ test.each(violations)("on %s, closes the connection with error code %d", (_, cod
   expect(events.filter((event) => !event.startsWith("table"))).toEqual([`end ${code}`]);
   expect(sent().at(-1)).toBe(`GOAWAY ${code}`);
   expect(socket.ended).toBe(1);
-  expect([calls[0], calls[3]].map((call) => call?.events.at(-1))).toEqual(["failed malformed", "failed malformed"]);
+  // Only the call whose header block is too large gets the code.
+  const first = code === ENHANCE_YOUR_CALM ? `failed malformed ${code}` : "failed malformed";
+  expect([calls[0], calls[3]].map((call) => call?.events.at(-1))).toEqual([first, "failed malformed"]);
   expect([connection.streamCount(), connection.acceptsRequests()]).toEqual([0, false]);
 });
 

@@ -1,6 +1,8 @@
 import { describe, expect, test } from "vitest";
 import {
   goaway,
+  headers,
+  ok,
   RST_STREAM,
   responseFrames,
   rst,
@@ -45,6 +47,14 @@ describe("canceled calls", () => {
     expect(resets().reset).toHaveLength(16);
     feed(responseFrames(81));
     expect(resets().reset).toEqual(idsOf(calls).slice(16, 40));
+  });
+
+  test("resets open response streams immediately, because the peer has accepted them", () => {
+    const { call, cancel, resets, feed } = begin();
+    const calls = call(64);
+    feed(...idsOf(calls).map((id) => headers(id, ok)));
+    cancel(calls);
+    expect(resets()).toEqual({ reset: idsOf(calls), asked: 0 });
   });
 
   test("resets canceled streams in batches of 16", () => {

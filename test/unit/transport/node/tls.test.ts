@@ -1,10 +1,8 @@
-import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { connect } from "../../../../src/entries/main.ts";
 import { startBroker } from "../../../../src/entries/testing.ts";
-
-const pem = (name: string) => readFileSync(`test/support/certs/${name}`, "utf8");
+import { pem } from "../../../support/pem.ts";
 
 test("concurrent sends over TLS do not cause reconnects or duplicates", async () => {
   const topic = "/default/orders";

@@ -1,0 +1,17 @@
+import { expect, test } from "vitest";
+import { createKeyMatcher } from "../../../src/protocol/key-filters.ts";
+
+test.each([
+  ["**", "", true],
+  ["*-eu", "a-e-eu", true],
+  ["*-eu", "a-eu-", false],
+  ["a*?", "a", false],
+  ["a.", "ab", false],
+  ["??", "é", true],
+])("the filter %j with the key %j gives %s", (filter, key, expected) => {
+  expect(createKeyMatcher([filter])(key)).toBe(expected);
+});
+
+test("a filter with several wildcards rejects a long key quickly", { timeout: 2_000 }, () => {
+  expect(createKeyMatcher(["*-*-*-eu"])("a-".repeat(1_500))).toBe(false);
+});
