@@ -1,5 +1,6 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { isBrokerLost } from "../cluster/errors/disruption.ts";
+import { partitionIndexOf } from "../cluster/names/topic-name.ts";
 import { findLayout, hasNewPartition, suspectNew, waitForPartitions } from "../cluster/operations/find-layout.ts";
 import { partitionCount, type TopicLayout } from "../cluster/topics/partition-layout.ts";
 import { DanubeError } from "../errors.ts";
@@ -76,8 +77,9 @@ export class PartitionSet {
     const openAll = (layout: TopicLayout) =>
       Promise.all(this.#addConsumers(layout).map((consumer) => this.#open(consumer, signal)));
     const requiredCount = Array.isArray(partitions) ? Math.max(...partitions) + 1 : 0;
+    const stale = cluster.ownership.markStale(topic).filter((name) => isSelected(partitionIndexOf(name), partitions));
     // Revalidating the owners alongside the query for the layout costs no round trip.
-    void prefetchOwners(cluster, cluster.ownership.markStale(topic), signal);
+    void prefetchOwners(cluster, stale, signal);
     const layout = await waitForPartitions(cluster, topic, await this.#waitForTopic(signal), requiredCount, signal);
     await openAll(layout);
     const count = partitionCount(layout);
@@ -287,6 +289,13 @@ export class PartitionSet {
   }
 }
 
+function isSelected(index: number | undefined, partitions: ResolvedSubscribeOptions["partitions"]): boolean {
+  if (!partitions || index === undefined) {
+    return true;
+  }
+  return "of" in partitions ? index % partitions.of === partitions.share : partitions.includes(index);
+}
+
 /** Returns the selected partitions. Throws if a selected partition does not exist. */
 function selectPartitions(
   layout: TopicLayout,
@@ -301,7 +310,7 @@ function selectPartitions(
   }
   const indexes = Array.from({ length: layout.partitions }, (_, index) => index);
   if (!partitions || "of" in partitions) {
-    return indexes.filter((index) => !partitions || index % partitions.of === partitions.share);
+    return indexes.filter((index) => isSelected(index, partitions));
   }
   const missing = partitions.find((index) => index >= layout.partitions);
   if (missing !== undefined) {

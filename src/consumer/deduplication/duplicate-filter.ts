@@ -6,9 +6,10 @@ import { HandledIds } from "./handled-ids.ts";
 
 /**
  * Unhandled messages by deduplication key. Each entry records the subscription that is handling the message and the
- * subscriptions that hold a duplicate of it.
+ * duplicates that each subscription holds.
  */
-type Claims = Map<string, { delivery: Delivery; holder: DuplicateFilter; waiters: DuplicateFilter[] }>;
+type Claims = Map<string, { delivery: Delivery; holder: DuplicateFilter; waiters?: Waiters }>;
+type Waiters = Map<DuplicateFilter, Set<Delivery>>;
 
 const processClaims: Claims = new Map();
 
@@ -31,7 +32,7 @@ export interface RequestDeduplication {
 export class DuplicateFilter {
   /** Number of duplicates discarded. */
   count = 0;
-  readonly waiting: Delivery[] = [];
+  readonly waiting: Set<Delivery> = new Set();
   /** Whether the application has stopped reading. A paused subscription claims no new messages. */
   #isPaused = false;
   #isClosed = false;
@@ -74,20 +75,21 @@ export class DuplicateFilter {
     if (delivery.isLost) {
       source.discard(delivery);
     } else if (this.#blockedSources.includes(source)) {
-      this.waiting.push(delivery);
+      this.waiting.add(delivery);
     } else if (id && this.#handledIds.has(delivery, id)) {
       // A message that was parked has been counted as received.
       this.count += isNew ? 1 : 0;
       source.markHandled(delivery);
     } else if (claim) {
-      claim.waiters = [...new Set(claim.waiters).add(this)];
-      this.waiting.push(delivery);
+      claim.waiters ??= new Map();
+      claim.waiters.set(this, (claim.waiters.get(this) ?? new Set<Delivery>()).add(delivery));
+      this.waiting.add(delivery);
       if (claim.holder !== this && isSingleConsumer(this.#options.type)) {
         this.#blockedSources.push(source);
       }
     } else {
       if (id) {
-        this.#claims.set(id, { delivery, holder: this, waiters: [] });
+        this.#claims.set(id, { delivery, holder: this });
       }
       this.#deliver(delivery);
     }
@@ -177,15 +179,16 @@ export class DuplicateFilter {
     const claim = this.#claims.get(id);
     if (claim?.delivery === delivery) {
       this.#claims.delete(id);
-      for (const waiter of claim.waiters) {
-        waiter.#admitWaiting();
+      for (const [waiter, duplicates] of claim.waiters ?? []) {
+        // In a blocked partition, other messages wait behind the duplicates.
+        waiter.#admitWaiting(waiter.#blockedSources.length > 0 ? waiter.waiting : duplicates);
       }
     }
   }
 
-  #admitWaiting(): void {
+  #admitWaiting(candidates: Iterable<Delivery> = this.waiting): void {
     this.#blockedSources = [];
-    for (const delivery of this.waiting.splice(0)) {
+    for (const delivery of [...candidates].filter((candidate) => this.waiting.delete(candidate))) {
       this.admit(delivery);
     }
   }

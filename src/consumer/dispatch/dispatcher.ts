@@ -75,6 +75,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
   readonly #counts = { handled: 0, deadLettered: 0, setAside: 0, dropped: 0, expired: 0 };
   #state: DispatcherState = "running";
   #isClosed = false;
+  #isDropping = false;
   #reader: Reader | undefined;
   #inFlight = new Set<InFlightMessage<T>>();
   #filter: DuplicateFilter | undefined;
@@ -130,7 +131,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
   /** `withheld` is the number of new messages that are waiting for the outcome of their original. */
   counts(): MessageCounts & { duplicates: number; withheld: number } {
     const { count: duplicates = 0, waiting = [] } = this.#filter ?? {};
-    return { ...this.#counts, duplicates, withheld: waiting.filter(({ attempts }) => attempts === 0).length };
+    return { ...this.#counts, duplicates, withheld: [...waiting].filter(({ attempts }) => attempts === 0).length };
   }
 
   /** Queues a message from a partition, unless it is a duplicate. */
@@ -159,10 +160,13 @@ export class Dispatcher<T> implements InFlightListener<T> {
   #enqueue(delivery: Delivery): void {
     const { source } = delivery;
     this.#queue.push(delivery);
-    while (isOverflowing(source, this.#queue.size())) {
+    // Dropping a message enqueues its duplicate, so a queue full of such messages would overflow the stack.
+    while (!this.#isDropping && isOverflowing(source, this.#queue.size())) {
       const ackHint = this.config.options.ack === "manual" ? ", or ack() is not called for every message" : "";
       const message = `dropping the oldest messages from non-reliable topic ${source.topic}: they arrive faster than they are handled${ackHint}`;
+      this.#isDropping = true;
       this.drop(this.#queue.shift(), message);
+      this.#isDropping = false;
     }
   }
 

@@ -83,6 +83,7 @@ class Loop<T, V> implements AsyncIterableIterator<V>, LockstepSource<V> {
   }
 
   throw(error: unknown): Promise<IteratorResult<V, void>> {
+    this.#reader?.end();
     return this.#iterator.throw(error);
   }
 

@@ -32,7 +32,7 @@ export function unhandledLoss(deliveries: Iterable<Delivery>): Loss | undefined 
   const losses = [...deliveries]
     .filter(({ isHandled }) => !isHandled)
     .map(({ message: { publishTime } }) => ({ count: 1, from: publishTime, to: publishTime }));
-  return losses.length > 0 ? losses.reduce(merge) : undefined;
+  return losses.length > 0 ? losses.reduce(mergeLosses) : undefined;
 }
 
 /** Returns the part of a loss report that says what to republish. */
@@ -45,7 +45,7 @@ export function republishAdvice({ from, to }: PublishTimeRange): string {
   return `republish the unhandled messages sent ${start ? `from ${start} to` : "up to"} ${end ?? new Date().toJSON()}`;
 }
 
-function merge(a: Loss, b: Loss): Loss {
+export function mergeLosses(a: Loss, b: Loss): Loss {
   return { count: a.count + b.count, from: Math.min(a.from, b.from), to: Math.max(a.to, b.to) };
 }
 
@@ -60,7 +60,7 @@ export class LossThrottle {
   }
 
   add(loss: Loss): void {
-    this.#pending = this.#pending ? merge(this.#pending, loss) : loss;
+    this.#pending = this.#pending ? mergeLosses(this.#pending, loss) : loss;
     if (!this.#cancelTimer) {
       this.flush();
     }

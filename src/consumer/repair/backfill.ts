@@ -7,7 +7,7 @@ import { type Delivery, offsetOf } from "../delivery.ts";
 import { DispatchDetector } from "../partition/dispatch-detector.ts";
 import { Ledger } from "../partition/ledger.ts";
 import { LogPosition } from "../partition/log-position.ts";
-import { type Loss, rangeBetween, republishAdvice, unhandledLoss } from "../partition/loss-reports.ts";
+import { type Loss, mergeLosses, rangeBetween, republishAdvice, unhandledLoss } from "../partition/loss-reports.ts";
 import type { RepairContext } from "./context.ts";
 import { maxMessages, type UndeliveredMessages } from "./undelivered-messages.ts";
 
@@ -31,6 +31,8 @@ export class Backfill {
   /** Set from `hold` until the backfill has ended. `held` is unset once the new deliveries have been released. */
   #repair: { held: Delivery[] | undefined; firstNew?: Delivery } | undefined;
   readonly #position = new LogPosition();
+  /** The backlog that `deliverAhead` has skipped. It is lost if the subscription is deleted before it resumes. */
+  #skipped: Loss | undefined;
 
   constructor(context: RepairContext) {
     this.#context = context;
@@ -48,6 +50,8 @@ export class Backfill {
   onDelivery(delivery: Delivery): void {
     if (this.#repair) {
       this.#repair.firstNew ??= delivery;
+    } else {
+      this.#skipped = undefined;
     }
     if (this.#repair?.held) {
       this.#repair.held.push(delivery);
@@ -92,7 +96,7 @@ export class Backfill {
         evicted += undelivered.evicted;
         const { earlier, isCaughtUp } = splitAt(undelivered.all(), firstNew);
         undelivered.clear();
-        this.deliver(earlier);
+        this.#deliver(earlier);
         recovered.push(...earlier.map(({ message }) => message));
         isDone = isCaughtUp || (isIdle && (earlier.length === 0 || !firstNew));
         if (earlier.length > 0) {
@@ -104,26 +108,45 @@ export class Backfill {
     }
     const firstNew = this.#repair?.firstNew?.message;
     this.end();
-    const { missing, isComplete } = backlogGap(start, firstNew ? [...recovered, firstNew] : recovered);
-    // In a shared subscription, other consumers may have received the missing messages.
-    const count = Math.max(isSingleConsumer(this.#context.options.type) ? missing : 0, evicted);
-    const isLossless = isComplete && count === 0 && !undelivered.isInterrupted;
-    const loss = isLossless ? undefined : { count, ...rangeBetween(start.publishTime) };
+    const messages = firstNew ? [...recovered, firstNew] : recovered;
+    const loss = this.#lossSince(start, messages, evicted, undelivered.isInterrupted);
+    this.#skipped = undefined;
     return { count: recovered.length, loss };
   }
 
   /** The outcome of a repair that ends before `merge`. */
   unmergedResult(): BackfillResult {
-    return { count: 0, loss: { count: 0, ...rangeBetween(this.#position.publishTime) } };
+    return { count: 0, loss: this.#lossSince(this.#position, []) };
   }
 
   /** Called when another consumer takes over. This one then no longer knows which offsets have been handled. */
   onTakeover(): void {
     this.#position.offset = -1;
+    this.#skipped = undefined;
   }
 
-  /** Passes messages of the witness to the application. */
-  deliver(messages: readonly Delivery[]): void {
+  /** Passes messages of the witness to the application while the stalled subscription still exists. */
+  deliverAhead(deliveries: readonly Delivery[]): void {
+    if (deliveries.length > 0) {
+      const messages = deliveries.map(({ message }) => message);
+      this.#skipped = this.#lossSince(this.#position, messages);
+      this.#deliver(deliveries);
+    }
+  }
+
+  /** Returns what a deletion loses, given the messages that have followed `start`. */
+  #lossSince(start: LogPosition, messages: DeliveredMessage[], evicted = 0, isInterrupted = false): Loss | undefined {
+    const { missing, isComplete } = backlogGap(start, messages);
+    // In a shared subscription, other consumers may have received the missing messages.
+    const count = Math.max(isSingleConsumer(this.#context.options.type) ? missing : 0, evicted);
+    if (isComplete && count === 0 && !isInterrupted) {
+      return this.#skipped;
+    }
+    const loss = { count, ...rangeBetween(start.publishTime) };
+    return this.#skipped ? mergeLosses(this.#skipped, loss) : loss;
+  }
+
+  #deliver(messages: readonly Delivery[]): void {
     for (const { id, message } of messages) {
       this.#ids.add(id);
       this.#position.advance(message);

@@ -129,7 +129,7 @@ export class Repairer implements WatchedSubscription {
     } else if (!this.isRepairing()) {
       // The consumer has reconnected, so the subscription still exists. The application can get its messages anyway.
       this.#deletion = undefined;
-      this.backfill.deliver(this.watcher.takeMissedMessages());
+      this.backfill.deliverAhead(this.watcher.takeMissedMessages());
     }
   }
 
@@ -196,11 +196,23 @@ export class Repairer implements WatchedSubscription {
       const backfillResult = await backfill.merge(watcher.undelivered, this.#context.closing);
       if (deletion) {
         deletion.backfillResult = backfillResult;
+        void deletion.outcome?.then(
+          (outcome) => outcome === "unknown" && reportUnconfirmed(this.#context, backfillResult),
+        );
         this.#deletion = undefined;
       }
       watcher.onReplaced();
     }
     backfill.end();
+  }
+}
+
+/** Reports the backlog of a deletion that failed, but that the broker may have performed. */
+function reportUnconfirmed({ cluster, options }: RepairContext, { loss }: BackfillResult): void {
+  if (loss) {
+    const problem = `subscription ${options.subscription} on ${options.topicName} stalled and may have lost messages`;
+    const cause = "the broker may have deleted it without confirming";
+    cluster.events.warn("MESSAGES_MISSED", `${problem}: ${cause}; ${republishAdvice(loss)}`);
   }
 }
 

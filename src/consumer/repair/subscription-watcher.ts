@@ -231,7 +231,8 @@ export class SubscriptionWatcher {
     const consumer = this.#watched.consumer;
     // Without a token, acknowledgements wait in the client while they fill the window.
     const isPaused = this.#resumeSignal?.aborted === false || this.#context.cluster.tokenOutage() !== undefined;
-    const isReady = consumer.status().unacknowledged === 0 && !isPaused;
+    // After a takeover, the Ack of a handled message can be held until the next delivery, which a stall prevents.
+    const isReady = consumer.unhandled().length === 0 && !isPaused;
     return isReady ? consumer.receivingSince() : undefined;
   }
 

@@ -3,7 +3,7 @@
 // web and Node streams report completed writes to their source.
 
 import { unlessAborted } from "../../lib/abort.ts";
-import { endOfTurn } from "../../lib/event-loop.ts";
+import { endOfTurn, nextTurn } from "../../lib/event-loop.ts";
 import { inspectedCalls, isCalledByLastStage, isCalledByStream } from "./stream-callers.ts";
 import { type NodeWritable, writeThrough } from "./write-through.ts";
 
@@ -79,7 +79,15 @@ export function lockstepStream<V>(values: LockstepSource<V>): ReadableStream<V> 
         // Return the source's own result, because reading its `value` enters the async context of the loop.
         return latest && latest.value === result.value ? latest : result;
       },
-      return: async (value) => (await native.return?.(value)) ?? { done: true, value },
+      async return(value) {
+        if (iteratorReads > 0 && !options?.preventCancel) {
+          // The native iterator would wait for the pending read, which never ends on an idle topic. That read must
+          // reach the source first, because it acknowledges the previous value.
+          await nextTurn();
+          await values.return?.();
+        }
+        return (await native.return?.(value)) ?? { done: true, value };
+      },
       [Symbol.asyncIterator]: () => iterator,
     };
     return iterator;
@@ -87,7 +95,14 @@ export function lockstepStream<V>(values: LockstepSource<V>): ReadableStream<V> 
 
   function pipeInto(write: (value: V) => Promise<void>, sink: UnderlyingSink<V>, options?: StreamPipeOptions) {
     isPiped = true;
-    return nativePipeTo(new WritableStream({ ...sink, write: (value) => write(value).then(onWritten) }), options);
+    const destination = new WritableStream<V>({ ...sink, write: (value) => write(value).then(onWritten) });
+    return nativePipeTo(destination, options).catch(async (error) => {
+      // Node does not cancel the source of an aborted pipe whose pending write fails.
+      if (options?.signal?.aborted && !options.preventCancel && !isCanceled) {
+        await stream.cancel().catch(() => {});
+      }
+      throw error;
+    });
   }
 
   async function pipeTo(

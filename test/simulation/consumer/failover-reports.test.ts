@@ -296,3 +296,18 @@ scenario("a backlog from a new owner shows that a quiet subscription is not stal
   await sim.sleep(60_000);
   expect([unhandled.size, app.warnings("SUBSCRIPTION_SUSPECT")]).toEqual([0, []]);
 });
+
+scenario("the range covers an older message that the consumer has not handled", async (sim) => {
+  const { cluster, orders, publish, unhandled, expectCovered } = await start(sim, { faults: losesLog });
+  orders.stop();
+  await sim.sleep(100);
+  void orders.run(({ text, nack }) => (text() === "order 30" ? nack() : unhandled.delete(text())));
+  await publish(1);
+  await sim.sleep(70_000);
+  await publish(1);
+  await cluster.kill(1);
+  await sim.sleep(12_000);
+  await publish(40);
+  await sim.sleep(1_000);
+  expectCovered();
+});

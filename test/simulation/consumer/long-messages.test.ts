@@ -1,3 +1,4 @@
+import { Code } from "@connectrpc/connect";
 import { expect } from "vitest";
 import type { FailurePolicy } from "../../../src/entries/admin.ts";
 import type { SubscribeOptions } from "../../../src/entries/main.ts";
@@ -77,6 +78,25 @@ scenario.each(["shared", "exclusive", "key-shared"])(
     await cluster.acknowledged(topic, names.subscription);
     expect(texts).toEqual(["0", "1", "2", "3", "4"]);
     expect(cluster.calls("ReceiveMessages")).toBe(streams);
+  },
+);
+
+scenario.each(["Canceled", "Aborted", "ResourceExhausted"])(
+  "retries an extension that fails with %s",
+  async (sim, status) => {
+    const { cluster, subscribe } = await start(sim, "0.19", {
+      maxRedeliveryCount: 1,
+      poisonPolicy: "dead-letter",
+      deadLetterTopic: dead,
+    });
+    const reports = await subscribe({ type: "exclusive" });
+    const streams = cluster.calls("ReceiveMessages");
+    const running = reports.run(() => sim.sleep(durationMs), { limit: 1 });
+    await cluster.publish(topic, "report");
+    await sim.sleep(15_000);
+    cluster.fault({ rpc: "ExtendVisibility", code: Code[status] });
+    await running;
+    expect([cluster.calls("ReceiveMessages"), cluster.messages(dead)]).toEqual([streams, []]);
   },
 );
 

@@ -84,3 +84,14 @@ describe("newly added partitions", () => {
     },
   );
 });
+
+scenario.each(["index", "share"])("a subscription looks up only the partitions of its %s", async (sim, kind) => {
+  const { cluster, danube } = await setUp(sim);
+  const [topic, count] = ["/default/orders", 16];
+  await cluster.createTopic(topic, { partitions: count });
+  for (let index = 0; index < count; index++) {
+    const partitions = kind === "index" ? [index] : { share: index, of: count };
+    await danube.subscribe({ topic, subscription: "billing", type: "exclusive", partitions });
+  }
+  expect(cluster.calls("TopicLookup")).toBeLessThanOrEqual(3 * count);
+});

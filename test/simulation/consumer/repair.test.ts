@@ -417,3 +417,51 @@ scenario("repairs a subscription that stalls some time after its topic has moved
   }, 30_000);
   await sim.eventually(() => expect(repairs(app)).toHaveLength(1), shortWaitMs);
 });
+
+scenario.each([
+  { failure: "request", hasBacklog: true },
+  { failure: "response", hasBacklog: true },
+  { failure: "request", hasBacklog: false },
+  { failure: "response", hasBacklog: false },
+])("reports only a real loss if the first deletion fails: %j", async (sim, { failure, hasBacklog }) => {
+  const { danube, admin, cluster, app } = await start(sim, { faults: ["resumed-subscription-stops"] });
+  let attempts = 0;
+  const failingOnce = withUnsubscribe(admin, async () => {
+    const isFirst = attempts++ === 0;
+    const isDeleted = !(isFirst && failure === "request") && (await admin.subscriptions.unsubscribe(topic, "billing"));
+    return isFirst ? Promise.reject(new Error("connection lost")) : isDeleted;
+  });
+  const texts = await read(danube, { admin: failingOnce, type: "exclusive" });
+  await cluster.moveTopic(topic, 1);
+  await sim.sleep(10_000);
+  // After many deliveries, the witness closes, and misses the start of the stall.
+  for (let i = 0; i < (hasBacklog ? 200 : 5); i++) {
+    await cluster.publish(topic, "one by one");
+    await sim.sleep(10);
+  }
+  const stalledAt = sim.wallClock();
+  await Promise.all([cluster.publish(topic, "together"), cluster.publish(topic, "together")]);
+  for (let i = 0; i < 50; i++) {
+    await cluster.publish(topic, "later");
+    await sim.sleep(400);
+  }
+  expect(attempts).toBe(failure === "request" ? 2 : 1);
+  expect(texts.length < cluster.messages(topic).length).toBe(hasBacklog);
+  expect(lossReports(app)).toHaveLength(hasBacklog ? 1 : 0);
+  for (const report of lossReports(app)) {
+    expectRangeToCover(report, stalledAt);
+  }
+});
+
+scenario("deletes a leftover witness, but not a subscription with a similar name", async (sim) => {
+  const { admin, danube } = await start(sim);
+  const [leftover, similar] = ["billing-witness-0b0e7a52-6c1d-4f3e-9a47-5d2c8e91f6ab", "billing-witness-fees"];
+  for (const subscription of ["billing", leftover, similar]) {
+    await (await danube.subscribe({ topic, subscription })).close();
+  }
+  await sim.sleep(1_000);
+  await read(danube, { admin });
+  await sim.sleep(5_000);
+  expect(await witnesses(admin)).toContain(similar);
+  expect(await witnesses(admin)).not.toContain(leftover);
+});

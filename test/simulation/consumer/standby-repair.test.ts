@@ -37,3 +37,30 @@ scenario.each([0, 5_000, 15_000])(
     await sim.eventually(() => expect(handled).toContain("new 99"), 55_000);
   },
 );
+
+scenario("repairs a subscription whose last message was taken over during its handler", async (sim) => {
+  const cluster = await sim.startCluster({ brokers: 2, faults: ["resumed-subscription-stops"] });
+  await cluster.createTopic(topic);
+  await cluster.moveTopic(topic, 0);
+  const options = { topic, subscription: "billing", type: "exclusive" } as const;
+  const app = sim.spawn();
+  const orders = await app.connect().subscribe({ ...options, admin: app.connectAdmin() });
+  const handled = new Set<string>();
+  void orders.run(({ text }) => (text() === "slow" ? app.sleep(8_000) : handled.add(text())));
+  const { send } = await sim.spawn().connect().createProducer({ topic, order: "none" });
+  await send("old");
+  await sim.sleep(1_000);
+  await cluster.moveTopic(topic, 1);
+  await sim.sleep(20_000);
+  await send("slow");
+  await sim.sleep(500);
+  const replica = await sim.spawn().connect().subscribe(options);
+  await replica.run(() => {}, { forMs: 20_000 });
+  await replica.close();
+  await sim.sleep(15_000);
+  for (let i = 0; i < 30; i++) {
+    await Promise.all(["a", "b", "c"].map((name) => send(`${name} ${i}`)));
+    await sim.sleep(600);
+  }
+  await sim.eventually(() => expect(handled.size).toBe(91), 30_000);
+});

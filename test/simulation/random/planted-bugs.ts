@@ -47,8 +47,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   "flush-waits-for-one-message": {
     file: "producer/pipeline/send-queue.ts",
-    original: "remaining: outstanding.size(), resolve",
-    replacement: "remaining: 1, resolve",
+    original: "maxSequence: latestSequence, resolve",
+    replacement: "maxSequence: 0, resolve",
   },
   "stream-closes-without-flush": {
     file: "producer/writable.ts",

@@ -57,7 +57,10 @@ test("dead-letters a message whose handler repeatedly exceeds handlerTimeoutMs",
   const signals: AbortSignal[] = [];
   const handler = async ({ text }: Message, { signal }: HandlerContext) => {
     signals.push(signal);
-    await sleep(text() === "hangs" ? 60_000 : 0, undefined, { signal });
+    // The other message waits for no timer, so a busy machine cannot make it time out.
+    if (text() === "hangs") {
+      await sleep(60_000, undefined, { signal });
+    }
   };
   expect(await orders.run(handler, { handlerTimeoutMs: 300, retries: 1, limit: 2 })).toMatchObject({
     handled: 1,

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts";
 import { type Random, seeded } from "../../../support/random.ts";
+import { sleep } from "../../../support/sleep.ts";
 import { type VirtualTime, virtualTime } from "../../../support/virtual-time.ts";
 import { delivered } from "../messages.ts";
 import { newSession, type SessionFixture, streamOf } from "./sessions.ts";
@@ -57,8 +58,6 @@ class Consumer {
     }
   }
 }
-
-const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
 /** A session with simulated network latency. */
 class Replica {
