@@ -178,7 +178,9 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
       // A new version takes a moment to propagate, so a version that is not listed yet is not treated as lost.
       const versions = await registry.versions(schema.subject, signal);
       const stored = versions.find(({ version }) => version === registration.version);
-      if (!stored || stored.fingerprint === registration.fingerprint) {
+      // The response may already carry the fingerprint of the definition that has overwritten this one.
+      const fingerprint = await fingerprintOf(schema.type ?? "bytes", schema.definition);
+      if ((stored ?? registration).fingerprint === (fingerprint ?? registration.fingerprint)) {
         return registration;
       }
       await sleep(Math.random() * 50 * attempt, signal);
@@ -257,7 +259,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     signal: AbortSignal,
   ): Promise<boolean> {
     return candidate === latest
-      ? isSame(schema, latest.definition)
+      ? (await isSame(schema, latest.definition)) || differsOnlyInDocs(schema, latest)
       : (await findEquivalent(schema, [candidate], signal)) !== undefined;
   }
 
@@ -324,6 +326,18 @@ const emptyDefinitions: Partial<Record<SchemaType, string>> = { json_schema: "{}
 async function isSame(schema: NamedSchema, registered: string): Promise<boolean> {
   // The promise of an async function would otherwise match every definition.
   return (await schema.isSame?.(registered)) || isSameDefinition(registered, schema.definition ?? "");
+}
+
+/** Brokers add no version for an edited `doc` of an Avro field. Their fingerprints also ignore units and the like. */
+async function differsOnlyInDocs(
+  { type, definition = "" }: NamedSchema,
+  registered: RegisteredSchema,
+): Promise<boolean> {
+  return (
+    type === "avro" &&
+    isSameDefinition(definition, registered.definition, "doc") &&
+    (await fingerprintOf("avro", definition)) === registered.fingerprint
+  );
 }
 
 function checkType({ subject, type = "bytes" }: NamedSchema, registered: RegisteredSchema): void {

@@ -93,16 +93,15 @@ export function createTopicSchemas(cluster: Cluster, registry: Registry, protoco
       const names = await resolveTopicNames(topic, signal);
       // Check the subject first to fail fast. A "not found" error from the topic's owner would be retried, because a
       // new subject may still be propagating.
-      await registry.latest(options.subject, signal);
+      await registry.latest(request.schemaSubject, signal);
       const rpc = configureTopicSchema;
       await Promise.all(names.map((topicName) => callOwner(rpc, topicName, { topicName, ...request }, signal)));
     },
     async setValidation(topic, options, signal) {
+      const request = toValidationFields(options);
       const names = await resolveTopicNames(topic, signal);
       const rpc = updateTopicValidationPolicy;
-      await Promise.all(
-        names.map((topicName) => callOwner(rpc, topicName, { topicName, ...toValidationFields(options) }, signal)),
-      );
+      await Promise.all(names.map((topicName) => callOwner(rpc, topicName, { topicName, ...request }, signal)));
     },
     async schemaOf(topic, signal) {
       const [topicName = topic] = await resolveTopicNames(topic, signal);

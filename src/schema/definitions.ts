@@ -36,15 +36,16 @@ function extractRawDefinition(parsed: unknown): string | undefined {
  */
 export const legacyDefinitions: WeakMap<object, string> = /* @__PURE__ */ new WeakMap();
 
-/** Whether two definitions are equal. For JSON, whitespace and member order are ignored. */
-export function isSameDefinition(a: string, b: string): boolean {
-  return a === b || canonicalize(a) === canonicalize(b);
+/** Whether two definitions are equal. For JSON, whitespace, member order and `ignoredKey` are ignored. */
+export function isSameDefinition(a: string, b: string, ignoredKey?: string): boolean {
+  return a === b || canonicalize(a, ignoredKey) === canonicalize(b, ignoredKey);
 }
 
-function canonicalize(definition: string): string {
+function canonicalize(definition: string, ignoredKey: string | undefined): string {
   const parsed = tryParseJson(definition);
+  const replacer = (key: string, value: unknown) => (key === ignoredKey ? undefined : value);
   try {
-    return parsed === undefined ? definition : JSON.stringify(sortKeys(parsed));
+    return parsed === undefined ? definition : JSON.stringify(sortKeys(parsed), replacer);
   } catch {
     // The nesting overflowed the stack.
     return definition;

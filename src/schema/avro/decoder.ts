@@ -7,6 +7,7 @@ import { ScaledDecimal } from "./decimal-strings.ts";
 import type { DecimalScales } from "./definition.ts";
 import {
   type AvroType,
+  candidateBranches,
   compileWithoutDefaults,
   defaultOf,
   Mismatch,
@@ -72,12 +73,18 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
 
   function compileUncached(type: avsc.Type, writer: avsc.Type): ReadFn {
     if (writer instanceof WrappedUnionType) {
-      // A field that the reader lacks is decoded with the writer's type, and then dropped.
-      const branches = writer.types.map((branch) => compile(type === writer ? branch : type, branch));
+      const names = new Set(writer.types.map(({ name }) => name));
+      const branches = writer.types.map((branch) => {
+        // A field that the reader lacks is decoded with the writer's type, and then dropped.
+        const target = type === writer ? branch : type;
+        return isUnion(target)
+          ? compileUnion(target, branch, candidateBranches(target.types, branch, names))
+          : compile(target, branch);
+      });
       return (cursor) => itemAt(branches, cursor.int(), "branch")(cursor);
     }
     if (isUnion(type)) {
-      return compileUnion(type, writer);
+      return compileUnion(type, writer, type.types);
     }
     if (!canResolve(type, writer)) {
       return () => {
@@ -118,9 +125,9 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
   }
 
   /** Reads a value into the union branch that equals the writer's type, or else the first branch that can hold it. */
-  function compileUnion(union: Union, writer: avsc.Type): ReadFn {
+  function compileUnion(union: Union, writer: avsc.Type, candidates: readonly avsc.Type[]): ReadFn {
     const isSame = (branch: avsc.Type) => branch.typeName === writer.typeName && branch.name === writer.name;
-    const branches = union.types.filter((branch) => canResolve(branch, writer));
+    const branches = candidates.filter((branch) => canResolve(branch, writer));
     const readFns = branches
       .sort((a, b) => Number(isSame(b)) - Number(isSame(a)))
       .map((branch): ReadFn => {
@@ -202,7 +209,7 @@ function isUnion(type: avsc.Type): type is Union {
 }
 
 /** The writer's field that matches a reader's field, by name or alias. */
-function findWriterField(
+export function findWriterField(
   { name, aliases }: avsc.types.Field,
   writerFields: ReadonlyMap<string, avsc.types.Field>,
 ): avsc.types.Field | undefined {

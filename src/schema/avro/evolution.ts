@@ -1,7 +1,8 @@
 import type avsc from "avsc";
 import { parseExact } from "../long-numbers.ts";
 import { joinPath, prefixWithPath } from "../value-path.ts";
-import { compileWriter, NamedLogicalType, namesMatch, type Writer } from "./types.ts";
+import { findWriterField } from "./decoder.ts";
+import { candidateBranches, compileWriter, NamedLogicalType, namesMatch, type Writer } from "./types.ts";
 
 // Finds violations of Avro's schema resolution rules. avsc reports only the first violation, and omits its path.
 
@@ -19,9 +20,11 @@ export function findAvroIncompatibilities(reader: string, writer: string): strin
     if (readerBranches.length === 1 && writerBranches.length === 1) {
       return compareBranch(path, readerType, writerType);
     }
+    const names = new Set(writerBranches.map(({ name }) => name));
     return writerBranches.flatMap((branch) => {
-      const incompatibilities = readerBranches.map((candidate) => compareBranch(path, candidate, branch));
-      const matchIndex = readerBranches.findIndex(
+      const candidates = candidateBranches(readerBranches, branch, names);
+      const incompatibilities = candidates.map((candidate) => compareBranch(path, candidate, branch));
+      const matchIndex = candidates.findIndex(
         (candidate) => candidate.typeName === branch.typeName && candidate.name === branch.name,
       );
       return incompatibilities.some(({ length }) => length === 0)
@@ -75,8 +78,9 @@ export function findAvroIncompatibilities(reader: string, writer: string): strin
       return [];
     }
     compared.add(pair);
+    const writerFields = new Map(writerType.fields.map((field) => [field.name, field]));
     return readerType.fields.flatMap((field) => {
-      const source = writerType.fields.find(({ name }) => name === field.name || field.aliases.includes(name));
+      const source = findWriterField(field, writerFields);
       if (source) {
         return compare(joinPath(path, field.name), field.type, source.type);
       }
@@ -91,7 +95,7 @@ export function findAvroIncompatibilities(reader: string, writer: string): strin
 
 function canRead(reader: avsc.Type, writer: avsc.Type): boolean {
   try {
-    reader.createResolver(writer);
+    reader.createResolver(writer, { ignoreNamespaces: true });
     return true;
   } catch {
     return false;

@@ -200,6 +200,23 @@ export function namesMatch(reader: avsc.Type, writer: avsc.Type): boolean {
   return stripNamespace(writer.name) === name || aliases.includes(stripNamespace(writer.name));
 }
 
+/**
+ * Returns the branches of the reader's union that may read a branch of the writer's. Namespaces are otherwise ignored,
+ * but if both unions have `created.Event` and `deleted.Event`, one must not be read as the other.
+ */
+export function candidateBranches(
+  readerBranches: readonly avsc.Type[],
+  writer: avsc.Type,
+  writerNames: ReadonlySet<string | undefined>,
+): readonly avsc.Type[] {
+  const written = writer.name;
+  return written !== undefined && readerBranches.some(({ name }) => name === written)
+    ? readerBranches.filter(
+        ({ name, aliases }) => name === written || aliases?.includes(written) || !writerNames.has(name),
+      )
+    : readerBranches;
+}
+
 function stripNamespace(name: string | undefined): string {
   return name?.slice(name.lastIndexOf(".") + 1) ?? "";
 }

@@ -297,7 +297,8 @@ function convertRecord(
     if (value !== undefined || (fallback === undefined && !defaults.has(field))) {
       context.field = field.name;
       record[field.name] = convertMember(field.type, value, field.name, context);
-    } else if (defaults.has(field)) {
+    } else {
+      // For `undefined`, avsc writes its default. It would read an absent `valueOf` from the prototype.
       record[field.name] = defaults.get(field)?.();
     }
   }

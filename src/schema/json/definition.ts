@@ -98,6 +98,10 @@ function restrictToDraft(schema: unknown, draftVersion: number): unknown {
     if (isNewer || isAnnotation) {
       return undefined;
     }
+    if (keyword === "dependentRequired") {
+      // Its keys are property names, even if one is called `format`.
+      return value;
+    }
     if (keyword === "pattern" && typeof value === "string") {
       return toJsPattern(value);
     }

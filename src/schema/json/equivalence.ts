@@ -5,7 +5,7 @@ type Keywords = Record<string, unknown>;
 
 const annotationKeywords = /^(title|description|default|examples|\$comment)$/;
 const subschemaKeywords =
-  /^(items|prefixItems|contains|additionalProperties|propertyNames|not|if|then|else|allOf|anyOf|oneOf)$/;
+  /^(items|prefixItems|contains|additionalProperties|propertyNames|not|if|then|else|allOf|anyOf|oneOf|x-unenforced)$/;
 const schemaMapKeywords = /^(properties|patternProperties|dependentSchemas|\$defs|definitions)$/;
 const unorderedKeywords = /^(type|enum|required|allOf|anyOf|oneOf)$/;
 /** Maps each keyword to the value that imposes no constraint, as normalized JSON. */

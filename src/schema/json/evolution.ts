@@ -69,16 +69,14 @@ function compareAlternative(
   writerSchemas: Alternative,
 ): Incompatibility[] {
   function compareType(type: string, alternative: Alternative): Incompatibility[] {
-    const incompatibilities = alternatives
-      .filter((candidate) => allowsType(candidate, type))
-      .map((candidate) =>
-        candidate.flatMap((readerSchema) => [
-          ...compareValueConstraints(readerSchema, alternative, type).map((message): Incompatibility => ["", message]),
-          ...(type === "object" ? compareProperties(compare, readerSchema, alternative) : []),
-          ...(type === "array" ? compareItems(compare, readerSchema, alternative) : []),
-          ...compareConditionals(compare, readerSchema, [...alternative, { type }]),
-        ]),
-      );
+    const incompatibilities = selectCandidates(alternatives, alternative, type).map((candidate) =>
+      candidate.flatMap((readerSchema) => [
+        ...compareValueConstraints(readerSchema, alternative, type).map((message): Incompatibility => ["", message]),
+        ...(type === "object" ? compareProperties(compare, readerSchema, alternative) : []),
+        ...(type === "array" ? compareItems(compare, readerSchema, alternative) : []),
+        ...compareConditionals(compare, readerSchema, [...alternative, { type }]),
+      ]),
+    );
     const readerDescription =
       alternatives.length === 0
         ? "but rejected by the reader"
@@ -97,6 +95,43 @@ function compareAlternative(
     rejectedValues?.map((value) => ["", `the writer allows ${JSON.stringify(value)}, but the reader rejects it`]) ??
     typesOf(writerSchemas).flatMap((type) => compareType(type, writerSchemas))
   );
+}
+
+/**
+ * Returns the reader's alternatives that are worth comparing. Comparing every pair of branches of a discriminated union
+ * takes seconds. If no discriminator matches, all alternatives of the type remain, so that the closest is reported.
+ */
+function selectCandidates(alternatives: readonly Alternative[], writer: Alternative, type: string): Alternative[] {
+  const allows = (candidate: Alternative) => allowsType(candidate, type);
+  const written = type === "object" && alternatives.length > 1 ? [...discriminatorsOf(writer)] : [];
+  const mayMatch = (candidate: Alternative) =>
+    written.every(([name, values]) => {
+      const readerValues = discriminatorsOf(candidate).get(name);
+      return !readerValues || values.some((value) => readerValues.some((other) => isEqual(other, value)));
+    });
+  const matching = alternatives.filter(mayMatch).filter(allows);
+  return matching.length > 0 ? matching : alternatives.filter(allows);
+}
+
+const discriminatorCache = new WeakMap<Alternative, Map<string, unknown[]>>();
+
+/** Returns the values of each required property that allows only constants. */
+function discriminatorsOf(alternative: Alternative): Map<string, unknown[]> {
+  let discriminators = discriminatorCache.get(alternative);
+  if (!discriminators) {
+    discriminators = new Map();
+    for (const name of valuesOf<string[]>(alternative, "required").flat()) {
+      const branches = expandAlternatives({
+        allOf: alternative.flatMap((constraints) => schemasOf(constraints, name)),
+      });
+      const values = branches.flatMap(enumValuesOf);
+      if (values.length > 0 && !values.includes(undefined)) {
+        discriminators.set(name, values);
+      }
+    }
+    discriminatorCache.set(alternative, discriminators);
+  }
+  return discriminators;
 }
 
 /** Returns the subschemas that apply to the property `name`. */

@@ -40,9 +40,16 @@ export function scalarConverter(type: ScalarType): Converter {
       const convert: Converter = /64|double/.test(name)
         ? (input) => numberOf(input) ?? reject(name, input)
         : (input) => reject(name, input);
-      return (input) => (typeof input === "number" || isNumeric(input) ? input : convert(input));
+      const keep: Converter = name.endsWith("64") ? withAllDigits : (input) => input;
+      return (input) => (typeof input === "number" ? input : isNumeric(input) ? keep(input) : convert(input));
     }
   }
+}
+
+/** Replaces an object that prints as a large integer with its text. protobuf-es would use `valueOf`, which may round. */
+function withAllDigits(input: unknown): unknown {
+  const text = typeof input === "object" && classOf(input) !== "Number" ? String(input) : "";
+  return text.length > 15 && /^-?\d+$/.test(text) ? text : input;
 }
 
 /** Checks a singular field of a closed enum, which consumers would decode as unset if the number is not declared. */

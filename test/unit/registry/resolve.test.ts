@@ -2,6 +2,8 @@ import { Code } from "@connectrpc/connect";
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { createRegistry } from "../../../src/registry/registry.ts";
 import { createSchemaResolver } from "../../../src/registry/resolve.ts";
+import { avro } from "../../../src/schema/avro/avro.ts";
+import { fingerprintOf } from "../../../src/schema/fingerprint.ts";
 import type { Schema } from "../../../src/schema/schema.ts";
 import { sha256, toCanonicalJson } from "../../../src/testing/schema/json.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
@@ -264,6 +266,17 @@ describe("evolve", () => {
     expect(state.definitions).toEqual(['{"a":1}', '{"theirs":1}', '{"theirs":2}', '{"b":1}']);
   });
 
+  test("registers the schema again if the response describes a concurrent registration", async () => {
+    const { resolve, state, handlers } = registryOf('{"a":1}');
+    const register = handlers["registerSchema"] as Handler;
+    handlers["registerSchema"] = (request, url) => {
+      handlers["registerSchema"] = register;
+      return register({ ...request, schemaDefinition: new TextEncoder().encode('{"theirs":1}') }, url);
+    };
+    expect(await resolve({ register: "evolve", definition: '{"b":1}' })).toMatchObject({ version: 3 });
+    expect(state.definitions).toEqual(['{"a":1}', '{"theirs":1}', '{"b":1}']);
+  });
+
   test('resolves to the requested version when "register" is "evolve"', async () => {
     const { resolve } = registryOf('{"a":1}');
     const evolving = { register: "evolve", definition: '{"b":1}' } as const;
@@ -353,5 +366,41 @@ describe("caching", () => {
     const { resolve, calls } = registryOf();
     expect(await resolve({ subject: undefined })).toBeUndefined();
     expect(calls).toEqual([]);
+  });
+});
+
+describe("an Avro definition with the fingerprint of the latest version", () => {
+  const record = (field: object) => JSON.stringify({ type: "record", name: "R", fields: [{ name: "a", ...field }] });
+  const uuid = { type: "string", logicalType: "uuid" };
+
+  async function resolve(field: object, version?: number) {
+    const registered = record({ type: uuid });
+    const latest = {
+      version: 1,
+      schemaType: "avro",
+      schemaDefinition: new TextEncoder().encode(registered),
+      fingerprint: await fingerprintOf("avro", registered),
+      tags: [],
+    };
+    const { cluster } = scriptedCluster({
+      getLatestSchema: () => latest,
+      listVersions: () => ({ versions: [latest] }),
+    });
+    const resolver = createSchemaResolver(createRegistry(cluster), cluster.events, cluster.sweeper);
+    const schema = avro("orders", { schema: record(field), encoding: "datum", version });
+    return resolver.resolve(schema, new AbortController().signal);
+  }
+
+  test.each([undefined, 1])("matches if only a field's doc differs (version: %s)", async (version) => {
+    expect(await resolve({ type: uuid, doc: "The ID" }, version)).toMatchObject({ version: 1 });
+  });
+
+  test("does not match if a custom attribute differs", async () => {
+    expect(await rejection(resolve({ type: { ...uuid, unit: "ms" } }))).toMatchObject({ code: "SCHEMA_MISMATCH" });
+  });
+
+  test("does not match if it is encoded differently", async () => {
+    const type = { ...uuid, type: "fixed", name: "Id", size: 16 };
+    expect(await rejection(resolve({ type }))).toMatchObject({ code: "SCHEMA_MISMATCH" });
   });
 });

@@ -187,6 +187,15 @@ describe("topic schema calls", () => {
     });
   });
 
+  test("reads the validation options at the call", async () => {
+    const { schemas, calls } = setUp({ updateTopicValidationPolicy: () => ({}) });
+    const options = { policy: "enforce" as const, payloadValidation: true };
+    const updating = schemas.validationPolicy(topic, options);
+    options.payloadValidation = false;
+    await updating;
+    expect(calls[0]?.request).toMatchObject({ enablePayloadValidation: true });
+  });
+
   test("configures every partition", async () => {
     const layout = { kind: "partitioned", partitions: 3 } as const;
     const { schemas, calls } = setUp({ configureTopicSchema: () => ({}), getLatestSchema: latest }, layout);

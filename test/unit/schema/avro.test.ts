@@ -473,6 +473,12 @@ describe("avro", () => {
       new Date(5),
       5,
     ],
+    [
+      "an omitted field named after an Object.prototype member",
+      '{"type":"record","name":"R","fields":[{"name":"valueOf","type":"int","default":1}]}',
+      {},
+      { valueOf: 1 },
+    ],
     ["a type named after an Object.prototype member", '{"type":"record","name":"constructor","fields":[]}', {}, {}],
   ])("supports schemas with %s", (_, schema, sent, read) => {
     for (const encoding of ["datum", "container", "json"] as const) {
@@ -545,4 +551,23 @@ describe("avro", () => {
       expect(() => users("container").decode?.(file.subarray(0, length))).toThrow();
     }
   });
+});
+
+test("does not read a union branch as its sibling in another namespace", () => {
+  const event = (name: string, ...fields: string[]) => ({
+    type: "record",
+    name,
+    fields: fields.map((name) => ({ name, type: "int" })),
+  });
+  const union = (...schema: object[]) => avro("s", { schema, encoding: "container" });
+  const writer = union(event("created.Event", "id"), event("deleted.Event", "id"));
+  const data = writer.encode({ "created.Event": { id: 1 } });
+  const changed = event("created.Event", "id", "at");
+
+  const reader = union(changed, event("deleted.Event", "id"));
+  expect(() => reader.decode?.(data)).toThrow("at is missing");
+  expect(reader.compare?.(reader.definition ?? "", writer.definition ?? "")).toHaveLength(1);
+  expect(union(changed, event("legacy.Event", "id")).decode?.(data)).toEqual({ "legacy.Event": { id: 1 } });
+  const successor = { ...event("deleted.Event", "id"), aliases: ["created.Event"] };
+  expect(union(changed, successor).decode?.(data)).toEqual({ "deleted.Event": { id: 1 } });
 });

@@ -24,6 +24,12 @@ async function prepared(options: Parameters<typeof json>[1]) {
   return schema;
 }
 
+test("a consumer that does not validate decodes a key with a lone surrogate", async () => {
+  const schema = await prepared({ schema: { additionalProperties: { type: "number" } } });
+  const value = { "\ud83d": 1 };
+  expect(schema.warning?.(schema, () => {}).decode?.(json("orders").encode(value))).toEqual(value);
+});
+
 describe("json without a schema", () => {
   test("round-trips JSON values and has no definition", () => {
     const schema = json("any");
@@ -330,4 +336,10 @@ describe("Standard Schema", () => {
       message: expect.stringContaining("asynchronous"),
     });
   });
+});
+
+test.each(["format", "$recursiveRef"])("applies dependentRequired to a property named %s", async (name) => {
+  const { encode } = await prepared({ schema: { dependentRequired: { [name]: ["width"] } } });
+  expect(thrown(() => encode({ [name]: "png" }))).toMatchObject({ code: "SCHEMA_REJECTED" });
+  expect(() => encode({ [name]: "png", width: 1 })).not.toThrow();
 });

@@ -4,6 +4,7 @@ import {
   FileDescriptorProtoSchema,
   file_google_protobuf_struct,
   file_google_protobuf_wrappers,
+  Int64ValueSchema,
   ListValueSchema,
 } from "@bufbuild/protobuf/wkt";
 import protobufjs from "protobufjs";
@@ -254,4 +255,10 @@ test("counts the values in groups", { timeout: 60_000 }, () => {
   const Batch = createFileRegistry(proto, () => undefined).getMessage("Batch") as DescMessage;
   expect((roundTrip({ item: Array(2e5).fill({ id: 1 }) }, Batch).item as unknown[]).length).toBe(2e5);
   expect(() => protobuf("s", Batch).decode?.(Buffer.alloc(4e6, Buffer.of(0x0b, 0x0c)))).toThrow("decoded values");
+});
+
+test("keeps all digits of an integer object whose valueOf rounds", () => {
+  const { encode } = protobuf("s", Int64ValueSchema);
+  const value = { toString: () => "9007199254740993", valueOf: () => 2 ** 53 };
+  expect(encode({ value } as never)).toEqual(encode({ value: 9007199254740993n }));
 });

@@ -135,3 +135,10 @@ test.each([z.object({ id: z.string() }), v.object({ id: v.string() }), type({ id
     expect(() => json("orders", schema as never)).toThrow("in json(subject, { schema })");
   },
 );
+
+test("ignores annotations, but not types, when comparing unenforced definitions", () => {
+  const withNote = (note: z.ZodType) => json("orders", { schema: z.preprocess((input) => input, z.object({ note })) });
+  const { definition = "" } = withNote(z.string().describe("old"));
+  expect(withNote(z.string().describe("new")).isSame?.(definition)).toBe(true);
+  expect(withNote(z.number()).isSame?.(definition)).toBe(false);
+});

@@ -31,7 +31,7 @@ export function stopEnforcing(node: SchemaNode): void {
 }
 
 /**
- * Reduces a node to the constraints that held `inputConstraints` a value was normalized, and those that hold either
+ * Reduces a node to the constraints that held before a value was normalized, and those that hold either
  * way.
  */
 export function keepInputConstraints(

@@ -30,7 +30,14 @@ test.each<[string, unknown, unknown, string[]]>([
     a(record("I")),
     ["a.b: missing from the writer schema and has no default"],
   ],
+  [
+    "a field that is written under both its alias and its name",
+    a("int", { aliases: ["b"] }),
+    record("R", { name: "b", type: "int" }, { name: "a", type: "string" }),
+    ["a: written as string, read as int"],
+  ],
   ["a renamed record", a(record("I")), a(record("J")), ["a: written as record J, read as record I"]],
+  ["a changed namespace of an enum", { ...a(choice(["A"])), namespace: "x" }, a(choice(["A"])), []],
   ["a changed namespace", { ...a("long"), namespace: "x" }, a("long"), []],
   [
     "a changed type inside arrays and maps",

@@ -184,3 +184,12 @@ test("reports an incompatibility whenever a value is valid for the writer but in
   );
   expect(missed).toEqual([]);
 });
+
+test("compares a branch of a discriminated union only with the branch that has its discriminator", () => {
+  const event = (kind: string, field: object) =>
+    object({ kind: { const: kind }, a: field, b: field }, { required: ["kind"] });
+  expect(faults({ oneOf: [event("x", text), event("y", { type: "number" })] }, event("y", text))).toEqual([
+    "a: written as string, read as number",
+    "b: written as string, read as number",
+  ]);
+});
