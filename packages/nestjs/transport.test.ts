@@ -1,9 +1,10 @@
 import { Logger } from "@nestjs/common";
 import { RpcException } from "@nestjs/microservices";
 import "reflect-metadata";
-import { concat, delay, lastValueFrom, of, throwError } from "rxjs";
+import { concat, delay, from, lastValueFrom, of, throwError } from "rxjs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createFixture, pollOptions } from "../../test/support/fixture.ts";
+import { heldBytes } from "../../test/support/held-bytes.ts";
 import { DanubeClient, DanubeRecord, DanubeServer } from "./src/index.ts";
 
 async function service(add: (server: DanubeServer) => void, consumer: object = { retries: 0 }) {
@@ -138,6 +139,20 @@ test("resumes event delivery when a failing handler recovers", async () => {
   expect(server.health()).toMatchObject({ danube: { status: "up" } });
 });
 
+test("reports up again when another replica has taken over the failed events", async () => {
+  const consumer = { retries: 0, type: "failover", name: "only" } as const;
+  const failing = () => Promise.reject(new Error("no database"));
+  const { broker, client, server } = await service((server) => server.addHandler("orders", failing, true), consumer);
+  await Promise.all([1, 2, 3, 4, 5].map((n) => lastValueFrom(client.emit("orders", n))));
+  await expect.poll(() => server.health("live"), pollOptions).toMatchObject({ danube: { status: "down" } });
+  const replica = new DanubeServer({ brokers: broker.urls, subscription: "s", consumer });
+  onTestFinished(() => replica.close());
+  replica.addHandler("orders", async () => {}, true);
+  await replica.listen(() => {});
+  await broker.acknowledged("/default/orders", "s");
+  await expect.poll(() => server.health("live")).toMatchObject({ danube: { status: "up" } });
+});
+
 test("merges the options of handlers that share a pattern", async () => {
   const two = (first: object, second: object) =>
     service((server) => [first, second].map((danube) => server.addHandler("orders", async () => {}, true, { danube })));
@@ -191,4 +206,31 @@ test("reports the status as connected again after an outage", async () => {
   await expect.poll(() => statuses).toContain("disconnected");
   await broker.restart(0);
   await expect.poll(() => statuses).toEqual(["connected", "disconnected", "connected"]);
+});
+
+test("reports the status as connected if the client is reused before close() has finished", async () => {
+  const { client } = await service(() => {});
+  const statuses: unknown[] = [];
+  client.status.subscribe((status) => statuses.push(status));
+  const first = await client.connect();
+  const { close } = first;
+  vi.spyOn(first, "close").mockImplementation(() => lastValueFrom(client.emit("orders", 1)).then(() => close()));
+  await client.close();
+  await lastValueFrom(client.emit("orders", 2));
+  expect(statuses.at(-1)).toBe("connected");
+});
+
+test("does not retain the values of an event handler's observable", async () => {
+  let growth = Number.NaN;
+  async function* exportRows() {
+    const before = await heldBytes();
+    for (let row = 0; row < 100; row++) {
+      yield new Uint8Array(1_000_000);
+    }
+    growth = (await heldBytes()) - before;
+  }
+  const { broker, client } = await service((server) => server.addHandler("rows", async () => from(exportRows()), true));
+  await lastValueFrom(client.emit("rows", {}));
+  await broker.acknowledged("/default/rows", "s");
+  expect(growth).toBeLessThan(50_000_000);
 });

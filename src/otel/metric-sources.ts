@@ -62,7 +62,8 @@ interface SourceEntry {
 
 function createSources<Context>({ metrics }: OpenTelemetryApi<Context>): MetricSources {
   const entries = new Set<SourceEntry>();
-  let finalMeasurements: Measurement[] = [];
+  const entryBySource = new WeakMap<MetricSource, SourceEntry>();
+  const finalSums = new Map<string, Measurement>();
   let isObserved = false;
 
   /**
@@ -74,7 +75,7 @@ function createSources<Context>({ metrics }: OpenTelemetryApi<Context>): MetricS
     const final = entry.measurements.map((measurement) =>
       measurement.name in counters ? measurement : { ...measurement, value: 0 },
     );
-    finalMeasurements = sumMeasurements([...finalMeasurements, ...final]);
+    addMeasurements(finalSums, final);
   }
 
   function collect(): Measurement[] {
@@ -86,12 +87,18 @@ function createSources<Context>({ metrics }: OpenTelemetryApi<Context>): MetricS
         finalize(entry);
       }
     }
-    return sumMeasurements([...finalMeasurements, ...[...entries].flatMap(({ measurements }) => measurements)]);
+    const sums = new Map(finalSums);
+    for (const { measurements } of entries) {
+      addMeasurements(sums, measurements);
+    }
+    return [...sums.values()];
   }
 
   return {
     add(source) {
-      entries.add({ source: new WeakRef(source), measurements: [] });
+      const entry: SourceEntry = { source: new WeakRef(source), measurements: [] };
+      entries.add(entry);
+      entryBySource.set(source, entry);
       // Register lazily, because the application may set up OpenTelemetry after it creates a client.
       if (!isObserved) {
         isObserved = true;
@@ -99,11 +106,10 @@ function createSources<Context>({ metrics }: OpenTelemetryApi<Context>): MetricS
       }
     },
     end(source) {
-      for (const entry of entries) {
-        if (entry.source.deref() === source) {
-          entry.measurements = source.read();
-          finalize(entry);
-        }
+      const entry = entryBySource.get(source);
+      if (entry && entries.has(entry)) {
+        entry.measurements = source.read();
+        finalize(entry);
       }
     },
   };
@@ -127,12 +133,11 @@ function observe(meter: Meter, collect: () => Measurement[]): void {
   );
 }
 
-function sumMeasurements(measurements: readonly Measurement[]): Measurement[] {
-  const sums = new Map<string, Measurement>();
+/** Adds each measurement to the sum with the same name and attributes. */
+function addMeasurements(sums: Map<string, Measurement>, measurements: readonly Measurement[]): void {
   for (const measurement of measurements) {
     const key = JSON.stringify([measurement.name, measurement.attributes]);
     const previous = sums.get(key);
     sums.set(key, previous ? { ...measurement, value: previous.value + measurement.value } : measurement);
   }
-  return [...sums.values()];
 }

@@ -1,4 +1,5 @@
-import type { SendOptions } from "../producer/options.ts";
+import { copyOptions } from "../lib/copy-options.ts";
+import { type SendOptions, sendOptionNames } from "../producer/options.ts";
 import type { Producer } from "../producer/types.ts";
 import { createWritable } from "../producer/writable.ts";
 import type { OpenTelemetryApi } from "./api.ts";
@@ -42,7 +43,9 @@ export function instrumentProducer<T, Context>(
     }
     const customId = options?.deduplicationId;
     const tracker = new SendTracker(outbox);
-    return producer.send(payload, { ...options, attributes: tracker.attachTo({ ...carrier, ...userAttributes }) }).then(
+    const tracedOptions = options ? copyOptions(options, sendOptionNames) : {};
+    tracedOptions.attributes = tracker.attachTo({ ...carrier, ...userAttributes });
+    return producer.send(payload, tracedOptions).then(
       (id) => {
         const end = tracker.end(undefined, id.partition);
         // Without deduplication, the message ID is based on the offset, which brokers do not return to producers.

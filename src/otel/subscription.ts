@@ -18,6 +18,17 @@ export type ProcessTracer<Context> = (
   waitedMs?: number,
 ) => ActiveOperation<Context>;
 
+/**
+ * Maps the last context of each failed loop to the context around that loop. A rejected `next()` cannot restore its
+ * caller's context, so all later messages would otherwise join the trace of the loop's last message.
+ */
+const failedLoopContexts = new WeakMap<object, unknown>();
+
+function activeContext<Context>(api: OpenTelemetryApi<Context>): Context {
+  const active = api.context.active();
+  return (failedLoopContexts.get(active as object) as Context | undefined) ?? active;
+}
+
 /** Wraps a subscription to trace the messages that it delivers. Calls `onClosed` after the subscription closes. */
 export function instrumentSubscription<T, Context>(
   subscription: Subscription<T>,
@@ -43,6 +54,8 @@ export function instrumentSubscription<T, Context>(
      */
     function traceResult(result: IteratorResult<V>, parentContext: Context, requestedAt: number): IteratorResult<V> {
       const { done, value } = result;
+      // A concurrent `next()` call may have started a span.
+      endSpan();
       current = done ? undefined : startProcessSpan(value, parentContext, now() - requestedAt);
       const context = current?.context ?? parentContext;
       const enter = <R>(returnValue: R): R => {
@@ -76,11 +89,20 @@ export function instrumentSubscription<T, Context>(
     const iterator: AsyncIterableIterator<V> & LockstepSource<V> = {
       onReadAhead: () => (values as LockstepSource<V>).onReadAhead?.(),
       next() {
+        const lastContext = current?.context;
         endSpan();
-        outerContext ??= api.context.active();
+        outerContext ??= activeContext(api);
         const parentContext = outerContext;
         const requestedAt = now();
-        return values.next().then((result) => traceResult(result, parentContext, requestedAt));
+        return values.next().then(
+          (result) => traceResult(result, parentContext, requestedAt),
+          (reason) => {
+            if (lastContext) {
+              failedLoopContexts.set(lastContext, parentContext);
+            }
+            throw reason;
+          },
+        );
       },
       return(value) {
         exitLoop();
@@ -98,7 +120,7 @@ export function instrumentSubscription<T, Context>(
   /** Wraps a handler to trace each attempt. The span ends when the handler settles or times out. */
   function traceHandler(handler: Handler<T>, hasTimeout: boolean): Handler<T> {
     return async (message, context) => {
-      const operation = startProcessSpan(message, api.context.active());
+      const operation = startProcessSpan(message, activeContext(api));
       let hasEnded = false;
       const end = (result?: OperationEnd) => {
         if (!hasEnded) {

@@ -438,7 +438,8 @@ export interface EmbeddedBroker {
   publish(topic: string, payload: string | BinaryData, options?: PublishOptions): Promise<void>;
   /**
    * Waits until a subscription has acknowledged every message published since the subscription was created. On a
-   * partitioned topic, this includes all partitions.
+   * partitioned topic, this includes all partitions. It does not wait for messages that the broker has lost, which
+   * `kill()` can cause with `faults`.
    *
    * Rejects with `TIMEOUT` if the timeout expires first. The error message lists the unacknowledged messages. Rejects
    * with a `RangeError` if the topic does not exist or is non-reliable.
@@ -481,6 +482,8 @@ export interface EmbeddedBroker {
   unloadTopic(topic: string): Promise<void>;
   /**
    * Injects a fault into the next calls to an RPC. Returns a function that removes the fault.
+   *
+   * Throws a `TypeError` if `rpc` is not an {@link Rpc}.
    *
    * @example
    * ```ts

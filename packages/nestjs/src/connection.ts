@@ -45,9 +45,13 @@ export class Connection {
 
   /** Marks the connection as established. Called when a broker responds. */
   onResponse(): void {
-    if (!this.isClosed && !this.#isConnected) {
+    if (this.isClosed) {
+      return;
+    }
+    // The previous connection may have finished closing since the last response. Nest drops repeated values.
+    this.#status.next("connected");
+    if (!this.#isConnected) {
       this.#isConnected = true;
-      this.#status.next("connected");
       this.#listeners.emit(this.#connectedEvent);
     }
   }

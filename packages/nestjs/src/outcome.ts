@@ -25,13 +25,21 @@ function remainingMs(message: Message<unknown>): number | undefined {
 /**
  * Collects the values of a handler's observable until it completes. Unsubscribes and resolves with `undefined` if the
  * caller times out. Unsubscribes and rejects if the handler's signal aborts.
+ *
+ * @param keepsAll Whether the caller receives every value. Otherwise, only the last is kept, to bound the memory use.
  */
-export function collect(result: Observable<unknown>, { message, signal }: DanubeContext): Promise<Outcome | undefined> {
+export function collect(
+  result: Observable<unknown>,
+  { message, signal }: DanubeContext,
+  keepsAll: boolean,
+): Promise<Outcome | undefined> {
   const values: unknown[] = [];
   let cleanUp = () => {};
   return new Promise<Outcome | undefined>((resolve, reject) => {
     const subscription = result.subscribe({
-      next: (value) => void values.push(value),
+      next: (value) => {
+        values[keepsAll ? values.length : 0] = value;
+      },
       error: (error) => resolve({ values, err: toSerializableError(error) }),
       complete: () => resolve({ values }),
     });

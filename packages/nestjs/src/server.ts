@@ -93,8 +93,8 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
   readonly #options: Omit<CommonOptions, "namespace">;
   readonly #namespace: string | undefined;
   readonly #defaults: DanubeHandlerOptions & { subscription: string };
-  /** The error message of each stopped consumer, keyed by topic. */
-  readonly #failures = new Map<string, string>();
+  /** The error message of each stopped consumer, and a check for its recovery, keyed by topic. */
+  readonly #failures = new Map<string, { reason: string; hasRecovered: () => boolean }>();
   /** The patterns whose event handlers have caused a warning by replying to a request. */
   readonly #warnedPatterns = new Set<string>();
   readonly #listeners = new Listeners();
@@ -181,9 +181,15 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
    * @param key The name of the indicator in the result. Default: `"danube"`.
    */
   health(probe: "ready" | "live" = "ready", key: string = "danube"): DanubeHealth {
+    for (const [topic, { hasRecovered }] of this.#failures) {
+      if (hasRecovered()) {
+        this.#failures.delete(topic);
+      }
+    }
+    const reasons = [...this.#failures.values()].map(({ reason }) => reason);
     const health = this.#connection.danube.health();
     const status = health[probe] && this.#failures.size === 0 ? "up" : "down";
-    return { [key]: { status, reasons: [...this.#failures.values(), ...health.reasons] } };
+    return { [key]: { status, reasons: [...reasons, ...health.reasons] } };
   }
 
   /** Adds a listener for the `listening`, `close` or `error` event. */
@@ -217,9 +223,14 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     const connection = this.#connection;
     const handler = this.messageHandlers.get(route) as MessageHandler;
     const { concurrency, order, retries, handlerTimeoutMs, ...options } = this.#optionsOf(route);
-    const { run } = await connection.danube.subscribe({ ...options, topic });
+    const { run, status } = await connection.danube.subscribe({ ...options, topic });
     let resumeDelayMs = initialResumeDelayMs;
+    let isRunning = false;
 
+    // If another replica takes over the failed events, no success here would ever clear the failure.
+    const hasRecovered = () =>
+      isRunning &&
+      status().partitions.every(({ state, unacknowledged }) => state !== "recovering" && unacknowledged === 0);
     const handle = async (message: Message<unknown>, context: HandlerContext) => {
       await this.#handle(handler, new DanubeContext([message, context, route]), options.replies !== false);
       this.#failures.delete(topic);
@@ -227,9 +238,11 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     };
     const start = async () => {
       try {
+        isRunning = true;
         await run(handle, { concurrency, order, retries, handlerTimeoutMs });
       } catch (error) {
-        this.#onStopped(topic, error as Error);
+        isRunning = false;
+        this.#onStopped(topic, error as Error, hasRecovered);
         if (isDanubeError(error) && error.code === "HANDLER_FAILED" && !connection.isClosed) {
           this.#scheduleResume(resumeDelayMs, start);
           resumeDelayMs = Math.min(2 * resumeDelayMs, maxResumeDelayMs);
@@ -247,11 +260,12 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     this.#resumeTimers.add(timer);
   }
 
-  #onStopped(topic: string, error: Error): void {
+  #onStopped(topic: string, error: Error, hasRecovered: () => boolean): void {
     const isNew = !this.#failures.has(topic);
-    this.#failures.set(topic, `stopped consuming ${topic}: ${error.message}`);
+    const reason = `stopped consuming ${topic}: ${error.message}`;
+    this.#failures.set(topic, { reason, hasRecovered });
     if (isNew) {
-      this.logger.error(this.#failures.get(topic));
+      this.logger.error(reason);
       this.#listeners.emit("error", error);
     }
   }
@@ -313,7 +327,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
       return await new Promise((resolve, reject) => {
         const run = () =>
           call()
-            .then((result) => collect(this.transformToObservable(result), context))
+            .then((result) => collect(this.transformToObservable(result), context, sendsOutcome))
             .then(resolve, reject);
         Promise.resolve(this.onProcessingStartHook(this.transportId, context, run)).catch(reject);
       });

@@ -16,7 +16,7 @@ export function createAckWaiter(
     for (;;) {
       const problems: string[] = [];
       for (const name of topics.names(topic)) {
-        const served = await topics.waitUntilServed(name);
+        const served = await topics.waitUntilServed(name, startedAt + timeoutMs - now());
         if (!served.topic.record.reliable) {
           throw new RangeError(`cannot wait for acknowledgements: topic ${name} is non-reliable`);
         }

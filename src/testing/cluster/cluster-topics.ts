@@ -15,14 +15,14 @@ export interface ServedTopic {
 export interface ClusterTopics {
   /** Returns the names of a topic's partitions, or the topic's name if it is not partitioned. */
   names(topic: string): string[];
-  /** Waits until a broker serves the topic. */
-  waitUntilServed(name: string): Promise<ServedTopic>;
+  /** Waits until a broker serves the topic. `timeoutMs` can only extend the default limit. */
+  waitUntilServed(name: string, timeoutMs?: number): Promise<ServedTopic>;
 }
 
 /**
- * Maximum time to wait for a broker to serve a topic. This is long enough for a failover with the default `failoverMs`.
+ * Default time to wait for a broker to serve a topic. This is long enough for a failover with the default `failoverMs`.
  */
-const maxWaitMs = 10_000;
+const defaultWaitMs = 10_000;
 
 export function createClusterTopics(
   metadata: ClusterMetadata,
@@ -38,14 +38,14 @@ export function createClusterTopics(
       }
       return names.sort((a, b) => a.length - b.length || (a < b ? -1 : 1));
     },
-    async waitUntilServed(name) {
+    async waitUntilServed(name, timeoutMs = 0) {
       const record = metadata.topics.get(name) as TopicRecord;
       for (const startedAt = now(); ; ) {
         const served = find(record);
         if (served) {
           return served;
         }
-        if (now() - startedAt > maxWaitMs) {
+        if (now() - startedAt > Math.max(defaultWaitMs, timeoutMs)) {
           throw new DanubeError("UNAVAILABLE", `no broker is serving topic ${name}`);
         }
         await sleep(5);

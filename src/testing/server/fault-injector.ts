@@ -1,8 +1,9 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { checkOptions } from "../../lib/check.ts";
+import { checkOneOf, checkOptions } from "../../lib/check.ts";
 import { sleep } from "../../lib/timers.ts";
 import type { Exchange } from "../http2/exchange.ts";
 import type { Fault, Rpc } from "../types.ts";
+import { rpcNames } from "./rpc-names.ts";
 
 /** Pending injected faults and RPC call counters. */
 export interface FaultInjector {
@@ -48,6 +49,7 @@ export function createFaultInjector(): FaultInjector {
     count,
     add(fault) {
       checkOptions("the options of fault()", fault, ["rpc", "broker", "times", "delayMs", "code", "message", "drop"]);
+      checkOneOf("rpc", fault.rpc, rpcNames);
       const entry = { fault, remaining: fault.times ?? 1 };
       if (entry.remaining !== 0) {
         pending.add(entry);

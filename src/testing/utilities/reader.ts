@@ -9,6 +9,7 @@ import { checkOptions } from "../../lib/check.ts";
 import { createKeyedLock } from "../../lib/keyed-lock.ts";
 import { clearTimeout, setTimeout } from "../../lib/time.ts";
 import { waitFor } from "../../lib/timeout.ts";
+import { maxTimerMs } from "../../lib/timers.ts";
 import { selectTransport, type TransportTable } from "../../transport/select-transport.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { withMessageToJson } from "../lib/message-json.ts";
@@ -173,12 +174,17 @@ function createInbox(topic: string) {
             resolve(batch);
           },
         };
-        const timer = setTimeout(() => {
-          waiters.splice(waiters.indexOf(waiter), 1);
-          const detail = failure ? `: ${failure.message}` : "";
-          const message = `take() timed out after ${timeoutMs} ms with ${messages.length} of ${count} messages received from ${topic}${detail}`;
-          reject(new DanubeError("TIMEOUT", message, { cause: failure }));
-        }, timeoutMs);
+        const timer = setTimeout(
+          () => {
+            waiters.splice(waiters.indexOf(waiter), 1);
+            const detail = failure ? `: ${failure.message}` : "";
+            const message = `take() timed out after ${timeoutMs} ms with ${messages.length} of ${count} messages received from ${topic}${detail}`;
+            reject(new DanubeError("TIMEOUT", message, { cause: failure }));
+            // The next call may need fewer messages.
+            resolveWaiters();
+          },
+          Math.min(timeoutMs, maxTimerMs),
+        );
         waiters.push(waiter);
         resolveWaiters();
       });

@@ -23,7 +23,8 @@ const orders = "/default/orders";
 
 describe("an admin call", () => {
   test("times out an admin call after timeoutMs", async () => {
-    const { broker, admin } = await start({}, { timeoutMs: 50 });
+    // The call after the timeout must succeed within the same limit, even on a busy machine.
+    const { broker, admin } = await start({}, { timeoutMs: 1_000 });
     broker.fault({ rpc: "ListNamespaces", delayMs: 60_000 });
     await expect(admin.namespaces.list()).rejects.toMatchObject({ code: "TIMEOUT", retryable: true });
     await expect.poll(() => admin.namespaces.list().catch(() => undefined)).toEqual(["default", "system"]);

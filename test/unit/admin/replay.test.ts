@@ -145,3 +145,11 @@ test("rejects a keepIds that is not a boolean", async () => {
   const { replay } = await start();
   await expect(replay(orders, { keepIds: "false" as never })).rejects.toThrow(/"keepIds" must be/);
 });
+
+test("looks up a dead-letter topic once for all partitions", async () => {
+  const { broker, replay } = await start();
+  await broker.createTopic(orders, { partitions: 8 });
+  const before = broker.calls("ListNamespaceTopics");
+  await replay(orders);
+  expect(broker.calls("ListNamespaceTopics") - before).toBe(2);
+});

@@ -4,6 +4,7 @@ import { connectAdmin } from "../../../src/entries/admin.ts";
 import { connect, type Danube } from "../../../src/entries/main.ts";
 import { openTelemetry } from "../../../src/entries/otel.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
+import { type MetricSource, sourcesOf } from "../../../src/otel/metric-sources.ts";
 import { ClientMetrics } from "../../../src/otel/metrics.ts";
 import { startSdk } from "./sdk.ts";
 
@@ -146,4 +147,17 @@ test("close() in a traced loop does not wait for that loop", async () => {
     await jobs.close({ timeoutMs: 3_600_000 });
   }
   expect(danube.status()).toMatchObject({ subscriptions: [], warnings: [] });
+});
+
+test("ending a source takes no longer when there are many others", () => {
+  const registry = sourcesOf({ ...api, metrics: { getMeter: api.createNoopMeter } });
+  const sources = Array.from(
+    { length: 100 },
+    (_, i): MetricSource => ({ read: () => [{ name: "missed", value: 1, attributes: { topic: `${i}` } }] }),
+  );
+  sources.forEach(registry.add);
+  using stringify = vi.spyOn(JSON, "stringify");
+  using deref = vi.spyOn(WeakRef.prototype, "deref");
+  sources.forEach(registry.end);
+  expect(stringify.mock.calls.length + deref.mock.calls.length).toBeLessThanOrEqual(2 * sources.length);
 });

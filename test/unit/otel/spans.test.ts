@@ -360,3 +360,38 @@ test.each([
   expect(sdk.ended("receive", topic)).toMatchObject([{ kind: "CLIENT", links: [spans[0]?.own] }]);
   expect(atStart).toEqual(spans.map(port));
 });
+
+test.each(["loop", "run"])("after a loop has failed, a %s continues the sender's trace", async (reader) => {
+  await using cluster = await startBroker({ brokers: 2 });
+  await using client = connect({ brokers: cluster.urls, telemetry, backoff: () => 10, onEvent: () => {} });
+  const topic = newTopic();
+  const failing = await client.subscribe({ topic, subscription: "first", create: {} });
+  await cluster.publish(topic, "before");
+  try {
+    for await (const _ of failing) {
+      cluster.fault({ rpc: "Subscribe", code: 7 });
+      await cluster.moveTopic(topic, cluster.topics()[0]?.owner === 0 ? 1 : 0);
+    }
+    expect.unreachable();
+  } catch (error) {
+    expect(error).toMatchObject({ code: "PERMISSION_DENIED" });
+  }
+  const next = await subscribed("after");
+  await broker.publish(next.topic, "traced", { attributes: { traceparent } });
+  if (reader === "run") {
+    await next.orders.run(() => {}, { limit: 2 });
+  } else {
+    for await (const message of next.orders.messages({ limit: 2 })) {
+      message.ack();
+    }
+  }
+  expect(sdk.ended("process", next.topic)[1]?.parent).toBe(foreign);
+});
+
+test("ends every process span if next() is called concurrently", async () => {
+  const { topic, orders } = await subscribed("a", "b", "c");
+  const messages = orders.messages();
+  await Promise.all([messages.next(), messages.next(), messages.next()]);
+  await messages.return?.();
+  expect(sdk.ended("process", topic)).toHaveLength(3);
+});
