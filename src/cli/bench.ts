@@ -71,10 +71,11 @@ async function run(values: BenchValues): Promise<number> {
     log(`sending ${size}-byte messages to ${dispatch} topic ${topic}`);
     const workload: Workload = { producer, size, durationMs, signal: interrupt.signal };
     const report = await measure(danube, workload, { topic, dispatch, size, atOnce }, rate);
-    if (report) {
-      print(values.json ? formatJsonReport(report) : formatTextReport(report));
+    if (!report) {
+      return interruptedExitCode;
     }
-    return report ? 0 : interruptedExitCode;
+    print(values.json ? formatJsonReport(report) : formatTextReport(report));
+    return report.latency.received.count > 0 ? 0 : 1;
   } finally {
     await danube.close();
     if (isTopicCreated) {

@@ -5,6 +5,7 @@ import { pipeline } from "node:stream";
 import { promisify } from "node:util";
 import { createGunzip } from "node:zlib";
 import { DanubeError } from "../errors.ts";
+import { nextTurn } from "../lib/event-loop.ts";
 import { transcodeToUtf8 } from "./encoding.ts";
 
 /** An input stream of a command. */
@@ -18,7 +19,7 @@ export interface Input {
 /** Opens a file, or standard input for `-`. Rejects if it cannot be read. */
 export async function open(file: string): Promise<Input> {
   if (file === "-") {
-    return { name: "standard input", chunks: process.stdin, size: undefined };
+    return { name: "standard input", chunks: endAfterSignals(process.stdin), size: undefined };
   }
   // Avoid FileHandle. A failed line can leave the file open, and Node warns when it garbage-collects an open handle.
   const fd = await promisify(openFile)(file, "r");
@@ -27,7 +28,22 @@ export async function open(file: string): Promise<Input> {
     closeSync(fd);
     throw new Error(`${file} is a directory; specify a file, or pipe several with: cat ${file}/*`);
   }
-  return { name: file, chunks: createReadStream(file, { fd }), size: stats.size > 0 ? stats.size : undefined };
+  return {
+    name: file,
+    chunks: endAfterSignals(createReadStream(file, { fd })),
+    size: stats.size > 0 ? stats.size : undefined,
+  };
+}
+
+/**
+ * Lets pending signal handlers run before the input ends. Ctrl-C also kills the writer of a pipe, possibly in the
+ * middle of a line. Runtimes may report the end of the pipe first, which would make that line look complete.
+ */
+async function* endAfterSignals(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  yield* chunks;
+  // The first turn may end before the event loop has polled for signals again.
+  await nextTurn();
+  await nextTurn();
 }
 
 /** Decompresses the stream if it starts with the gzip magic number. Otherwise passes it through. */

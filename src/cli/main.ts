@@ -106,3 +106,7 @@ if (argv[0] === "--version" || argv[0] === "-v") {
 }
 // Do not let standard input, which may be an idle terminal, keep the process alive.
 process.stdin.unref?.();
+// `produce` can stop during a read from an idle pipe. Deno cannot unref that read, nor can Bun if the pipe is named.
+if (argv[0] === "produce" && process.exitCode && (process.versions["deno"] || process.versions["bun"])) {
+  process.exit(process.exitCode);
+}

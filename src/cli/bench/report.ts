@@ -105,6 +105,9 @@ function renderHistogram(latencies: LatencyHistogram): string[] {
   const visibleBounds = bounds.slice(0, bounds.findIndex((bound) => bound > maxMs) + 1 || bounds.length);
   const counts = latencies.bucketCounts(visibleBounds);
   const first = counts.findIndex((samples) => samples > 0);
+  if (first < 0) {
+    return [];
+  }
   const maxCount = Math.max(...counts);
   return counts.slice(first).map((samples, i) => {
     const bar = "#".repeat(Math.ceil((samples / maxCount) * barWidth));

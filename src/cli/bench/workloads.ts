@@ -74,6 +74,8 @@ export function watchArrivals(subscription: Subscription): ArrivalTracker {
       }
     }
   }
+  // The caller awaits `ended` only after its measurements.
+  arrivals.ended.catch(() => {});
   return arrivals;
 }
 

@@ -17,7 +17,7 @@ type Decode = (data: Uint8Array) => unknown;
  * Decodes Avro to JSON text. This module is loaded on demand, so that `avsc` is required only for Avro.
  *
  * Messages do not declare their encoding, so it is detected from the payload. Container files start with `Obj`, and
- * in practice a binary Avro record is never valid JSON.
+ * in practice a binary Avro record is never a JSON object.
  */
 export function createAvroTextDecoder(
   subject: string,
@@ -43,7 +43,10 @@ export function createAvroTextDecoder(
     }
   };
   const createDecoder = (decodeDatum: Decode) => (data: Uint8Array) =>
-    toJson(isContainer(data) ? container.decode?.(data) : isJson(data) ? decodeJson(data) : decodeDatum(data), type);
+    toJson(
+      isContainer(data) ? container.decode?.(data) : isJson(data, type) ? decodeJson(data) : decodeDatum(data),
+      type,
+    );
   return {
     subject,
     definition,
@@ -54,11 +57,12 @@ export function createAvroTextDecoder(
 
 /**
  * Checks whether a payload is a JSON object, array or string. Bare numbers are excluded, because each ASCII digit is
- * also a valid binary `long`.
+ * also a valid binary `long`. A record must be an object, because a quote is also the binary form of the number 17.
  */
-function isJson(data: Uint8Array): boolean {
+function isJson(data: Uint8Array, type: avsc.Type): boolean {
+  const opening = type instanceof RecordType ? /^\{/ : /^[{["]/;
   try {
-    return /^[{["]/.test(utf8.decode(data)) && JSON.parse(utf8.decode(data)) !== undefined;
+    return opening.test(utf8.decode(data)) && JSON.parse(utf8.decode(data)) !== undefined;
   } catch {
     return false;
   }

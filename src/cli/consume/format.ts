@@ -46,7 +46,7 @@ function compilePart(text: string): (message: Message<Payload>) => Payload {
   }
   const [, attribute] = /^%\{(.+)\}$/s.exec(text) ?? [];
   if (attribute !== undefined) {
-    return ({ attributes }) => attributes[attribute] ?? "";
+    return ({ attributes }) => (Object.hasOwn(attributes, attribute) && attributes[attribute]) || "";
   }
   if (text.startsWith("%") && text !== "%%") {
     throw new UsageError(

@@ -79,6 +79,8 @@ async function* readUntilDone(
   let waitingSince = now();
 
   async function watch(): Promise<void> {
+    // A stalled broker still looks ready, so the idle time for `end` is counted in responses since the last message.
+    let responses = 0;
     for (
       let [queriedAt, unavailableAt] = [now(), 0];
       !controller.signal.aborted;
@@ -91,10 +93,18 @@ async function* readUntilDone(
       if (idleMs !== undefined && waitedMs >= idleMs) {
         return stop();
       }
+      if (waitedMs < now() - queriedAt) {
+        responses = 0;
+      }
       if (end && Math.min(waitedMs, now() - queriedAt) >= queryIntervalMs) {
         queriedAt = now();
-        if (await end.isCaughtUp(waitedMs).catch(() => false)) {
-          return stop();
+        try {
+          if (await end.isCaughtUp((responses + 1) * queryIntervalMs)) {
+            return stop();
+          }
+          responses++;
+        } catch {
+          // The next query follows.
         }
       }
     }

@@ -142,18 +142,18 @@ export async function* readCsvRecords(
   }
 }
 
-/** Delays the first lines while they are all inside quotes, because they do not show the separator yet. */
+/** Delays the first lines while they are all empty or inside quotes, because they do not show the separator yet. */
 async function* withWholeFirstRecord(groups: AsyncIterable<Line[]>): AsyncGenerator<Line[]> {
   let delayed: Line[] | undefined = [];
   let size = 0;
   let quotes = 0;
-  const endsInQuotes = ({ data, end }: Line): boolean => {
+  const needsMore = ({ data, end }: Line): boolean => {
     size += data.length + end.length;
     quotes += data.reduce((count, byte) => (byte === 0x22 ? count + 1 : count), 0);
-    return quotes % 2 === 1 && size <= groupBytes;
+    return (data.length === 0 || quotes % 2 === 1) && size <= groupBytes;
   };
   for await (const group of groups) {
-    if (delayed && group.every(endsInQuotes)) {
+    if (delayed && group.every(needsMore)) {
       for (const line of group) {
         // Copy the line, because the next read reuses its buffer.
         delayed.push({ ...line, data: new Uint8Array(line.data) });

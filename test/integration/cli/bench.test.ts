@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { createLatencyHistogram } from "../../../src/cli/bench/latency-histogram.ts";
 import { formatTextReport } from "../../../src/cli/bench/report.ts";
-import { type ArrivalTracker, measureLatency } from "../../../src/cli/bench/workloads.ts";
+import { type ArrivalTracker, measureLatency, watchArrivals } from "../../../src/cli/bench/workloads.ts";
+import type { Subscription } from "../../../src/entries/main.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import type { Producer } from "../../../src/producer/types.ts";
 import { run } from "../../support/command.ts";
@@ -90,7 +91,16 @@ test("reports throughput, latency and the number of failed or lost messages", ()
     "  < 20 ms        0.0 %",
     `  < 50 ms       25.0 %  ${"#".repeat(20)}`,
   ]);
+  const nothingReceived = { ...timed, received: createLatencyHistogram(), failed: 10 };
+  expect(formatTextReport({ ...settings, ...rates, latency: nothingReceived })).toContain("10 messages of 10 failed");
   expect(formatTextReport({ ...settings, published: undefined, consumed: undefined, latency: timed })).toMatch(
     /^Latency at a fixed rate of 10 messages\/s/,
   );
+});
+
+test("a subscription that fails during a measurement causes no unhandled rejection", async () => {
+  const failing = new ReadableStream({ start: (controller) => controller.error(new Error("denied")) });
+  const { ended } = watchArrivals(failing as unknown as Subscription);
+  await new Promise(setImmediate);
+  await expect(ended).rejects.toThrow("denied");
 });

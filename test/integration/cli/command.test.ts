@@ -6,9 +6,6 @@ import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.t
 import { run } from "../../support/command.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 
-// Each test starts a process, which is slow on a busy machine.
-const testOptions = { timeout: 120_000 };
-
 let broker: EmbeddedBroker;
 let folder: string;
 let topics = 0;
@@ -33,7 +30,7 @@ const file = async (name: string, content: string | Uint8Array) => {
 };
 
 describe("produce exits 0", () => {
-  test("publishes every line of standard input in order and prints a summary", testOptions, async () => {
+  test("publishes every line of standard input in order and prints a summary", async () => {
     const topic = newTopic();
     const input = Array.from({ length: 2_000 }, (_, i) => `line ${i}`);
     const { code, stdout, stderr } = await run(produce(topic), `${input.join("\n")}\n`);
@@ -42,7 +39,7 @@ describe("produce exits 0", () => {
     expect(stderr).toMatch(new RegExp(`^standard input to ${topic}: 2,000 messages, .* messages/s\n$`));
   });
 
-  test("handles CRLF, empty lines, a missing final newline and invalid UTF-8 in a file", testOptions, async () => {
+  test("handles CRLF, empty lines, a missing final newline and invalid UTF-8 in a file", async () => {
     const topic = newTopic();
     const path = await file("odd.txt", Buffer.concat([Buffer.from("one\r\n\ntwo é\n"), Buffer.from([0xff, 0xfe])]));
     const { code, stderr } = await run(produce(topic, path));
@@ -57,7 +54,7 @@ describe("produce exits 0", () => {
     expect(stderr).toContain(`${path} to ${topic}: 4 messages`);
   });
 
-  test("applies --name, --key, --attribute and --reliable", testOptions, async () => {
+  test("applies --name, --key, --attribute and --reliable", async () => {
     const topic = newTopic();
     const options = ["--name", "cmd", "--key", "k", "-a", "source=test", "--attribute", "equation=a=b", "--reliable"];
     expect((await run(produce(topic, "-", ...options), "x\ny\n")).code).toBe(0);
@@ -69,21 +66,21 @@ describe("produce exits 0", () => {
     expect(broker.topics().find((state) => state.topic === topic)?.dispatch).toBe("reliable");
   });
 
-  test("prints nothing with --quiet", testOptions, async () => {
+  test("prints nothing with --quiet", async () => {
     const topic = newTopic();
     const ended = await run(produce(topic, "--quiet"), "x\n");
     expect(ended).toEqual({ code: 0, stdout: "", stderr: "" });
     expect(texts(topic)).toEqual(["x"]);
   });
 
-  test("accepts empty input", testOptions, async () => {
+  test("accepts empty input", async () => {
     const topic = newTopic();
     const { code, stderr } = await run(produce(topic));
     expect(code).toBe(0);
     expect(stderr).toContain("0 messages");
   });
 
-  test("reads broker URLs from DANUBE_URL", testOptions, async () => {
+  test("reads broker URLs from DANUBE_URL", async () => {
     const topic = newTopic();
     const { code } = await run(["produce", topic], "x\n", {
       DANUBE_URL: `http://127.0.0.1:${await refusingPort()},${url()}`,
@@ -92,7 +89,7 @@ describe("produce exits 0", () => {
     expect(texts(topic)).toEqual(["x"]);
   });
 
-  test("publishes each line exactly once when the input is larger than the send queue", testOptions, async () => {
+  test("publishes each line exactly once when the input is larger than the send queue", async () => {
     const topic = newTopic();
     const input = Array.from({ length: 3_000 }, (_, i) => String(i));
     expect((await run(produce(topic, "--order", "none", "--max-in-flight", "64"), input.join("\n"))).code).toBe(0);
@@ -101,7 +98,7 @@ describe("produce exits 0", () => {
 });
 
 describe("produce exits 1", () => {
-  test("prints the error code and URL when no broker is reachable", testOptions, async () => {
+  test("prints the error code and URL when no broker is reachable", async () => {
     const unreachableUrl = `http://127.0.0.1:${await refusingPort()}`;
     const args = ["produce", newTopic(), "--broker", unreachableUrl, "--timeout-ms", "200"];
     const { code, stdout, stderr } = await run(args, "x\n");
@@ -110,13 +107,13 @@ describe("produce exits 1", () => {
     expect(stderr).toContain(unreachableUrl);
   });
 
-  test("reports a missing namespace", testOptions, async () => {
+  test("reports a missing namespace", async () => {
     const { code, stderr } = await run(produce("/no-such-namespace/topic"), "x\n");
     expect(code).toBe(1);
     expect(stderr).toMatch(/^danube: NAMESPACE_NOT_FOUND: /);
   });
 
-  test("does not create the topic when the input file is missing", testOptions, async () => {
+  test("does not create the topic when the input file is missing", async () => {
     const topic = newTopic();
     const { code, stderr } = await run(produce(topic, join(folder, "missing.txt")));
     expect(code).toBe(1);
@@ -124,7 +121,7 @@ describe("produce exits 1", () => {
     expect(broker.topics().map((state) => state.topic)).not.toContain(topic);
   });
 
-  test("reports the first failed line and sends no later lines", testOptions, async () => {
+  test("reports the first failed line and sends no later lines", async () => {
     const topic = newTopic();
     const large = "x".repeat(4_200_000);
     const path = await file("large.txt", `first\n${large}\n${"later\n".repeat(5_000)}`);
@@ -136,7 +133,7 @@ describe("produce exits 1", () => {
     expect(texts(topic)).toEqual(["first"]);
   });
 
-  test("continues after a failed line with --keep-going", testOptions, async () => {
+  test("continues after a failed line with --keep-going", async () => {
     const topic = newTopic();
     const large = "x".repeat(4_200_000);
     const { code, stderr } = await run(produce(topic, "--keep-going"), `first\n${large}\nthird\n${large}\nlast\n`);
@@ -150,7 +147,7 @@ describe("produce exits 1", () => {
     expect(stderr).toContain("2 lines failed");
   });
 
-  test("reports a line that the broker rejects, even with --quiet", testOptions, async () => {
+  test("reports a line that the broker rejects, even with --quiet", async () => {
     const topic = newTopic();
     const end = broker.fault({ rpc: "SendMessage", code: 7, message: "no binding grants Produce on Topic" });
     const { code, stderr } = await run(produce(topic, "--quiet"), "x\n");
@@ -160,7 +157,7 @@ describe("produce exits 1", () => {
   });
 });
 
-test("--version matches the npm and JSR package versions", testOptions, async () => {
+test("--version matches the npm and JSR package versions", async () => {
   const packages = await Promise.all(["package.json", "deno.json"].map((file) => readFile(file, "utf8")));
   const versions = packages.map((text) => `${JSON.parse(text).version}\n`);
   for (const option of ["--version", "-v"]) {
@@ -195,7 +192,7 @@ describe("usage errors", () => {
     ],
     ["quickstart with arguments", ["quickstart", "now"], "unexpected argument: expected at most 0"],
     ["broker with an invalid port", ["broker", "--port", "many"], "--port"],
-  ])("exits 2 with a short message for %s", testOptions, async (_, args, text) => {
+  ])("exits 2 with a short message for %s", async (_, args, text) => {
     const { code, stdout, stderr } = await run(args, "x\n");
     expect(code).toBe(2);
     expect(stdout + stderr).toContain(text);
@@ -209,7 +206,6 @@ describe("usage errors", () => {
 describe("help", () => {
   test.each([["--help"], ["help"], ["produce --help"], ["help schema register"], ["quickstart -h"], ["broker --help"]])(
     "danube %s prints help and exits 0",
-    testOptions,
     async (args) => {
       const { code, stdout, stderr } = await run(args.split(" "));
       expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
@@ -219,7 +215,7 @@ describe("help", () => {
 });
 
 describe("quickstart", () => {
-  test("exits 0 and reports that every message was received", testOptions, async () => {
+  test("exits 0 and reports that every message was received", async () => {
     const { code, stdout, stderr } = await run(["quickstart"]);
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     expect(stdout).toContain("every line arrived, once and in order");
@@ -227,7 +223,7 @@ describe("quickstart", () => {
 });
 
 describe("broker", () => {
-  test("exits 2 for an unknown name in --faults", testOptions, async () => {
+  test("exits 2 for an unknown name in --faults", async () => {
     const { code, stderr } = await run(["broker", "--port", "0", "--faults", "lag-is-lost,nonsense"]);
     expect(code).toBe(2);
     expect(stderr).toMatch(/--faults must be one of .*lag-is-lost/);

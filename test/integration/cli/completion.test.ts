@@ -9,11 +9,16 @@ import { run } from "../../support/command.ts";
 const places = await loadCommandNodes(rootCommand);
 
 test("includes every option of every command in each shell completion script", () => {
+  const bash = generateBashScript(places);
+  const fish = generateFishScript(places);
+  const zsh = generateZshScript(places);
   for (const { path, options } of places) {
+    const fishCondition = path.map((word) => `__fish_seen_subcommand_from ${word}`).join("; and ");
+    const zshFunction = zsh.split("\n}\n").find((text) => text.startsWith(`_danube_${path.join("_")}()`));
     for (const name of Object.keys(options)) {
-      expect(generateBashScript(places)).toMatch(new RegExp(`'${path.join(" ")}'\\) echo '.*--${name} `));
-      expect(generateFishScript(places)).toContain(` -l ${name} `);
-      expect(generateZshScript(places)).toContain(`--${name}[`);
+      expect(bash).toMatch(new RegExp(`'${path.join(" ")}'\\) echo '.*--${name} `));
+      expect(fish).toContain(`-n '${fishCondition}' -l ${name} `);
+      expect(zshFunction).toContain(`--${name}[`);
     }
   }
 });

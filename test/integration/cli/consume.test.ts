@@ -3,11 +3,8 @@ import { broker, consuming, environment, newTopic, subscriptionsOf } from "../..
 import { run } from "../../support/command.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 
-// Each test starts processes, which is slow on a busy machine.
-const testOptions = { timeout: 120_000 };
-
 describe("consume output", () => {
-  test("prints --count messages and then deletes the temporary subscription", testOptions, async () => {
+  test("prints --count messages and then deletes the temporary subscription", async () => {
     const topic = await newTopic();
     const { ended } = await consuming(topic, "--count", "2");
     expect(await subscriptionsOf(topic)).toEqual([expect.stringMatching(/^danube-consume-/)]);
@@ -22,7 +19,7 @@ describe("consume output", () => {
     expect(await subscriptionsOf(topic)).toEqual([]);
   });
 
-  test("does not warn of the non-reliable keys that a temporary subscription leaves", testOptions, async () => {
+  test("does not warn of the non-reliable keys that a temporary subscription leaves", async () => {
     const topic = "/default/unstored";
     await broker.createTopic(topic, { dispatch: "non-reliable" });
     const { ended } = await consuming(topic, "--type", "key-shared", "--count", "3");
@@ -30,7 +27,7 @@ describe("consume output", () => {
     expect((await ended).stderr).toMatch(/^subscribed .*\n3 messages from \S+\n$/);
   });
 
-  test("--json prints all message fields, with binary payloads as base64", testOptions, async () => {
+  test("--json prints all message fields, with binary payloads as base64", async () => {
     const topic = await newTopic();
     const { ended } = await consuming(topic, "--json", "--count", "2", "--quiet");
     await broker.publish(topic, 'a "b"\n', { key: "k", attributes: { source: "test" } });
@@ -49,7 +46,7 @@ describe("consume output", () => {
     ]);
   });
 
-  test("--schema exits without acknowledging a message that cannot be decoded", testOptions, async () => {
+  test("--schema exits without acknowledging a message that cannot be decoded", async () => {
     const topic = await newTopic();
     const { ended } = await consuming(topic, "--schema", "int64", "--subscription", "numbers");
     await broker.publish(topic, Uint8Array.of(0, 0x20, 0, 0, 0, 0, 0, 1));
@@ -63,21 +60,21 @@ describe("consume output", () => {
 });
 
 describe("consume exit conditions", () => {
-  test("exits 0 after the --for duration if no message arrives", testOptions, async () => {
+  test("exits 0 after the --for duration if no message arrives", async () => {
     const topic = await newTopic();
     const { code, stdout, stderr } = await run(["consume", topic, "--for", "200ms"], "", environment());
     expect({ code, stdout }).toEqual({ code: 0, stdout: "" });
     expect(stderr).toContain(`0 messages from ${topic}`);
   });
 
-  test("exits 1 with --for when the topic does not exist", testOptions, async () => {
+  test("exits 1 with --for when the topic does not exist", async () => {
     const { code, stderr } = await run(["consume", "/default/not-there", "--for", "200ms"], "", environment());
     expect(code).toBe(1);
     expect(stderr).toContain("waiting up to 5 s for it");
     expect(stderr).toContain("danube: TOPIC_NOT_FOUND: /default/not-there does not exist");
   });
 
-  test("warns if the temporary subscription cannot be deleted", testOptions, async () => {
+  test("warns if the temporary subscription cannot be deleted", async () => {
     const topic = await newTopic();
     const unreachableUrl = `http://127.0.0.1:${await refusingPort()}`;
     const { code, stderr } = await run(
@@ -98,7 +95,7 @@ test.each<[string[], string]>([
   [["--schema", "xml"], "--schema must be one of topic"],
   [["--for", "soon"], "--for must be a duration"],
   [["--keys", "a", "--subscription", "work", "--type", "shared"], "key-shared"],
-])("consume reports a usage error for %j", testOptions, async (args, text) => {
+])("consume reports a usage error for %j", async (args, text) => {
   const { code, stderr } = await run(["consume", "/default/any", ...args], "", environment());
   expect(code).toBe(2);
   expect(stderr).toContain(text);

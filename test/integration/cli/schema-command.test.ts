@@ -11,9 +11,6 @@ import { run, start } from "../../support/command.ts";
 import { rejection } from "../../support/outcomes.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 
-// Each test starts processes, which is slow on a busy machine.
-const testOptions = { timeout: 120_000 };
-
 let broker: EmbeddedBroker;
 let danube: Danube;
 let folder: string;
@@ -57,7 +54,7 @@ async function subjectWith(...definitions: string[]): Promise<string> {
 }
 
 describe("register", () => {
-  test("registers a file with a description, author and tags", testOptions, async () => {
+  test("registers a file with a description, author and tags", async () => {
     const subject = newSubject();
     const path = await file(record("a"));
     const metadataArgs = ["--description", "as first seen", "--created-by", "me", "--tag", "x", "--tag", "y"];
@@ -69,7 +66,7 @@ describe("register", () => {
     expect(await danube.schemas.latest(subject)).toMatchObject({ ...expected, tags: ["x", "y"] });
   });
 
-  test("does not add a version for a definition that is already registered", testOptions, async () => {
+  test("does not add a version for a definition that is already registered", async () => {
     const subject = await subjectWith(record("a", "b"));
     const reregistered = await schema(["register", subject, "-", "--type", "avro"], record("a", "b"));
     expect(reregistered.stdout).toContain(`${subject}: version 1 (already registered)`);
@@ -77,21 +74,21 @@ describe("register", () => {
     expect(JSON.parse(second.stdout)).toMatchObject({ subject, version: 2, isNewVersion: true });
   });
 
-  test("does not read standard input for a schema type that needs no definition", testOptions, async () => {
+  test("does not read standard input for a schema type that needs no definition", async () => {
     const { child, ended } = start(["schema", "register", newSubject(), "--type", "string", "--broker", url()]);
     const { code, stdout } = await ended;
     child.stdin.end();
     expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining("version 1 (new)") });
   });
 
-  test("exits 1 for an incompatible definition", testOptions, async () => {
+  test("exits 1 for an incompatible definition", async () => {
     const subject = await subjectWith(record("a"));
     const { code, stdout, stderr } = await schema(["register", subject, "--type", "avro"], record("a", "b"));
     expect({ code, stdout }).toEqual({ code: 1, stdout: "" });
     expect(stderr).toMatch(/^danube: SCHEMA_INCOMPATIBLE: /);
   });
 
-  test("exits 1 for an invalid definition", testOptions, async () => {
+  test("exits 1 for an invalid definition", async () => {
     const { code, stderr } = await schema(["register", newSubject(), "--type", "avro"], '{"type":"recrd"}');
     expect(code).toBe(1);
     expect(stderr).toMatch(/^danube: SCHEMA_REJECTED: /);
@@ -100,7 +97,7 @@ describe("register", () => {
   test.each<[string, string | Uint8Array, string]>([
     ["empty lines", "\n\n", "standard input is empty"],
     ["invalid UTF-8", Uint8Array.of(0x22, 0xff, 0x22), "standard input is not valid UTF-8"],
-  ])("registers nothing when standard input contains only %s", testOptions, async (_, input, text) => {
+  ])("registers nothing when standard input contains only %s", async (_, input, text) => {
     const before = broker.calls("RegisterSchema");
     const { code, stderr } = await schema(["register", newSubject(), "--type", "json_schema"], input);
     expect({ code, stderr }).toEqual({ code: 1, stderr: `danube: ${text}\n` });
@@ -117,7 +114,7 @@ describe("register", () => {
 describe("latest and get", () => {
   const spaced = ' {"type":"record", "name":"R",\n "fields":[]}\n\n';
 
-  test("writes only the definition to standard output, byte for byte", testOptions, async () => {
+  test("writes only the definition to standard output, byte for byte", async () => {
     const subject = await subjectWith(spaced);
     const { code, stdout, stderr } = await schema(["latest", subject]);
     expect({ code, stdout }).toEqual({ code: 0, stdout: spaced });
@@ -126,14 +123,14 @@ describe("latest and get", () => {
     );
   });
 
-  test("prints the requested schema version if that version exists", testOptions, async () => {
+  test("prints the requested schema version if that version exists", async () => {
     const subject = await subjectWith(record("a"), record("b"));
     expect(await schema(["get", subject, "1"])).toMatchObject({ code: 0, stdout: record("a") });
     const message = `version 7 of ${subject} not found; the latest is 2`;
     expect(await failure(["get", subject, "7"])).toMatchObject({ code: "SCHEMA_NOT_FOUND", message });
   });
 
-  test("prints the description and tags on one line each, without control characters", testOptions, async () => {
+  test("prints the description and tags on one line each, without control characters", async () => {
     const subject = newSubject();
     await danube.schemas.register(subject, { type: "string", description: "two\nlines\x1b[2J", tags: ["x", "y"] });
     const { stdout, stderr } = await schema(["latest", subject]);
@@ -141,7 +138,7 @@ describe("latest and get", () => {
     expect(stderr.split("\n").slice(2)).toEqual(["two lines [2J", "tags: x, y", ""]);
   });
 
-  test("--json prints the definition and all metadata", testOptions, async () => {
+  test("--json prints the definition and all metadata", async () => {
     const subject = await subjectWith(spaced);
     const { stdout, stderr } = await schema(["latest", subject, "--json"]);
     expect(stderr).toBe("");
@@ -153,7 +150,7 @@ describe("latest and get", () => {
 });
 
 describe("topic", () => {
-  test("prints the schema of a topic", testOptions, async () => {
+  test("prints the schema of a topic", async () => {
     const subject = newSubject();
     const topic = `/default/${subject}`;
     await danube.createProducer({ topic, schema: json(subject, { schema: { type: "object" } }) });
@@ -173,7 +170,7 @@ describe("topic", () => {
     expect(await failure(["topic", "/default/no_such"])).toMatchObject({ code: "TOPIC_NOT_FOUND" });
   });
 
-  test("prints the topic's schema on Danube 0.4, which has no registry", testOptions, async () => {
+  test("prints the topic's schema on Danube 0.4, which has no registry", async () => {
     await using old = await startBroker({ generation: "0.4", loadMs: 5 });
     await using client = connect(old.urls[0] as string);
     await client.createProducer({ topic: "/default/old", schema: text("kept") });
@@ -187,7 +184,7 @@ describe("topic", () => {
 });
 
 describe("versions and subjects", () => {
-  test("lists versions as a table and as JSON", testOptions, async () => {
+  test("lists versions as a table and as JSON", async () => {
     const subject = await subjectWith(record("a"), record("b"));
     const { code, stdout } = await schema(["versions", subject]);
     expect(code).toBe(0);
@@ -204,7 +201,7 @@ describe("versions and subjects", () => {
     ]);
   });
 
-  test("lists subjects as a table and as JSON", testOptions, async () => {
+  test("lists subjects as a table and as JSON", async () => {
     const subject = await subjectWith(record("a"));
     const { code, stdout } = await schema(["subjects"]);
     expect(code).toBe(0);
@@ -216,14 +213,14 @@ describe("versions and subjects", () => {
 });
 
 describe("check", () => {
-  test("exits 0 for a compatible definition and registers nothing", testOptions, async () => {
+  test("exits 0 for a compatible definition and registers nothing", async () => {
     const subject = await subjectWith(record("a", "b"));
     const ended = await schema(["check", subject, "--type", "avro"], record("a"));
     expect(ended).toEqual({ code: 0, stdout: `${subject}: compatible\n`, stderr: "" });
     expect(await danube.schemas.versions(subject)).toHaveLength(1);
   });
 
-  test("exits 1 and explains why a definition is incompatible", testOptions, async () => {
+  test("exits 1 and explains why a definition is incompatible", async () => {
     const subject = await subjectWith(record("a"));
     const path = await file(record("a", "b"));
     const { code, stdout, stderr } = await schema(["check", subject, path, "--type", "avro"]);
@@ -242,7 +239,7 @@ describe("check", () => {
 describe("check: incompatibilities that brokers miss", () => {
   const header = "danube: the broker's check does not cover these possible incompatibilities:\n  ";
 
-  test("warns if an Avro field type is incompatible with earlier versions", testOptions, async () => {
+  test("warns if an Avro field type is incompatible with earlier versions", async () => {
     const subject = await subjectWith(record("a"), record("a", "b"));
     const path = await file(record("a").replace("long", "string"));
     const warning = "messages of versions 1, 2: a: written as long, read as string";
@@ -272,14 +269,14 @@ describe("check: incompatibilities that brokers miss", () => {
       "messages of version 1: A, field 1: written as string, read as int32",
     ],
     ["protobuf", "message A {}", "{}", "invalid .proto file: illegal token '{' (line 1)"],
-  ])("%s: warns about the change from %s to %s", testOptions, async (type, before, next, warning) => {
+  ])("%s: warns about the change from %s to %s", async (type, before, next, warning) => {
     const subject = newSubject();
     await schema(["register", subject, "--type", type], before);
     const { code, stderr } = await schema(["check", subject, "--type", type], next);
     expect({ code, stderr }).toEqual({ code: 0, stderr: `${header}${warning}\n` });
   });
 
-  test("lists the incompatible fields when the broker rejects an Avro schema", testOptions, async () => {
+  test("lists the incompatible fields when the broker rejects an Avro schema", async () => {
     const subject = await subjectWith(record("a"));
     const path = await file(record("a", "b"));
     const field = "messages of version 1: b: missing from the writer schema and has no default";
@@ -291,7 +288,7 @@ describe("check: incompatibilities that brokers miss", () => {
 });
 
 describe("delete", () => {
-  test("requires --yes to delete a version in non-interactive mode", testOptions, async () => {
+  test("requires --yes to delete a version in non-interactive mode", async () => {
     const subject = await subjectWith(record("a"), record("b"));
     const unconfirmed = await schema(["delete", subject, "1"]);
     expect(unconfirmed).toMatchObject({ code: 2, stdout: "" });
@@ -309,7 +306,7 @@ describe("delete", () => {
     expect(await failure(["delete", subject, "1", "--yes"])).toMatchObject({ code: "SCHEMA_NOT_FOUND", message });
   });
 
-  test("warns that registering a definition again does not restore a deleted version", testOptions, async () => {
+  test("warns that registering a definition again does not restore a deleted version", async () => {
     const subject = await subjectWith(record("a"));
     await danube.schemas.delete(subject, 1);
     const { code, stderr } = await schema(["register", subject, "--type", "avro"], record("a"));
@@ -318,7 +315,7 @@ describe("delete", () => {
   });
 });
 
-test("schema attach and schema policy update only the specified topic settings", testOptions, async () => {
+test("schema attach and schema policy update only the specified topic settings", async () => {
   const subject = await subjectWith(record("a"));
   const topic = `/default/${subject}`;
   await danube.createProducer({ topic });
@@ -346,7 +343,7 @@ test("schema attach and schema policy update only the specified topic settings",
   expect(await danube.schemas.topicConfig(topic)).toMatchObject(config);
 });
 
-test("schema compatibility shows and sets the compatibility mode", testOptions, async () => {
+test("schema compatibility shows and sets the compatibility mode", async () => {
   const subject = await subjectWith(record("a"));
   expect(await schema(["compatibility", subject])).toMatchObject({ code: 0, stdout: `${subject}: backward\n` });
   expect(await schema(["compatibility", subject, "full"])).toMatchObject({ code: 0, stdout: `${subject}: full\n` });
@@ -363,13 +360,13 @@ describe("exit code 1", () => {
     },
   );
 
-  test("prints the error with its code", testOptions, async () => {
+  test("prints the error with its code", async () => {
     const { code, stdout, stderr } = await schema(["latest", "no_such_subject"]);
     expect({ code, stdout }).toEqual({ code: 1, stdout: "" });
     expect(stderr).toMatch(/^danube: SCHEMA_NOT_FOUND: .*no_such_subject.*\n$/);
   });
 
-  test("fails after --timeout-ms when no broker is reachable", testOptions, async () => {
+  test("fails after --timeout-ms when no broker is reachable", async () => {
     const unreachableUrl = `http://127.0.0.1:${await refusingPort()}`;
     const args = ["schema", "latest", "s", "--broker", unreachableUrl, "--timeout-ms", "200"];
     const { code, stdout, stderr } = await run(args);
@@ -402,19 +399,19 @@ describe("exit code 2", () => {
     expect((error as Error).message).toContain(text);
   });
 
-  test("suggests the subcommand's --help option", testOptions, async () => {
+  test("suggests the subcommand's --help option", async () => {
     const { code, stdout, stderr } = await schema(["register", "a"]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(/^danube: --type is required.*\nRun `.*danube schema register --help`/);
   });
 
-  test.each(["publish", "constructor"])("rejects the unknown subcommand %s", testOptions, async (name) => {
+  test.each(["publish", "constructor"])("rejects the unknown subcommand %s", async (name) => {
     const { code, stdout, stderr } = await schema([name]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toContain(`danube: unknown command schema ${name}\n`);
   });
 
-  test("prints the help when the subcommand is missing", testOptions, async () => {
+  test("prints the help when the subcommand is missing", async () => {
     expect(await run(["schema"])).toMatchObject({ code: 2, stdout: expect.stringMatching(/^danube schema COMMAND/) });
   });
 });
@@ -423,11 +420,11 @@ describe("help", () => {
   test.each([
     ["schema", "--help"],
     ["schema", "help"],
-  ])("%s %s lists the subcommands", testOptions, async (...args) => {
+  ])("%s %s lists the subcommands", async (...args) => {
     expect(await run(args as string[])).toEqual({ code: 0, stdout: `${group.help}\n`, stderr: "" });
   });
 
-  test("schema register --help prints the subcommand's help", testOptions, async () => {
+  test("schema register --help prints the subcommand's help", async () => {
     const { help } = group.commands["register"] as Command;
     expect(await run(["schema", "register", "--help"])).toEqual({ code: 0, stdout: `${help}\n`, stderr: "" });
   });

@@ -1,7 +1,7 @@
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { json } from "../../../src/entries/main.ts";
 import { broker, environment, newTopic, subscribed, subscriptionsOf, texts } from "../../support/cli-broker.ts";
 import { shell } from "../../support/command.ts";
@@ -117,6 +117,22 @@ describe("unwritable standard output", () => {
     const { code, stderr } = await shell("danube --help > /dev/full");
     expect(code).toBe(1);
     expect(stderr).toMatch(/^danube: cannot write to standard output: .*ENOSPC/);
+  });
+
+  test("exits 1, and does not acknowledge the message, when only part of a write fits", async () => {
+    const topic = await newTopic();
+    const folder = await mkdtemp(join(tmpdir(), "danube-full-"));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    const consumeCommand = `danube consume ${topic} --subscription work --count 1 --quiet`;
+    await shell(`${consumeCommand} --for 1ms`, environment());
+    const payload = "x".repeat(2_000);
+    await broker.publish(topic, payload);
+    for (const command of [consumeCommand, "danube help produce"]) {
+      const { code, stderr } = await shell(`ulimit -f 1; ${command} > ${folder}/out`, environment());
+      expect(code).toBe(1);
+      expect(stderr).toMatch(/^danube: cannot write to standard output: .*EFBIG/);
+    }
+    expect((await shell(consumeCommand, environment())).stdout).toBe(`${payload}\n`);
   });
 
   test("exits 0 when the reader closes the pipe early", async () => {

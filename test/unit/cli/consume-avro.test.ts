@@ -16,6 +16,16 @@ test.each<[string, object, object]>([
   expect(decode?.(file)).toBe('{"a":"A","b":"B"}');
 });
 
+test.each(["datum", "json", "plain-json"] as const)(
+  "decodes a %s record whose binary form is a JSON string",
+  (encoding) => {
+    const schema = JSON.stringify(record(a, { name: "n", type: "int" }));
+    const value = { a: "aa:bb:cc:dd:ee:ff", n: 17 };
+    const data = avro("s", { schema, encoding }).encode(value);
+    expect(createAvroTextDecoder("s", schema).decode?.(data)).toBe(JSON.stringify(value));
+  },
+);
+
 test("rejects an Avro container file with an incompatible schema", () => {
   const file = avro("s", { schema: record(a), encoding: "container" }).encode({ a: "A" });
   expect(() => decode?.(file)).toThrow();

@@ -10,9 +10,6 @@ import { type EmbeddedBroker, startBroker } from "../../../../src/entries/testin
 import { run, start } from "../../../support/command.ts";
 import { rejection } from "../../../support/outcomes.ts";
 
-// Each test starts processes, which is slow on a busy machine.
-const testOptions = { timeout: 120_000 };
-
 let broker: EmbeddedBroker;
 let folder: string;
 let nameCount = 0;
@@ -39,7 +36,7 @@ const file = async (content: object) => {
 };
 
 describe("--key-from", () => {
-  test("extracts the message key from each input line", testOptions, async () => {
+  test("extracts the message key from each input line", async () => {
     const topic = newTopic();
     const lines = ['{"user":{"id":12345678901234567890}}', '{"user":{"id":"b"}}'];
     expect((await produce(topic, ["--key-from", "json:user.id"], lines)).code).toBe(0);
@@ -49,7 +46,7 @@ describe("--key-from", () => {
     ]);
   });
 
-  test("sends lines with the same key to the same partition, in order", testOptions, async () => {
+  test("sends lines with the same key to the same partition, in order", async () => {
     const topic = newTopic();
     const lines = Array.from({ length: 200 }, (_, i) => `${i % 7},${i}`);
     const options = ["--key-from", "csv:1", "--partitions", "3", "--order", "key"];
@@ -64,7 +61,7 @@ describe("--key-from", () => {
     }
   });
 
-  test("stops at the first line that has no key", testOptions, async () => {
+  test("stops at the first line that has no key", async () => {
     const topic = newTopic();
     const before = Array.from({ length: 300 }, (_, i) => `k ${i}`);
     const { code, stderr } = await produce(topic, ["--key-from", "field:2"], [...before, "nothing", "k after"]);
@@ -75,7 +72,7 @@ describe("--key-from", () => {
     expect(texts(topic)).toEqual(before);
   });
 
-  test("continues after a line that has no key if --keep-going or --key-optional is set", testOptions, async () => {
+  test("continues after a line that has no key if --keep-going or --key-optional is set", async () => {
     const lines = ["k a", "none", "k b"];
     const topic = newTopic();
     const { code, stderr } = await produce(topic, ["--key-from", "field:2", "--keep-going"], lines);
@@ -91,7 +88,7 @@ describe("--key-from", () => {
 });
 
 describe("--schema", () => {
-  test("registers the subject and sets the schema ID and version on messages", testOptions, async () => {
+  test("registers the subject and sets the schema ID and version on messages", async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     expect((await produce(topic, ["--schema", `text:${subject}`], ["é"])).code).toBe(0);
     const danube = connect(url());
@@ -101,7 +98,7 @@ describe("--schema", () => {
     expect(broker.messages(topic)).toMatchObject([{ text: "é", schemaId, schemaVersion: 1 }]);
   });
 
-  test("reports the line numbers of invalid lines and publishes the valid lines", testOptions, async () => {
+  test("reports the line numbers of invalid lines and publishes the valid lines", async () => {
     const topic = newTopic();
     const lines = ["1", "two", "", "-3", String(2n ** 63n)];
     const { code, stderr } = await produce(topic, ["--schema", `int64:${newSubject()}`, "--keep-going"], lines);
@@ -111,7 +108,7 @@ describe("--schema", () => {
     expect(broker.messages(topic).map(({ payload }) => [...payload].at(-1))).toEqual([1, 0xfd]);
   });
 
-  test("validates JSON lines against the schema in --schema-file", testOptions, async () => {
+  test("validates JSON lines against the schema in --schema-file", async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     const path = await file({ type: "object", properties: { id: { type: "integer" } }, required: ["id"] });
     const options = ["--schema", `json:${subject}`, "--schema-file", path];
@@ -141,7 +138,7 @@ describe("--schema", () => {
     expect(broker.messages(topic).map(({ schemaVersion }) => schemaVersion)).toEqual([1, 1, 2, 1]);
   });
 
-  test("accepts plain JSON and Avro JSON for an Avro schema", testOptions, async () => {
+  test("accepts plain JSON and Avro JSON for an Avro schema", async () => {
     const topic = newTopic();
     const path = await file({ type: "record", name: "R", fields: [{ name: "id", type: ["null", "long"] }] });
     const options = ["--schema", `avro:${newSubject()}`, "--schema-file", path, "--avro-encoding", "datum"];
@@ -155,7 +152,7 @@ describe("--schema", () => {
   });
 
   // Runs in a child process, because the test runner loads packages differently from Node.
-  test("round-trips JSON through Protobuf with produce and consume", testOptions, async () => {
+  test("round-trips JSON through Protobuf with produce and consume", async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     const path = join(folder, "order.proto");
     await writeFile(
@@ -183,7 +180,7 @@ describe("--schema", () => {
     expect(await reader.ended).toMatchObject({ code: 0, stdout: `${line}\n` });
   });
 
-  test("exits before sending when the subject, type or version does not match the registry", testOptions, async () => {
+  test("exits before sending when the subject, type or version does not match the registry", async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     const missing = await produce(topic, ["--schema", `text:${subject}`, "--register", "none"], ["x"]);
     expect(missing).toMatchObject({ code: 1, stderr: expect.stringMatching(/^danube: SCHEMA_NOT_FOUND: /) });
@@ -198,7 +195,7 @@ describe("--schema", () => {
     expect(texts(topic)).toEqual([]);
   });
 
-  test("reports the line number when the broker rejects an invalid payload", testOptions, async () => {
+  test("reports the line number when the broker rejects an invalid payload", async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     await produce(topic, ["--schema", `text:${subject}`], ["x"]);
     const end = broker.fault({ rpc: "SendMessage", code: 7, message: "Payload validation failed: no" });
@@ -208,7 +205,7 @@ describe("--schema", () => {
     expect(stderr).toMatch(/^danube: line 1: SCHEMA_REJECTED: .*\(rejected\)\n$/);
   });
 
-  test("requires optional dependencies only for Avro encoding and JSON Schema validation", testOptions, async () => {
+  test("requires optional dependencies only for Avro encoding and JSON Schema validation", async () => {
     const hook = `import { registerHooks } from "node:module";
       registerHooks({ resolve(name, context, next) {
         if (name === "avsc" || name.startsWith("@cfworker/")) {
@@ -245,7 +242,7 @@ describe("usage errors", () => {
     expect((error as Error).message).toContain(text);
   });
 
-  test("exits 2 and suggests produce --help", testOptions, async () => {
+  test("exits 2 and suggests produce --help", async () => {
     const { code, stdout, stderr } = await produce(newTopic(), ["--key-from", "json:"], ["x"]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(/^danube: --key-from json: .*\nRun `danube produce --help` for usage/);

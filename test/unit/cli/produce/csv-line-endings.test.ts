@@ -99,3 +99,10 @@ test.each(["id,name\n1,Smith, J\n2,b\r3,c\r4,d\r5,e\r", "id,name\n1,a,\n2,b,\n3,
     expect(await read(text, 7)).toMatchObject({ rows: text.trim().split(/[\r\n]/), warnings: [] });
   },
 );
+
+test("detects the separator if the first read has only an empty line", async () => {
+  const options = { name: "a.csv", table: {}, maxBytes: 100, log() {} };
+  const lines = splitLines([Buffer.from("\n"), Buffer.from("a;b\n1;2\n")]);
+  await readCsvRecords(lines, options).next();
+  expect(options.table).toEqual({ separator: ";" });
+});
