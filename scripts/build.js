@@ -55,7 +55,9 @@ function run(from, file, options) {
 }
 
 /**
- * `traced` is loaded only for file tracers. Babel turns its exports into getters, which `jest.spyOn` cannot replace.
+ * `traced` is the file that `import` resolves to, so file tracers need it, and module mocks replace it. It is exported
+ * only if it is mocked, because Babel turns its exports into getters, which `jest.spyOn` cannot replace. In Jest it is
+ * never exported, because `jest.requireActual` must not return a mock.
  *
  * @param {string} entry @param {string} file @param {string} traced
  */
@@ -72,9 +74,13 @@ try {
   throw new Error(\`require("${entry}") needs Node 20.19, 22.12 or later; found Node \${process.versions.node}\`);
 }
 try {
-  require("${traced}");
+  const imported = require("${traced}");
+  const isJest = typeof jest !== "undefined" || Symbol.for("jest-native-promise") in globalThis;
+  if (!isJest && Object.keys(module.exports).some((name) => imported[name] !== module.exports[name])) {
+    module.exports = imported;
+  }
 } catch {
-  // Only file tracers need this file, and Jest may not transform it.
+  // Jest may not transform this file.
 }
 `;
 }

@@ -66,6 +66,12 @@ test("type-checks with TypeScript 5.9 and 7 in every module resolution mode", ()
 
 test("exports traces and metrics through the OpenTelemetry SDK", () => observed(plainProject));
 
+test("applies mock.module() to require() on Node 22 and 24", async () => {
+  for (const node of [await installRuntime("node", "22.22.0"), "node"]) {
+    await runOrThrow(node, ["--experimental-test-module-mocks", "module-mock.cjs"], { cwd: plainProject.folder });
+  }
+});
+
 test("works in CommonJS tests under jest", () => jest(plainProject));
 
 describe.each([

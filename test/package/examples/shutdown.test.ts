@@ -1,4 +1,5 @@
 // Runs the "Graceful shutdown" recipe of the manual with its own timeouts. The tests mostly wait, so they overlap.
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { connect } from "node:net";
@@ -8,20 +9,25 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { startBroker } from "@danube-messaging/client/testing";
 import { type TestContext, test } from "vitest";
 import { codeWith, docsBroker } from "../../support/doc-blocks.ts";
+import { installRuntime } from "../versions/install.ts";
 
 const recipe = codeWith("docs/publishing.md", "SIGTERM");
 const evalArguments = { node: ["--input-type=module", "--eval"], deno: ["eval"], bun: ["--eval"] };
 const runtimes = ["node", "deno", "bun"] as const;
 const options = { concurrent: true, timeout: 60_000 };
 
-async function startRecipe(runtime: (typeof runtimes)[number], onTestFinished: TestContext["onTestFinished"]) {
+async function startRecipe(
+  runtime: (typeof runtimes)[number],
+  onTestFinished: TestContext["onTestFinished"],
+  executable = resolve("node_modules/.bin", runtime),
+) {
   const broker = await startBroker();
   onTestFinished(() => broker[Symbol.asyncDispose]());
   const source = `${recipe.replace(docsBroker, String(broker.urls[0])).replace("listen(8080)", 'listen(0, "127.0.0.1")')}
     server.on("listening", () => console.log(String(server.address().port)));
     server.on("request", () => console.log("request"));
     process.once("SIGTERM", () => console.log("stopping"));`;
-  const child = spawn(resolve("node_modules/.bin", runtime), [...evalArguments[runtime], source]);
+  const child = spawn(executable, [...evalArguments[runtime], source]);
   onTestFinished(() => void child.kill("SIGKILL"));
   const exited = once(child, "exit");
   let stderr = "";
@@ -95,3 +101,16 @@ for (const runtime of runtimes) {
     },
   );
 }
+
+test.for(["2.0.0", "2.1.4", "2.7.14"])(
+  "deno %s: exits with 0",
+  { concurrent: true },
+  async (version, { expect, onTestFinished }) => {
+    const deno = await installRuntime("deno", version);
+    const { beginRequest, terminate, exited, stderr } = await startRecipe("deno", onTestFinished, deno);
+    const finish = await beginRequest();
+    expect(await finish()).toMatch(/^HTTP\/1.1 202/);
+    await terminate();
+    expect(await exited, stderr()).toEqual([0, null]);
+  },
+);

@@ -17,6 +17,7 @@ import { type BrokerOptions, startBroker } from "../../../src/entries/testing.ts
 import { connectProxy } from "../../support/connect-proxy.ts";
 import { blocksOf, docsBroker } from "../../support/doc-blocks.ts";
 import { freePort, startProgram } from "../../support/external-programs.ts";
+import { pem } from "../../support/pem.ts";
 import { installRuntime } from "./install.ts";
 import { createClone, createDenoProject, createNpmProject, isBefore } from "./project.ts";
 
@@ -30,7 +31,6 @@ const others: Record<Runtime, string[]> = {
 const versions = [...others[runtime], current].sort((a, b) => (isBefore(a, b) ? -1 : 1));
 
 const cli = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
-const pem = (name: string) => readFileSync(`test/support/certs/${name}`, "utf8");
 const ca = pem("ca.pem");
 const serverTls = { cert: pem("server.pem"), key: pem("server.key") };
 const clientTls = { ca, cert: pem("client.pem"), key: pem("client.key") };
