@@ -18,7 +18,7 @@ export function clientRows(
     let producer: Promise<Producer> | undefined;
     return {
       server,
-      name: `${options.transport}: ${pattern.name}`,
+      name: `${options.interceptors ? "interceptor" : options.transport}: ${pattern.name}`,
       inFlight: pattern.inFlight,
       async run(seconds) {
         producer ??= producerFor(connectClient(options), pattern);

@@ -1,20 +1,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { create, toBinary } from "@bufbuild/protobuf";
-import {
-  DispatchStrategy,
-  MessageResponseSchema,
-  ProducerService,
-  StreamMessageSchema,
-} from "../gen/danube/danube_api_pb.ts";
+import { toBinary } from "@bufbuild/protobuf";
+import { MessageResponseSchema, ProducerService, StreamMessageSchema } from "../gen/danube/danube_api_pb.ts";
 import { run } from "../scripts/run.ts";
-import { type ConnectOptions, connect } from "../src/entries/main.ts";
+import type { ConnectOptions } from "../src/entries/main.ts";
 import { frameMessage } from "../src/transport/grpc/messages.ts";
-import { createNodeConnectTransport } from "../src/transport/node/transport.ts";
+import { prepareMessage } from "./plain-message.ts";
 import type { Measurement, Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";
-import { payload as defaultPayload, uniqueTopic } from "./workloads.ts";
 
 /**
  * The baseline: h2load, an HTTP/2 load generator in C, sends the same SendMessage request over one connection. Returns
@@ -40,8 +34,11 @@ export interface H2loadOptions {
 }
 
 export async function runH2load(options: ConnectOptions, loadOptions: H2loadOptions): Promise<Measurement> {
-  const { inFlight, until } = loadOptions;
-  const { url, body, responseBytes } = await prepare(options, loadOptions);
+  const { inFlight, until, payload, mapUrl = (url) => url } = loadOptions;
+  const { ownerUrl, message, response } = await prepareMessage(options, payload);
+  const url = `${mapUrl(ownerUrl)}/${ProducerService.typeName}/${ProducerService.method.sendMessage.name}`;
+  const body = frameMessage(toBinary(StreamMessageSchema, message));
+  const responseBytes = frameMessage(toBinary(MessageResponseSchema, response)).length;
   const folder = mkdtempSync(join(tmpdir(), "danube-bench-"));
   try {
     const file = join(folder, "request");
@@ -54,54 +51,6 @@ export async function runH2load(options: ConnectOptions, loadOptions: H2loadOpti
     return parseOutput(output, responseBytes, inFlight);
   } finally {
     rmSync(folder, { recursive: true });
-  }
-}
-
-interface PreparedRequest {
-  /** The URL of the topic owner, including the method path. */
-  url: string;
-  /** The encoded request. */
-  body: Uint8Array;
-  /** The size of a successful response. */
-  responseBytes: number;
-}
-
-/** Creates a topic and a producer, and builds a request that the server is known to accept. */
-async function prepare(
-  options: ConnectOptions,
-  { payload = defaultPayload, mapUrl = (url) => url }: H2loadOptions,
-): Promise<PreparedRequest> {
-  const topic = uniqueTopic();
-  const name = "bench";
-  const danube = connect(options);
-  await danube.createProducer({ topic, name, dispatch: "reliable" });
-  const owner = danube.status().owners.find((entry) => entry.topic === topic);
-  if (!owner) {
-    throw new Error(`no owner found for ${topic}`);
-  }
-  const { createProducer, sendMessage } = ProducerService.method;
-  const transport = createNodeConnectTransport(owner.url, {});
-  try {
-    // Brokers return the same ID for the same producer name.
-    const request = { producerName: name, topicName: topic, dispatchStrategy: DispatchStrategy.Reliable };
-    const { message: created } = await transport.unary(createProducer, undefined, 10_000, undefined, request);
-    // The same fields that the client's producers send.
-    const message = create(StreamMessageSchema, {
-      requestId: 1n,
-      msgId: { producerId: created.producerId, topicName: topic, brokerAddr: owner.brokerUrl },
-      payload,
-      publishTime: BigInt(Date.now()),
-      producerName: name,
-    });
-    const { message: response } = await transport.unary(sendMessage, undefined, 10_000, undefined, message);
-    return {
-      url: `${mapUrl(owner.url)}/${ProducerService.typeName}/${sendMessage.name}`,
-      body: frameMessage(toBinary(StreamMessageSchema, message)),
-      responseBytes: frameMessage(toBinary(MessageResponseSchema, response)).length,
-    };
-  } finally {
-    transport.close();
-    await danube.close();
   }
 }
 

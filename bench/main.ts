@@ -51,11 +51,13 @@
 //   order none, N in flight     only ready() is awaited, and messages are unordered
 //   h2load, N in flight         the baseline, if installed (Debian: nghttp2-client): a load generator in C sends the
 //                               same request, which shows the capacity of the server and the machine
+//   connect-node, N in flight   generated stubs send the same message in N loops, without lookups, retries or
+//   grpc-js, N in flight        timeouts
 //
-// Each row shows its ratio to h2load with the same number in flight (or else to awaited sends), and to the same row
-// over `node`. Higher is better for messages per second, and lower is better for the CPU time in parentheses. `fetch`
-// rows go through Envoy, which competes for the cores. `workerd` rows run inside workerd, in one request. Both are also
-// compared with the same row over `socket`.
+// Each row shows its ratio to h2load (or else to awaited sends) and the stubs with the same number in flight, and to the
+// same row over `node`. Higher is better for messages per second, and lower is better for the CPU time in parentheses.
+// `fetch` rows go through Envoy, which competes for the cores. `workerd` rows run inside workerd, in one request.
+// `interceptor` rows have one interceptor that only calls `next`. All three are also compared with `socket`.
 //
 // The Rust client (the danube-client crate; requires cargo and protoc) keeps one message in flight per producer. Its 64
 // producers share a client and a topic, and are compared with one of ours with order "none" and 64 in flight. The

@@ -6,6 +6,7 @@ import { h2loadRows } from "./h2load.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import type { Row } from "./row.ts";
 import { type Server, type ServerName, withServers } from "./servers.ts";
+import { stubRows } from "./stub-rows.ts";
 import { print, summarizeRows } from "./table.ts";
 import { workerRows } from "./worker-rows.ts";
 
@@ -81,7 +82,15 @@ async function rowsForServer(
     return [...clientRows(name, { brokers, transport }), ...otherRows];
   };
   const transportRows = await Promise.all(transports.map(rowsForTransport));
-  return [...transportRows.flat(), ...(await h2loadRows(name, { brokers }))];
+  const interceptorRows = transports.includes("socket")
+    ? clientRows(name, { brokers, transport: "socket", interceptors: [(next) => (request) => next(request)] })
+    : [];
+  return [
+    ...transportRows.flat(),
+    ...interceptorRows,
+    ...stubRows(name, brokers),
+    ...(await h2loadRows(name, { brokers })),
+  ];
 }
 
 /** Starts Envoy in front of each server, configured as in examples/edge/envoy.yaml. */

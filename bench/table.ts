@@ -52,15 +52,15 @@ function findCounterparts({ server, name }: Row, rows: readonly Row[]): Row[] {
 }
 
 /**
- * Returns the baselines of a row: h2load with the same number in flight (or else awaited sends), the same row over
- * `node`, and for `fetch` and `workerd` also the same row over `socket`.
+ * Returns the baselines of a row: h2load (or else awaited sends) and the stubs with the same number in flight, the same
+ * row over `node`, and for `fetch`, `workerd` and `interceptor` also the same row over `socket`.
  */
 function findBaselines({ server, name, inFlight, baselines }: Row, rows: readonly Row[]): Row[] {
   const others = rows.filter((other) => other.server === server && other.name !== name);
   if (baselines) {
     return others.filter((other) => baselines.includes(other.name));
   }
-  const [transport, pattern] = name.split(": ");
+  const [transport = "", pattern] = name.split(": ");
   if (!pattern) {
     return [];
   }
@@ -69,19 +69,20 @@ function findBaselines({ server, name, inFlight, baselines }: Row, rows: readonl
   const baseline = sameInFlight ?? findRow(`${transport}: each awaited`);
   const transportRows = [
     findRow(`node: ${pattern}`),
-    transport === "fetch" || transport === "workerd" ? findRow(`socket: ${pattern}`) : undefined,
+    ["fetch", "workerd", "interceptor"].includes(transport) ? findRow(`socket: ${pattern}`) : undefined,
   ];
-  return [baseline, ...transportRows].filter((row) => row !== undefined);
+  const stubs = ["connect-node", "grpc-js"].map((stub) => findRow(`${stub}, ${inFlight} in flight`));
+  return [baseline, ...stubs, ...transportRows].filter((row) => row !== undefined);
 }
 
 export function print(title: string, result: readonly Line[]): void {
-  console.log(`\n${title.padEnd(36)}${"msg/s".padStart(10)}${"CPU µs/msg".padStart(13)}   ratios: msg/s (CPU)`);
+  console.log(`\n${title.padEnd(40)}${"msg/s".padStart(10)}${"CPU µs/msg".padStart(13)}   ratios: msg/s (CPU)`);
   for (const { name, perSecond, cpuMicros, beside } of result) {
     const columns = `${formatInteger(perSecond).padStart(10)}${formatInteger(cpuMicros).padStart(13)}`;
     const comparisons = beside.map(
       (entry) => `${entry.perSecond.toFixed(2)} (${entry.cpuMicros.toFixed(2)}) of "${entry.of}"`,
     );
-    console.log(`${name.padEnd(36)}${columns}   ${comparisons.join(", ")}`.trimEnd());
+    console.log(`${name.padEnd(40)}${columns}   ${comparisons.join(", ")}`.trimEnd());
   }
 }
 

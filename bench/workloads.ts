@@ -21,7 +21,7 @@ export interface SendPattern {
 export const sendPatterns: readonly SendPattern[] = [
   { name: "default order, kept going", inFlight: 1, start: sendPipelined },
   { name: "3 partitions, kept going", inFlight: 3, start: sendPipelined, options: { partitions: 3 } },
-  { name: "each awaited", inFlight: 1, start: sendSequentially },
+  { name: "each awaited", inFlight: 1, start: ({ send }) => sendInLoops(() => send(payload), 1) },
   { name: "order none, 64 in flight", inFlight: 64, start: sendPipelined, options: { order: "none", maxInFlight: 64 } },
   {
     name: "order none, 256 in flight",
@@ -83,23 +83,24 @@ function sendPipelined({ ready, send, flush }: Producer): Load {
   };
 }
 
-function sendSequentially({ send }: Producer): Load {
+/** Runs `count` loops, each of which awaits every send. */
+export function sendInLoops(send: () => Promise<unknown>, count: number): Load {
   let acknowledged = 0;
   let stopped = false;
   const loop = async () => {
     while (!stopped) {
-      await send(payload);
+      await send();
       acknowledged++;
     }
   };
-  const ended = loop();
+  const ended = Promise.all(Array.from({ length: count }, loop));
   // stop() reports the error. Until then, prevent an unhandled rejection.
   ended.catch(() => {});
   return {
     acknowledged: () => acknowledged,
-    stop() {
+    async stop() {
       stopped = true;
-      return ended;
+      await ended;
     },
   };
 }
