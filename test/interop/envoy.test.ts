@@ -1,31 +1,24 @@
 import { type AddressInfo, createConnection, createServer } from "node:net";
 import { connect, type DanubeError, type TransportName } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { freePort, type Program, startEnvoy } from "../support/external-programs.ts";
 
 // Covers failures of Envoy and of the brokers behind it. Envoy itself responds if it cannot reach a broker.
 
 const topic = "/default/proxied";
-const closing: (() => Promise<unknown>)[] = [];
-
-afterEach(async () => {
-  for (const close of closing.splice(0).reverse()) {
-    await close();
-  }
-});
 
 async function start(options: BrokerOptions = {}, settings: readonly string[] = []) {
   const port = await freePort();
   const url = `http://127.0.0.1:${port}`;
   const broker = await startBroker({ brokers: 3, connectUrl: url, loadMs: 20, ...options });
-  closing.push(() => broker.close());
+  onTestFinished(() => broker.close());
   let envoy: Program | undefined = await startEnvoy(port, broker.urls, settings);
   const down = async () => {
     await envoy?.end();
     envoy = undefined;
   };
-  closing.push(down);
+  onTestFinished(down);
   const up = async () => {
     envoy = await startEnvoy(port, broker.urls);
   };
@@ -34,7 +27,7 @@ async function start(options: BrokerOptions = {}, settings: readonly string[] = 
 
 function client(url: string, transport: TransportName) {
   const danube = connect({ brokers: url, transport, onEvent: () => {} });
-  closing.push(() => danube.close({ timeoutMs: 0 }));
+  onTestFinished(() => danube.close({ timeoutMs: 0 }));
   return danube;
 }
 
@@ -117,7 +110,7 @@ test("neither loses nor duplicates messages when Envoy drains connections every 
   const { broker, url } = await start({}, ages);
   const counter = await countConnections(Number(new URL(url).port));
   const danube = connect({ brokers: counter.url, transport: "socket", mapBrokerUrl: () => counter.url });
-  closing.push(() => danube.close({ timeoutMs: 0 }));
+  onTestFinished(() => danube.close({ timeoutMs: 0 }));
   const { send } = await danube.createProducer({ topic, order: "none" });
   const end = performance.now() + 5_000;
   let sent = 0;
@@ -145,7 +138,7 @@ async function countConnections(port: number) {
     }
     socket.pipe(upstream).pipe(socket);
   });
-  closing.push(async () => void server.close());
+  onTestFinished(() => void server.close());
   await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return { url, connections: () => connections };

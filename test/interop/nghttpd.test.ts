@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { CallFailure } from "../../src/transport/call-failure.ts";
 import type { TlsOptions } from "../../src/transport/transport-options.ts";
-import { freePort, type Program, startProgram } from "../support/external-programs.ts";
+import { freePort, startProgram } from "../support/external-programs.ts";
 import { digestOf, openSession, type ResponseSummary } from "./session.ts";
 
 // Tests against nghttpd, the nghttp2 server, with HTTP/2 settings that brokers do not use.
@@ -14,8 +14,6 @@ const certificates = fileURLToPath(new URL("../support/certs", import.meta.url))
 const read = (name: string) => readFileSync(join(certificates, name), "utf8");
 const big = Buffer.alloc(3_000_000, "0123456789abc");
 let documents: string;
-let server: Program | undefined;
-const closing: (() => void)[] = [];
 
 beforeAll(() => {
   documents = mkdtempSync(join(tmpdir(), "danube-nghttpd-"));
@@ -25,20 +23,14 @@ beforeAll(() => {
 
 afterAll(() => rmSync(documents, { recursive: true, force: true }));
 
-afterEach(async () => {
-  for (const close of closing.splice(0)) {
-    close();
-  }
-  await server?.end();
-});
-
 async function serve(options: readonly string[], tls?: TlsOptions) {
   const port = await freePort();
   const keys = tls ? [join(certificates, "server.key"), join(certificates, "server.pem")] : [];
   const serverArgs = ["--address=127.0.0.1", `--htdocs=${documents}`, ...(tls ? [] : ["--no-tls"])];
-  server = await startProgram("nghttpd", [...serverArgs, ...options, String(port), ...keys], port);
+  const server = await startProgram("nghttpd", [...serverArgs, ...options, String(port), ...keys], port);
+  onTestFinished(server.end);
   const session = openSession(`${tls ? "https" : "http"}://127.0.0.1:${port}`, tls);
-  closing.push(session.close);
+  onTestFinished(session.close);
   return session;
 }
 

@@ -2,17 +2,11 @@ import { createServer as createHttp1Server } from "node:http";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import type { ConnectOptions, DanubeError, DanubeEvent } from "@danube-messaging/client";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { pem } from "../../support/pem.ts";
 import { connect } from "./connect.ts";
 
 // Connecting to the wrong kind of server must fail promptly with a clear error and leave no connection open.
-
-const closing: (() => unknown)[] = [];
-
-afterEach(async () => {
-  await Promise.all(closing.splice(0).map((close) => close()));
-});
 
 /** Starts a server that calls `greet` for each connection and counts its open connections. */
 async function serve(
@@ -28,7 +22,7 @@ async function serve(
     socket.on("close", () => sockets.delete(socket));
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  closing.push(() => {
+  onTestFinished(() => {
     for (const socket of sockets) {
       socket.destroy();
     }
@@ -101,10 +95,10 @@ describe("a server that is not a Danube broker", () => {
 
   test("tries the next seed broker if the first sends malformed data", async () => {
     const broker = await startBroker();
-    closing.push(() => broker.close());
+    onTestFinished(() => broker.close());
     const { url } = await serve((socket) => socket.end(noise));
     const danube = connect({ brokers: [url, ...broker.urls], onEvent: () => {} });
-    closing.unshift(() => danube.close());
+    onTestFinished(() => danube.close());
     await danube.ready();
     await (await danube.createProducer({ topic: "/default/good" })).send("x");
   });
@@ -169,7 +163,7 @@ describe("TLS", () => {
   for (const [label, options] of successes) {
     test(`publishes with ${label}`, async () => {
       const danube = connect({ onEvent: () => {}, ...options() });
-      closing.push(() => danube.close());
+      onTestFinished(() => danube.close());
       await danube.ready();
       await (await danube.createProducer({ topic: "/default/secure" })).send("x");
     });
@@ -184,7 +178,7 @@ describe("TLS", () => {
     const tokens = ["expired", "secret", "unused"];
     let tokenCalls = 0;
     const danube = connect({ brokers: url(secure), tls, token: () => tokens[tokenCalls++] as string });
-    closing.push(() => danube.close());
+    onTestFinished(() => danube.close());
     const producers = Array.from({ length: 5 }, (_, i) =>
       danube.createProducer({ topic: "/default/tokens", name: `p${i}` }),
     );

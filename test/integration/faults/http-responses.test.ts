@@ -2,17 +2,12 @@ import { createServer } from "node:http";
 import { type AddressInfo, createServer as createTcpServer } from "node:net";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { type ConnectOptions, connect, type DanubeError } from "@danube-messaging/client";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { type FakeResponse, type RawServer, served, startRawServer } from "./raw-servers.ts";
 
 // Proxies and load balancers respond with HTTP statuses instead of gRPC statuses.
 
 const topic = "/default/behind";
-const closing: (() => unknown)[] = [];
-
-afterEach(async () => {
-  await Promise.all(closing.splice(0).map((close) => close()));
-});
 
 const http = (status: number, header = {}): FakeResponse => ({
   by(stream) {
@@ -23,7 +18,7 @@ const http = (status: number, header = {}): FakeResponse => ({
 
 async function rejectionOf(options: ConnectOptions): Promise<DanubeError> {
   const danube = connect({ onEvent: () => {}, ...options });
-  closing.unshift(() => danube.close({ timeoutMs: 0 }));
+  onTestFinished(() => danube.close({ timeoutMs: 0 }));
   return danube.createProducer({ topic }).then(
     () => ({ code: "none", message: "expected a rejection" }) as never,
     (reason: DanubeError) => reason,
@@ -32,7 +27,7 @@ async function rejectionOf(options: ConnectOptions): Promise<DanubeError> {
 
 async function serve(respond: Parameters<typeof startRawServer>[0]): Promise<RawServer & { url: string }> {
   const server = await startRawServer(respond);
-  closing.push(server.close);
+  onTestFinished(server.close);
   return { ...server, url: `http://127.0.0.1:${server.port}` };
 }
 
@@ -74,7 +69,7 @@ for (const [label, options] of Object.entries(variants)) {
       const { url } = await serve((call) => (call.header.authorization === "Bearer new" ? served(call) : http(401)));
       const tokens = ["old", "new", "unused"];
       const danube = connect({ ...options, brokers: url, onEvent: () => {}, token: () => tokens.shift() as string });
-      closing.unshift(() => danube.close());
+      onTestFinished(() => danube.close());
       await (await danube.createProducer({ topic })).send("x");
       expect(tokens).toEqual(["unused"]);
     });
@@ -82,7 +77,7 @@ for (const [label, options] of Object.entries(variants)) {
     test("rejects a send with PERMISSION_DENIED after HTTP 403, without retrying", async () => {
       const { url, calls } = await serve((call) => (call.rpc === "SendMessage" ? http(403) : served(call)));
       const danube = connect({ ...options, brokers: url, onEvent: () => {} });
-      closing.unshift(() => danube.close());
+      onTestFinished(() => danube.close());
       const { send } = await danube.createProducer({ topic });
       await expect(send("x")).rejects.toMatchObject({ code: "PERMISSION_DENIED", outcome: "rejected" });
       expect(calls.filter(({ rpc }) => rpc === "SendMessage").length).toBe(1);
@@ -98,7 +93,7 @@ for (const [label, options] of Object.entries(variants)) {
     test("tries the next seed broker if the first responds with HTTP 401", async () => {
       const [web, broker] = [await serve(() => http(401)), await serve(served)];
       const danube = connect({ ...options, brokers: [web.url, broker.url], onEvent: () => {} });
-      closing.unshift(() => danube.close());
+      onTestFinished(() => danube.close());
       await (await danube.createProducer({ topic })).send("x");
     });
   });
@@ -117,7 +112,7 @@ describe("an HTTP/1 server without HTTP/2 support", () => {
       socket.once("data", () => socket.end(`HTTP/1.1 ${status}\r\nContent-Length: ${text.length}\r\n\r\n${text}`));
     });
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-    closing.push(() => server.close());
+    onTestFinished(() => void server.close());
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const error = await rejectionOf({ transport: "socket", ...timeFor(code), brokers: url });
     expect(error).toMatchObject({ code });
@@ -135,7 +130,7 @@ describe("fetch transport", () => {
       response.writeHead(status, { "content-type": "text/plain", "content-length": 2 }).end("no");
     });
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-    closing.push(() => {
+    onTestFinished(() => {
       server.closeAllConnections();
       server.close();
     });

@@ -2,7 +2,7 @@ import { createServer, type Http2Server, type ServerHttp2Session, type ServerHtt
 import type { AddressInfo, Socket } from "node:net";
 import { create, toBinary } from "@bufbuild/protobuf";
 import type { DanubeEvent } from "@danube-messaging/client";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import {
   TopicLookupResponse_LookupType as LookupType,
   MessageResponseSchema,
@@ -12,12 +12,6 @@ import {
 import { connect } from "./connect.ts";
 
 // A fake broker that writes responses frame by frame, so that it can truncate them in ways that no gRPC server would.
-
-const closing: (() => Promise<unknown> | unknown)[] = [];
-
-afterEach(async () => {
-  await Promise.all(closing.splice(0).map((close) => close()));
-});
 
 const headers = { ":status": 200, "content-type": "application/grpc+proto" };
 
@@ -81,7 +75,7 @@ async function serve(
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  closing.push(() => {
+  onTestFinished(() => {
     server.close();
     sockets.forEach((socket) => void socket.destroy());
   });
@@ -128,7 +122,7 @@ describe("retries a send when", () => {
       const { url, sends } = await serve(respond);
       // The attempt timeout exceeds the test timeout, so it cannot be the cause of the retry.
       const danube = connect({ brokers: url, attemptTimeoutMs: 600_000, onEvent: () => {} });
-      closing.unshift(() => danube.close({ timeoutMs: 0 }));
+      onTestFinished(() => danube.close({ timeoutMs: 0 }));
       const { send } = await danube.createProducer({ topic: "/default/odd" });
       await send("1");
       await send("2");
@@ -145,7 +139,7 @@ describe("a send survives a restarting proxy that resets streams for 3 s", () =>
         isRestarting ? stream.close(code) : respondOk(stream, acknowledgement);
       const { url, sends } = await serve(respond, undefined, () => true);
       const danube = connect({ brokers: url, onEvent: () => {} });
-      closing.unshift(() => danube.close({ timeoutMs: 0 }));
+      onTestFinished(() => danube.close({ timeoutMs: 0 }));
       const { send } = await danube.createProducer({ topic: "/default/odd" });
       setTimeout(() => (isRestarting = false), 3_000);
       await send("1");
@@ -178,7 +172,7 @@ describe("a broker that recycles its connections every 300 ms", () => {
       );
       const events: DanubeEvent[] = [];
       const danube = connect({ brokers: url, onEvent: (event) => events.push(event) });
-      closing.unshift(() => danube.close({ timeoutMs: 0 }));
+      onTestFinished(() => danube.close({ timeoutMs: 0 }));
       const { send } = await danube.createProducer({ topic: "/default/aging", order: "none" });
       let sent = 0;
       const caller = async () => {

@@ -1,6 +1,6 @@
 import type { ConnectOptions, DanubeError } from "@danube-messaging/client";
 import { startBroker } from "@danube-messaging/client/testing";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { TopicPartitionsResponseSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { pem } from "../../support/pem.ts";
 import { connect } from "./connect.ts";
@@ -20,11 +20,6 @@ const ca = pem("ca.pem");
 const server = { cert: pem("server.pem"), key: pem("server.key") };
 const token = "eyJhbGciOiJIUzI1NiJ9.c2VjcmV0LXRva2Vu.S3cr3tSignature";
 const topic = "/default/secure";
-const closing: (() => unknown)[] = [];
-
-afterEach(async () => {
-  await Promise.all(closing.splice(0).map((close) => close()));
-});
 
 async function serve(
   respond: (call: ReceivedCall) => FakeResponse | undefined,
@@ -32,14 +27,14 @@ async function serve(
 ): Promise<RawServer> {
   // Listen on 0.0.0.0, which reaches this machine but is not a loopback address.
   const rawServer = await startRawServer(respond, tls, "0.0.0.0");
-  closing.push(rawServer.close);
+  onTestFinished(rawServer.close);
   return rawServer;
 }
 
 /** Calls createProducer on a new client and returns the expected error. */
 async function rejectionOf(options: ConnectOptions): Promise<DanubeError> {
   const danube = connect({ attemptTimeoutMs: 1_000, createTimeoutMs: 20_000, onEvent: () => {}, ...options });
-  closing.unshift(() => danube.close());
+  onTestFinished(() => danube.close());
   return danube.createProducer({ topic }).then(
     () => ({ code: "none", message: "expected a rejection" }) as never,
     (reason: DanubeError) => reason,
@@ -200,7 +195,7 @@ describe("error messages from a broker", () => {
       call.rpc === "CreateProducer" && odd ? { status: 7, statusMessage: "x".repeat(200_000) } : served(call),
     );
     const danube = connect({ brokers: `http://127.0.0.1:${seed.port}`, onEvent: () => {}, attemptTimeoutMs: 1_000 });
-    closing.unshift(() => danube.close());
+    onTestFinished(() => danube.close());
     await expect(danube.createProducer({ topic, createTimeoutMs: 1_500 })).rejects.toMatchObject({
       code: expect.stringMatching(/TIMEOUT|UNAVAILABLE|PROTOCOL/) as string,
     });
@@ -212,7 +207,7 @@ describe("error messages from a broker", () => {
   test.each([70_000, 200_000])("does not retry a send whose error has %i characters", async (length) => {
     const broker = await startBroker();
     const danube = connect({ brokers: broker.urls, transport: "socket", onEvent: () => {} });
-    closing.push(() => danube.close().then(() => broker.close()));
+    onTestFinished(() => danube.close().then(() => broker.close()));
     const { send } = await danube.createProducer({ topic, order: "none" });
     broker.fault({ rpc: "SendMessage", code: 7, message: "a".repeat(length) });
     expect(await Promise.allSettled([send("invalid"), send("valid")])).toMatchObject([
@@ -238,7 +233,7 @@ describe("tokens", () => {
         return tokens[tokenCalls++] as string;
       },
     });
-    closing.unshift(() => danube.close());
+    onTestFinished(() => danube.close());
     const { send } = await danube.createProducer({ topic, order: "none" });
     expect(tokenCalls).toBe(1);
     const sending = Array.from({ length: 1_000 }, async (_, i) => {
@@ -271,9 +266,9 @@ describe("tokens", () => {
 
 test("preserves control characters in names, keys and attributes", async () => {
   const broker = await startBroker();
-  closing.push(() => broker.close());
+  onTestFinished(() => broker.close());
   const danube = connect({ brokers: broker.urls, onEvent: () => {} });
-  closing.unshift(() => danube.close());
+  onTestFinished(() => danube.close());
   const hostileText = 'a\r\nx-admin: 1\0\u001b[31m"\\é😀';
   const attributes = JSON.parse(`{"__proto__":"p","constructor":"c","":"empty"}`) as Record<string, string>;
   attributes[hostileText] = hostileText;

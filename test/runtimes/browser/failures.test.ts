@@ -2,7 +2,7 @@ import { createServer, type OutgoingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import type { BrowserContext, Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { bundle } from "../../support/bundle.ts";
 import { freePort, type GrpcWebOptions, startEnvoy, startGrpcWebEnvoy } from "../../support/external-programs.ts";
 import { type Browser, browserName, openPage, startBrowser } from "./browsers.ts";
@@ -15,7 +15,6 @@ const topic = "/default/page";
 /** Long enough for a browser on a busy machine to fail a first request, and for NO_BROKER_ANSWERS, which takes 1.5 s. */
 const failureMs = 3_000;
 const finalCleanups: (() => Promise<unknown>)[] = [];
-const closing: (() => Promise<unknown>)[] = [];
 let browser: Browser;
 let context: BrowserContext;
 let site: Site;
@@ -36,25 +35,24 @@ beforeAll(async () => {
   finalCleanups.push(site.close, secureSite.close, browser.close);
 });
 afterAll(() => closeAll(finalCleanups));
-afterEach(() => closeAll(closing));
 
 /** Starts a three-broker cluster behind Envoy. `advertisedUrlOf` returns the proxy URL that the brokers advertise. */
 async function cluster(options: GrpcWebOptions = {}, advertisedUrlOf = (port: number) => `http://127.0.0.1:${port}`) {
   const port = await freePort();
   const url = advertisedUrlOf(port);
   const broker = await startBroker({ brokers: 3, connectUrl: url });
-  closing.push(() => broker.close());
+  onTestFinished(() => broker.close());
   const envoy = await startGrpcWebEnvoy(port, broker.urls, {
     origins: [site.origin, secureSite.origin],
     ...options,
   });
-  closing.push(envoy.end);
+  onTestFinished(envoy.end);
   return { broker, url };
 }
 
 async function open(origin = site.origin, browserContext = context): Promise<Page> {
   const { page, uncaught } = await openPage(browserContext, origin);
-  closing.push(async () => {
+  onTestFinished(async () => {
     await page.close();
     expect(uncaught).toEqual([]);
   });
@@ -87,9 +85,9 @@ describe("failures for which the browser reports no reason", () => {
   test("suggests a gRPC-Web proxy if the server does not support gRPC-Web", async () => {
     const port = await freePort();
     const broker = await startBroker({ brokers: 3, connectUrl: `http://127.0.0.1:${port}` });
-    closing.push(() => broker.close());
+    onTestFinished(() => broker.close());
     const envoy = await startEnvoy(port, broker.urls);
-    closing.push(envoy.end);
+    onTestFinished(envoy.end);
     for (const url of [`http://127.0.0.1:${port}`, broker.urls[0] as string, secureSite.origin]) {
       const { code, words } = await publishIn(await open(), { url, timeoutMs: failureMs });
       expect(code).toBe("TIMEOUT");
@@ -111,7 +109,7 @@ describe("failures for which the browser reports no reason", () => {
   test("mentions an untrusted certificate as a possible cause of a failed call", async () => {
     const { url } = await cluster({ tls: true }, (port) => `https://127.0.0.1:${port}`);
     const untrusting = await browser.open({ trusts: false });
-    closing.push(() => untrusting.close());
+    onTestFinished(() => untrusting.close());
     const { code, words } = await publishIn(await open(site.origin, untrusting), { url, timeoutMs: failureMs });
     expect(code).toBe("TIMEOUT");
     expect(words).toContain("or its certificate is not trusted");
@@ -137,7 +135,7 @@ describe("invalid gRPC-Web responses", () => {
       }
     });
     await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
-    closing.push(async () => {
+    onTestFinished(async () => {
       server.closeAllConnections();
       server.close();
     });
@@ -197,7 +195,7 @@ describe("a page with messages in flight", () => {
     const page = await open();
     await publishIn(page, { url, texts: ["before"], timeoutMs: 20_000 });
     await context.setOffline(true);
-    closing.push(() => context.setOffline(false));
+    onTestFinished(() => context.setOffline(false));
     const result = await publishIn(page, { url, texts: ["given up"], timeoutMs: failureMs });
     expect(result).toMatchObject({ code: "TIMEOUT", words: expect.stringContaining("this device is offline") });
     const waiting = publishIn(page, { url, texts: ["kept"], timeoutMs: 60_000 });

@@ -1,37 +1,31 @@
 import { spawn } from "node:child_process";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import type { Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { originOf, servePage } from "../../../examples/browser/serve.ts";
 import { freePort, type Program, startGrpcWebEnvoy } from "../../support/external-programs.ts";
 import { type Browser, openPage, startBrowser } from "./browsers.ts";
 
 // End-to-end tests of examples/browser.
 
-const closing: (() => Promise<unknown>)[] = [];
 let browser: Browser;
 
 beforeAll(async () => {
   browser = await startBrowser();
 });
 afterAll(() => browser.close());
-afterEach(async () => {
-  for (const close of closing.splice(0).reverse()) {
-    await close();
-  }
-});
 
 /** Opens the page against a three-broker cluster behind a proxy that can be stopped and restarted. */
 async function start(): Promise<{ broker: EmbeddedBroker; page: Page; proxy: Program; again: () => Promise<Program> }> {
   const port = await freePort();
   const url = `http://127.0.0.1:${port}`;
   const broker = await startBroker({ brokers: 3, connectUrl: url });
-  closing.push(() => broker.close());
+  onTestFinished(() => broker.close());
   const server = await servePage(url, 0);
-  closing.push(async () => void server.close());
+  onTestFinished(() => void server.close());
   const startProxy = async () => {
     const proxy = await startGrpcWebEnvoy(port, broker.urls, { origins: [originOf(server)] });
-    closing.push(proxy.end);
+    onTestFinished(proxy.end);
     return proxy;
   };
   const proxy = await startProxy();
@@ -40,9 +34,9 @@ async function start(): Promise<{ broker: EmbeddedBroker; page: Page; proxy: Pro
 
 async function open(origin: string): Promise<Page> {
   const context = await browser.open();
-  closing.push(() => context.close());
+  onTestFinished(() => context.close());
   const { page, uncaught } = await openPage(context, origin);
-  closing.push(async () => expect(uncaught).toEqual([]));
+  onTestFinished(async () => expect(uncaught).toEqual([]));
   return page;
 }
 
@@ -103,7 +97,7 @@ test("resumes publishing after a proxy outage", async () => {
 
 test('the example started by "npm run page" works without Envoy', async () => {
   const child = spawn("node", ["examples/browser/serve.ts"], { env: { ...process.env, PORT: "0" }, stdio: "pipe" });
-  closing.push(async () => void child.kill("SIGTERM"));
+  onTestFinished(() => void child.kill("SIGTERM"));
   const line = await new Promise<string>((resolve, reject) => {
     let text = "";
     const collect = (chunk: Buffer) => {

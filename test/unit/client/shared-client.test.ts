@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { fullBuild } from "../../../src/client/builds/full.ts";
 import type { ConnectOptions } from "../../../src/client/options.ts";
 import { connectShared } from "../../../src/client/workers/shared-client.ts";
@@ -12,20 +12,15 @@ import { nodeTransports } from "../../../src/transport/tables/node.ts";
 // objects.
 
 const topic = "/default/kept";
-const closing: (() => unknown)[] = [];
 let serving = "a";
 
 beforeEach(() => {
   serving = "a";
 });
 
-afterEach(async () => {
-  await Promise.all(closing.splice(0).map((close) => close()));
-});
-
 async function start(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
   const broker = await startBroker({ loadMs: 20, ...options });
-  closing.push(broker.close);
+  onTestFinished(broker.close);
   return broker;
 }
 
@@ -39,7 +34,7 @@ function keep(broker: EmbeddedBroker, options: Partial<ConnectOptions> = {}) {
       return () => ownerRequest === serving;
     },
   );
-  closing.unshift(async () => {
+  onTestFinished(async () => {
     for (const request of ["a", "b", "c"]) {
       serving = request;
       await danube.close({ timeoutMs: 0 });

@@ -6,7 +6,7 @@ import http2, {
   type ServerStreamResponseOptions,
 } from "node:http2";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { createDecoder } from "../../../../src/transport/http2/hpack/decoder.ts";
 import { createEncoder, prepareFields } from "../../../../src/transport/http2/hpack/encoder.ts";
 import { type Random, seeded } from "../../../support/random.ts";
@@ -17,12 +17,6 @@ import { indexedNames, randomValue } from "./lists.ts";
 // do not start with an expected table size update.
 
 const rounds = 300;
-const open: { close(): void }[] = [];
-afterEach(() => {
-  for (const resource of open.splice(0).reverse()) {
-    resource.close();
-  }
-});
 
 /** Names are unique, because node:http2 joins or drops repeated headers. */
 function randomHeaders(random: Random): Record<string, string> {
@@ -64,7 +58,8 @@ describe("with an nghttp2 server", () => {
       }
     });
     const socket = connect(await listening(server));
-    open.push({ close: () => server.close() }, { close: () => socket.destroy() });
+    onTestFinished(() => void server.close());
+    onTestFinished(() => void socket.destroy());
 
     const peer = createHttp2Peer(socket);
     const encoder = createEncoder({ indexed: indexedNames });
@@ -105,7 +100,8 @@ describe("with an nghttp2 client", () => {
       settings: { headerTableSize: theirSizes[0] as number },
     });
     const [socket] = (await once(server, "connection")) as [Socket];
-    open.push({ close: () => server.close() }, { close: () => client.destroy() });
+    onTestFinished(() => void server.close());
+    onTestFinished(() => void client.destroy());
 
     const peer = createHttp2Peer(socket, { skip: preface.length });
     const encoder = createEncoder({ indexed: indexedNames });
@@ -148,7 +144,8 @@ describe("with an nghttp2 client", () => {
     const port = await listening(server);
     const client = http2.connect(`http://127.0.0.1:${port}`);
     const [socket] = (await once(server, "connection")) as [Socket];
-    open.push({ close: () => server.close() }, { close: () => client.destroy() });
+    onTestFinished(() => void server.close());
+    onTestFinished(() => void client.destroy());
     const peer = createHttp2Peer(socket, { skip: preface.length });
     peer.tableSize(0);
     const decoder = createDecoder({ maxTableSize: 4_096, maxListSize: 100_000 });
