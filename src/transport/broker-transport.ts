@@ -62,13 +62,8 @@ export interface UnaryCallHandle extends Cancelable {
   isDelayed?(): boolean;
 }
 
-/** An encoded server-streaming request. */
+/** An encoded server-streaming request. A stream has no deadline. */
 export interface StreamRequest extends Omit<UnaryRequest, "timeoutMs" | "limitMs" | "producer" | "partition"> {
-  /**
-   * Timeout in milliseconds, after which the stream fails with a {@link CallFailure} of kind `"deadline"`. `undefined`
-   * disables the timeout.
-   */
-  timeoutMs: number | undefined;
   /** Called whenever the request has passed the interceptors. Only the transports that browsers use call it. */
   onSent?: (() => void) | undefined;
 }

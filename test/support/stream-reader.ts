@@ -16,7 +16,6 @@ export interface StreamReader {
 export interface ReadOptions {
   consumerId?: bigint;
   header?: Headers;
-  timeoutMs?: number;
   /** Default: marks each message as consumed immediately. */
   onMessage?(message: Uint8Array, stream: MessageStream): void;
 }
@@ -26,7 +25,6 @@ export function read(transport: StreamingTransport, options: ReadOptions = {}): 
   const {
     consumerId = 1n,
     header = new Headers(),
-    timeoutMs,
     onMessage = ({ length }, stream) => stream.release(length),
   } = options;
   const events: StreamReader["events"] = [];
@@ -37,7 +35,7 @@ export function read(transport: StreamingTransport, options: ReadOptions = {}): 
   const reader = { events, failure: undefined as CallFailure | undefined, ended };
   const request = frameMessage(receiveMessages.input.encode({ consumerId }));
   const stream = transport.stream(
-    { rpc: receiveMessages, request, header, timeoutMs },
+    { rpc: receiveMessages, request, header },
     {
       onOpen: () => void events.push("open"),
       onMessage(message) {

@@ -92,18 +92,17 @@ export function fromConnectTransport(
       );
       return { cancel };
     },
-    stream({ rpc, request, header, timeoutMs, onSent }, listener) {
-      return createAsyncStream(url, timeoutMs, listener, async ({ signal, onOpen, onMessage }) => {
+    stream({ rpc, request, header, onSent }, listener) {
+      return createAsyncStream(listener, async ({ signal, onOpen, onMessage }) => {
         const method = methodOf<DescMethodServerStreaming>(rpc);
         const messages = [decodeRequest(method.input, request)];
-        const backstopMs = timeoutMs === undefined ? undefined : withTimeoutMargin(timeoutMs);
         // An interceptor that repeats the call, for example with a new token, reads the request again.
         const input = { [Symbol.asyncIterator]: () => createAsyncIterable(messages)[Symbol.asyncIterator]() };
         const context = onSent && createContextValues().set(onSentKey, onSent);
         if (!reportsSent) {
           onSent?.();
         }
-        const response = await transport.stream(method, signal, backstopMs, [...header], input, context);
+        const response = await transport.stream(method, signal, undefined, [...header], input, context);
         onOpen();
         for await (const message of response.message) {
           timers.onMessage();

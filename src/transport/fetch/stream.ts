@@ -20,7 +20,7 @@ export const streamingFetchTransport: CreateStreamingTransport = (url, options) 
   return {
     ...unary,
     stream(request, listener) {
-      const stream = createAsyncStream(url, request.timeoutMs, listener, (sink) =>
+      const stream = createAsyncStream(listener, (sink) =>
         read(client, url, request, sink).finally(() => openStreams.delete(stream)),
       );
       openStreams.add(stream);
@@ -40,14 +40,14 @@ export const streamingFetchTransport: CreateStreamingTransport = (url, options) 
 async function read(
   client: GrpcWebClient,
   url: string,
-  { rpc, request, header, timeoutMs, onSent }: StreamRequest,
+  { rpc, request, header, onSent }: StreamRequest,
   { signal, onOpen, onMessage }: StreamSink,
 ): Promise<void> {
   try {
     // Copy the body, because workerd does not copy it, and a proxy may respond before the whole body has been sent.
     const body = request.slice();
     onSent?.();
-    const response = await client.post({ path: rpc.path, header: webRequestHeader(header, timeoutMs), body, signal });
+    const response = await client.post({ path: rpc.path, header: webRequestHeader(header, undefined), body, signal });
     let isOpen = !response.header.has("grpc-status");
     if (isOpen) {
       onOpen();

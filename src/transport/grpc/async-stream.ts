@@ -1,6 +1,5 @@
-import { expireAfter } from "../../lib/timeout.ts";
 import type { MessageStream, StreamListener } from "../broker-transport.ts";
-import { CallFailure } from "../call-failure.ts";
+import type { CallFailure } from "../call-failure.ts";
 
 /** Read-ahead limit in bytes. Matches the stream window of our HTTP/2 implementation. */
 const maxReadAheadBytes = 1 << 20;
@@ -25,8 +24,6 @@ export interface AsyncMessageStream extends MessageStream {
  * reject with a {@link CallFailure}.
  */
 export function createAsyncStream(
-  url: string,
-  timeoutMs: number | undefined,
   listener: StreamListener,
   read: (sink: StreamSink) => Promise<void>,
 ): AsyncMessageStream {
@@ -35,16 +32,10 @@ export function createAsyncStream(
   let unreadBytes = 0;
   let resume: (() => void) | undefined;
 
-  const cancelTimeout =
-    timeoutMs === undefined
-      ? () => {}
-      : expireAfter(() => fail(new CallFailure("deadline", `the stream from ${url} timed out`)), timeoutMs);
-
   /** Marks the stream as finished and returns whether it was still open. */
   function finish(): boolean {
     const wasOpen = !isFinished;
     isFinished = true;
-    cancelTimeout();
     return wasOpen;
   }
 

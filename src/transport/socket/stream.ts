@@ -1,4 +1,3 @@
-import { expireAfter } from "../../lib/timeout.ts";
 import {
   type CreateStreamingTransport,
   type MessageStream,
@@ -37,11 +36,8 @@ export function createSocketStreams(
   const shared: SharedStreamState = { session, url, maxBytes };
   const buildHead = createHeadBuilder(url);
 
-  return ({ rpc, request, header, timeoutMs }, listener) => {
-    const stream = new SocketStream(shared, buildHead(rpc.path, header, timeoutMs), request, listener);
-    stream.start(timeoutMs);
-    return stream;
-  };
+  return ({ rpc, request, header }, listener) =>
+    new SocketStream(shared, buildHead(rpc.path, header, undefined), request, listener).begin();
 }
 
 /** State shared by the streams of a connection. */
@@ -58,7 +54,6 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
   #header: HeaderFields | undefined;
   // Created lazily, because most streams stay idle for a long time.
   #splitter: MessageSplitter | undefined;
-  #cancelTimeout: (() => void) | undefined;
   #isIdle = false;
   #isEnded = false;
   // Total number of bytes received, delivered as complete messages, consumed by the reader, and released as
@@ -72,17 +67,6 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
     super(shared.session, head, body);
     this.#shared = shared;
     this.#listener = listener;
-  }
-
-  start(timeoutMs: number | undefined): void {
-    if (timeoutMs !== undefined) {
-      const { url } = this.#shared;
-      this.#cancelTimeout = expireAfter(
-        () => this.#abort(new CallFailure("deadline", `the stream from ${url} timed out`)),
-        timeoutMs,
-      );
-    }
-    this.begin();
   }
 
   release(bytes: number): void {
@@ -166,7 +150,6 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
   #finish(): boolean {
     const wasOpen = !this.#isEnded;
     this.#isEnded = true;
-    this.#cancelTimeout?.();
     if (this.#isIdle) {
       this.#isIdle = false;
       (this.peer as Peer).idleStreams--;

@@ -13,6 +13,7 @@ import {
   UnaryResponseSchema,
 } from "../../../.conformance/gen/connectrpc/conformance/v1/service_pb.ts";
 import { now } from "../../../src/lib/time.ts";
+import { expireAfter } from "../../../src/lib/timeout.ts";
 import {
   type Cancelable,
   maxReceiveBytes,
@@ -24,6 +25,7 @@ import { toConnectError } from "../../../src/transport/connect/connect-errors.ts
 import { dialNode } from "../../../src/transport/dial/node.ts";
 import { toHeaders } from "../../../src/transport/grpc/header-fields.ts";
 import { frameMessage } from "../../../src/transport/grpc/messages.ts";
+import type { HeaderFields } from "../../../src/transport/http2/fields.ts";
 import { prepareFields } from "../../../src/transport/http2/hpack/encoder.ts";
 import type { SocketSession } from "../../../src/transport/socket/session.ts";
 import { createSocketStreams } from "../../../src/transport/socket/stream.ts";
@@ -55,12 +57,12 @@ function startCall(
   request: ClientCompatRequest,
   url: string,
   shared: SocketSession,
-  resolve: (result: ClientResponseResult) => void,
+  onResult: (result: ClientResponseResult) => void,
 ): void {
   const result = create(ClientResponseResultSchema);
   const seen: ResponseMetadata = { header: undefined, trailer: undefined };
   const endsAt = now() + (request.timeoutMs ?? Number.POSITIVE_INFINITY);
-  const session = observeSession(shared, seen, request.timeoutMs !== undefined);
+  const session = observeSession(shared, seen, (fields) => withRunnerTimeout(fields, request));
   const cancel = request.cancel?.cancelTiming;
   const rpc = rpcMethod(
     ConformanceService.typeName,
@@ -70,11 +72,17 @@ function startCall(
   );
   const [message] = request.requestMessages.map(({ value }) => value);
   const call = { rpc, request: frameMessage(message ?? new Uint8Array()), header: requestHeader(request) };
+  let cancelDeadline: (() => void) | undefined;
+
+  function finish(): void {
+    cancelDeadline?.();
+    onResult(result);
+  }
 
   function succeed(): void {
     result.responseHeaders = toHeaderList(seen.header ?? new Headers());
     result.responseTrailers = toHeaderList(seen.trailer ?? new Headers());
-    resolve(result);
+    finish();
   }
 
   function recordResponse(response: Uint8Array): void {
@@ -95,14 +103,14 @@ function startCall(
     });
     result.responseHeaders = toHeaderList(seen.header ?? new Headers());
     result.responseTrailers = toHeaderList(failure.metadata ?? trailer);
-    resolve(result);
+    finish();
   }
 
   /** A canceled call does not notify its listener, but the runner expects a CANCELED status. */
   function cancelCall(running: Cancelable): void {
     running.cancel();
     result.error = create(ErrorSchema, { code: Code.Canceled });
-    resolve(result);
+    finish();
   }
 
   function begin(): Cancelable {
@@ -119,25 +127,29 @@ function startCall(
         },
       );
     }
+    if (request.timeoutMs !== undefined) {
+      // The client's streams have no deadline, so enforce the runner's here.
+      cancelDeadline = expireAfter(() => {
+        stream.cancel();
+        fail(new CallFailure("deadline", `the stream from ${url} timed out`));
+      }, request.timeoutMs);
+    }
     const stream = createSocketStreams(
       session,
       url,
       maxReceiveBytes,
-    )(
-      { ...call, timeoutMs: request.timeoutMs },
-      {
-        onOpen() {},
-        onMessage(message) {
-          recordResponse(message);
-          stream.release(message.length);
-          if (cancel?.case === "afterNumResponses" && result.payloads.length === cancel.value) {
-            cancelCall(stream);
-          }
-        },
-        onEnd: succeed,
-        onFailure: fail,
+    )(call, {
+      onOpen() {},
+      onMessage(message) {
+        recordResponse(message);
+        stream.release(message.length);
+        if (cancel?.case === "afterNumResponses" && result.payloads.length === cancel.value) {
+          cancelCall(stream);
+        }
       },
-    );
+      onEnd: succeed,
+      onFailure: fail,
+    });
     return stream;
   }
 
@@ -170,11 +182,12 @@ interface ResponseMetadata {
   trailer: Headers | undefined;
 }
 
-/**
- * Wraps a session to record headers and trailers in `seen`. `timed`: whether the call has a timeout. The client's unary
- * calls always have one, but the runner's may not.
- */
-function observeSession(session: SocketSession, seen: ResponseMetadata, timed: boolean): SocketSession {
+/** Wraps a session to send the request fields that `rewrite` returns, and to record headers and trailers in `seen`. */
+function observeSession(
+  session: SocketSession,
+  seen: ResponseMetadata,
+  rewrite: (fields: HeaderFields) => HeaderFields,
+): SocketSession {
   return {
     ...session,
     acquire() {
@@ -183,24 +196,23 @@ function observeSession(session: SocketSession, seen: ResponseMetadata, timed: b
         return peer;
       }
       const request: typeof peer.connection.request = (head, body, hasMore, call) =>
-        peer.connection.request(
-          timed ? head : { ...head, prepared: prepareFields(untimed(head.prepared.fields)) },
-          body,
-          hasMore,
-          {
-            onHeaders(fields, end) {
-              seen[seen.header || end ? "trailer" : "header"] = toHeaders(fields);
-              call.onHeaders(fields, end);
-            },
-            onData: (bytes, end) => call.onData(bytes, end),
-            onFailure: (failure) => call.onFailure(failure),
+        peer.connection.request({ ...head, prepared: prepareFields(rewrite(head.prepared.fields)) }, body, hasMore, {
+          onHeaders(fields, end) {
+            seen[seen.header || end ? "trailer" : "header"] = toHeaders(fields);
+            call.onHeaders(fields, end);
           },
-        );
+          onData: (bytes, end) => call.onData(bytes, end),
+          onFailure: (failure) => call.onFailure(failure),
+        });
       return { ...peer, connection: { ...peer.connection, request } };
     },
   };
 }
 
-function untimed(fields: readonly string[]): string[] {
-  return fields.filter((_, i) => fields[i - (i % 2)] !== "grpc-timeout");
+/** The client sends `grpc-timeout` with every unary call and with no stream, but the runner decides for each case. */
+function withRunnerTimeout(fields: HeaderFields, { method, timeoutMs }: ClientCompatRequest): HeaderFields {
+  if (timeoutMs === undefined) {
+    return fields.filter((_, i) => fields[i - (i % 2)] !== "grpc-timeout");
+  }
+  return method === "ServerStream" ? [...fields, "grpc-timeout", `${timeoutMs}m`] : fields;
 }

@@ -92,7 +92,7 @@ test("opens a stream with the request headers and delivers its messages", async 
     ["authorization", "Bearer a-secret-token"],
     ["x-danube-broker-url", "http://a:6650"],
   ]);
-  expect([request.timeoutMs, request.rpc]).toEqual([undefined, receiveMessages]);
+  expect(request.rpc).toEqual(receiveMessages);
   expect(receiveMessages.input.decode(request.request.subarray(5))).toMatchObject({ consumerId: 7n });
   broker.onOpen();
   broker.onMessage(message);

@@ -18,15 +18,16 @@ function setUp(failure?: Error) {
           queueMicrotask(() => onResponse(new Uint8Array(5)));
           return { cancel: () => void events.push(`canceled ${timeoutMs}`) };
         },
-        stream({ timeoutMs }, { onMessage, onEnd }) {
-          events.push(`stream ${timeoutMs}`);
+        stream({ request }, { onMessage, onEnd }) {
+          const [id] = request;
+          events.push(`stream ${id}`);
           queueMicrotask(() => {
             onMessage(new Uint8Array(7));
             onEnd();
           });
           return {
             release: (bytes) => void events.push(`taken ${bytes}`),
-            cancel: () => void events.push(`canceled ${timeoutMs}`),
+            cancel: () => void events.push(`canceled ${id}`),
           };
         },
         close: () => void events.push("closed"),
@@ -123,20 +124,17 @@ test("calls listener methods with the listener as `this`", async () => {
 
 test("loads the transport when a stream opens", async () => {
   const { events, transport } = setUp();
-  const request = { rpc: anyRpc, request: new Uint8Array(5), header: new Headers() };
+  const requestOf = (id: number) => ({ rpc: anyRpc, request: Uint8Array.of(id), header: new Headers() });
   await new Promise<void>((resolve) => {
-    const stream = transport.stream(
-      { ...request, timeoutMs: 1 },
-      {
-        onOpen() {},
-        onMessage: ({ length }) => stream.release(length),
-        onEnd: resolve,
-        onFailure: (failure) => void events.push(String(failure)),
-      },
-    );
+    const stream = transport.stream(requestOf(1), {
+      onOpen() {},
+      onMessage: ({ length }) => stream.release(length),
+      onEnd: resolve,
+      onFailure: (failure) => void events.push(String(failure)),
+    });
   });
   const noopListener = { onOpen() {}, onMessage() {}, onEnd() {}, onFailure() {} };
-  const second = transport.stream({ ...request, timeoutMs: 2 }, noopListener);
+  const second = transport.stream(requestOf(2), noopListener);
   await Promise.resolve();
   second.cancel();
   expect(events).toEqual(["loaded", "made http://b", "stream 1", "taken 7", "stream 2", "canceled 2"]);

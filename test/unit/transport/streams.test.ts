@@ -49,7 +49,7 @@ function routes({ service }: ConnectRouter): void {
           return;
         case 5n:
           yield {};
-          // Hang even past the deadline, so that the client has to enforce it.
+          // Hang, so that only the client can end the stream.
           await new Promise(() => {});
           return;
         default:
@@ -171,22 +171,6 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     await until(() => endless.over);
     expect(events).toHaveLength(2);
     expect(endless.given).toBeLessThan(500);
-  });
-
-  test("fails only the stream whose timeout expires", async () => {
-    transport = create();
-    const open = read(transport, { consumerId: 5n });
-    await until(() => open.events.length === 2);
-    let events: unknown[] = [];
-    // Double the timeout until the message arrives in time, even on a slow machine.
-    for (let timeoutMs = 200; !events.includes(0); timeoutMs *= 2) {
-      const limited = read(transport, { consumerId: 5n, timeoutMs });
-      await limited.ended;
-      ({ events } = limited);
-    }
-    expect(events).toEqual(["open", 0, "deadline"]);
-    expect(open.events).toEqual(["open", 0]);
-    open.stream.cancel();
   });
 });
 

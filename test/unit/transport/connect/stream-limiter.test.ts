@@ -46,7 +46,7 @@ function setUp(allowed: number) {
       onEnd: () => void events.push("end"),
       onFailure: (failure: CallFailure) => void events.push(failure.kind),
     };
-    return { events, ...transport.stream({ ...request, timeoutMs: undefined }, listener) };
+    return { events, ...transport.stream(request, listener) };
   };
   return { calls, streams, canceled, reportedLimits, allow: (count: number) => allow(count), call, open };
 }

@@ -46,17 +46,17 @@ describe("server streams", () => {
     expect(events).toEqual(["open", 3, 0, 300, "end"]);
   });
 
-  test("sends grpc-timeout only if the stream has a timeout", async () => {
+  test("sends each stream's own metadata, and no grpc-timeout", async () => {
     const { transport, accept } = start();
     read(transport, { header: new Headers({ authorization: "Bearer x" }) });
-    read(transport, { timeoutMs: 5_000 });
+    read(transport);
     const line = accept();
     await turn();
     const requests = line.frames().filter(({ type }) => type === HEADERS);
     const decoder = createDecoder({ maxTableSize: 4_096, maxListSize: 65_536 });
     const fields = requests.map(({ payload }) => toHeaders(decoder.decode(payload, 0, payload.length)));
     expect(fields.map((header) => header.get("authorization"))).toEqual(["Bearer x", null]);
-    expect(fields.map((header) => header.get("grpc-timeout"))).toEqual([null, "5000m"]);
+    expect(fields.map((header) => header.get("grpc-timeout"))).toEqual([null, null]);
     transport.close();
   });
 
@@ -157,15 +157,14 @@ describe("server streams", () => {
     expect(line.sent().filter((text) => text.startsWith("RST"))).toEqual(["RST 1 8"]);
   });
 
-  test("fails a stream when its timeout expires", async () => {
+  test("fails open and new streams after close(), and leaves no timers", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] });
     const { transport, accept } = start();
-    const limited = read(transport, { timeoutMs: 100 });
     const open = read(transport);
     const line = accept();
-    line.send(headers(1, ok), headers(3, ok));
+    line.send(headers(1, ok));
     vi.advanceTimersByTime(150);
-    expect([limited.events, open.events]).toEqual([["open", "deadline"], ["open"]]);
+    expect(open.events).toEqual(["open"]);
     transport.close();
     expect(open.events).toEqual(["open", "lost"]);
     expect(vi.getTimerCount()).toBe(0);
