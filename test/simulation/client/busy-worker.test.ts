@@ -22,7 +22,7 @@ async function start(sim: Simulation) {
   return { cluster, danube, requestUnderLoad };
 }
 
-scenario("health() reports the failure of ready()", async (sim) => {
+scenario.slow("health() reports the failure of ready()", async (sim) => {
   const { cluster, danube, requestUnderLoad } = await start(sim);
   await cluster.kill(0);
   await requestUnderLoad(async () => {

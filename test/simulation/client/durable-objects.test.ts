@@ -23,24 +23,27 @@ async function startObjects(sim: Simulation, count: number) {
   return { worker, danube, stop: () => (isPublishing = false) };
 }
 
-scenario("40 objects keep their connections for minutes, and close them within a minute of close()", async (sim) => {
-  const { worker, danube, stop } = await startObjects(sim, 40);
-  const original = [...worker.link.connections];
-  const countOpen = () => original.filter((connection) => worker.link.connections.has(connection)).length;
-  // Each new request can evict a context.
-  for (let i = 0; i < 200; i++) {
-    await worker.request(danube.ready);
-    await sim.sleep(1_000);
-  }
-  expect([countOpen(), danube.status().counters.transports]).toEqual([40, 240]);
+scenario.slow(
+  "40 objects keep their connections for minutes, and close them within a minute of close()",
+  async (sim) => {
+    const { worker, danube, stop } = await startObjects(sim, 40);
+    const original = [...worker.link.connections];
+    const countOpen = () => original.filter((connection) => worker.link.connections.has(connection)).length;
+    // Each new request can evict a context.
+    for (let i = 0; i < 200; i++) {
+      await worker.request(danube.ready);
+      await sim.sleep(1_000);
+    }
+    expect([countOpen(), danube.status().counters.transports]).toEqual([40, 240]);
 
-  stop();
-  await worker.request(danube.close);
-  await sim.sleep(61_000);
-  expect(countOpen()).toBe(0);
-});
+    stop();
+    await worker.request(danube.close);
+    await sim.sleep(61_000);
+    expect(countOpen()).toBe(0);
+  },
+);
 
-scenario("objects that exceed the limit close the connections of their evicted contexts", async (sim) => {
+scenario.slow("objects that exceed the limit close the connections of their evicted contexts", async (sim) => {
   const { worker, stop } = await startObjects(sim, 100);
   await sim.sleep(120_000);
   // A context that is evicted after its early sweep keeps its connection until the next one.

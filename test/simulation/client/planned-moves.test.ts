@@ -52,14 +52,14 @@ scenario.each([
   expect(app.warnings()).toEqual([]);
 });
 
-scenario("the requests of a Worker do not register on a draining owner", async (sim) => {
+scenario.slow("the requests of a Worker do not register on a draining owner", async (sim) => {
   const { cluster, sendDuringMoves } = await start(sim);
   const worker = sim.startWorker({ rttMs });
   const orders = worker.modules.lazyProducer(worker.connect({ brokers: cluster.urls }), { topic });
   await sendDuringMoves(() => worker.request(() => orders.send("order")));
 });
 
-scenario("functions that share a cache do not register on a draining owner", async (sim) => {
+scenario.slow("functions that share a cache do not register on a draining owner", async (sim) => {
   const { app, sendDuringMoves } = await start(sim);
   const store = new Map<string, string>();
   const cache = app.modules.cacheIn({ get: (key) => store.get(key), put: (key, value) => store.set(key, value) });

@@ -39,7 +39,7 @@ for (const shift of [0, 1, 2]) {
     }
   });
 
-  scenario(`finds the topic's owner or warns with AMBIGUOUS_OWNER (topic placement ${shift})`, async (sim) => {
+  scenario.slow(`finds the topic's owner or warns with AMBIGUOUS_OWNER (topic placement ${shift})`, async (sim) => {
     const cluster = await withNames(sim, shift);
     for (const seed of cluster.urls) {
       const app = sim.spawn();
@@ -60,7 +60,7 @@ for (const shift of [0, 1, 2]) {
   });
 }
 
-scenario("finds a topic's owner from a single seed if the other brokers are discoverable", async (sim) => {
+scenario.slow("finds a topic's owner from a single seed if the other brokers are discoverable", async (sim) => {
   const cluster = await withNames(sim, 1);
   const all = sim.spawn().connect();
   await Promise.all(Array.from({ length: 6 }, (_, i) => all.createProducer({ topic: `/default/beside${i}` })));
@@ -76,7 +76,7 @@ scenario("finds a topic's owner from a single seed if the other brokers are disc
   }
 });
 
-scenario("finds the topic's owner behind a load-balancing proxy", async (sim) => {
+scenario.slow("finds the topic's owner behind a load-balancing proxy", async (sim) => {
   const cluster = await withNames(sim, 1, { proxy: true });
   for (let i = 0; i < 5; i++) {
     const danube = sim.spawn().connect();

@@ -52,7 +52,7 @@ async function sendOnce(danube: Danube, timeoutMs: number): Promise<void> {
 }
 
 describe("sends that all fail", () => {
-  scenario.each([
+  scenario.slow.each([
     [1_000, 300],
     [1_000, 5_000],
     [19_000, 19_000],
@@ -114,19 +114,22 @@ describe("sends that all fail", () => {
     expect(app.warnings("SEND_STALLED")).toEqual([]);
   });
 
-  scenario.each(["createProducer", "lazyProducer"])("are reported if %s never gets a response", async (sim, api) => {
-    const { cluster, app, danube } = await start(sim, { brokers: 3, failoverMs: 600_000 });
-    const lazy = app.modules.lazyProducer(danube, { topic, sendTimeoutMs: 3_000 });
-    await cluster.moveTopic(topic, 1);
-    await cluster.kill(1);
-    const stop = repeat(sim, 4_000, () => (api === "lazyProducer" ? lazy.send("order") : sendOnce(danube, 3_000)));
-    await sim.until(() => !danube.health().ready, reportMs);
-    const message = expect.stringContaining(`no producer for ${topic} could be created`);
-    expect(app.warnings("SEND_STALLED")).toMatchObject([{ message }]);
-    expect(app.warnings("SEND_STALLED")[0]?.message).toContain(cluster.urls[1]);
-    stop();
-    await sim.until(() => danube.health().ready, 13_000);
-  });
+  scenario.slow.each(["createProducer", "lazyProducer"])(
+    "are reported if %s never gets a response",
+    async (sim, api) => {
+      const { cluster, app, danube } = await start(sim, { brokers: 3, failoverMs: 600_000 });
+      const lazy = app.modules.lazyProducer(danube, { topic, sendTimeoutMs: 3_000 });
+      await cluster.moveTopic(topic, 1);
+      await cluster.kill(1);
+      const stop = repeat(sim, 4_000, () => (api === "lazyProducer" ? lazy.send("order") : sendOnce(danube, 3_000)));
+      await sim.until(() => !danube.health().ready, reportMs);
+      const message = expect.stringContaining(`no producer for ${topic} could be created`);
+      expect(app.warnings("SEND_STALLED")).toMatchObject([{ message }]);
+      expect(app.warnings("SEND_STALLED")[0]?.message).toContain(cluster.urls[1]);
+      stop();
+      await sim.until(() => danube.health().ready, 13_000);
+    },
+  );
 
   scenario("are reported once in a Worker, across its requests", async (sim) => {
     const { cluster, app, hangSends } = await start(sim);
@@ -145,7 +148,7 @@ describe("sends that all fail", () => {
   });
 });
 
-scenario("a dead letter that cannot be set up is reported under the name of its topic", async (sim) => {
+scenario.slow("a dead letter that cannot be set up is reported under the name of its topic", async (sim) => {
   const { cluster, app, danube } = await start(sim, { brokers: 3, failoverMs: 600_000 });
   const deadLetter = "/default/failed";
   await cluster.createTopic(deadLetter);
@@ -193,7 +196,7 @@ describe.each(["0.15", "0.19"] as const)("on Danube %s, a client stays ready", (
   });
 });
 
-scenario("long keyed jobs leave the client ready, and get no advice that they already follow", async (sim) => {
+scenario.slow("long keyed jobs leave the client ready, and get no advice that they already follow", async (sim) => {
   const { cluster, app, danube } = await start(sim);
   const jobs = await danube.subscribe(billing);
   void jobs.run(() => app.sleep(25_000), { concurrency: 8, handlerTimeoutMs: 60_000 });

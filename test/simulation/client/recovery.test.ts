@@ -88,7 +88,7 @@ const brokerFailures: [string, (cluster: SimulatedCluster, broker: number) => un
 ];
 
 describe.each(brokerFailures)("a broker in a cluster %s", (_, fail) => {
-  scenario("an in-flight send is acknowledged after the failover and the hold", async (sim) => {
+  scenario.slow("an in-flight send is acknowledged after the failover and the hold", async (sim) => {
     const { cluster, owner, send, stored } = await startProducer(sim);
     const sending = timeOf(sim, send("after"));
     await fail(cluster, owner);
@@ -97,7 +97,7 @@ describe.each(brokerFailures)("a broker in a cluster %s", (_, fail) => {
     expect(stored()).toEqual(["before", "after"]);
   });
 
-  scenario.each(["partition", "key", "none"])(
+  scenario.slow.each(["partition", "key", "none"])(
     "every message is accounted for while lookups still return the failed broker (order: %s)",
     async (sim, order) => {
       const { cluster, app, danube, owner, stored } = await start(sim);
@@ -249,7 +249,7 @@ describe("no broker responds", () => {
     expect(stored()).toEqual(["before", "after"]);
   });
 
-  scenario("a subscription waits for longer than any timeout", async (sim) => {
+  scenario.slow("a subscription waits for longer than any timeout", async (sim) => {
     const { cluster, expectDeliveryWithin } = await startConsumer(sim);
     await Promise.all(all.map(cluster.kill));
     await sim.sleep(180_000);

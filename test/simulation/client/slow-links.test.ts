@@ -105,7 +105,7 @@ describe("slow uplinks", () => {
     expect(troubleOf(app)).toEqual([]);
   });
 
-  scenario("connections to several brokers share the link", async (sim) => {
+  scenario.slow("connections to several brokers share the link", async (sim) => {
     const { app, create } = await setUp(sim, slow, {}, { brokers: 3 });
     const uploads = sendAll(await create({ partitions: 12 }), 12, 512 * KiB);
     await sim.sleep(5_000);

@@ -171,23 +171,26 @@ describe("a subscription", () => {
     ["0.19", "shared"],
     ["0.19", "key-shared"],
   ] as const)("Danube %s, %s", (generation, type) => {
-    scenario.each([0, 400_000])("a job of %i ms is handled once through a five-minute outage", async (sim, jobMs) => {
-      const { cluster, app, danube, expireToken } = await start(sim, { generation, faults: allBugsOf(generation) });
-      const handled: string[] = [];
-      const orders = await danube.subscribe({ ...billing, type });
-      void orders.run(({ text }) => {
-        handled.push(text());
-        return app.sleep(text() === "during" ? jobMs : 0);
-      });
-      const end = await expireToken();
-      await cluster.publish(topic, "during");
-      await sim.sleep(300_000);
-      end();
-      await sim.sleep(5_000);
-      await cluster.publish(topic, "after");
-      await cluster.acknowledged(topic, "billing", 120_000);
-      expect(handled).toEqual(["during", "after"]);
-    });
+    scenario.slow.each([0, 400_000])(
+      "a job of %i ms is handled once through a five-minute outage",
+      async (sim, jobMs) => {
+        const { cluster, app, danube, expireToken } = await start(sim, { generation, faults: allBugsOf(generation) });
+        const handled: string[] = [];
+        const orders = await danube.subscribe({ ...billing, type });
+        void orders.run(({ text }) => {
+          handled.push(text());
+          return app.sleep(text() === "during" ? jobMs : 0);
+        });
+        const end = await expireToken();
+        await cluster.publish(topic, "during");
+        await sim.sleep(300_000);
+        end();
+        await sim.sleep(5_000);
+        await cluster.publish(topic, "after");
+        await cluster.acknowledged(topic, "billing", 120_000);
+        expect(handled).toEqual(["during", "after"]);
+      },
+    );
   });
 
   scenario("a message waits for its writer schema instead of being rejected", async (sim) => {

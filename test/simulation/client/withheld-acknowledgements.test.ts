@@ -70,7 +70,7 @@ describe("a proxy that withholds acknowledgements", () => {
     },
   );
 
-  scenario.each(["merges", "ignores", "ignores SETTINGS and PING"])(
+  scenario.slow.each(["merges", "ignores", "ignores SETTINGS and PING"])(
     "still fills a slow link if it %s",
     async (sim, proxyName) => {
       const { upload } = await setUp(sim, { rttMs: 150, upMbit: 8 }, withholding[proxyName]);
@@ -126,7 +126,7 @@ describe("a proxy that withholds acknowledgements", () => {
 });
 
 describe("a proxy that limits SETTINGS frames", () => {
-  scenario.each([
+  scenario.slow.each([
     ["small messages on a slow link", links.slow, repeat(4_000, 1), 0],
     ["medium messages on a slow link", links.slow, repeat(200, 24), 0],
     ["large messages on a fast link", links.fast, repeat(20, 1, 100, 3_500), 4],
@@ -138,7 +138,7 @@ describe("a proxy that limits SETTINGS frames", () => {
     expect(trouble()).toEqual([]);
   });
 
-  scenario.each([
+  scenario.slow.each([
     ["limit", 1],
     ["disconnect", 3],
   ] as const)("of the kind %s costs %d reconnections", async (sim, settings, reconnections) => {

@@ -33,12 +33,12 @@ async function blockTopic(sim: Simulation) {
   return { app, expectRepair };
 }
 
-scenario("admin repairs a subscription whose stale cursor blocks its topic", async (sim) => {
+scenario.slow("admin repairs a subscription whose stale cursor blocks its topic", async (sim) => {
   await (await blockTopic(sim)).expectRepair();
 });
 
 // The blocked subscription would never respond to the consumer's next Subscribe call.
-scenario("admin repairs a subscription that blocks its topic even if the consumer reconnects", async (sim) => {
+scenario.slow("admin repairs a subscription that blocks its topic even if the consumer reconnects", async (sim) => {
   const { app, expectRepair } = await blockTopic(sim);
   app.link.reset();
   await expectRepair();

@@ -170,7 +170,7 @@ scenario("resumed-subscription-stops, moved-stream-stays-open: catches up after 
   expect(texts).toEqual(numberedTexts(5));
 });
 
-scenario("killed-broker-loses-log: does not treat new messages with reused offsets as duplicates", async (sim) => {
+scenario.slow("killed-broker-loses-log: does not treat new messages with reused offsets as duplicates", async (sim) => {
   const { cluster, publish, subscribe } = await start(sim);
   const { subscription } = await subscribe();
   await publish("0", "1", "2");

@@ -21,7 +21,7 @@ async function start(sim: Simulation, options: BrokerOptions, partitions?: numbe
   return { app, handled, startReplica, burst };
 }
 
-scenario.each([
+scenario.slow.each([
   { replicas: 1, partitions: undefined, handlerMs: 3 },
   { replicas: 2, partitions: undefined, handlerMs: 3 },
   { replicas: 1, partitions: 3, handlerMs: 3 },
@@ -35,7 +35,7 @@ scenario.each([
   expect(handled.size).toBeLessThan(1_500);
 });
 
-scenario.each([250, 256, 262, 268])(
+scenario.slow.each([250, 256, 262, 268])(
   "replicas that come and go until %i messages remain cause no warning",
   async (sim, remaining) => {
     const { app, handled, startReplica, burst } = await start(sim, {});
@@ -74,7 +74,7 @@ scenario("replicas that leave a quiet topic cause no warning 256 messages later"
   expect(app.warnings()).toEqual([]);
 });
 
-scenario.each([
+scenario.slow.each([
   { faults: ["redelivery-waits-for-publish"], timeoutMs: 5_000, warnings: 1 },
   { faults: ["redelivery-waits-for-publish"], timeoutMs: 0, warnings: 0 },
   { faults: [], timeoutMs: 5_000, warnings: 0 },

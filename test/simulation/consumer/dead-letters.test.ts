@@ -73,7 +73,7 @@ describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
     expect(cluster.messages(deadLetter)).toHaveLength(1);
   });
 
-  scenario("dead letters stay readable after many processes have written one", async (sim) => {
+  scenario.slow("dead letters stay readable after many processes have written one", async (sim) => {
     const { cluster } = await setUp(sim, { generation, faults });
     await cluster.createTopic(topic);
     for (let i = 0; i < 12; i++) {

@@ -71,7 +71,7 @@ scenario.each([
   await expectReason(sim, orders, reason);
 });
 
-scenario("health() reports a client with a standby consumer as ready", async (sim) => {
+scenario.slow("health() reports a client with a standby consumer as ready", async (sim) => {
   const { danube } = await setUp(sim);
   const orders = await danube.subscribe({ ...billing, type: "exclusive" });
   await sim

@@ -54,28 +54,31 @@ async function start(
 }
 
 describe.each([false, true])("proxy: %s", (proxy) => {
-  scenario.each(["shared", "exclusive", "key-shared"] as const)("a %s consumer reports a crash", async (sim, type) => {
-    const { cluster, danube, orders, publish, reports, expectCovered } = await start(
-      sim,
-      { proxy, faults: losesLog },
-      { type },
-    );
-    await cluster.kill(1);
-    await sim.sleep(12_000);
-    expect(reports()).toMatchObject([
-      { code: "BACKLOG_SUSPECT", message: expect.stringContaining("until delivery resumes") },
-    ]);
-    expect(danube.health()).toMatchObject({ ready: true, live: true });
+  scenario.slow.each(["shared", "exclusive", "key-shared"] as const)(
+    "a %s consumer reports a crash",
+    async (sim, type) => {
+      const { cluster, danube, orders, publish, reports, expectCovered } = await start(
+        sim,
+        { proxy, faults: losesLog },
+        { type },
+      );
+      await cluster.kill(1);
+      await sim.sleep(12_000);
+      expect(reports()).toMatchObject([
+        { code: "BACKLOG_SUSPECT", message: expect.stringContaining("until delivery resumes") },
+      ]);
+      expect(danube.health()).toMatchObject({ ready: true, live: true });
 
-    await sim.sleep(600_000);
-    await publish(25);
-    await sim.sleep(1_000);
-    expect(reports().map(({ code }) => code)).toEqual(["BACKLOG_SUSPECT", "BACKLOG_SUSPECT"]);
-    expect(orders.status().missed).toBe(0);
-    expectCovered();
-  });
+      await sim.sleep(600_000);
+      await publish(25);
+      await sim.sleep(1_000);
+      expect(reports().map(({ code }) => code)).toEqual(["BACKLOG_SUSPECT", "BACKLOG_SUSPECT"]);
+      expect(orders.status().missed).toBe(0);
+      expectCovered();
+    },
+  );
 
-  scenario.each(["shared", "key-shared"] as const)("a %s consumer ignores moves and resets", async (sim, type) => {
+  scenario.slow.each(["shared", "key-shared"] as const)("a %s consumer ignores moves and resets", async (sim, type) => {
     const { cluster, app, publish, reports } = await start(sim, { proxy, faults: losesLog }, { type });
     app.link.reset();
     await publish(100);
@@ -125,7 +128,7 @@ scenario.each([
   expect(reports().length).toBe(count);
 });
 
-scenario.each([
+scenario.slow.each([
   ["0.19", "has always been empty", 0],
   ["0.17", "has lost its log", 1],
 ] as const)(
@@ -159,7 +162,7 @@ scenario("a non-reliable topic has no log to lose", async (sim) => {
   expect(app.warnings("BACKLOG_SUSPECT")).toEqual([]);
 });
 
-scenario("an idle key-shared consumer keeps its name on a slow link", async (sim) => {
+scenario.slow("an idle key-shared consumer keeps its name on a slow link", async (sim) => {
   const faults: BrokerFault[] = ["key-shared-loses-messages", "key-shared-name-expires", "key-shared-redelivers-late"];
   const { app, publish, unhandled } = await start(sim, { faults }, { type: "key-shared" });
   app.link.shape({ rttMs: 2_000 });
@@ -224,7 +227,7 @@ scenario.each([
   },
 );
 
-scenario.each([
+scenario.slow.each([
   ["a planned restart", 0, 0],
   ["a crash", 1, 1],
   ["a crash just after the active consumer's exit", 1, 2],
@@ -252,7 +255,7 @@ scenario.each([
   },
 );
 
-scenario("a standby reports a crash between the active consumer's exit and its replacement", async (sim) => {
+scenario.slow("a standby reports a crash between the active consumer's exit and its replacement", async (sim) => {
   const { cluster, publish, reports } = await start(sim, { faults: losesLog }, { type: "exclusive" });
   const subscribe = () => sim.spawn().connect().subscribe({ topic, subscription: "billing", type: "exclusive" });
   const active = await subscribe();
@@ -266,14 +269,17 @@ scenario("a standby reports a crash between the active consumer's exit and its r
   expect(reports()).toHaveLength(1);
 });
 
-scenario("a message that was sent during the outage shows that a quiet subscription is not stalled", async (sim) => {
-  const { cluster, app, publish, unhandled } = await start(sim, {});
-  await cluster.kill(1);
-  await sim.sleep(1_000);
-  await publish(1);
-  await sim.sleep(60_000);
-  expect([unhandled.size, app.warnings("SUBSCRIPTION_SUSPECT")]).toEqual([0, []]);
-});
+scenario.slow(
+  "a message that was sent during the outage shows that a quiet subscription is not stalled",
+  async (sim) => {
+    const { cluster, app, publish, unhandled } = await start(sim, {});
+    await cluster.kill(1);
+    await sim.sleep(1_000);
+    await publish(1);
+    await sim.sleep(60_000);
+    expect([unhandled.size, app.warnings("SUBSCRIPTION_SUSPECT")]).toEqual([0, []]);
+  },
+);
 
 scenario("a standby reports a crash of the new owner if no other consumer has followed the move", async (sim) => {
   const { cluster, publish, reports } = await start(sim, { faults: losesLog }, { type: "exclusive" });
@@ -297,7 +303,7 @@ scenario("a backlog from a new owner shows that a quiet subscription is not stal
   expect([unhandled.size, app.warnings("SUBSCRIPTION_SUSPECT")]).toEqual([0, []]);
 });
 
-scenario("the range covers an older message that the consumer has not handled", async (sim) => {
+scenario.slow("the range covers an older message that the consumer has not handled", async (sim) => {
   const { cluster, orders, publish, unhandled, expectCovered } = await start(sim, { faults: losesLog });
   orders.stop();
   await sim.sleep(100);

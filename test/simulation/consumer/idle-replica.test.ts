@@ -5,7 +5,7 @@ import { scenario } from "../harness/scenario.ts";
 const topic = "/default/orders";
 const billing = { topic, subscription: "billing", type: "key-shared" } as const;
 
-scenario.each([
+scenario.slow.each([
   ["0.17", 0],
   ["0.17", 60_000],
   ["0.19", 0],

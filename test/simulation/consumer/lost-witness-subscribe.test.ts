@@ -5,7 +5,7 @@ const topic = "/default/orders";
 
 // No client can recover from this on Danube 0.15 and earlier. Only a stream unblocks the topic, a stream requires the
 // consumer ID, and the blocked subscription does not respond to the Subscribe call that would return that ID.
-scenario(
+scenario.slow(
   "reports SEND_STALLED if the lost response to a witness's first Subscribe call blocks the topic",
   async (sim) => {
     const cluster = await sim.startCluster({ faults: "0.15.1" });

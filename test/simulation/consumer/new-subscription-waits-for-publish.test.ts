@@ -4,7 +4,7 @@ import { scenario } from "../harness/scenario.ts";
 
 const topic = "/default/reports";
 
-scenario.each([
+scenario.slow.each([
   ["0.15", false],
   ["0.15", true],
   ["0.17", false],

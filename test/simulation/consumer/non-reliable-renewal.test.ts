@@ -45,17 +45,20 @@ async function start(sim: Simulation, generation: Case[0], type: Case[1]) {
   return { cluster, renewals, app, loseConnection, subscription, sent, received, publishFor, publishWhile };
 }
 
-scenario.each(cases)("delivers every message in order after a link hangs (%s, %s)", async (sim, generation, type) => {
-  const { renewals, app, sent, received, publishFor } = await start(sim, generation, type);
-  const endHang = app.link.hang();
-  await publishFor(15_000);
-  endHang();
-  await publishFor(10_000);
-  await sim.sleep(1_000);
+scenario.slow.each(cases)(
+  "delivers every message in order after a link hangs (%s, %s)",
+  async (sim, generation, type) => {
+    const { renewals, app, sent, received, publishFor } = await start(sim, generation, type);
+    const endHang = app.link.hang();
+    await publishFor(15_000);
+    endHang();
+    await publishFor(10_000);
+    await sim.sleep(1_000);
 
-  expect(renewals()).toBe(1);
-  expect(received).toEqual(sent);
-});
+    expect(renewals()).toBe(1);
+    expect(received).toEqual(sent);
+  },
+);
 
 scenario.each(cases)("loses nothing more once a dead stream is replaced (%s, %s)", async (sim, generation, type) => {
   const { renewals, loseConnection, sent, received, publishFor, publishWhile } = await start(sim, generation, type);
@@ -68,7 +71,7 @@ scenario.each(cases)("loses nothing more once a dead stream is replaced (%s, %s)
   expect(received.filter((number) => number >= first)).toEqual(sent.slice(first));
 });
 
-scenario.each(cases)("resubscribes if the new stream fails to open (%s, %s)", async (sim, generation, type) => {
+scenario.slow.each(cases)("resubscribes if the new stream fails to open (%s, %s)", async (sim, generation, type) => {
   const { cluster, loseConnection, sent, received, publishFor } = await start(sim, generation, type);
   cluster.fault({ rpc: "ReceiveMessages", code: 14 });
   await loseConnection();

@@ -5,7 +5,7 @@ import { scenario } from "../harness/scenario.ts";
 const topic = "/default/prices";
 const ticker = { topic, subscription: "ticker", type: "exclusive" } as const;
 
-scenario.each([0, 2_000, 15_000])(
+scenario.slow.each([0, 2_000, 15_000])(
   "replicas that start %i ms apart lose no message of a non-reliable topic on 0.15, and the newest one wins",
   async (sim, gapMs) => {
     const { cluster, danube } = await setUp(sim, { generation: "0.15" });

@@ -6,7 +6,7 @@ import { scenario } from "../harness/scenario.ts";
 // Consumers look for new partitions once a minute.
 const discoveryMs = 60_000;
 
-scenario("retries a failed Subscribe call for a newly added partition", async (sim) => {
+scenario.slow("retries a failed Subscribe call for a newly added partition", async (sim) => {
   const { cluster, danube } = await setUp(sim, { generation: "0.15", brokers: 2 });
   const topic = "/default/growing";
   await danube.createProducer({ topic, partitions: 2, dispatch: "reliable" });

@@ -58,7 +58,7 @@ async function strandCursor(sim: Simulation, type: Type) {
   return { cluster, handled, startReplica, block, expectRepair };
 }
 
-scenario.each(["exclusive", "shared"] as const)(
+scenario.slow.each(["exclusive", "shared"] as const)(
   "repairs a blocked %s subscription whose replicas start while the admin URL's broker is down",
   async (sim, type) => {
     const { cluster, startReplica, block, expectRepair } = await strandCursor(sim, type);
@@ -100,7 +100,7 @@ scenario.each([
   await expectRepair();
 });
 
-scenario("delivers all witnessed messages if a blocked subscription resumes and stalls again", async (sim) => {
+scenario.slow("delivers all witnessed messages if a blocked subscription resumes and stalls again", async (sim) => {
   const { cluster, handled, startReplica, block, expectRepair } = await strandCursor(sim, "exclusive");
   // This consumer prevents the deletion.
   const other = await startReplica({ hasAdmin: false });

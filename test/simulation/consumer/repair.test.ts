@@ -39,7 +39,7 @@ function expectRangeToCover(report: string | undefined, time: number): void {
   expect(Date.parse(to), report).toBeGreaterThanOrEqual(time);
 }
 
-scenario("sets a long ack timeout only if the subscription has no failure policy", async (sim) => {
+scenario.slow("sets a long ack timeout only if the subscription has no failure policy", async (sim) => {
   const { admin, danube } = await start(sim);
   await read(danube, { admin });
   expect(await admin.subscriptions.failurePolicy(topic, "billing")).toMatchObject({
@@ -51,7 +51,7 @@ scenario("sets a long ack timeout only if the subscription has no failure policy
   expect(await admin.subscriptions.failurePolicy(topic, "other")).toMatchObject({ ackTimeoutMs: 5_000 });
 });
 
-scenario.each(["exclusive", "shared"])(
+scenario.slow.each(["exclusive", "shared"])(
   "recreates a stalled %s subscription without losing messages published during the repair",
   async (sim, type) => {
     const { cluster, admin, danube, app } = await start(sim, { faults: ["resumed-subscription-stops"] });
@@ -110,7 +110,7 @@ scenario("does not try to repair offset gaps on Danube 0.17", async (sim) => {
   expect(app.warnings()).toMatchObject([{ code: "MESSAGES_MISSED" }]);
 });
 
-scenario("moves the topic to recover skipped messages when sharedStorage is set", async (sim) => {
+scenario.slow("moves the topic to recover skipped messages when sharedStorage is set", async (sim) => {
   const { cluster, admin, danube, app } = await start(sim, { faults: ["lag-is-lost"] });
   const subscription = await danube.subscribe({ ...names, admin, sharedStorage: true, type: "exclusive" });
   const texts = new Set<string>();
@@ -128,7 +128,7 @@ scenario("moves the topic to recover skipped messages when sharedStorage is set"
   expect(repairs(app)).toMatchObject([{ topic, how: "moved" }]);
 });
 
-scenario.each(["exclusive", "shared"])(
+scenario.slow.each(["exclusive", "shared"])(
   "warns about a lost backlog after recreating a stalled %s subscription",
   async (sim, type) => {
     const { cluster, admin, danube, app } = await start(sim, { faults: ["resumed-subscription-stops"] });
@@ -203,7 +203,7 @@ scenario("finishes recreating a subscription if the client closes during the rep
   await sim.eventually(() => expect(texts).toContain("later"), shortWaitMs);
 });
 
-scenario("reports what is lost if the broker dies between the deletion and the recreation", async (sim) => {
+scenario.slow("reports what is lost if the broker dies between the deletion and the recreation", async (sim) => {
   const fixture = await start(sim, { faults: "0.15.1", brokers: 3 });
   const { cluster, admin, app } = fixture;
   let lostAt = Number.NaN;
@@ -225,7 +225,7 @@ scenario("reports what is lost if the broker dies between the deletion and the r
   await sim.eventually(() => expect(texts).toContain("later"), shortWaitMs);
 });
 
-scenario("reports the loss of each failover, whose size is unknown", async (sim) => {
+scenario.slow("reports the loss of each failover, whose size is unknown", async (sim) => {
   const { cluster, admin } = await start(sim, { faults: "0.15.1", brokers: 3 });
   const app = sim.spawn();
   // The consumer finds the new owner after the first messages have been published.
@@ -321,7 +321,7 @@ describe("with a cursor past the end of the log", () => {
     return (text) => void cluster.publish(topic, text);
   }
 
-  scenario("recreates a subscription that is blocking its topic once it ignores a new message", async (sim) => {
+  scenario.slow("recreates a subscription that is blocking its topic once it ignores a new message", async (sim) => {
     const fixture = await start(sim, { faults: "0.15.1" });
     const { danube, admin, app } = fixture;
     const publish = await strandSubscription(sim, fixture);
@@ -339,7 +339,7 @@ describe("with a cursor past the end of the log", () => {
     await sim.eventually(() => expect(repairs(app)).toHaveLength(1), shortWaitMs);
   });
 
-  scenario("reports the number of missed messages if the repair buffer overflows", async (sim) => {
+  scenario.slow("reports the number of missed messages if the repair buffer overflows", async (sim) => {
     const fixture = await start(sim, { faults: ["cursor-is-stored-late", "killed-broker-loses-log"] });
     const { danube, admin, cluster } = fixture;
     await strandSubscription(sim, fixture);
@@ -418,7 +418,7 @@ scenario("repairs a subscription that stalls some time after its topic has moved
   await sim.eventually(() => expect(repairs(app)).toHaveLength(1), shortWaitMs);
 });
 
-scenario.each([
+scenario.slow.each([
   { failure: "request", hasBacklog: true },
   { failure: "response", hasBacklog: true },
   { failure: "request", hasBacklog: false },

@@ -72,7 +72,7 @@ async function crash(sim: Simulation, hasAdmin: boolean) {
 }
 
 describe.each([false, true])("admin: %s", (hasAdmin) => {
-  scenario.each(["busy", "quiet"] as const)(
+  scenario.slow.each(["busy", "quiet"] as const)(
     "republishing to a %s topic handles every message once",
     async (sim, load) => {
       const { publish, recreateIfSuspect, republish, outcome } = await crash(sim, hasAdmin);
@@ -86,7 +86,7 @@ describe.each([false, true])("admin: %s", (hasAdmin) => {
   );
 });
 
-scenario("a slower repetition recovers the messages that a fast one loses", async (sim) => {
+scenario.slow("a slower repetition recovers the messages that a fast one loses", async (sim) => {
   const { app, publish, recreateIfSuspect, republish, outcome } = await crash(sim, false);
   await recreateIfSuspect();
   await Promise.all([republish(1_000), publish(400, 0)]);

@@ -24,7 +24,7 @@ async function consuming(sim: Simulation, options: BrokerOptions, partitions?: n
 }
 
 describe("a hung broker", () => {
-  scenario("is reported within 30 s, and again if it hangs again", async (sim) => {
+  scenario.slow("is reported within 30 s, and again if it hangs again", async (sim) => {
     const { cluster, app, danube } = await consuming(sim, { failoverMs: foreverMs });
     const owner = ownerOf(cluster, topic);
     for (const times of [1, 2]) {
@@ -54,7 +54,7 @@ describe("a hung broker", () => {
     await sim.eventually(() => expect(handled).toEqual(["after"]), 1_000);
   });
 
-  scenario("is reported once for 120 partitions, which all follow the failover", async (sim) => {
+  scenario.slow("is reported once for 120 partitions, which all follow the failover", async (sim) => {
     const { cluster, app, orders } = await consuming(sim, { failoverMs: 24_000 }, 120);
     cluster.suspend(0);
     await sim.sleep(26_500);
@@ -148,7 +148,7 @@ scenario("an added partition that cannot be opened is reported until it opens", 
   expect(danube.health().ready).toBe(true);
 });
 
-scenario.each(["kill", "suspend"] as const)("a requester blames its reply broker (%s)", async (sim, fault) => {
+scenario.slow.each(["kill", "suspend"] as const)("a requester blames its reply broker (%s)", async (sim, fault) => {
   const cluster = await sim.startCluster({ generation: "0.19", brokers: 3, failoverMs: 40_000 });
   for (const [owner, name] of [topic, "/default/_replies"].entries()) {
     await cluster.createTopic(name);

@@ -4,7 +4,7 @@ import { scenario } from "../harness/scenario.ts";
 
 const topic = "/default/orders";
 
-scenario.each([0, 5_000, 15_000])(
+scenario.slow.each([0, 5_000, 15_000])(
   "a standby does not prevent a repair whose deletion takes %i ms",
   async (sim, delayMs) => {
     const cluster = await sim.startCluster({ brokers: 3, faults: allBugsOf("0.15.1") });
@@ -38,7 +38,7 @@ scenario.each([0, 5_000, 15_000])(
   },
 );
 
-scenario("repairs a subscription whose last message was taken over during its handler", async (sim) => {
+scenario.slow("repairs a subscription whose last message was taken over during its handler", async (sim) => {
   const cluster = await sim.startCluster({ brokers: 2, faults: ["resumed-subscription-stops"] });
   await cluster.createTopic(topic);
   await cluster.moveTopic(topic, 0);

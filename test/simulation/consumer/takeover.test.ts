@@ -80,7 +80,7 @@ describe("without the ManageTopic permission", () => {
     },
   );
 
-  scenario.each([20_000, 100_000, 300_000])(
+  scenario.slow.each([20_000, 100_000, 300_000])(
     "a standby takes over within six minutes from a handler that has run for %i ms",
     async (sim, handlerMs) => {
       const { cluster, active, takeoverMs } = await start(sim, "0.19", false, 3_600_000);
@@ -93,7 +93,7 @@ describe("without the ManageTopic permission", () => {
 });
 
 describe.each(["0.15", "0.17", "0.19"] as const)("a rolling update on Danube %s", (generation) => {
-  scenario.each([0, 5_000])(
+  scenario.slow.each([0, 5_000])(
     "both processes handle at most 10 messages per partition if they overlap for %i ms",
     async (sim, overlapMs) => {
       const cluster = await sim.startCluster({ generation, brokers: 3 });
@@ -180,7 +180,7 @@ describe.each(["0.15", "0.19"] as const)("a consumer that returns after an outag
   });
 });
 
-scenario("run() keeps the order of a partition that it loses and gets back", async (sim) => {
+scenario.slow("run() keeps the order of a partition that it loses and gets back", async (sim) => {
   const cluster = await sim.startCluster({ generation: "0.19" });
   await cluster.createTopic(topic, { partitions: 2 });
   const billing = { topic, subscription: "billing", type: "exclusive" } as const;

@@ -60,7 +60,7 @@ scenario.each([
   expect(steps).toEqual(["saved", expected]);
 });
 
-scenario("two messages of one partition, minutes apart, protect all keys in an outage", async (sim) => {
+scenario.slow("two messages of one partition, minutes apart, protect all keys in an outage", async (sim) => {
   const { cluster, app, danube } = await setUp(sim, { generation: "0.15", faults: allBugsOf("0.15") });
   await cluster.createTopic(topic, { dispatch: "non-reliable", partitions: 3 });
   const { run, status } = await danube.subscribe({ ...options, type: "key-shared" });

@@ -165,23 +165,26 @@ scenario("a stopped key-shared loop still retries a nacked message", async (sim)
   expect(app.warnings()).toMatchObject([{ code: "KEY_SHARED_UNRELIABLE" }]);
 });
 
-scenario("MESSAGES_DROPPED: drops and counts the oldest unconsumed messages of a non-reliable topic", async (sim) => {
-  const { cluster, danube, warning } = await start(sim);
-  await cluster.createTopic(topic, { dispatch: "non-reliable" });
-  const subscription = await danube.subscribe({ topic, subscription: "s" });
-  // 80 MiB, of which 64 are kept.
-  const large = new Uint8Array(4 * 2 ** 20 - 1_000);
-  for (let i = 0; i < 20; i++) {
-    await cluster.publish(topic, large);
-    await sim.eventually(() => expect(subscription.status().received).toBe(i + 1), shortWaitMs);
-  }
-  await warning("MESSAGES_DROPPED");
-  const { dropped } = subscription.status();
-  expect(dropped).toBeGreaterThan(2);
-  expect((await subscription.run(() => {}, { limit: 20 - dropped })).handled).toBe(20 - dropped);
-});
+scenario.slow(
+  "MESSAGES_DROPPED: drops and counts the oldest unconsumed messages of a non-reliable topic",
+  async (sim) => {
+    const { cluster, danube, warning } = await start(sim);
+    await cluster.createTopic(topic, { dispatch: "non-reliable" });
+    const subscription = await danube.subscribe({ topic, subscription: "s" });
+    // 80 MiB, of which 64 are kept.
+    const large = new Uint8Array(4 * 2 ** 20 - 1_000);
+    for (let i = 0; i < 20; i++) {
+      await cluster.publish(topic, large);
+      await sim.eventually(() => expect(subscription.status().received).toBe(i + 1), shortWaitMs);
+    }
+    await warning("MESSAGES_DROPPED");
+    const { dropped } = subscription.status();
+    expect(dropped).toBeGreaterThan(2);
+    expect((await subscription.run(() => {}, { limit: 20 - dropped })).handled).toBe(20 - dropped);
+  },
+);
 
-scenario("MESSAGES_DROPPED: buffers at most 10,000 messages of a non-reliable topic", async (sim) => {
+scenario.slow("MESSAGES_DROPPED: buffers at most 10,000 messages of a non-reliable topic", async (sim) => {
   const { cluster, danube, warning } = await start(sim);
   await cluster.createTopic(topic, { dispatch: "non-reliable" });
   const subscription = await danube.subscribe({ topic, subscription: "s" });
@@ -196,21 +199,24 @@ scenario("MESSAGES_DROPPED: buffers at most 10,000 messages of a non-reliable to
   expect(texts).toEqual(["5"]);
 });
 
-scenario("SUBSCRIPTION_BEHIND: applies backpressure when a reliable subscription is not being read", async (sim) => {
-  const { cluster, danube, warning } = await start(sim, { maxUnackedMessages: 100 });
-  await cluster.createTopic(topic);
-  const subscription = await danube.subscribe({ topic, subscription: "s" });
-  const large = new Uint8Array(4 * 2 ** 20 - 1_000);
-  const publishing = (async () => {
-    for (let i = 0; i < 40; i++) {
-      await cluster.publish(topic, large);
-    }
-  })();
-  await warning("SUBSCRIPTION_BEHIND");
-  expect(subscription.status().received).toBeLessThan(30);
-  expect((await subscription.run(() => {}, { limit: 40, forMs: 30_000 })).handled).toBe(40);
-  await publishing;
-});
+scenario.slow(
+  "SUBSCRIPTION_BEHIND: applies backpressure when a reliable subscription is not being read",
+  async (sim) => {
+    const { cluster, danube, warning } = await start(sim, { maxUnackedMessages: 100 });
+    await cluster.createTopic(topic);
+    const subscription = await danube.subscribe({ topic, subscription: "s" });
+    const large = new Uint8Array(4 * 2 ** 20 - 1_000);
+    const publishing = (async () => {
+      for (let i = 0; i < 40; i++) {
+        await cluster.publish(topic, large);
+      }
+    })();
+    await warning("SUBSCRIPTION_BEHIND");
+    expect(subscription.status().received).toBeLessThan(30);
+    expect((await subscription.run(() => {}, { limit: 40, forMs: 30_000 })).handled).toBe(40);
+    await publishing;
+  },
+);
 
 scenario("a standby consumer takes over when the active consumer closes", async (sim) => {
   const cluster = await sim.startCluster();

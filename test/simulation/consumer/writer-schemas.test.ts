@@ -19,7 +19,7 @@ async function start(sim: Simulation, dispatch: "reliable" | "non-reliable" = "r
   return { ...fixture, send, orders, handled, letters };
 }
 
-scenario.each([
+scenario.slow.each([
   { code: 14 },
   { code: 8 },
   { code: 16 },
@@ -70,7 +70,7 @@ scenario.each([
   expect(letters).toHaveLength(3);
 });
 
-scenario("the waiting messages of a non-reliable topic are limited to 64 MiB", async (sim) => {
+scenario.slow("the waiting messages of a non-reliable topic are limited to 64 MiB", async (sim) => {
   const { app, cluster, send, orders, handled } = await start(sim, "non-reliable");
   const end = cluster.fault({ ...forever, code: 14 });
   for (let i = 0; i < 24; i++) {

@@ -12,12 +12,16 @@ interface Scenario extends Define {
   each<const Case>(cases: readonly Case[]): Define<[Case] extends [readonly unknown[]] ? [...Case] : [Case]>;
 }
 
-const define: Define = (title, script, options) => test(title, () => simulate(script, options));
+function scenarioWithTag(tag: string): Scenario {
+  const define: Define = (title, script, options) => test(title, { tags: tag }, () => simulate(script, options));
+  const each: Scenario["each"] = (cases) => (title, script, options) => {
+    const rows = cases.map((testCase): unknown[] => (Array.isArray(testCase) ? testCase : [testCase]));
+    test.each(rows)(title, { tags: tag }, (...values) => simulate((sim) => script(sim, ...(values as never)), options));
+  };
+  return Object.assign(define, { each });
+}
 
-const each: Scenario["each"] = (cases) => (title, script, options) => {
-  const rows = cases.map((testCase): unknown[] => (Array.isArray(testCase) ? testCase : [testCase]));
-  test.each(rows)(title, (...values) => simulate((sim) => script(sim, ...(values as never)), options));
-};
-
-/** Defines a test that runs in its own simulation. */
-export const scenario: Scenario = Object.assign(define, { each });
+/** Defines a test that runs in its own simulation. `npm test` runs the first row of a table, and no `slow` scenario. */
+export const scenario: Scenario & { slow: Scenario } = Object.assign(scenarioWithTag("sampled"), {
+  slow: scenarioWithTag("slow"),
+});

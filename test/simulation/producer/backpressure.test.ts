@@ -17,7 +17,7 @@ const trials: [senders: number, order: Order, partitions: number | undefined][] 
   [4, "key", undefined],
 ];
 
-scenario.each(trials)(
+scenario.slow.each(trials)(
   "keeps the send queue bounded with %i senders (order: %s, partitions: %s)",
   async (sim, senders, order, partitions) => {
     const random = seeded(senders);

@@ -12,7 +12,7 @@ const options = { topic, partitions: 3, subscriptions: [{ name: "billing" }] };
 
 const moveFirst = (cluster: SimulatedCluster) => cluster.moveTopic(first, (ownerOf(cluster, first) + 1) % 3);
 
-scenario("an unconfirmed redirect does not recreate a partition before the deletion has ended", async (sim) => {
+scenario.slow("an unconfirmed redirect does not recreate a partition before the deletion has ended", async (sim) => {
   const { cluster, danube, admin } = await setUp(sim, { brokers: 3, loadMs: 5_000 });
   const { send } = await danube.createProducer(options);
   await sim.sleep(15_000);
@@ -39,25 +39,28 @@ scenario("a partition's first send does not report the subscription that is bein
   expect(app.warnings().map(({ code }) => code)).toEqual(["TOPIC_MISSING"]);
 });
 
-scenario("a partition that registers while another finds the topic missing waits for the subscription", async (sim) => {
-  const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
-  const { send } = await danube.createProducer(options);
-  await sim.sleep(15_000);
-  const owner = (ownerOf(cluster, first) + 1) % 3;
-  await moveFirst(cluster);
-  cluster.fault({ rpc: "CreateProducer", delayMs: 1_800 });
-  const registering = send("a");
-  await sim.sleep(500);
-  await admin.topics.delete(topic);
-  const restoring = send("b");
-  await sim.sleep(300);
-  await cluster.createTopic(topic, { dispatch: "reliable", partitions: 3 });
-  await cluster.moveTopic(first, owner);
-  await Promise.all([registering, restoring]);
-  const received: string[] = [];
-  await (await danube.subscribe(billing)).run(({ text }) => received.push(text()), { forMs: 2_000 });
-  expect(received.sort()).toEqual(["a", "b"]);
-});
+scenario.slow(
+  "a partition that registers while another finds the topic missing waits for the subscription",
+  async (sim) => {
+    const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
+    const { send } = await danube.createProducer(options);
+    await sim.sleep(15_000);
+    const owner = (ownerOf(cluster, first) + 1) % 3;
+    await moveFirst(cluster);
+    cluster.fault({ rpc: "CreateProducer", delayMs: 1_800 });
+    const registering = send("a");
+    await sim.sleep(500);
+    await admin.topics.delete(topic);
+    const restoring = send("b");
+    await sim.sleep(300);
+    await cluster.createTopic(topic, { dispatch: "reliable", partitions: 3 });
+    await cluster.moveTopic(first, owner);
+    await Promise.all([registering, restoring]);
+    const received: string[] = [];
+    await (await danube.subscribe(billing)).run(({ text }) => received.push(text()), { forMs: 2_000 });
+    expect(received.sort()).toEqual(["a", "b"]);
+  },
+);
 
 scenario(
   "a topic that two other clients recreate together counts as new, so its second owner is found",

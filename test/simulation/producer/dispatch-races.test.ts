@@ -2,7 +2,7 @@ import { expect } from "vitest";
 import { setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 
-scenario.each(["0.15", "0.17"])(
+scenario.slow.each(["0.15", "0.17"])(
   "clients that create a topic concurrently agree on its dispatch strategy on Danube %s",
   async (sim, generation) => {
     const { cluster, app } = await setUp(sim, { generation, brokers: 3 });

@@ -99,7 +99,7 @@ describe("after a failover", () => {
     expect(sim.now() - startedAt).toBeLessThan(300);
   });
 
-  scenario("short-lived producers of the same client share the hold", async (sim) => {
+  scenario.slow("short-lived producers of the same client share the hold", async (sim) => {
     const { cluster, danube, producer, owner } = await start(sim);
     await producer.close();
     await cluster.kill(owner);
@@ -163,7 +163,7 @@ describe("the hold never makes a send miss its deadline", () => {
     await Promise.all([sending, producer.close({ timeoutMs: 500 })]);
   });
 
-  scenario("a reply", async (sim) => {
+  scenario.slow("a reply", async (sim) => {
     const { cluster, danube, owner } = await start(sim, {}, { failoverMs: 4_000 });
     const replyTopic = "/default/replies";
     const other = (owner + 1) % 3;

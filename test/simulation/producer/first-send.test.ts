@@ -81,7 +81,7 @@ scenario("an early abort creates nothing", async (sim) => {
   expect(cluster.topics()).toEqual([]);
 });
 
-scenario("a later attempt creates the subscriptions if the client could not finish", async (sim) => {
+scenario.slow("a later attempt creates the subscriptions if the client could not finish", async (sim) => {
   const { cluster, danube } = await setUp(sim, { generation: "0.15" });
   const end = cluster.fault({ rpc: "Subscribe", code: 14, message: "not now", times: 1_000 });
   await expect(danube.createProducer({ ...options, createTimeoutMs: 2_000 })).rejects.toMatchObject(

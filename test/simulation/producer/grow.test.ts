@@ -59,7 +59,7 @@ scenario("does not fill a gap with a partition of another dispatch strategy", as
 });
 
 describe("a retry completes an interrupted growth", () => {
-  scenario.each([
+  scenario.slow.each([
     ["0.15", "Subscribe"],
     ["0.17", "ListSubscriptions"],
     ["0.19", "SeekSubscription"],

@@ -24,7 +24,7 @@ async function start(sim: Simulation, brokerOptions: BrokerOptions = {}) {
 }
 
 describe("the first use", () => {
-  scenario("takes as many round trips as createProducer", async (sim) => {
+  scenario.slow("takes as many round trips as createProducer", async (sim) => {
     const { app, lazy } = await start(sim);
     async function timeOf(publish: (client: Danube) => Promise<unknown>): Promise<number> {
       const startedAt = sim.now();
@@ -57,7 +57,7 @@ describe("the first use", () => {
     expect(cluster.calls("CreateProducer")).toBe(1);
   });
 
-  scenario("starts keyless messages at a random partition, and then rotates", async (sim) => {
+  scenario.slow("starts keyless messages at a random partition, and then rotates", async (sim) => {
     const { cluster, app, lazy } = await start(sim);
     await cluster.createTopic("/default/clicks", { partitions: 3 });
     const firstPartitions = new Set<number | undefined>();
@@ -255,7 +255,7 @@ describe.each([0, 2])("a creation in a busy client (%i partitions)", (partitions
     return { cluster, app, danube, failing };
   }
 
-  scenario("reports its failure in status() and as the cause of a TIMEOUT", async (sim) => {
+  scenario.slow("reports its failure in status() and as the cause of a TIMEOUT", async (sim) => {
     const { danube, failing } = await startBusy(sim, "no healthy upstream");
     const cause = { code: "UNAVAILABLE", message: expect.stringContaining("no healthy upstream") };
     const recovering = danube.status().producers.flatMap((producer) => producer.recovering);
@@ -263,7 +263,7 @@ describe.each([0, 2])("a creation in a busy client (%i partitions)", (partitions
     expect(recovering).toMatchObject([{ topic: clicks, error: cause }]);
   });
 
-  scenario("is canceled after the last send times out, if its broker is lost", async (sim) => {
+  scenario.slow("is canceled after the last send times out, if its broker is lost", async (sim) => {
     const { app, failing } = await startBusy(sim, "no healthy upstream");
     await failing;
     await sim.sleep(100);
@@ -291,7 +291,7 @@ scenario("a rejected creation fails the waiting sends, and the next send tries a
   expect(danube.status().counters).toMatchObject({ messagesFailed: 2n, messagesAcknowledged: 1n });
 });
 
-scenario.each([
+scenario.slow.each([
   ["0.15", undefined],
   ["0.15", 2],
   ["0.19", 2],

@@ -66,7 +66,7 @@ scenario("the recovery ends with the last message", async (sim) => {
   expect(cluster.calls("TopicLookup")).toBe(lookups);
 });
 
-scenario.each(orders)("timed-out sends leave the heap during the outage: %s", async (sim, order) => {
+scenario.slow.each(orders)("timed-out sends leave the heap during the outage: %s", async (sim, order) => {
   // Frequent retries fill the bounded history of events before the first measurement.
   const { traffic } = await startOutage(sim, { order, intervalMs: 20, bytes: 20_000, rttMs: 1 }, { backoff: () => 30 });
   const before = heldBytesNow();

@@ -66,7 +66,7 @@ describe.each<BrokerOptions>([
     ),
   );
 
-  scenario.each(rows)("every acknowledged message is retained: %j", async (sim, { event, kind, replicas }) => {
+  scenario.slow.each(rows)("every acknowledged message is retained: %j", async (sim, { event, kind, replicas }) => {
     const { partitions, subscription, start } = producers[kind];
     let { cluster, admin, danube } = await setUp(sim, brokerOptions);
     const apps = Array.from({ length: replicas }, () => sim.spawn());

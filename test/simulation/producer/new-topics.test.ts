@@ -74,7 +74,7 @@ describe("the wait for a new topic", () => {
     expect(ms).toBeLessThan(700);
   });
 
-  scenario("overlaps for the topics that consumers create", async (sim) => {
+  scenario.slow("overlaps for the topics that consumers create", async (sim) => {
     const { danube } = await setUp(sim, { brokers: 3 });
     const subscribe = (_: unknown, i: number) =>
       danube.subscribe({ topic: `/default/t${i}x`, subscription: "s", create: { dispatch: "reliable" } });
@@ -117,7 +117,7 @@ describe("the wait for a new topic", () => {
     expect(await durationOf(sim, sending)).toBeLessThan(100);
   });
 
-  scenario("does not apply to a client that starts during a failover", async (sim) => {
+  scenario.slow("does not apply to a client that starts during a failover", async (sim) => {
     const { app, cluster } = await setUp(sim, { brokers: 3, failoverMs, loadMs: 400 });
     await cluster.createTopic(topic);
     await cluster.kill(ownerOf(cluster, topic));

@@ -105,7 +105,7 @@ describe("a topic that has grown", () => {
     expect(warnings).toEqual(["TOPIC_GROWN"]);
   });
 
-  scenario("asks to recreate a requester, and says nothing about replies", async (sim) => {
+  scenario.slow("asks to recreate a requester, and says nothing about replies", async (sim) => {
     const { cluster, danube, grow, advice } = await setUpPartitions(sim);
     const replyTopic = "/default/answers";
     await cluster.createTopic(replyTopic, { partitions: 2 });

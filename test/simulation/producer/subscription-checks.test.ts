@@ -46,7 +46,7 @@ async function runScripts(
   return longestMs;
 }
 
-scenario.each([
+scenario.slow.each([
   ["0.15", "without admin"],
   ["0.15", "with admin"],
   ["0.17", "with ManageTopic"],
@@ -77,14 +77,14 @@ scenario.each([
 });
 
 describe("a subscription whose queue is full", () => {
-  scenario("delays a producer by less than two seconds, and still receives its messages", async (sim) => {
+  scenario.slow("delays a producer by less than two seconds, and still receives its messages", async (sim) => {
     const { orders } = await blocked(sim, "0.15");
     expect(await runScripts(sim, {}, { sends: false })).toBeLessThan(2_000);
     await (await sim.spawn().connect().createProducer({ topic, subscriptions })).send("order");
     expect(await texts(orders, 1)).toEqual(["order"]);
   });
 
-  scenario("does not hide that another subscription is missing", async (sim) => {
+  scenario.slow("does not hide that another subscription is missing", async (sim) => {
     const { app, danube } = await blocked(sim, "0.15");
     await runScripts(sim, {}, { sends: false });
     await danube.createProducer({ topic, subscriptions: [...subscriptions, { name: "mail" }] });

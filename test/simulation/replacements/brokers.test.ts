@@ -5,7 +5,7 @@ import { scenario } from "../harness/scenario.ts";
 const topic = "/default/orders";
 const worker = { topic, subscription: "worker", type: "exclusive", create: { dispatch: "reliable" } } as const;
 
-scenario.each([
+scenario.slow.each([
   ["0.15", "0.19"],
   ["0.19", "0.15"],
 ] as const)("long jobs keep their leases after a change from %s to %s", async (sim, before, after) => {

@@ -80,7 +80,7 @@ scenario("a consumer reads a version that was deleted and deployed again", async
   expect(await read()).toEqual([3]);
 });
 
-scenario.each(["running", "new"])(
+scenario.slow.each(["running", "new"])(
   "a %s producer notices that its version has another definition",
   async (sim, kind) => {
     const { app, cluster, danube } = await setUp(sim);

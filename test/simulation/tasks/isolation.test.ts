@@ -10,7 +10,7 @@ const service = { topic, subscription: "service", create: { dispatch: "reliable"
 const echo = ({ reply, text }: Message) => reply(text());
 const neverSettles = new Promise<never>(() => {});
 
-scenario("unresponsive services do not block requests to another service", async (sim) => {
+scenario.slow("unresponsive services do not block requests to another service", async (sim) => {
   const { danube } = await setUp(sim);
   void (await danube.subscribe(service)).run(echo);
   for (const name of ["a", "b", "c"]) {
@@ -89,7 +89,7 @@ describe("on a reply topic shared with a busy client", () => {
     return { ...fixture, remoteClient, request };
   }
 
-  scenario("skips replies that are addressed to other clients", async (sim) => {
+  scenario.slow("skips replies that are addressed to other clients", async (sim) => {
     const { remoteClient, request, admin } = await setUpBacklog(sim);
     expect((await request("second", { timeoutMs: 20_000 })).text()).toBe("second");
     expect(warningsOf(remoteClient)).toEqual(["REPLIES_BEHIND"]);

@@ -22,7 +22,7 @@ async function start(sim: Simulation) {
   return { ...fixture, request };
 }
 
-scenario("a requester recovers from an outage that outlasts createTimeoutMs", async (sim) => {
+scenario.slow("a requester recovers from an outage that outlasts createTimeoutMs", async (sim) => {
   const { cluster, danube, request } = await start(sim);
   const endFault = cluster.fault({ rpc: "Subscribe", code: 14, message: "unavailable", times: 1_000 });
   await cluster.kill(1);

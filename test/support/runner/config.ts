@@ -4,7 +4,7 @@ import { buildOnDemand } from "./build.ts";
 import { runtimePool } from "./pool.ts";
 import type { SelectedRun } from "./select.ts";
 import { LongFilesFirst } from "./sequencer.ts";
-import { workersByStage } from "./suites.ts";
+import { type Suite, tags, workersByStage } from "./suites.ts";
 
 /** The vitest configuration for these runs. With `coverage`, every test imports the sources. */
 export function configFor(runs: readonly SelectedRun[], coverage = false): ViteUserConfig {
@@ -15,7 +15,7 @@ export function configFor(runs: readonly SelectedRun[], coverage = false): ViteU
       projects: runs.map((run) => projectOf(run)),
       globalSetup: ["test/support/runner/global-setup.ts"],
       sequence: { sequencer: LongFilesFirst },
-      // For FILE:LINE filters.
+      // For FILE:LINE filters, and to find the rows of a table.
       includeTaskLocation: true,
       coverage: { include: ["src/**/*.ts"], reporter: ["text-summary", "html"] },
     },
@@ -52,13 +52,21 @@ function projectOf({
       testTimeout: 180_000,
       hookTimeout: 300_000,
       expect: { poll: { timeout: 20_000 } },
+      tags,
       ...suite.test,
+      ...(run.part && partOptions(suite)),
       ...(include && { include, exclude: [] }),
       ...(exclude && { exclude: [...(suite.test.exclude ?? []), ...exclude] }),
       // A variable, so that child processes inherit it.
       env: { ...suite.test.env, ...(run.transport && { DANUBE_TEST_TRANSPORT: run.transport }) },
     },
   };
+}
+
+/** Both parts load every file, and starting a worker would take longer than most files' tests. */
+function partOptions({ test: { isolate = true, setupFiles = [] } }: Suite): { isolate: false; setupFiles: string[] } {
+  const isolation = isolate ? ["test/support/runner/fresh-modules.ts"] : [];
+  return { isolate: false, setupFiles: [...isolation, ...setupFiles, "test/support/runner/select-part.ts"] };
 }
 
 function packageAlias(toSources: boolean): { find: RegExp; replacement: string }[] {

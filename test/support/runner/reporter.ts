@@ -12,7 +12,7 @@ interface Counts {
 /**
  * Prints a line for each project when it finishes, and at the end the slowest files, the failures and
  * `N passed, N failed`. Skipped tests, errors outside of tests and an empty run all count as failures, except for tests
- * that a title or line filter excludes.
+ * that a title or line filter excludes, or that another run contains.
  */
 export function summaryReporter(): Reporter {
   const projects = new Map<string, { remaining: number; finished: TestModule[] }>();
@@ -21,7 +21,9 @@ export function summaryReporter(): Reporter {
   let isFiltered = false;
 
   function count(modules: readonly TestModule[]): Counts {
-    const tests = modules.flatMap((module) => [...module.children.allTests()]);
+    const tests = modules
+      .flatMap((module) => [...module.children.allTests()])
+      .filter((test) => !test.meta().isInOtherPart);
     const states = tests.map((test) => test.result().state);
     const passed = states.filter((state) => state === "passed").length;
     // Vitest reports the tests that a filter excludes as skipped.
@@ -41,7 +43,7 @@ export function summaryReporter(): Reporter {
       }
     },
     onTestCaseResult(test) {
-      if (test.options.mode !== "run" && !isFiltered) {
+      if (test.options.mode !== "run" && !isFiltered && !test.meta().isInOtherPart) {
         console.log(`skipped: ${test.module.relativeModuleId} > ${test.fullName}`);
       }
     },

@@ -18,13 +18,23 @@ export interface Parameters {
   host?: HostName;
   entry?: Entry;
   browser?: "chromium" | "firefox" | "webkit";
+  /** Which tests of each file run, according to their {@link tags}. Default: all. */
+  part?: "quick" | "rest";
 }
 
 declare module "vitest" {
   interface ProvidedContext {
     run: Parameters;
   }
+  interface TaskMeta {
+    isInOtherPart?: true;
+  }
 }
+
+export const tags: NonNullable<TestUserConfig["tags"]> = [
+  { name: "slow", description: "`npm test` leaves the test to the extended suite." },
+  { name: "sampled", description: "`npm test` runs the first row of the table, and the extended suite the others." },
+];
 
 /** One run of a suite, which becomes a vitest project. */
 export interface Run extends ProvidedContext {
@@ -50,7 +60,7 @@ export interface Suite {
   /** Whether `dist/` is built only when a selected test refers to it. Otherwise it is built before the first test. */
   buildsOnDemand?: true;
   /** Options of its vitest projects. */
-  test: TestUserConfig & { include: string[] };
+  test: TestUserConfig & { include: string[]; setupFiles?: string[] };
   /** `npx vitest` runs all files of the suite with the parameters of the first run. */
   runs: Run[];
 }
@@ -69,10 +79,16 @@ const onNodeByDefault = (run: Parameters = {}): Run[] =>
 
 const singleRun: Run[] = [{ run: {} }];
 
-/** Two runs of a folder, so that `npm test` omits the files that fuzz, repeat many seeds or simulate long runs. */
-const quickAndSlowRuns = (folder: string): Run[] => [
-  { run: {}, tier: "quick", exclude: ["**/*.slow.test.ts"] },
-  { run: {}, label: "slow", include: [`${folder}/**/*.slow.test.ts`] },
+/** The files that fuzz, repeat many seeds or simulate long runs. */
+const slowFiles = "**/*.slow.test.ts";
+const slowRun = (folder: string): Run => ({ run: {}, label: "slow", include: [`${folder}/${slowFiles}`] });
+
+/** Three runs that together contain each test of a folder once. */
+const dividedRuns = (folder: string): Run[] => [
+  // First, because `npx vitest` must not select a part.
+  slowRun(folder),
+  { run: { part: "quick" }, tier: "quick", exclude: [slowFiles] },
+  { run: { part: "rest" }, label: "rest", exclude: [slowFiles] },
 ];
 
 /** On real brokers, `--generation` states which version they are. */
@@ -150,7 +166,7 @@ export const suites: Readonly<Record<string, Suite>> = {
     stage: 0,
     buildsOnDemand: true,
     test: { include: ["test/unit/**/*.test.ts"], setupFiles: fakeTime },
-    runs: quickAndSlowRuns("test/unit"),
+    runs: dividedRuns("test/unit"),
   },
   simulation: {
     stage: 0,
@@ -162,7 +178,7 @@ export const suites: Readonly<Record<string, Suite>> = {
       isolate: false,
       execArgv: largeYoungGeneration,
     },
-    runs: quickAndSlowRuns("test/simulation"),
+    runs: dividedRuns("test/simulation"),
   },
   lifetime: {
     stage: 0,
@@ -181,7 +197,8 @@ export const suites: Readonly<Record<string, Suite>> = {
       execArgv: largeYoungGeneration,
     },
     runs: [
-      ...quickAndSlowRuns("test/promises").map((run) => ({ ...run, exclude: [...(run.exclude ?? []), realSockets] })),
+      { run: {}, tier: "quick", exclude: [slowFiles] },
+      { ...slowRun("test/promises"), exclude: [realSockets] },
       // `transport` selects the Node version of http2-node.ts.
       { run: { transport: "node" }, include: [realSockets] },
     ],

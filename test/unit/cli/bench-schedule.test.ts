@@ -44,7 +44,7 @@ test("fine timers need no busy wait", async () => {
   expect(clock.turns).toBe(0);
 });
 
-test("a throughput measurement retains nothing per message", { timeout: 60_000 }, async () => {
+test("a throughput measurement retains nothing per message", { tags: "slow", timeout: 60_000 }, async () => {
   const arrivals: ArrivalTracker = { waitFor: async () => {}, onMessage() {}, ended: Promise.resolve() };
   const held: number[] = [];
   clock.now = 0;

@@ -72,7 +72,7 @@ function fill({ serve, busy }: ReturnType<typeof harness>): string[] {
   return requests;
 }
 
-test("rejects new requests while 2,048 contexts are busy", () => {
+test("rejects new requests while 2,048 contexts are busy", { tags: "slow" }, () => {
   const all = harness();
   const { serve, busy, filterCached } = all;
   const requests = fill(all);
@@ -85,7 +85,7 @@ test("rejects new requests while 2,048 contexts are busy", () => {
   expect(filterCached(requests)).toEqual(requests.filter((request) => request !== "busy 7"));
 });
 
-test("evicts a busy context whose timers have not fired for a minute", () => {
+test("evicts a busy context whose timers have not fired for a minute", { tags: "slow" }, () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const all = harness();

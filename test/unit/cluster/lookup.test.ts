@@ -200,7 +200,7 @@ describe("gateway mode", () => {
 });
 
 describe("invalid or excessive advertised addresses", () => {
-  test("limits the number of cached broker addresses", async () => {
+  test("limits the number of cached broker addresses", { tags: "slow" }, async () => {
     let redirectCount = 0;
     // Each lookup is redirected to a different broker that does not exist.
     const { find, lookups } = lookupAmong(

@@ -35,7 +35,7 @@ describe("layoutOf", () => {
     );
   });
 
-  test("handles a list of one million topic names", () => {
+  test("handles a list of one million topic names", { tags: "slow" }, () => {
     const names = Array.from({ length: 1_000_000 }, (_, i) => partitionName(topic, i % 10_000));
     expect(layoutOf(topic, names)).toEqual({ kind: "partitioned", partitions: 10_000 });
   });

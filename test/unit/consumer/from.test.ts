@@ -22,6 +22,7 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { time
 
   test.each(["exclusive", "shared", "key-shared"] as const)(
     "delivers an hour-old backlog in order (%s subscription)",
+    { tags: "sampled" },
     async (type) => {
       const { danube, broker } = await filled(600, options);
       const orders = await danube.subscribe({ ...late, type });

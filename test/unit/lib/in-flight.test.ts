@@ -109,7 +109,7 @@ test("starts items in order while the backlog keeps growing", () => {
 
 // Random interleavings of additions, removals and completions.
 describe.each(["partition", "key", "none"] as const)("order %s, random schedules", (order) => {
-  test("starts items in order without exceeding the concurrency limit", () => {
+  test("starts items in order without exceeding the concurrency limit", { tags: "slow" }, () => {
     for (let seed = 1; seed <= 200; seed++) {
       const random = seeded(seed);
       const maxInFlight = 1 + random.below(6);

@@ -17,7 +17,7 @@ describe("createQueue", () => {
     ]);
   });
 
-  test("behaves like an array for random sequences of operations", () => {
+  test("behaves like an array for random sequences of operations", { tags: "slow" }, () => {
     for (let seed = 1; seed <= 100; seed++) {
       const random = seeded(seed);
       const queue = createQueue<{ number: number }>();

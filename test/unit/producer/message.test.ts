@@ -98,7 +98,7 @@ function attributes(random: Random): Record<string, string> {
 }
 
 describe("encodeMessage", () => {
-  test("produces the same bytes as protobuf-es for 3,000 random messages", async () => {
+  test("produces the same bytes as protobuf-es for 3,000 random messages", { tags: "slow" }, async () => {
     const property = fc.property(choices, fc.uint8Array({ minLength: 1 }), (replay, pattern) => {
       const random = replay();
       const payload = Uint8Array.from({ length: random.pick(lengths) }, (_, i) => pattern[i % pattern.length] ?? 0);

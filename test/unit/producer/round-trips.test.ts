@@ -14,6 +14,7 @@ test.for([
   ["subscriptions with a backlog, partitions: 3", 4, 4],
 ] as const)(
   'scenario "%s" takes %i round trips with reliable dispatch and %i with default dispatch',
+  { tags: "sampled" },
   async ([name, ...expected]) => {
     const scenario = scenarios[name] as Scenario;
     expect(await Promise.all([countRoundTrips(scenario, "reliable"), countRoundTrips(scenario)])).toEqual(expected);

@@ -33,12 +33,13 @@ describe("large, ordinary messages", { timeout: 60_000 }, () => {
     ["a full message of points", rows(x, y), 2e6, 4e6],
     ["a decompressed image", { type: "array", items: "int" }, 6e6, 6e6],
     ["a column of nulls", { type: "array", items: "null" }, 5e5, 0],
-  ])("decodes %s", (_, schema, items, bytes) => {
+  ])("decodes %s", { tags: "slow" }, (_, schema, items, bytes) => {
     expect(avro<unknown[]>("s", { schema, encoding: "datum" }).decode?.(zeros(items, bytes)).length).toBe(items);
   });
 
   test.each(["container", "json", "plain-json"] as const)(
     "%s: decodes rows that omit 200 optional fields",
+    { tags: "sampled" },
     (encoding) => {
       const data = avro("s", { schema: rows(x), encoding }).encode(Array(8_000).fill({ x: 1 }));
       const decoded = avro<unknown[]>("s", { schema: rows(x, ...optional), encoding }).decode?.(data);

@@ -184,7 +184,7 @@ function isSame(read: unknown, expected: unknown): boolean {
   );
 }
 
-test("random values of random schemas round-trip in every encoding", async () => {
+test("random values of random schemas round-trip in every encoding", { tags: "slow" }, async () => {
   const property = fc.property(choices, (replay) => {
     const random = replay();
     const { schema, generate } = samples(random)(3);

@@ -20,7 +20,7 @@ describe("compressed containers", { timeout: 60_000 }, () => {
     ["zero-filled bytes", { type: "bytes" }, () => new Uint8Array(2e7)],
     ["six million zero ints", array("int"), () => Array(6e6).fill(0)],
     ["one million zero doubles", array("double"), () => Array(1e6).fill(0)],
-  ])("decodes %s", (_, schema, build) => {
+  ])("decodes %s", { tags: "slow" }, (_, schema, build) => {
     const value = build();
     const file = deflatedContainer(schema, avro("s", { schema, encoding: "datum" }).encode(value));
     expect(avro<typeof value>("s", { schema, encoding: "container" }).decode?.(file).length).toBe(value.length);
@@ -36,7 +36,7 @@ test.each([
   ["Avro, encoding a wrong value with a long key", /: k{100} must be "int"/],
   ["Avro, encoding unions whose last one is wrong", "500000 must be"],
   ["Avro, encoding many deep recursive unions before a wrong leaf", /: 100(\.of\.0){301} must be/],
-])("rejects a costly input: %s", { timeout: 20_000 }, (name, reason) => {
+])("rejects a costly input: %s", { tags: "sampled", timeout: 20_000 }, (name, reason) => {
   expect(binaryInputs[name]?.()).toThrow(reason);
 });
 

@@ -125,7 +125,7 @@ describe.each(sizes)("random tables: %s", (_, size, runs) => {
       runs,
     );
 
-  test("Protobuf agrees with protobuf-es", () =>
+  test("Protobuf agrees with protobuf-es", { tags: "sampled" }, () =>
     forTables(({ columns, value }) => {
       const descriptor = descriptorOf(columns);
       const message = create(descriptor, value);
@@ -136,9 +136,10 @@ describe.each(sizes)("random tables: %s", (_, size, runs) => {
       for (const reader of [descriptor, descriptorOf(columns.slice(0, 1))]) {
         expect(isDeepStrictEqual(protobuf("s", reader).decode?.(data), fromBinary(reader, data))).toBe(true);
       }
-    }));
+    }),
+  );
 
-  test("Avro agrees with avsc", () =>
+  test("Avro agrees with avsc", { tags: "sampled" }, () =>
     forTables(({ columns, value }) => {
       const definition = definitionOf(columns);
       const writer = avsc.Type.forSchema(JSON.parse(definition));
@@ -151,5 +152,6 @@ describe.each(sizes)("random tables: %s", (_, size, runs) => {
         expectBytes(reader.toBuffer(avro("s", { schema, encoding: "datum" }).decodeWith?.(definition)(data)), expected);
         expectBytes(reader.toBuffer(avro("s", { schema, encoding: "container" }).decode?.(file)), expected);
       }
-    }));
+    }),
+  );
 });

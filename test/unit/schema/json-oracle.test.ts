@@ -154,7 +154,7 @@ describe.for(Object.entries(libraries))("json() agrees with %s", ([, library]) =
     return true;
   }
 
-  test.for(Object.entries(layouts))("on %s", { timeout: 60_000 }, async ([, layout]) => {
+  test.for(Object.entries(layouts))("on %s", { tags: "slow", timeout: 60_000 }, async ([, layout]) => {
     for (const size of sizes) {
       const inputs = fc.record({ length: fc.integer(size), depth: fc.integer({ min: 1, max: 16 }), wrong: fc.nat() });
       const property = fc.asyncProperty(fc.noShrink(inputs), async ({ length, depth, wrong }) => {

@@ -42,7 +42,7 @@ describe("a large value", () => {
     ["minItems and contains", { minItems: length, contains: { const: 20_000 } }, numbers],
     ["required and minProperties", { required: ["k20000"], minProperties: length }, record((i) => i)],
     ["anyOf", { anyOf: [{ items: { type: "string" } }, { minItems: length }] }, numbers],
-  ] as const)("is accepted with %s", async ([, definition, value]) => {
+  ] as const)("is accepted with %s", { tags: "sampled" }, async ([, definition, value]) => {
     expect(await encode(definition, value)).toEqual(value);
   });
 

@@ -152,7 +152,7 @@ test.each<[sent: object, why: string]>([
   expect(() => arrived(sent)).toThrow(reason);
 });
 
-test("round-trips random values", async () => {
+test("round-trips random values", { tags: "slow" }, async () => {
   const record = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }) => fc.record(model, { noNullPrototype: true });
   const address = (depth: number): fc.Arbitrary<object> =>
     depth === 0

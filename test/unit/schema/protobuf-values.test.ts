@@ -236,12 +236,12 @@ describe("limits", { timeout: 60_000 }, () => {
     ["a full message of numbers", "scores", 5e5, 0],
     ["a full message of strings", "tags", 1e6, "ab"],
     ["100,000 empty submessages", "points", 1e5, {}],
-  ])("decodes %s", (_, name, length, item) => {
+  ])("decodes %s", { tags: "slow" }, (_, name, length, item) => {
     const others = { labels: { a: "b" }, counts: { 1: -1n }, more: { a: [null] }, data: [1], parent: { count: -1 } };
     expect((roundTrip({ ...others, [name]: Array(length).fill(item) })[name] as unknown[]).length).toBe(length);
   });
 
-  test("decodes a long list of JSON values", () => {
+  test("decodes a long list of JSON values", { tags: "slow" }, () => {
     const values = Array(3e5).fill({ kind: { case: "boolValue", value: true } });
     expect((roundTrip({ values }, ListValueSchema).values as unknown[]).length).toBe(3e5);
   });

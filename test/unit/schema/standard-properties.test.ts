@@ -30,6 +30,7 @@ function withStrings(sent: unknown, received: unknown): unknown {
 
 test.each(Object.entries(grammars))(
   "%s: a value arrives as the library's output, or is rejected with its cause",
+  { tags: "slow" },
   (_, grammar) => {
     const cases = schemasOf(grammar).chain(({ source, values }) =>
       fc.tuple(fc.constant(source), fc.array(values, { minLength: 1, maxLength: 8 })),

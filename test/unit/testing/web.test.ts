@@ -28,7 +28,7 @@ test.each([
   ["a cluster", { brokers: 3 }],
   ["a Danube 0.15 cluster", { brokers: 3, generation: "0.15" }],
   ["a cluster behind a proxy", { brokers: 3, proxy: true }],
-])("a web client publishes to and consumes from a partitioned topic on %s", async (_, options) => {
+])("a web client publishes to and consumes from a partitioned topic on %s", { tags: "sampled" }, async (_, options) => {
   const { broker, danube } = await start(options);
   await broker.createTopic(topic, { partitions: 3 });
   const orders = await danube.subscribe(billing);

@@ -126,7 +126,7 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     expect(rejected.failure).toMatchObject({ kind: "status", status: Code.NotFound, message: "no such consumer" });
   });
 
-  test("delivers 10,000 messages in order", async () => {
+  test("delivers 10,000 messages in order", { tags: "slow" }, async () => {
     transport = create();
     const ids: bigint[] = [];
     const { events, ended } = read(transport, {
@@ -141,7 +141,7 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     expect(ids).toEqual(Array.from({ length: 10_000 }, (_, i) => BigInt(i)));
   });
 
-  test("buffers about 1 MiB while the reader is stalled", async () => {
+  test("buffers about 1 MiB while the reader is stalled", { tags: "slow" }, async () => {
     transport = create();
     endless.over = false;
     const unconsumed: number[] = [];

@@ -130,7 +130,7 @@ describe.each(messages)("%s", (_, type, desc) => {
     expect(type.decode(Uint8Array.from(unknown))).toEqual(type.decode(new Uint8Array(0)));
   });
 
-  test("throws only RangeError for a truncated or corrupted encoding", async () => {
+  test("throws only RangeError for a truncated or corrupted encoding", { tags: "sampled" }, async () => {
     const damage = fc.record({ length: fc.constantFrom(1, 5, 20, 10_000), at: fc.nat(), byte: fc.nat(255) });
     const property = fc.property(messageOf(desc), fc.array(damage, { minLength: 10 }), (message, damages) => {
       for (const { length, at, byte } of damages) {

@@ -118,33 +118,39 @@ describe("numbers", () => {
     ),
   });
 
-  test("reads the export of every locale correctly or mentions --decimal, however the input is chunked", () =>
-    check(
-      fc.property(
-        fc.array(row, { minLength: 1, maxLength: 19 }),
-        fc.constantFrom(...locales),
-        fc.constantFrom("\n", "\r\n"),
-        fc.integer({ min: 5, max: 200 }),
-        async (rows, { format, separator, decimal }, newline, chunkSize) => {
-          function read(all: typeof rows, options?: Options) {
-            const records = all.map(({ item, pieces, price }) =>
-              [item, format(pieces), format(price)].map((cell) => `"${cell}"`),
-            );
-            const text = [["item", "pieces", "price"], ...records].map((cells) => cells.join(separator)).join(newline);
-            return convert(toChunkedStream(text, chunkSize), stock, options);
-          }
-          expect(await read(rows, { decimal })).toEqual({ rows, warnings: [] });
-          const withEvidence = [...rows, { item: "1.5" as const, pieces: 1, price: 89.9 }];
-          expect(await read(withEvidence)).toEqual({ rows: withEvidence, warnings: [] });
-          const guessed = await read(rows);
-          expect(guessed.warnings.length).toBeLessThan(2);
-          if (!JSON.stringify(guessed).includes("--decimal")) {
-            expect(guessed.rows).toEqual(rows);
-          }
-        },
+  test(
+    "reads the export of every locale correctly or mentions --decimal, however the input is chunked",
+    { tags: "slow" },
+    () =>
+      check(
+        fc.property(
+          fc.array(row, { minLength: 1, maxLength: 19 }),
+          fc.constantFrom(...locales),
+          fc.constantFrom("\n", "\r\n"),
+          fc.integer({ min: 5, max: 200 }),
+          async (rows, { format, separator, decimal }, newline, chunkSize) => {
+            function read(all: typeof rows, options?: Options) {
+              const records = all.map(({ item, pieces, price }) =>
+                [item, format(pieces), format(price)].map((cell) => `"${cell}"`),
+              );
+              const text = [["item", "pieces", "price"], ...records]
+                .map((cells) => cells.join(separator))
+                .join(newline);
+              return convert(toChunkedStream(text, chunkSize), stock, options);
+            }
+            expect(await read(rows, { decimal })).toEqual({ rows, warnings: [] });
+            const withEvidence = [...rows, { item: "1.5" as const, pieces: 1, price: 89.9 }];
+            expect(await read(withEvidence)).toEqual({ rows: withEvidence, warnings: [] });
+            const guessed = await read(rows);
+            expect(guessed.warnings.length).toBeLessThan(2);
+            if (!JSON.stringify(guessed).includes("--decimal")) {
+              expect(guessed.rows).toEqual(rows);
+            }
+          },
+        ),
+        50,
       ),
-      50,
-    ));
+  );
 
   test.each([
     ["item,pieces\na,2.000\nb,3.000", ["pieces"]],

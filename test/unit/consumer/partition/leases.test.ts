@@ -71,7 +71,7 @@ describe("the lease of a long-running message", () => {
     expect(losing()).toBe(0);
   });
 
-  test("keeps a lease valid regardless of how the broker calculates the new deadline", async () => {
+  test("keeps a lease valid regardless of how the broker calculates the new deadline", { tags: "slow" }, async () => {
     for (const adds of [true, false]) {
       let deadline = performance.now() + 30_000;
       const { deliver, pass } = setUp({

@@ -163,7 +163,9 @@ test.each(widened)("allows widening %j to %j, but not the reverse", (narrow, wid
   expect(faults(narrow, wide)).not.toEqual([]);
 });
 
-test("reports an incompatibility whenever a value is valid for the writer but invalid for the reader", async () => {
+test("reports an incompatibility whenever a value is valid for the writer but invalid for the reader", {
+  tags: "slow",
+}, async () => {
   const primitives = [null, true, 1, 2.5, 4, 5, 10, "", "a", "abc"];
   const values = [...primitives, [], {}, ...primitives.flatMap((a) => [[a], ["a", a], { a }, { a, b: 2 }, { ab: a }])];
   const all = await Promise.all(

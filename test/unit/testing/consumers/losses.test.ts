@@ -27,7 +27,7 @@ test.concurrent.each(types)(
   },
 );
 
-test.concurrent("delivers only the newest 256 messages to a lagging subscription", async () => {
+test.concurrent("delivers only the newest 256 messages to a lagging subscription", { tags: "slow" }, async () => {
   const { topic, send } = await publisher();
   const consumer = await subscriber({ topic });
   const stream = consumer.receive();

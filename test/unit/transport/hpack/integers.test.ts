@@ -13,7 +13,7 @@ import { hex } from "./hex.ts";
 const read = (dump: string, prefixBits: number) =>
   readInteger({ bytes: hex(dump), offset: 0, end: hex(dump).length }, prefixBits);
 
-test("round-trips integers with every prefix size", async () => {
+test("round-trips integers with every prefix size", { tags: "slow" }, async () => {
   const bytes = new Uint8Array(16);
   const edge = fc.tuple(fc.nat(28), fc.nat(2)).map(([bits, delta]) => Math.min(2 ** bits + delta - 1, maxInteger));
   const values = fc.oneof(fc.nat(300), edge, fc.nat(maxInteger), fc.constant(maxInteger));

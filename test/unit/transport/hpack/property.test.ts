@@ -9,7 +9,7 @@ import { indexedNames, randomList } from "./lists.ts";
 const entries = (table: DynamicTableView) => Array.from({ length: table.length }, (_, i) => table.get(i));
 
 describe("random header lists", () => {
-  test("keeps the encoder and decoder tables in sync when the table size changes", async () => {
+  test("keeps the encoder and decoder tables in sync when the table size changes", { tags: "slow" }, async () => {
     const property = fc.property(choices, (replay) => {
       const random = replay();
       const limit = random.pick([0, 50, 256, 4_096, 10_000]);

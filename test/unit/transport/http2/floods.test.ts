@@ -50,7 +50,7 @@ describe("flood protection", () => {
     expect(calls[0]?.events.at(-1)).toBe("failed malformed");
   });
 
-  test.each(kinds)("tolerates a sustained low rate of %s", (_, bytes) => {
+  test.each(kinds)("tolerates a sustained low rate of %s", { tags: "sampled" }, (_, bytes) => {
     const { feed, clock, connection } = busy();
     for (let i = 0; i < 30_000; i++) {
       clock.ms += 10;
@@ -59,7 +59,7 @@ describe("flood protection", () => {
     expect(connection.acceptsRequests()).toBe(true);
   });
 
-  test("does not treat normal control frame traffic as a flood", () => {
+  test("does not treat normal control frame traffic as a flood", { tags: "slow" }, () => {
     const { feed, call, connection } = harness();
     for (let id = 1; id < 60_000; id += 2) {
       call(Uint8Array.of(1));

@@ -3,7 +3,7 @@ import { createFrameWriter } from "../../../../src/transport/http2/frame-writer.
 import { join, parse } from "../../../support/http2-frames.ts";
 import { seeded } from "../../../support/random.ts";
 
-test("does not reuse a buffer that the socket has not consumed", () => {
+test("does not reuse a buffer that the socket has not consumed", { tags: "slow" }, () => {
   const random = seeded(11);
   const pendingWrites: Uint8Array[] = [];
   const buffers = new Set<ArrayBufferLike>();

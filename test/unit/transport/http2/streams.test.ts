@@ -193,7 +193,7 @@ describe("cancellation", () => {
     expect(connection.acceptsRequests()).toBe(true);
   });
 
-  test("tolerates in-flight responses to thousands of canceled streams", () => {
+  test("tolerates in-flight responses to thousands of canceled streams", { tags: "slow" }, () => {
     const { connection, call, feed, sent } = harness();
     const calls = Array.from({ length: 12_000 }, () => call());
     for (const { stream } of calls) {

@@ -4,7 +4,7 @@ import { connect } from "../../../../src/entries/main.ts";
 import { startBroker } from "../../../../src/entries/testing.ts";
 import { pem } from "../../../support/pem.ts";
 
-test("concurrent sends over TLS do not cause reconnects or duplicates", async () => {
+test("concurrent sends over TLS do not cause reconnects or duplicates", { tags: "slow" }, async () => {
   const topic = "/default/orders";
   await using broker = await startBroker({ tls: { cert: pem("server.pem"), key: pem("server.key") } });
   await using danube = connect({ brokers: broker.urls, transport: "node", tls: { ca: pem("ca.pem") }, onEvent() {} });

@@ -110,7 +110,7 @@ test("reconnects after the server is killed and restarted", async () => {
   expect(Buffer.from(await call(7)).readUInt32BE(0)).toBe(7);
 });
 
-test("completes concurrent calls whose messages exceed the flow-control windows", async () => {
+test("completes concurrent calls whose messages exceed the flow-control windows", { tags: "slow" }, async () => {
   const port = await serve(respond);
   transport = socketTransport(dialNode)(`http://127.0.0.1:${port}`, {});
   const responses = await Promise.all(Array.from({ length: 20 }, (_, i) => call(i, 1_500_000)));

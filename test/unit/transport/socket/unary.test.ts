@@ -53,7 +53,7 @@ describe("unary responses", () => {
     expect(await call).toEqual(bytes.subarray(5));
   });
 
-  test("accepts large responses only up to the size limit", async () => {
+  test("accepts large responses only up to the size limit", { tags: "slow" }, async () => {
     const { transport, accept } = start();
     const big = short(transport);
     const line = accept();
