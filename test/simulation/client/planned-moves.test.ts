@@ -40,7 +40,7 @@ async function start(sim: Simulation, options: BrokerOptions = {}, partitions?: 
   return { cluster, app, danube: app.connect(), move, expectOneOwner, sendDuringMoves };
 }
 
-scenario.each([
+scenario.slow.each([
   [{ order: "partition" }, {}],
   [{ order: "none" }, {}],
   [{ resend: "never" }, {}],
@@ -210,7 +210,7 @@ scenario("a consumer notices a move during the checks that precede its Subscribe
   await expectOneOwner();
 });
 
-scenario.each([20, 300, 1_000])("a repair moves a topic that drains for %i ms", async (sim, drainMs) => {
+scenario.slow.each([20, 300, 1_000])("a repair moves a topic that drains for %i ms", async (sim, drainMs) => {
   const { cluster, app, danube, expectOneOwner } = await start(sim, { faults: ["lag-is-lost"] });
   cluster.setDrainMs(drainMs);
   const admin = app.connectAdmin();

@@ -24,7 +24,7 @@ async function withNames(sim: Simulation, shift: number, options: BrokerOptions 
 }
 
 for (const shift of [0, 1, 2]) {
-  scenario(`keeps one owner per topic regardless of seed order (topic placement ${shift})`, async (sim) => {
+  scenario.slow(`keeps one owner per topic regardless of seed order (topic placement ${shift})`, async (sim) => {
     const cluster = await withNames(sim, shift);
     for (const i of [0, 1, 2]) {
       const danube = sim.spawn().connect({ brokers: [...cluster.urls.slice(i), ...cluster.urls.slice(0, i)] });
@@ -110,7 +110,7 @@ scenario("keeps a single owner when a producer is created for a moved topic", as
   expect(cluster.messages("/default/orders").map(({ text }) => text)).toEqual(["1", "2", "3"]);
 });
 
-scenario("the embedded broker returns the wrong owner for some topic names that share a prefix", async (sim) => {
+scenario.slow("the embedded broker returns the wrong owner for some topic names that share a prefix", async (sim) => {
   const cluster = await sim.startCluster({ brokers: 3 });
   const danube = sim.spawn().connect();
   // Topics are assigned round-robin, so the short name and the longer names end up on different brokers.

@@ -196,7 +196,7 @@ describe("the process is suspended", () => {
     expect(stored()).toEqual(["before", "after"]);
   });
 
-  scenario.each(["0.15", "0.17", "0.19"])(
+  scenario.slow.each(["0.15", "0.17", "0.19"])(
     "another consumer receives the unacknowledged message after the ack timeout (Danube %s)",
     async (sim, generation) => {
       const { cluster, app, danube } = await start(sim, { generation });

@@ -44,7 +44,7 @@ function troubleOf({ events }: Application): TimedEvent[] {
 }
 
 describe("slow uplinks", () => {
-  scenario.each([
+  scenario.slow.each([
     ["socket", 0.128, 300, 1, 400, "none"],
     ["socket", 0.128, 300, 32, 16, "key"],
     ["socket", 1, 150, 1, 2_000, "key"],
@@ -76,7 +76,7 @@ describe("slow uplinks", () => {
     },
   );
 
-  scenario.each(transportNames)("%s shares the link between producers and other calls", async (sim, transport) => {
+  scenario.slow.each(transportNames)("%s shares the link between producers and other calls", async (sim, transport) => {
     const { cluster, app, create } = await setUp(sim, slow, transports[transport]);
     const bulk = await Promise.all(["a", "b"].map((name) => create({ topic: `/default/${name}` })));
     const uploads = Promise.all(bulk.map((producer) => sendAll(producer, 80, 32 * KiB)));
@@ -212,7 +212,7 @@ describe("failures during a transfer", () => {
     await uploads;
   });
 
-  scenario.each(transportNames)("%s does not let a hung topic block a healthy one", async (sim, transport) => {
+  scenario.slow.each(transportNames)("%s does not let a hung topic block a healthy one", async (sim, transport) => {
     const broker: BrokerOptions = { generation: "0.15", faults: ["unread-stream-blocks-topic"] };
     const { cluster, app, create } = await setUp(sim, slow, transports[transport], broker);
     const [healthy, hung] = await Promise.all([create(), create({ topic: "/default/hung" })]);
@@ -243,7 +243,7 @@ describe("slow downlinks", () => {
     return { ...fixture, producer, received };
   }
 
-  scenario("responses that queue behind incoming messages do not time out", async (sim) => {
+  scenario.slow("responses that queue behind incoming messages do not time out", async (sim) => {
     const { app, cluster, danube, producer, received } = await download(sim, 1, { attemptTimeoutMs: 1_000 });
     const other = "/default/other";
     await sendAll(producer, 20, KiB);
@@ -256,13 +256,16 @@ describe("slow downlinks", () => {
     expect(cluster.calls("Ack")).toBe(16);
   });
 
-  scenario("with interceptors, acknowledgements that queue behind incoming messages do not time out", async (sim) => {
-    const { app, cluster, received } = await download(sim, 1, { ...transports.intercepted, attemptTimeoutMs: 2_500 });
-    await sim.until(() => received.length === 16);
-    await cluster.acknowledged(topic, "s");
-    expect(troubleOf(app)).toEqual([]);
-    expect(cluster.calls("Ack")).toBe(16);
-  });
+  scenario.slow(
+    "with interceptors, acknowledgements that queue behind incoming messages do not time out",
+    async (sim) => {
+      const { app, cluster, received } = await download(sim, 1, { ...transports.intercepted, attemptTimeoutMs: 2_500 });
+      await sim.until(() => received.length === 16);
+      await cluster.acknowledged(topic, "s");
+      expect(troubleOf(app)).toEqual([]);
+      expect(cluster.calls("Ack")).toBe(16);
+    },
+  );
 
   scenario("a hung call times out while messages keep arriving", async (sim) => {
     const { cluster, producer, received } = await download(sim, 0.5);

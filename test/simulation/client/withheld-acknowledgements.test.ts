@@ -55,7 +55,7 @@ async function setUp(sim: Simulation, link: LinkShape, proxyOptions: Http2ProxyO
 const repeat = (count: number, ...sizes: number[]) => Array.from({ length: count }, () => sizes).flat();
 
 describe("a proxy that withholds acknowledgements", () => {
-  scenario.each(keysOf(withholding).flatMap((proxy) => keysOf(links).map((link) => [proxy, link] as const)))(
+  scenario.slow.each(keysOf(withholding).flatMap((proxy) => keysOf(links).map((link) => [proxy, link] as const)))(
     "forwards large messages, bursts and another topic's message if it %s, on a %s link",
     async (sim, proxyName, link) => {
       const { cluster, create, trouble, upload } = await setUp(sim, links[link], withholding[proxyName]);
@@ -102,7 +102,7 @@ describe("a proxy that withholds acknowledgements", () => {
     await send("next", { timeoutMs: 15_000 });
   });
 
-  scenario("does not keep a call from timing out while messages arrive", async (sim) => {
+  scenario.slow("does not keep a call from timing out while messages arrive", async (sim) => {
     const { cluster, danube, create } = await setUp(sim, {}, { settings: "ignore" });
     const feed = await create({ topic: "/default/feed" });
     void (await danube.subscribe({ topic: "/default/feed", subscription: "s" })).run(() => {});
@@ -116,7 +116,7 @@ describe("a proxy that withholds acknowledgements", () => {
     await sending;
   });
 
-  scenario("keeps an idle subscription connected if it ignores pings", async (sim) => {
+  scenario.slow("keeps an idle subscription connected if it ignores pings", async (sim) => {
     const { app, danube, create, trouble } = await setUp(sim, { rttMs: 50 }, { ignoresPings: true });
     await create();
     void (await danube.subscribe({ topic, subscription: "s" })).run(() => {});

@@ -58,7 +58,7 @@ scenario.each([10, 20, 50])(
   },
 );
 
-scenario.each([2, 3, 5])("%i replicas of a shared subscription use the whole window", async (sim, replicas) => {
+scenario.slow.each([2, 3, 5])("%i replicas of a shared subscription use the whole window", async (sim, replicas) => {
   const { cluster } = await setUp(sim);
   await cluster.createTopic(topic);
   let count = 0;

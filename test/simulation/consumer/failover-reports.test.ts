@@ -92,7 +92,7 @@ describe.each([false, true])("proxy: %s", (proxy) => {
   });
 });
 
-scenario.each(["shared", "exclusive", "key-shared"] as const)(
+scenario.slow.each(["shared", "exclusive", "key-shared"] as const)(
   "restart-redelivers-old-log: contiguous offsets do not hide the loss of a %s consumer",
   async (sim, type) => {
     const faults: BrokerFault[] = [...losesLog, "restart-redelivers-old-log"];
@@ -107,7 +107,7 @@ scenario.each(["shared", "exclusive", "key-shared"] as const)(
   },
 );
 
-scenario.each([
+scenario.slow.each([
   ["0.19", "a log that has survived", 0],
   ["0.19", "no permission to check the log", 2],
   ["0.17", "a new log that is longer than the old one", 1],
@@ -152,7 +152,7 @@ scenario.slow.each([
   },
 );
 
-scenario("a non-reliable topic has no log to lose", async (sim) => {
+scenario.slow("a non-reliable topic has no log to lose", async (sim) => {
   const { cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3 });
   await cluster.createTopic(topic, { dispatch: "non-reliable" });
   await cluster.moveTopic(topic, 1);
@@ -174,7 +174,7 @@ scenario.slow("an idle key-shared consumer keeps its name on a slow link", async
   expect([...unhandled.keys()]).toEqual([]);
 });
 
-scenario("an acknowledgement that is never confirmed is reported once", async (sim) => {
+scenario.slow("an acknowledgement that is never confirmed is reported once", async (sim) => {
   const { cluster, app, publish } = await start(sim, {});
   cluster.fault({ rpc: "Ack", code: 14, message: "upstream timeout", times: 1_000 });
   await publish(3);
@@ -184,7 +184,7 @@ scenario("an acknowledgement that is never confirmed is reported once", async (s
   ]);
 });
 
-scenario.each([false, true])(
+scenario.slow.each([false, true])(
   "log-continues-after-upload: history is not counted as lost (admin: %s)",
   async (sim, hasAdmin) => {
     const faults: BrokerFault[] = [...losesLog, "log-continues-after-upload"];
@@ -212,7 +212,7 @@ scenario.each([false, true])(
   },
 );
 
-scenario.each([
+scenario.slow.each([
   [10, 1],
   [40, 0],
 ] as const)(
@@ -281,7 +281,7 @@ scenario.slow(
   },
 );
 
-scenario("a standby reports a crash of the new owner if no other consumer has followed the move", async (sim) => {
+scenario.slow("a standby reports a crash of the new owner if no other consumer has followed the move", async (sim) => {
   const { cluster, publish, reports } = await start(sim, { faults: losesLog }, { type: "exclusive" });
   const active = await sim.spawn().connect().subscribe({ topic, subscription: "billing", type: "exclusive" });
   await sim.sleep(30_000);

@@ -7,7 +7,7 @@ const topic = "/default/orders";
 const type = "key-shared";
 const subscriptions = [{ name: "billing", type }] as const;
 
-scenario.each([
+scenario.slow.each([
   ...[20, 60, 200, 400].map((workerLateMs) => ({ workerLateMs, hasAdmin: false })),
   // With `admin`, the second producer creates the subscription while the first one waits for the worker.
   ...[20, 400, 1_900, 3_000].map((workerLateMs) => ({ workerLateMs, hasAdmin: true })),

@@ -24,7 +24,7 @@ scenario("reattaches after another client subscribes without opening a stream", 
   await sim.eventually(() => expect(orders.status()).toMatchObject({ ready: true, handled: 1 }), shortWaitMs);
 });
 
-scenario("a standby consumer does not take messages from the active one", async (sim) => {
+scenario.slow("a standby consumer does not take messages from the active one", async (sim) => {
   const cluster = await sim.startCluster();
   const topic = "/default/left-to";
   await cluster.createTopic(topic);

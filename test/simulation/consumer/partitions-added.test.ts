@@ -34,7 +34,7 @@ describe("newly added partitions", () => {
   const topic = "/default/orders";
   const grown = { topic, partitions: 4, grow: true };
 
-  scenario.each(["0.17", "0.19"])("delivers messages from new partitions (Danube %s)", async (sim, generation) => {
+  scenario.slow.each(["0.17", "0.19"])("delivers messages from new partitions (Danube %s)", async (sim, generation) => {
     const { danube, cluster, admin } = await setUp(sim, { generation, faults: generation, brokers: 3 });
     await cluster.createTopic(topic, { partitions: 2 });
     await admin.subscriptions.setFailurePolicy(topic, "stopped", { ackTimeoutMs: 77_000 });

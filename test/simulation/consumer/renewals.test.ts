@@ -70,7 +70,7 @@ scenario.each(cases)("does not repeatedly reopen the stream for %s", async (sim,
   expect(cluster.calls("ReceiveMessages")).toBeLessThan(12);
 });
 
-scenario("preserves message order when a consumer takes over during a stream renewal", async (sim) => {
+scenario.slow("preserves message order when a consumer takes over during a stream renewal", async (sim) => {
   const cluster = await sim.startCluster();
   await cluster.createTopic(topic);
   const { danube, subscription: before } = await subscribed(sim, "exclusive");

@@ -86,7 +86,7 @@ scenario("repairs a subscription that blocks under a consumer that has not reach
   await expectRepair();
 });
 
-scenario.each([
+scenario.slow.each([
   ["UNAUTHENTICATED", 16],
   ["PERMISSION_DENIED", 7],
 ] as const)("repairs a subscription after the admin API has stopped rejecting calls with %s", async (sim, _, code) => {

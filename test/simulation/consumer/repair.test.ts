@@ -397,7 +397,7 @@ scenario("does not recreate a subscription whose acknowledgements are delayed", 
   expect([texts.length, repairs(app)]).toEqual([11, []]);
 });
 
-scenario("repairs a subscription that stalls some time after its topic has moved", async (sim) => {
+scenario.slow("repairs a subscription that stalls some time after its topic has moved", async (sim) => {
   const { danube, admin, cluster, app } = await start(sim, { faults: ["resumed-subscription-stops"] });
   const texts = await read(danube, { admin, type: "exclusive" });
   await cluster.moveTopic(topic, 1);

@@ -55,7 +55,7 @@ async function start(sim: Simulation, generation: BrokerGeneration, durationMs: 
 
 const generations = ["0.15", "0.17"] as const;
 
-scenario.each(generations)(
+scenario.slow.each(generations)(
   "standby replicas do not interrupt a long-running handler on the active replica (Danube %s)",
   async (sim, generation) => {
     const { cluster, replicas, owners, add } = await start(sim, generation, 12_000);

@@ -63,24 +63,27 @@ describe("a hung broker", () => {
     expect(orders.status().partitions.filter(({ url }) => !url || url === cluster.urls[0])).toEqual([]);
   });
 
-  scenario.each(["0.15", "0.19"])("does not keep a standby from taking over (Danube %s)", async (sim, generation) => {
-    const cluster = await sim.startCluster({ generation, brokers: 3, failoverMs: 30_000 });
-    await cluster.createTopic(topic);
-    const [first, second] = [sim.spawn(), sim.spawn()];
-    const danube = first.connect();
-    const standby = await danube.subscribe({ ...billing, name: "worker" });
-    await sim.sleep(15_000);
-    await second.connect().subscribe({ ...billing, name: "worker" });
-    await sim.eventually(() => expect(standby.status().partitions).toMatchObject([{ state: "standby" }]), 15_000);
-    cluster.suspend(ownerOf(cluster, topic));
-    second.kill();
-    await sim.sleep(25_000);
-    expect(danube.status().stalls).toMatchObject([{ code: "RECEIVE_STALLED" }]);
-    await sim.sleep(20_000);
-    expect(standby.status().partitions).toMatchObject([
-      { state: "attached", url: cluster.urls[ownerOf(cluster, topic)] },
-    ]);
-  });
+  scenario.slow.each(["0.15", "0.19"])(
+    "does not keep a standby from taking over (Danube %s)",
+    async (sim, generation) => {
+      const cluster = await sim.startCluster({ generation, brokers: 3, failoverMs: 30_000 });
+      await cluster.createTopic(topic);
+      const [first, second] = [sim.spawn(), sim.spawn()];
+      const danube = first.connect();
+      const standby = await danube.subscribe({ ...billing, name: "worker" });
+      await sim.sleep(15_000);
+      await second.connect().subscribe({ ...billing, name: "worker" });
+      await sim.eventually(() => expect(standby.status().partitions).toMatchObject([{ state: "standby" }]), 15_000);
+      cluster.suspend(ownerOf(cluster, topic));
+      second.kill();
+      await sim.sleep(25_000);
+      expect(danube.status().stalls).toMatchObject([{ code: "RECEIVE_STALLED" }]);
+      await sim.sleep(20_000);
+      expect(standby.status().partitions).toMatchObject([
+        { state: "attached", url: cluster.urls[ownerOf(cluster, topic)] },
+      ]);
+    },
+  );
 });
 
 describe("a working broker keeps its consumer, without a warning,", () => {
@@ -91,7 +94,7 @@ describe("a working broker keeps its consumer, without a warning,", () => {
     expect([codesOf(app), countOf(app, "attached"), countOf(app, "owner-lost")]).toEqual([[], 1, 0]);
   });
 
-  scenario("if it delivers messages, but responds to no health check", async (sim) => {
+  scenario.slow("if it delivers messages, but responds to no health check", async (sim) => {
     const { cluster, app, handled } = await consuming(sim, {});
     const { send } = await sim.spawn().connect().createProducer({ topic });
     cluster.fault({ rpc: "HealthCheck", delayMs: foreverMs, times: 100 });
@@ -136,7 +139,7 @@ scenario("a dead broker is reported without advice to rewrite its address", asyn
   expect(app.warnings()[0]?.message).not.toContain("mapBrokerUrl");
 });
 
-scenario("an added partition that cannot be opened is reported until it opens", async (sim) => {
+scenario.slow("an added partition that cannot be opened is reported until it opens", async (sim) => {
   const { cluster, app, danube } = await consuming(sim, {}, 2);
   cluster.fault({ rpc: "Subscribe", code: 7, message: "Not allowed to create the subscription" });
   await cluster.createTopic(`${topic}-part-2`);
@@ -173,7 +176,7 @@ scenario.slow.each(["kill", "suspend"] as const)("a requester blames its reply b
   expect(danube.health().ready).toBe(true);
 });
 
-scenario("a request whose reply subscription was replaced blames the failover", async (sim) => {
+scenario.slow("a request whose reply subscription was replaced blames the failover", async (sim) => {
   const cluster = await sim.startCluster({ generation: "0.15", brokers: 3, failoverMs: 5_000 });
   for (const [owner, name] of [topic, "/default/_replies"].entries()) {
     await cluster.createTopic(name);

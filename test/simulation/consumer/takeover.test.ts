@@ -154,7 +154,7 @@ describe.each(["0.15", "0.17", "0.19"] as const)("with the bugs of Danube %s", (
 });
 
 describe.each(["0.15", "0.19"] as const)("a consumer that returns after an outage on Danube %s", (generation) => {
-  scenario("does not count the messages that a standby has handled as missed", async (sim) => {
+  scenario.slow("does not count the messages that a standby has handled as missed", async (sim) => {
     const { cluster, standby, active } = await start(sim, generation, true);
     const publish = async (count: number) => {
       for (const text of numberedTexts(count)) {

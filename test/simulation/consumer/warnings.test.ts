@@ -105,7 +105,7 @@ scenario("MESSAGES_MISSED: counts the messages that the broker skipped for a dis
   expect(handled + second.status().missed).toBe(600);
 });
 
-scenario("MESSAGES_MISSED: merges the gaps of a consumer that keeps lagging", async (sim) => {
+scenario.slow("MESSAGES_MISSED: merges the gaps of a consumer that keeps lagging", async (sim) => {
   const { cluster, app, danube } = await start(sim, { faults: ["lag-is-lost"] });
   await cluster.createTopic(topic);
   const subscription = await danube.subscribe({ topic, subscription: "s", type: "exclusive" });
@@ -135,7 +135,7 @@ scenario("BACKLOG_SUSPECT: reports a second loss while the first is still listed
   }
 });
 
-scenario("TOPIC_MISSING: warns once for each deletion", async (sim) => {
+scenario.slow("TOPIC_MISSING: warns once for each deletion", async (sim) => {
   const { cluster, app, admin, danube } = await start(sim);
   await cluster.createTopic(topic);
   await danube.subscribe({ topic, subscription: "s" });

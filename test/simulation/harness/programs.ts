@@ -2,6 +2,8 @@ import { createRequire } from "node:module";
 import type * as net from "node:net";
 import { fileURLToPath } from "node:url";
 import { compileFunction } from "node:vm";
+import type { DescFile } from "@bufbuild/protobuf";
+import type * as codegen from "@bufbuild/protobuf/codegenv2";
 import { build, type Plugin } from "esbuild";
 import type * as nest from "../../../packages/nestjs/src/index.ts";
 import type * as admin from "../../../src/entries/admin.ts";
@@ -75,6 +77,19 @@ export async function buildPrograms(plugins: Plugin[] = []): Promise<Programs> {
 
 const requireReal = createRequire(import.meta.url);
 
+const realCodegen: typeof codegen = requireReal("@bufbuild/protobuf/codegenv2");
+const descriptors = new Map<string, DescFile>();
+
+/** Processes share the generated descriptors, whose parsing is half of their startup time. */
+const sharedCodegen: typeof codegen = {
+  ...realCodegen,
+  fileDesc(encoded, imports) {
+    const file = descriptors.get(encoded) ?? realCodegen.fileDesc(encoded, imports);
+    descriptors.set(encoded, file);
+    return file;
+  },
+};
+
 async function compile<T>(name: string, contents: string, plugins: Plugin[]): Promise<Program<T>> {
   const { outputFiles } = await build({
     stdin: { contents, resolveDir: fileURLToPath(new URL("../../../src", import.meta.url)) },
@@ -104,7 +119,11 @@ async function compile<T>(name: string, contents: string, plugins: Plugin[]): Pr
   });
   return (globals, net) => {
     const module = { exports: {} };
-    const replaced: Record<string, unknown> = { "node:net": net, "node:process": globals.process };
+    const replaced: Record<string, unknown> = {
+      "node:net": net,
+      "node:process": globals.process,
+      "@bufbuild/protobuf/codegenv2": sharedCodegen,
+    };
     evaluate(module, (id: string) => replaced[id] ?? requireReal(id), ...globalNames.map((key) => globals[key]));
     return module.exports as T;
   };

@@ -55,7 +55,7 @@ scenario.slow.each(trials)(
   },
 );
 
-scenario("loses no messages to a slow broker when the sender awaits ready()", async (sim) => {
+scenario.slow("loses no messages to a slow broker when the sender awaits ready()", async (sim) => {
   const cluster = await sim.startCluster();
   const danube = sim.spawn({ rttMs: 150 }).connect();
   const producer = await danube.createProducer({ topic: "/default/slower" });
@@ -108,7 +108,7 @@ scenario("admits the messages of concurrent callers, and exceeds a small limit b
   expect(peak).toBeLessThan(5_000 + 15_200);
 });
 
-scenario.each([
+scenario.slow.each([
   ["large messages on a slow link", { rttMs: 40, upMbit: 1 }, { bytes: 500_000, count: 24, sendTimeoutMs: 60_000 }],
   ["a short timeout", { rttMs: 150 }, { bytes: 10, count: 100, sendTimeoutMs: 3_000 }],
 ])("ready() prevents timeouts with %s", async (sim, _, link, { bytes, count, sendTimeoutMs }) => {

@@ -62,7 +62,7 @@ scenario.slow(
   },
 );
 
-scenario(
+scenario.slow(
   "a topic that two other clients recreate together counts as new, so its second owner is found",
   async (sim) => {
     const { app, danube, admin } = await setUp(sim, { brokers: 3, faults: ["overlapping-creations-assign-twice"] });
@@ -78,7 +78,7 @@ scenario(
   },
 );
 
-scenario("a producer with an intent completes the topic whose first partition it has recreated", async (sim) => {
+scenario.slow("a producer with an intent completes the topic whose first partition it has recreated", async (sim) => {
   const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
   const { send } = await danube.createProducer({ ...options, create: { intent: "event_stream" } });
   await moveFirst(cluster);

@@ -71,7 +71,7 @@ describe("after a failover", () => {
     expect(await heldMs(send("after"))).toBeCloseTo(3_000, -2);
   });
 
-  scenario.each(["partition", "key", "none"])(
+  scenario.slow.each(["partition", "key", "none"])(
     "new messages wait too, in a ready client (order: %s)",
     async (sim, order) => {
       const { cluster, danube, producer, send, owner, recovered, heldMs } = await start(sim, { order });
@@ -127,7 +127,7 @@ describe("after a failover", () => {
 });
 
 describe("the hold never makes a send miss its deadline", () => {
-  scenario.each(["partition", "key", "none"])(
+  scenario.slow.each(["partition", "key", "none"])(
     "a short timeout behind a held message (order: %s)",
     async (sim, order) => {
       const { cluster, send, owner, recovered, heldMs } = await start(sim, { order });

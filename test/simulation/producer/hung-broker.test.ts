@@ -95,7 +95,7 @@ scenario.each([
   },
 );
 
-scenario.each(["isolate", "request"])(
+scenario.slow.each(["isolate", "request"])(
   "a client per %s keeps using the other partitions until the failover",
   async (sim, scope) => {
     const { cluster } = await setUp(sim, { brokers: 3, failoverMs: 120_000 });

@@ -270,7 +270,7 @@ describe.each([0, 2])("a creation in a busy client (%i partitions)", (partitions
     expect(app.handles().referenced).toBe(0);
   });
 
-  scenario("continues after the last send times out, if its broker responds", async (sim) => {
+  scenario.slow("continues after the last send times out, if its broker responds", async (sim) => {
     const { cluster, failing } = await startBusy(sim, "the topic is served by another broker");
     await failing;
     const calls = cluster.calls("CreateProducer");

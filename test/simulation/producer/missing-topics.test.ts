@@ -128,7 +128,7 @@ describe.each(["0.15", "0.19"] as const)("a deleted topic on Danube %s", (genera
     expect(codesOf(app)).toEqual([]);
   });
 
-  scenario("is restored after a second, once for all partitions", async (sim) => {
+  scenario.slow("is restored after a second, once for all partitions", async (sim) => {
     const { cluster, send } = await deleteUnder(sim);
     const before = cluster.calls("Subscribe");
     const sending = Promise.all(six.map((text) => send(text)));
@@ -139,14 +139,14 @@ describe.each(["0.15", "0.19"] as const)("a deleted topic on Danube %s", (genera
     expect(await retained(sim)).toEqual(six);
   });
 
-  scenario("is restored by sends whose timeouts are shorter than the setup", async (sim) => {
+  scenario.slow("is restored by sends whose timeouts are shorter than the setup", async (sim) => {
     const { app, send } = await deleteUnder(sim, { ...options, sendTimeoutMs: 300 });
     app.link.shape({ rttMs: 50 });
     await sim.eventually(() => send("a"), 6_000);
     expect(await retained(sim)).toEqual(["a"]);
   });
 
-  scenario("is restored while the client closes, and after the producer's signal has aborted", async (sim) => {
+  scenario.slow("is restored while the client closes, and after the producer's signal has aborted", async (sim) => {
     const startup = new AbortController();
     const { danube, send } = await deleteUnder(sim, { ...options, signal: startup.signal });
     startup.abort();
@@ -154,7 +154,7 @@ describe.each(["0.15", "0.19"] as const)("a deleted topic on Danube %s", (genera
     expect(await retained(sim)).toEqual(["a"]);
   });
 
-  scenario.each([500, 1_100, 1_800])("is restored despite an outage after %i ms", async (sim, ms) => {
+  scenario.slow.each([500, 1_100, 1_800])("is restored despite an outage after %i ms", async (sim, ms) => {
     const { app, send } = await deleteUnder(sim);
     const sending = send("a");
     await sim.sleep(ms);
@@ -166,7 +166,7 @@ describe.each(["0.15", "0.19"] as const)("a deleted topic on Danube %s", (genera
     expect(await retained(sim)).toEqual(["a"]);
   });
 
-  scenario("is restored again after a second deletion", async (sim) => {
+  scenario.slow("is restored again after a second deletion", async (sim) => {
     const { app, admin, send } = await deleteUnder(sim);
     await send("a");
     await admin.topics.delete(topic);
@@ -175,7 +175,7 @@ describe.each(["0.15", "0.19"] as const)("a deleted topic on Danube %s", (genera
     expect(codesOf(app)).toEqual(["TOPIC_MISSING", "TOPIC_MISSING"]);
   });
 
-  scenario("gets its subscription if another client recreates it first", async (sim) => {
+  scenario.slow("gets its subscription if another client recreates it first", async (sim) => {
     const { cluster, send } = await deleteUnder(sim);
     const sending = send("a");
     await sim.sleep(500);
@@ -184,7 +184,7 @@ describe.each(["0.15", "0.19"] as const)("a deleted topic on Danube %s", (genera
     expect(await retained(sim)).toEqual(["a"]);
   });
 
-  scenario("is completed if the producer's own registration has recreated a partition", async (sim) => {
+  scenario.slow("is completed if the producer's own registration has recreated a partition", async (sim) => {
     const { cluster, danube, admin } = await setUp(sim, { generation, brokers: 3 });
     const { send } = await danube.createProducer(options);
     await cluster.moveTopic(`${topic}-part-0`, (ownerOf(cluster, `${topic}-part-0`) + 1) % 3);
@@ -197,7 +197,7 @@ describe.each(["0.15", "0.19"] as const)("a deleted topic on Danube %s", (genera
     expect(await retained(sim)).toEqual(["a"]);
   });
 
-  scenario("holds back the client's other producers until it is restored", async (sim) => {
+  scenario.slow("holds back the client's other producers until it is restored", async (sim) => {
     const { cluster, danube, admin } = await setUp(sim, { generation, brokers: 3 });
     const [first, second] = [await danube.createProducer(options), await danube.createProducer({ topic })];
     await admin.topics.delete(topic);
@@ -243,17 +243,20 @@ describe.each(["0.15", "0.19"] as const)("a deleted topic on Danube %s", (genera
     expect(await retained(sim)).toEqual(["a"]);
   });
 
-  scenario.each([options, { topic, partitions: 3 }])("is restored from a cache entry: %j", async (sim, settings) => {
-    const { app, cluster, admin } = await setUp(sim, { generation, brokers: 3 });
-    const store = new Map<string, string>();
-    const cache = app.modules.cacheIn({ get: (key) => store.get(key), put: (key, value) => store.set(key, value) });
-    await app.connect({ cache }).createProducer(settings);
-    await admin.topics.delete(topic);
-    expect(store.size).toBe(1);
-    await (await app.connect({ cache }).createProducer(settings)).send("a");
-    expect(partsOf(cluster)).toHaveLength(3);
-    expect(await retained(sim)).toEqual(settings === options ? ["a"] : []);
-  });
+  scenario.slow.each([options, { topic, partitions: 3 }])(
+    "is restored from a cache entry: %j",
+    async (sim, settings) => {
+      const { app, cluster, admin } = await setUp(sim, { generation, brokers: 3 });
+      const store = new Map<string, string>();
+      const cache = app.modules.cacheIn({ get: (key) => store.get(key), put: (key, value) => store.set(key, value) });
+      await app.connect({ cache }).createProducer(settings);
+      await admin.topics.delete(topic);
+      expect(store.size).toBe(1);
+      await (await app.connect({ cache }).createProducer(settings)).send("a");
+      expect(partsOf(cluster)).toHaveLength(3);
+      expect(await retained(sim)).toEqual(settings === options ? ["a"] : []);
+    },
+  );
 });
 
 scenario.each([undefined, 3])("a restored topic has its intent (partitions: %s)", async (sim, partitions) => {

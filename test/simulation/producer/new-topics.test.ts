@@ -17,7 +17,7 @@ describe.each(["0.15", "0.19"] as const)("a first deploy on Danube %s", (generat
     [30, 200, 760].flatMap((lateMs) => [0, 1, 2].map((seed) => ({ partitions, lateMs, seed }))),
   );
 
-  scenario.each(starts)("delivers every message: %j", async (sim, { partitions, lateMs, seed }) => {
+  scenario.slow.each(starts)("delivers every message: %j", async (sim, { partitions, lateMs, seed }) => {
     const faults = ["overlapping-creations-assign-twice", "early-producer-opens-second-log"] as const;
     const cluster = await sim.startCluster({ generation, brokers: 3, faults });
     const brokers = [...cluster.urls.slice(seed), ...cluster.urls.slice(0, seed)];
@@ -59,7 +59,7 @@ describe("the wait for a new topic", () => {
     expect(warningsOf(danube)).toEqual([]);
   });
 
-  scenario("postpones the timeout only by its own duration", async (sim) => {
+  scenario.slow("postpones the timeout only by its own duration", async (sim) => {
     const { cluster, danube } = await setUp(sim, { brokers: 3 });
     cluster.fault({ rpc: "Subscribe", delayMs: 60_000, times: 100 });
     const creating = danube.createProducer({ topic, partitions: 8, subscriptions, createTimeoutMs: 500 });

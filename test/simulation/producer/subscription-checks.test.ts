@@ -65,7 +65,7 @@ scenario.slow.each([
   await danube.subscribe({ ...billing, createTimeoutMs: shortWaitMs });
 });
 
-scenario.each([
+scenario.slow.each([
   ["0.15", true],
   ["0.17", false],
 ])("starts that send nothing leave nothing queued (Danube %s, admin: %s)", async (sim, generation, hasAdmin) => {
@@ -108,7 +108,7 @@ scenario("creates the subscriptions of a new topic even if Nack is slow", async 
   expect(await texts(await danube.subscribe(billing), 1)).toEqual(["order"]);
 });
 
-scenario("loses no messages when producers create a partitioned topic concurrently", async (sim) => {
+scenario.slow("loses no messages when producers create a partitioned topic concurrently", async (sim) => {
   const { danube } = await setUp(sim, { generation: "0.15", brokers: 3 });
   const apps = [1, 2, 5, 9].map((rttMs) => sim.spawn({ rttMs }));
   await Promise.all(
@@ -129,7 +129,7 @@ scenario("sends the messages of a producer that closes before its partitions are
   expect((await texts(orders, 2)).sort()).toEqual(["1", "2"]);
 });
 
-scenario("concurrent producers connect one consumer to create a missing subscription", async (sim) => {
+scenario.slow("concurrent producers connect one consumer to create a missing subscription", async (sim) => {
   const { cluster, app, danube, admin } = await setUp(sim);
   await cluster.createTopic(topic);
   await Promise.all(Array.from({ length: 10 }, () => danube.createProducer({ topic, subscriptions })));

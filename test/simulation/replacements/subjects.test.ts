@@ -99,7 +99,7 @@ scenario.slow.each(["running", "new"])(
   },
 );
 
-scenario("a new producer of an older version gets the subject's new ID", async (sim) => {
+scenario.slow("a new producer of an older version gets the subject's new ID", async (sim) => {
   const { app, cluster, danube } = await setUp(sim);
   async function pinFirstVersion() {
     await publish(sim, "cents", 1);

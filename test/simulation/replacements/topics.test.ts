@@ -111,7 +111,7 @@ describe.each([
     [3, 2],
     [2, undefined],
   ])("with %s and then %s partitions", (before, after) => {
-    scenario("a service replies to the next requester", async (sim) => {
+    scenario.slow("a service replies to the next requester", async (sim) => {
       const fixture = await setUp(sim, { generation });
       await fixture.cluster.createTopic(other, { ...create, partitions: before });
       void (await fixture.danube.subscribe(worker)).run(({ reply }) => reply("pong"));

@@ -63,7 +63,7 @@ describe("a subscription that is blocked by another worker's acknowledgement", (
     expect(cluster.calls("ReportProgress")).toBe(before + 2);
   });
 
-  scenario("polls for cancellations less and less often", async (sim) => {
+  scenario.slow("polls for cancellations less and less often", async (sim) => {
     const { cluster } = await blocked(sim);
     const before = cluster.calls("ExtendVisibility");
     await sim.sleep(120_000);

@@ -97,14 +97,14 @@ describe("on a reply topic shared with a busy client", () => {
     expect(await admin.subscriptions.list(replies)).toEqual([]);
   });
 
-  scenario("suggests the replyTopic option when a request times out on a busy reply topic", async (sim) => {
+  scenario.slow("suggests the replyTopic option when a request times out on a busy reply topic", async (sim) => {
     const { request } = await setUpBacklog(sim, "pod-1");
     await expect(request("second", { timeoutMs: 3_000 })).rejects.toMatchObject(
       failure("TIMEOUT", /_replies; set a dedicated "replyTopic"/),
     );
   });
 
-  scenario("does not suggest the replyTopic option if it is set", async (sim) => {
+  scenario.slow("does not suggest the replyTopic option if it is set", async (sim) => {
     const { remoteClient, request } = await setUpBacklog(sim, "pod-1", replies);
     const advice = /^[^;]*; do not share this reply topic between clients$/;
     await expect(request("second", { timeoutMs: 3_000 })).rejects.toMatchObject(failure("TIMEOUT", advice));

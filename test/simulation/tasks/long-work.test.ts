@@ -114,7 +114,7 @@ scenario("tolerates a small producer clock skew when checking deadlines", async 
   ).toEqual([["5100", undefined]]);
 });
 
-scenario.each([
+scenario.slow.each([
   ["0.17", "exclusive"],
   ["0.19", "shared"],
   ["0.19", "key-shared"],

@@ -182,7 +182,7 @@ describe.each(deployments)("%s", (deployment) => {
     await producer.close();
   });
 
-  test.each(["team/billing", "/team/billing"])("deletes a subscription named %s", async (name) => {
+  test.each(["team/billing", "/team/billing"])("deletes a subscription named %s", { tags: "sampled" }, async (name) => {
     for (const dispatch of ["reliable", "non-reliable"] as const) {
       const topic = fresh("slash");
       await admin.topics.create(topic, { dispatch });

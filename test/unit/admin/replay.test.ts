@@ -116,20 +116,24 @@ test.each([
   { keepIds: true, ids: 1, partitions: 2 },
   { keepIds: true, ids: 1, deduplicate: true },
   { keepIds: true, ids: 1, deduplicationId: "order 1" },
-])("a message that is replayed twice has %j", async ({ keepIds, ids, deduplicationId, ...options }) => {
-  const { danube, replay } = await start();
-  const { send } = await danube.createProducer({ topic: orders, subscriptions: [{ name: "billing" }], ...options });
-  const billing = await danube.subscribe({ topic: orders, subscription: "billing", deadLetter: deadLetterTopic });
-  const seen = new Set<string>();
-  const fail = () => billing.run(({ id }) => seen.add(id) && Promise.reject("declined"), { limit: 1, retries: 0 });
-  const { partition } = await send("order", { deduplicationId });
-  await fail();
-  for (const from of [0, 1]) {
-    await replay(partition === undefined ? orders : `${orders}-part-${partition}`, { keepIds, from });
+])(
+  "a message that is replayed twice has %j",
+  { tags: "sampled" },
+  async ({ keepIds, ids, deduplicationId, ...options }) => {
+    const { danube, replay } = await start();
+    const { send } = await danube.createProducer({ topic: orders, subscriptions: [{ name: "billing" }], ...options });
+    const billing = await danube.subscribe({ topic: orders, subscription: "billing", deadLetter: deadLetterTopic });
+    const seen = new Set<string>();
+    const fail = () => billing.run(({ id }) => seen.add(id) && Promise.reject("declined"), { limit: 1, retries: 0 });
+    const { partition } = await send("order", { deduplicationId });
     await fail();
-  }
-  expect(seen.size).toBe(ids);
-});
+    for (const from of [0, 1]) {
+      await replay(partition === undefined ? orders : `${orders}-part-${partition}`, { keepIds, from });
+      await fail();
+    }
+    expect(seen.size).toBe(ids);
+  },
+);
 
 test("warns if it cannot keep IDs without Produce", async () => {
   const { broker, replay, textsOf, warnings } = await start();

@@ -51,7 +51,7 @@ test.each<[string, (danube: Danube, signal: AbortSignal) => Promise<unknown>]>([
       await subscription.run(fail, { concurrency: 50, order: "none", retries: 1, limit: 50 });
     },
   ],
-])("adds at most ten abort listeners per signal when there are %s", async (_, use) => {
+])("adds at most ten abort listeners per signal when there are %s", { tags: "sampled" }, async (_, use) => {
   let maxListeners = 0;
   const { addEventListener } = EventTarget.prototype;
   const spy = vi.spyOn(EventTarget.prototype, "addEventListener").mockImplementation(function (

@@ -115,7 +115,7 @@ describe("when no broker responds", () => {
     end();
   });
 
-  test("warns once per outage, regardless of its duration or the number of calls", async () => {
+  test("warns once per outage, regardless of its duration or the number of calls", { tags: "slow" }, async () => {
     const { call, warnings, behaviors } = trial({ [a]: connectionRefused(a) });
     const results = Array.from({ length: 10 }, () => call());
     await vi.advanceTimersByTimeAsync(30_000);

@@ -11,7 +11,7 @@ test.concurrent.each([
   ["0.19", 1],
 ] as const)(
   "reads, describes and deletes per-partition dead-letter topics (Danube %s, brokers: %i)",
-  { timeout: 60_000 },
+  { tags: "sampled", timeout: 60_000 },
   async (generation, brokers) => {
     await using broker = await startBroker({ generation, brokers, redeliveryMs: 50 });
     await using danube = connect({ brokers: broker.urls });

@@ -27,6 +27,7 @@ const names = Object.keys(thrown);
 
 test.each([false, true])(
   "dead-letters a request regardless of the value that its handler throws (telemetry: %s)",
+  { tags: "sampled" },
   async (traced) => {
     const { danube, client, broker } = await createFixture();
     const service = client(traced ? { telemetry: openTelemetry(api) } : {});

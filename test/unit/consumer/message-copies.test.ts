@@ -41,7 +41,7 @@ describe.each(Object.entries(changes))("a handler that %s and then fails", (_, c
     isRecent: publishedAt.getTime() > 0,
   });
 
-  test("passes the unmodified message to retries and to the dead-letter topic", async () => {
+  test("passes the unmodified message to retries and to the dead-letter topic", { tags: "sampled" }, async () => {
     const dead = `/default/letters${topics}`;
     const { subscription } = await withMessage({ deadLetter: dead });
     const seen: unknown[] = [];

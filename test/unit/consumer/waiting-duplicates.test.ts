@@ -31,7 +31,7 @@ test("examines a waiting duplicate again only when its own original has settled"
   expect(admit.mock.calls.length).toBe(100);
 });
 
-test("replaces every message of a full buffer with its duplicate", () => {
+test("replaces every message of a full buffer with its duplicate", { tags: "slow" }, () => {
   const { dispatcher, ledger } = queueTwice(10_000);
   ledger.receive(delivered(20_000), 0);
   expect(dispatcher.counts()).toMatchObject({ dropped: 10_001, withheld: 0 });

@@ -7,7 +7,7 @@ interface Allocation {
   fillByte: number;
 }
 
-test("never overwrites a buffer that is still in use", () => {
+test("never overwrites a buffer that is still in use", { tags: "slow" }, () => {
   const random = seeded(5);
   const { allocate, free } = createBufferPool(100, 4);
   const seen = new Set<ArrayBufferLike>();

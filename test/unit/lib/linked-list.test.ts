@@ -8,7 +8,7 @@ interface Item extends LinkedItem<Item> {
 
 const item = (n: number): Item => ({ n, older: undefined, newer: undefined });
 
-test("preserves insertion order during 10,000 random operations", () => {
+test("preserves insertion order during 10,000 random operations", { tags: "slow" }, () => {
   const random = seeded(11);
   const chain = createLinkedList<Item>();
   const model = new Set<Item>();

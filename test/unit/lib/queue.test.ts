@@ -45,7 +45,7 @@ describe("createQueue", () => {
   });
 
   // With O(n) removal, this test would take minutes.
-  test("removes items from the end in constant time", { timeout: 60_000 }, () => {
+  test("removes items from the end in constant time", { tags: "slow", timeout: 60_000 }, () => {
     const queue = createQueue<{ number: number }>();
     const items = Array.from({ length: 500_000 }, (_, number) => ({ number }));
     items.forEach(queue.push);

@@ -8,6 +8,7 @@ afterEach(() => void vi.unstubAllGlobals());
 describe.each(["Node", "a Worker"])("in %s", (runtime) => {
   test.each(["producer", "client"].flatMap((closed) => ["eager", "lazy", "unused lazy"].map((kind) => [kind, closed])))(
     "a loop over ready() of a %s producer lets timers run after the %s has closed",
+    { tags: "sampled" },
     async (kind, closed) => {
       const { broker } = await createFixture();
       vi.resetModules();

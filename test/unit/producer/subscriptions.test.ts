@@ -60,6 +60,7 @@ describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
   // The key-shared case takes seconds and does not differ between the versions.
   test.each(generation === "0.15" ? types : types.slice(0, 3))(
     "delivers messages published before the %s consumer starts",
+    { tags: "sampled" },
     async (type) => {
       const subscriptions = [{ name: "billing", type }];
       const { producer, read, warnings } = await publishAndRead(await start({ generation }), { subscriptions }, [
@@ -185,25 +186,29 @@ test("does not create the topic if the client lacks permission to consume", asyn
   expect(broker.topics()).toEqual([]);
 });
 
-test.each([1, 3])("loses no messages when producers start concurrently on %i broker(s)", async (brokers) => {
-  const broker = await start({ brokers });
-  const clients = Array.from({ length: 6 }, () => client(broker));
-  const subscriptions = [{ name: "billing", type: "exclusive" }, { name: "mail" }] as const;
-  await Promise.all(
-    clients.map(async ({ danube }, i) => {
-      const producer = await danube.createProducer({ topic, subscriptions, name: `service-${i}` });
-      await producer.send(`order ${i}`);
-    }),
-  );
-  expect(clients.flatMap(({ warnings }) => warnings())).toEqual([]);
-  for (const { name, ...one } of subscriptions) {
-    const { danube } = client(broker);
-    const orders = await danube.subscribe({ topic, subscription: name, ...one });
-    const found = new Set<string>();
-    await orders.run((order) => void found.add(order.text()), { limit: clients.length, forMs: 10_000 });
-    expect([...found].sort()).toEqual(texts.slice(0, clients.length));
-  }
-});
+test.each([1, 3])(
+  "loses no messages when producers start concurrently on %i broker(s)",
+  { tags: "sampled" },
+  async (brokers) => {
+    const broker = await start({ brokers });
+    const clients = Array.from({ length: 6 }, () => client(broker));
+    const subscriptions = [{ name: "billing", type: "exclusive" }, { name: "mail" }] as const;
+    await Promise.all(
+      clients.map(async ({ danube }, i) => {
+        const producer = await danube.createProducer({ topic, subscriptions, name: `service-${i}` });
+        await producer.send(`order ${i}`);
+      }),
+    );
+    expect(clients.flatMap(({ warnings }) => warnings())).toEqual([]);
+    for (const { name, ...one } of subscriptions) {
+      const { danube } = client(broker);
+      const orders = await danube.subscribe({ topic, subscription: name, ...one });
+      const found = new Set<string>();
+      await orders.run((order) => void found.add(order.text()), { limit: clients.length, forMs: 10_000 });
+      expect([...found].sort()).toEqual(texts.slice(0, clients.length));
+    }
+  },
+);
 
 test("supports only exclusive subscriptions before Danube 0.10", async () => {
   const broker = await start({ generation: "0.7" });

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { heldBytes } from "../../support/held-bytes.ts";
 import { scriptedClient } from "../../support/scripted-cluster.ts";
 
-test("frees timed-out messages while an earlier send is in flight", async () => {
+test("frees timed-out messages while an earlier send is in flight", { tags: "slow" }, async () => {
   const { danube } = scriptedClient({ sendMessage: () => new Promise(() => {}) });
   onTestFinished(() => danube.close({ timeoutMs: 0 }));
   const { send } = await danube.createProducer({ topic: "/default/t" });

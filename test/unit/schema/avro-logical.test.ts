@@ -101,6 +101,7 @@ describe("decimals as strings", () => {
 
   test.each(["datum", "container", "json", "plain-json"] as const)(
     "%s: decodes, prints and republishes every amount as it was sent",
+    { tags: "sampled" },
     (encoding) => {
       const warn = vi.fn();
       const { schema, fromJson } = createAvroJsonEncoder(

@@ -38,7 +38,7 @@ describe.each(Object.entries(senders))("%s", (_, send) => {
       () => avro("item", { schema: record, encoding: "datum" }),
       { ...item, count: 1 },
     ],
-  ])("with %s warns with %j", async (_, codes, schema, payload) => {
+  ])("with %s warns with %j", { tags: "sampled" }, async (_, codes, schema, payload) => {
     const { danube } = await createFixture();
     await send(danube, schema(), payload);
     expect(danube.status().warnings.map(({ code }) => code)).toEqual(codes);

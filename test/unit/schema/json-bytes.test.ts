@@ -13,7 +13,7 @@ describe.each(["eager", "lazy"])("a json() producer (%s)", (kind) => {
     ["numeric keys", 0, { 0: 12, 1: 34 }],
     ["the JSON form of a Buffer", 0, { type: "Buffer", data: [1] }],
     ["bytes behind toJSON", 0, { 0: { bytes: Uint8Array.of(1), toJSON: () => "AQ==" } }],
-  ])("stores %s like JSON.stringify, with %i warning(s)", async (_, count, payload) => {
+  ])("stores %s like JSON.stringify, with %i warning(s)", { tags: "sampled" }, async (_, count, payload) => {
     const { broker, danube } = await createFixture();
     const options = { topic, schema: json("files-value") };
     const { send } = kind === "lazy" ? lazyProducer(danube, options) : await danube.createProducer(options);

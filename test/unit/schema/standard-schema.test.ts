@@ -20,6 +20,7 @@ const schemas = {
 
 test.each(Object.entries(schemas))(
   "%s: applies a transform only once between publishing and consuming",
+  { tags: "sampled" },
   async (_, schema) => {
     const { danube, broker } = await createFixture();
     const orders = await danube.subscribe({ ...billing, schema, deadLetter: () => {} });

@@ -95,7 +95,7 @@ const operations: Record<ControlOperation, (context: Awaited<ReturnType<typeof w
   };
 
 describe.each(Object.keys(operations) as ControlOperation[])("%s", (operation) => {
-  test("keeps only application attributes and the documented control attributes", async () => {
+  test("keeps only application attributes and the documented control attributes", { tags: "sampled" }, async () => {
     const context = await withRequest();
     const attributes = await operations[operation](context);
     const retainedKinds = Object.entries(controlAttributes).flatMap(([kind, name]) =>

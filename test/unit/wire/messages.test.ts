@@ -111,7 +111,7 @@ function normalize(message: unknown): unknown {
 }
 
 describe.each(messages)("%s", (_, type, desc) => {
-  test("encodes and decodes the same way as protobuf-es", async () => {
+  test("encodes and decodes the same way as protobuf-es", { tags: "sampled" }, async () => {
     const property = fc.property(messageOf(desc), (message) => {
       const expected = toBinary(desc, create(desc, message));
       const actual = type.encode(message);

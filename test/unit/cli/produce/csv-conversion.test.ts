@@ -263,7 +263,7 @@ describe("dates", () => {
       ].map((field) => jsonSchemaColumnTypes(jsonSchema(draft, field))),
     );
 
-  test("applies the same rules to every kind of schema", async () => {
+  test("applies the same rules to every kind of schema", { tags: "slow" }, async () => {
     const days = [...schemasForFormat("date"), await avroTypes({ v: { type: "int", logicalType: "date" } })];
     const instants = [
       ...schemasForFormat("date-time"),

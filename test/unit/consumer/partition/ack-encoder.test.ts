@@ -9,7 +9,7 @@ import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts
 import { check, uint64, unicode } from "../../../support/property.ts";
 import { delivered } from "../messages.ts";
 
-test("encodes an acknowledgement identically to the generated encoder", async () => {
+test("encodes an acknowledgement identically to the generated encoder", { tags: "slow" }, async () => {
   const encode = createAckEncoder("s é");
   // The encoder caches by producer, so some values have to repeat.
   const id = fc.oneof(uint64, fc.constantFrom(0n, 1n));

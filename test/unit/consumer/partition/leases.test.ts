@@ -202,7 +202,7 @@ test("reports a revoked lease once and stops extending it", async () => {
   expect(losing()).toBe(0);
 });
 
-test("limits concurrent requests when extending 10,000 leases", async () => {
+test("limits concurrent requests when extending 10,000 leases", { tags: "slow" }, async () => {
   let [inFlight, maxInFlight] = [0, 0];
   const { deliver, pass, extensions, leases, open } = setUp({
     async extend() {

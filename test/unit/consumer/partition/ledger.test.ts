@@ -134,7 +134,7 @@ test("withholds flow-control credit while unhandled messages exceed 64 MiB", asy
   expect(consumedBytes()).toBe(2 * half + 5);
 });
 
-test("delivers and acknowledges every message, regardless of the handling order", async () => {
+test("delivers and acknowledges every message, regardless of the handling order", { tags: "slow" }, async () => {
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.constant({ type: "deliver" as const }) },
     { weight: 5, arbitrary: fc.record({ type: fc.constant("handle" as const), index: fc.nat(11) }) },

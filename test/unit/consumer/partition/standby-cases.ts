@@ -186,7 +186,7 @@ export function testStandby(seeds: readonly number[]): void {
       expect(deliveries).toBeLessThanOrEqual(limits.deliveries);
     });
 
-    test("a standby takes over when the active replica disconnects", async () => {
+    test("a standby takes over when the active replica disconnects", { tags: "sampled" }, async () => {
       for (const seed of seeds) {
         using fixture = await start(notification, seeded(seed));
         const { owner, replicas } = fixture;
@@ -197,7 +197,9 @@ export function testStandby(seeds: readonly number[]): void {
       }
     });
 
-    test("the active replica recovers after another client subscribes without opening a stream", async () => {
+    test("the active replica recovers after another client subscribes without opening a stream", {
+      tags: "sampled",
+    }, async () => {
       for (const seed of seeds) {
         using fixture = await start(notification, seeded(seed));
         const { owner, consumer } = fixture;
@@ -208,7 +210,7 @@ export function testStandby(seeds: readonly number[]): void {
       }
     });
 
-    test("the most recently started replica becomes and stays active", async () => {
+    test("the most recently started replica becomes and stays active", { tags: "sampled" }, async () => {
       for (const seed of seeds) {
         using fixture = await start(notification, seeded(seed));
         const { owner, add } = fixture;

@@ -55,7 +55,7 @@ describe("the Huffman code of RFC 7541 Appendix B", () => {
 });
 
 describe("Huffman-coded strings", () => {
-  test("round-trips arbitrary bytes", async () => {
+  test("round-trips arbitrary bytes", { tags: "slow" }, async () => {
     const octets = fc.constantFrom(127, 255).chain((max) => fc.uint8Array({ max, maxLength: 600, size: "max" }));
     const property = fc.property(octets, (codes) => {
       const text = String.fromCharCode(...codes);

@@ -49,7 +49,7 @@ function thousand({ connection, call, feed, frames, wait }: Harness, from: numbe
   return id;
 }
 
-test("a long-lived connection does not retain finished streams", async () => {
+test("a long-lived connection does not retain finished streams", { tags: "slow" }, async () => {
   // Both sides have small stream windows, so some calls are still blocked when they end.
   const all = harness({ streamWindow: 16_384 });
   all.feed(settings([4, 100]));

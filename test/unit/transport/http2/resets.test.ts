@@ -159,7 +159,7 @@ describe("canceled calls", () => {
     expect(delayed()).toBe(0);
   });
 
-  test("keeps at most 10,000 pending resets if the peer is unresponsive", () => {
+  test("keeps at most 10,000 pending resets if the peer is unresponsive", { tags: "slow" }, () => {
     const { call, cancel, resets, feed, wait } = begin();
     cancel(call(25_000));
     expect(resets().reset).toHaveLength(15_000);

@@ -63,7 +63,9 @@ function call(number: number, size = 4): Promise<Uint8Array> {
   return unaryBytes(transport as BrokerTransport, { rpc: anyRpc, request, header, timeoutMs: 60_000 });
 }
 
-test("neither loses nor duplicates calls when the server recycles connections with GOAWAY", async () => {
+test("neither loses nor duplicates calls when the server recycles connections with GOAWAY", {
+  tags: "slow",
+}, async () => {
   const done = new Map<number, number>();
   let agedSessions = 0;
   const port = await serve((stream, body) => {
