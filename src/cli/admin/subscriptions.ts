@@ -107,8 +107,7 @@ Does not affect an existing subscription or its consumers. To set a failure poli
       if (adminUrl !== undefined && configuredBrokers(values) === undefined) {
         throw new UsageError("--broker is required: subscriptions are created on the client port, not the admin port");
       }
-      const adminTimeoutMs = values["timeout-ms"] ?? "10000";
-      const created = await withCompanionAdmin({ ...values, adminTimeoutMs }, async (admin) => {
+      const created = await withCompanionAdmin({ ...values, adminTimeoutMs: values["timeout-ms"] }, async (admin) => {
         const { missing, unconfirmed } = await findPartitionsToCreate(admin, values, { topic, subscription, type });
         const toCreate = [...missing, ...unconfirmed];
         if (toCreate.length === 0) {
