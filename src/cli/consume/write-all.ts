@@ -79,8 +79,8 @@ async function* readUntilDone(
   let waitingSince = now();
 
   async function watch(): Promise<void> {
-    // A stalled broker still looks ready, so the idle time for `end` is counted in responses since the last message.
-    let responses = 0;
+    // A stalled broker still looks ready, so the idle time for `end` runs only while queries get responses.
+    let respondingSince: number | undefined;
     for (
       let [queriedAt, unavailableAt] = [now(), 0];
       !controller.signal.aborted;
@@ -94,17 +94,17 @@ async function* readUntilDone(
         return stop();
       }
       if (waitedMs < now() - queriedAt) {
-        responses = 0;
+        respondingSince = undefined;
       }
       if (end && Math.min(waitedMs, now() - queriedAt) >= queryIntervalMs) {
         queriedAt = now();
         try {
-          if (await end.isCaughtUp((responses + 1) * queryIntervalMs)) {
+          if (await end.isCaughtUp(queryIntervalMs + queriedAt - (respondingSince ?? queriedAt))) {
             return stop();
           }
-          responses++;
+          respondingSince ??= now();
         } catch {
-          // The next query follows.
+          respondingSince = undefined;
         }
       }
     }

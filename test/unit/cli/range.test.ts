@@ -42,3 +42,14 @@ test.each([0, 10_500, 15_000, 60_000])(
     expect(stop).toHaveBeenCalled();
   },
 );
+
+test("--until-end counts the time of slow queries as idle", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const isCaughtUp = (idleMs: number) => new Promise((resolve) => setTimeout(resolve, 3_000, idleMs >= 10_000));
+  const stop = vi.fn();
+  const subscription = { messages: () => new ReadableStream(), stop, status: () => ({ ready: true }) };
+  void writeAll(subscription as unknown as Subscription, { end: { isCaughtUp } } as WriteOptions);
+  await vi.advanceTimersByTimeAsync(17_000);
+  expect(stop).toHaveBeenCalled();
+});
