@@ -78,6 +78,8 @@ try {
   const isJest = typeof jest !== "undefined" || Symbol.for("jest-native-promise") in globalThis;
   if (!isJest && Object.keys(module.exports).some((name) => imported[name] !== module.exports[name])) {
     module.exports = imported;
+    // The cache would outlive the mock.
+    delete require.cache[module.id];
   }
 } catch {
   // Jest may not transform this file.

@@ -3,6 +3,9 @@ const { equal } = require("node:assert/strict");
 const { mock } = require("node:test");
 
 const name = "@danube-messaging/client";
-const connect = () => {};
-mock.module(name, { namedExports: { connect } });
-equal(require(name).connect, connect);
+for (const connect of [() => {}, () => {}]) {
+  const mocked = mock.module(name, { namedExports: { connect } });
+  equal(require(name).connect, connect);
+  mocked.restore();
+}
+equal(require(name).connect.name, "connect");
