@@ -26,7 +26,9 @@ export function parseLosslessly(text: string): unknown {
 
 function keepDigits(_: string, value: unknown, { source }: { source?: string } = {}): unknown {
   const isAltered = typeof value === "number" && source !== undefined && source !== String(value);
-  return isAltered ? ((JSON as RawJsonApi).rawJSON?.(source) ?? value) : value;
+  const raw = isAltered ? (JSON as RawJsonApi).rawJSON?.(source) : undefined;
+  // With a Standard Schema, a bare raw value would be sent as an object.
+  return raw ? { toJSON: () => raw } : value;
 }
 
 /** Checks whether a JSON value is an object, as opposed to an array, a scalar or `null`. */

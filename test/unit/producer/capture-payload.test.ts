@@ -1,4 +1,6 @@
 import { expect, test } from "vitest";
+import { z } from "zod";
+import { json } from "../../../src/entries/main.ts";
 import { capturePayload } from "../../../src/producer/lazy/capture-payload.ts";
 
 const unprepared = { subject: undefined, async prepare() {}, encode: () => new Uint8Array() };
@@ -22,4 +24,11 @@ test("copies a subclass of Date that serializes like a Date", () => {
   const { payload } = capturePayload(unprepared, date, false, () => {});
   date.setTime(1);
   expect(payload.getTime()).toBe(0);
+});
+
+test.each([z.number(), z.unknown()])("a Standard Schema encodes a first message like later ones (%#)", (price) => {
+  const schema = json("prices", { schema: z.object({ price }) });
+  const payload = { price: { toJSON: () => (JSON as JSON & { rawJSON(text: string): object }).rawJSON("1.50") } };
+  const bytes = schema.encode(capturePayload(schema, payload, false, () => {}).payload);
+  expect(new TextDecoder().decode(bytes)).toBe('{"price":1.50}');
 });
