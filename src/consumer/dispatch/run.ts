@@ -80,11 +80,13 @@ export async function run<T>(
     }
     let attempt = delivery.nextAttempt;
     delivery.nextAttempt = 1;
+    let isPostponed = false;
     for (; !delivery.isLost && !reader.reason; attempt++) {
       const inFlight = dispatcher.startAttempt(delivery);
       const handlerFailure = await callHandler(dispatcher, handler, inFlight, handlerTimeoutMs);
       try {
         const nack = typeof inFlight.outcome === "object" ? inFlight.outcome : undefined;
+        isPostponed = nack?.delayMs !== undefined;
         if (inFlight.outcome === "ack" || !(nack || handlerFailure)) {
           if (handlerFailure) {
             reportFailureAfterAck(inFlight, handlerFailure);
@@ -121,8 +123,8 @@ export async function run<T>(
         }
       }
     }
-    // Short runs that each started at the first attempt would never exhaust the retries.
-    if (reader.reason === "time" || options.signal?.reason?.name === "TimeoutError") {
+    // Short runs that each started at the first attempt would never exhaust the retries of a failing message.
+    if (!isPostponed && (reader.reason === "time" || options.signal?.reason?.name === "TimeoutError")) {
       delivery.nextAttempt = attempt;
     }
     dispatcher.requeue(delivery);

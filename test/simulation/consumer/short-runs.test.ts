@@ -77,3 +77,13 @@ scenario("a job that handles a backlog of 255 messages and closes does not warn"
   }
   expect(app.warnings()).toEqual([]);
 });
+
+scenario("short runs can postpone a message more often than they would retry it", async (sim) => {
+  const { cluster, danube } = await setUp(sim);
+  const { run, status } = await danube.subscribe({ ...options, create: { dispatch: "reliable" }, deadLetter() {} });
+  await cluster.publish(topic, "early");
+  for (let i = 0; i < 10; i++) {
+    await run(({ nack }) => i < 9 && nack({ delayMs: 1_000 }), { forMs: 1_500 });
+  }
+  expect(status()).toMatchObject({ handled: 1, deadLettered: 0 });
+});
