@@ -1,7 +1,9 @@
 import type { SendOptions } from "../options.ts";
+import type { CapturedPayload } from "./capture-payload.ts";
 
 /** Registered, because the lazy producer and the client may come from different copies of the package. */
 const encodedKey: unique symbol = Symbol.for("@danube-messaging/client/encoded");
+const sourceKey: unique symbol = Symbol("source");
 
 /**
  * Returns the property that makes `send` publish `bytes` instead of encoding its payload. Spread it into the options.
@@ -12,6 +14,12 @@ export function withEncodedPayload(bytes: Uint8Array | undefined): object {
   return bytes ? { [encodedKey]: bytes } : {};
 }
 
-export function encodedPayloadOf(options: SendOptions): Uint8Array | undefined {
-  return (options as { [encodedKey]?: Uint8Array })[encodedKey];
+/** Like {@link withEncodedPayload}, unless a wrapper passes `send` another value than `payload`. */
+export function withEncodingOf({ payload, bytes }: CapturedPayload<unknown>): object {
+  return { ...withEncodedPayload(bytes), [sourceKey]: payload };
+}
+
+export function encodedPayloadOf(options: SendOptions, payload: unknown): Uint8Array | undefined {
+  const bytes = (options as { [encodedKey]?: Uint8Array })[encodedKey];
+  return bytes && sourceKey in options && options[sourceKey] !== payload ? undefined : bytes;
 }

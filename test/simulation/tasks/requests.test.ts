@@ -160,3 +160,19 @@ scenario("a timeout names a reply subscription that another client has taken ove
     failure("TIMEOUT", /another client uses the "replySubscription" gateway-0/),
   );
 });
+
+scenario.slow("a queued request has the payload that a telemetry wrapper passes on", async (sim) => {
+  const { app, danube } = await setUp(sim);
+  void (await danube.subscribe(service)).run(({ text, reply }) => reply(text()));
+  const instrument = (client) => ({
+    ...client,
+    async createProducer(options) {
+      const producer = await client.createProducer(options);
+      return { ...producer, send: (text, sendOptions) => producer.send(`traced ${text}`, sendOptions) };
+    },
+  });
+  const { request } = await app.connect({ telemetry: { instrument } }).createRequester({ topic });
+  const texts = numberedTexts(205);
+  const echoes = await Promise.all(texts.map(async (text) => (await request(text)).text()));
+  expect(echoes).toEqual(texts.map((text) => `traced ${text}`));
+});
