@@ -380,7 +380,7 @@ scenario("a fake client needs only createProducer", async (sim) => {
 
 scenario("applies inherited options, as createProducer does", async (sim) => {
   const { app, cluster, danube } = await setUp(sim);
-  const options = Object.assign(Object.create({ dispatch: "reliable", partitions: 2 }), { topic });
+  const options = Object.assign(Object.create({ dispatch: "reliable", partitions: 2, retention: 1 }), { topic });
   await app.modules.lazyProducer(danube, options).send("a");
   expect(cluster.topics().map(({ dispatch }) => dispatch)).toEqual(["reliable", "reliable"]);
 });

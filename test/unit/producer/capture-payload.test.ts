@@ -19,8 +19,8 @@ test.each([
   expect(JSON.stringify(payload)).toBe(JSON.stringify({ value }));
 });
 
-test("copies a subclass of Date that serializes like a Date", () => {
-  const date = new (class extends Date {})(0);
+test.each([class extends Date {}, Day])("copies a subclass of Date (%#)", (Subclass) => {
+  const date = new Subclass(0);
   const { payload } = capturePayload(unprepared, date, false, () => {});
   date.setTime(1);
   expect(payload.getTime()).toBe(0);
