@@ -109,7 +109,7 @@ export function releaseMessages(
         dispatchQuery ??= session.resolveDispatch(resumed);
         await dispatchQuery;
       }
-      // While the dispatch is unknown, keeping a message only delays it, whereas releasing it could lose it.
+      // While the dispatch is unknown, releasing a message could lose it. Keeping it can delay it until the next publish.
       const hasUnhandled = hasMessages && session.dispatch === "reliable";
       supportsNack ??= hasUnhandled ? await probeNack() : undefined;
       if (supportsNack && isBusy()) {
