@@ -1,4 +1,5 @@
 import { expect } from "vitest";
+import type { Danube, ProducerOptions, SendOptions } from "../../../src/entries/main.ts";
 import { numberedTexts } from "../../support/collect.ts";
 import { failure, setUp, shortWaitMs, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -164,13 +165,17 @@ scenario("a timeout names a reply subscription that another client has taken ove
 scenario.slow("a queued request has the payload that a telemetry wrapper passes on", async (sim) => {
   const { app, danube } = await setUp(sim);
   void (await danube.subscribe(service)).run(({ text, reply }) => reply(text()));
-  const instrument = (client) => ({
-    ...client,
-    async createProducer(options) {
-      const producer = await client.createProducer(options);
-      return { ...producer, send: (text, sendOptions) => producer.send(`traced ${text}`, sendOptions) };
-    },
-  });
+  const instrument = (client: Danube) =>
+    ({
+      ...client,
+      async createProducer(options: ProducerOptions<string>) {
+        const producer = await client.createProducer(options);
+        return {
+          ...producer,
+          send: (text: string, sendOptions?: SendOptions) => producer.send(`traced ${text}`, sendOptions),
+        };
+      },
+    }) as Danube;
   const { request } = await app.connect({ telemetry: { instrument } }).createRequester({ topic });
   const texts = numberedTexts(205);
   const echoes = await Promise.all(texts.map(async (text) => (await request(text)).text()));
