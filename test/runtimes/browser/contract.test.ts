@@ -1,6 +1,6 @@
 import { startBroker } from "@danube-messaging/client/testing";
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, inject, test } from "vitest";
 import { versionOf } from "../../../src/testing/versions/generations.ts";
 import { isConcurrent, portableCases } from "../../contract/all-cases.ts";
 import { casesFor, type Fixture } from "../../contract/fixture.ts";
@@ -59,8 +59,11 @@ afterAll(async () => {
   }
 });
 
+/** These cases make many requests. In Firefox, which reports each one to Playwright, they starve one another. */
+const runsAlone = (name: string) => inject("run").browser === "firefox" && /^key-shared|during publishing/.test(name);
+
 for (const { name } of casesFor(portableCases, versionOf(generation))) {
-  test(name, { concurrent: isConcurrent(name) }, async () => {
+  test(name, { concurrent: isConcurrent(name) && !runsAlone(name) }, async () => {
     const failure = await page.evaluate(([name, fixture]) => runContractCase(name, fixture), [name, fixture] as const);
     expect(failure).toBe(undefined);
   });
