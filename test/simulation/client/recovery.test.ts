@@ -182,6 +182,22 @@ describe("a NAT drops the connection", () => {
     app.link.drop();
     await expectDeliveryWithin(aboutTwoSecondsMs);
   });
+
+  scenario("a subscription gets its dead stream's messages although a later health check fails", async (sim) => {
+    const { cluster, app } = await start(sim, { generation: "0.15", faults: "0.15.1" });
+    // A health check times out before a PING does, so the client replaces the stream.
+    const orders = await app.connect({ attemptTimeoutMs: 500 }).subscribe(billing);
+    const handled: string[] = [];
+    void orders.run(({ text }) => handled.push(text()));
+    await sim.sleep(3_000);
+    app.link.drop();
+    const checks = cluster.calls("HealthCheck");
+    await cluster.publish(topic, "order");
+    await sim.until(() => cluster.calls("HealthCheck") > checks);
+    cluster.fault({ rpc: "HealthCheck", delayMs: 1_000 });
+    await sim.until(() => handled.length > 0, aboutTwoSecondsMs);
+    expect([handled, app.warnings()]).toEqual([["order"], []]);
+  });
 });
 
 describe("the process is suspended", () => {
