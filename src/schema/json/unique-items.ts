@@ -23,7 +23,10 @@ export function isDuplicateError(keywordLocation: string): boolean {
 /** Returns the long arrays in `json` that contain duplicate items. */
 export function findDuplicates(json: unknown, budget: Budget): unknown[] {
   const longArrays = collectLongArrays(json, []);
-  const arraysWithDuplicates = longArrays.filter((array) => new Set(array.map(canonicalText)).size < array.length);
+  const labels = new Map<unknown, string>();
+  const arraysWithDuplicates = longArrays.filter(
+    (array) => new Set(array.map((item) => canonicalText(item, labels))).size < array.length,
+  );
   // The validator may compare every long array with every array that has duplicates.
   budget.spend(longArrays.length * arraysWithDuplicates.length);
   return arraysWithDuplicates;
@@ -39,14 +42,28 @@ function collectLongArrays(json: unknown, result: unknown[][]): unknown[][] {
   return result;
 }
 
-/** Serializes a value so that equal values yield the same text, regardless of property order. */
-function canonicalText(json: unknown): string {
+/** Shorter than the text of any long array. */
+const maxTextLength = 2 * maxPairwise;
+
+/**
+ * Serializes a value so that equal values yield the same text, regardless of property order. A long text is replaced by
+ * a label, which `labels` keeps by text and by value. Otherwise every enclosing level would serialize it again.
+ */
+function canonicalText(json: unknown, labels: Map<unknown, string>): string {
   if (typeof json !== "object" || json === null) {
     return JSON.stringify(json);
   }
-  if (Array.isArray(json)) {
-    return `[${json.map(canonicalText)}]`;
+  const text =
+    labels.get(json) ??
+    (Array.isArray(json)
+      ? `[${json.map((item) => canonicalText(item, labels))}]`
+      : `{${Object.entries(json)
+          .map(([name, member]) => `${JSON.stringify(name)}:${canonicalText(member, labels)}`)
+          .sort()}}`);
+  if (text.length <= maxTextLength) {
+    return text;
   }
-  const members = Object.entries(json).map(([name, member]) => `${JSON.stringify(name)}:${canonicalText(member)}`);
-  return `{${members.sort()}}`;
+  const label = labels.get(text) ?? `#${labels.size}`;
+  labels.set(text, label).set(json, label);
+  return label;
 }

@@ -207,6 +207,15 @@ describe("JSON", () => {
     expect(() => encode({ ids: [1, 2, 1] })).toThrow("#/ids: Duplicate items");
   });
 
+  test("checks uniqueItems of nested long arrays in linear time", async () => {
+    const { decode } = await validating({ uniqueItems: true });
+    const numbers = Array.from({ length: 64 }, (_, i) => i);
+    const chain = (leaf: unknown) => nested(500, (inner) => [...numbers, inner], leaf);
+    const text = "x".repeat(4_000_000);
+    expect(() => decode?.(utf8([...numbers, chain(`${text}a`), chain(`${text}b`)]))).not.toThrow();
+    expect(() => decode?.(utf8([...numbers, chain({ a: 1, b: 2 }), chain({ b: 2, a: 1 })]))).toThrow("Duplicate items");
+  });
+
   test("delivers messages that exceed the validation limits if the consumer does not enforce validation", async () => {
     const { broker, danube } = await createFixture();
     await broker.createTopic("/default/t");
