@@ -216,6 +216,11 @@ describe("JSON", () => {
     expect(() => decode?.(utf8([...numbers, chain({ a: 1, b: 2 }), chain({ b: 2, a: 1 })]))).toThrow("Duplicate items");
   });
 
+  test("reports unknown keys that contain parentheses in linear time", () => {
+    const { decode } = json("s", { schema: z.strictObject({}) });
+    expect(() => decode?.(utf8({ ["Column (1)".repeat(300_000)]: 1 }))).toThrow("Unrecognized key");
+  });
+
   test("delivers messages that exceed the validation limits if the consumer does not enforce validation", async () => {
     const { broker, danube } = await createFixture();
     await broker.createTopic("/default/t");

@@ -22,7 +22,11 @@ export function describeIssues(issues: readonly Issue[]): string {
  * Removes the invalid value from a Valibot or ArkType 2 error message. Keeps type names, as in "received undefined".
  */
 function withoutValue(message: string): string {
-  return message.replace(/(?: but received|: Received| \(was) [-"\d[{].*| \(["\d].*\)(?= must be)/s, "");
+  // One regular expression would search for the end from every parenthesis, and a message can quote many keys.
+  const start = message.search(/ \(["\d]/);
+  const end = message.lastIndexOf(") must be");
+  const rest = start >= 0 && end > start ? message.slice(0, start) + message.slice(end + 1) : message;
+  return rest.replace(/(?: but received|: Received| \(was) [-"\d[{].*/s, "");
 }
 
 /** Returns an issue's path as strings. Libraries report each segment as a key or as a `{ key }` object. */
