@@ -41,8 +41,11 @@ export function createProducerTracker(holdWeakly: boolean): ProducerTracker {
       const releases = [releaseAccess, ...parts.topicProducers.all.map(({ release }) => release)];
       const cleanup = createCleanup(references, reference, releases);
       references.add(reference);
-      // The cleanup is idempotent, so it is safe to run again when a closed producer is garbage-collected.
-      finalizers?.register(member, cleanup);
+      // The registry would retain a strong reference for ever, through `cleanup`.
+      if (isWeak) {
+        // The cleanup is idempotent, so it is safe to run again when a closed producer is garbage-collected.
+        finalizers.register(member, cleanup);
+      }
       onClosed(() => cleanup(member));
     },
     all: () => [...references].flatMap((reference) => reference.deref() ?? []),

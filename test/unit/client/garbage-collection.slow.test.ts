@@ -64,3 +64,18 @@ test("close() flushes producers that the application no longer references", asyn
   expect(broker.calls("SendMessage")).toBe(1);
   expect(danube.status().counters.messagesFailed).toBe(0n);
 });
+
+test.each(["shared", "exclusive"] as const)("garbage-collects closed %s producers", async (access) => {
+  const { danube } = client();
+  const useProducer = async () => {
+    await using producer = await danube.createProducer({ topic, access });
+    return new WeakRef(producer.send);
+  };
+  const references = [];
+  for (let i = 0; i < 100; i++) {
+    references.push(await useProducer());
+  }
+  await heldBytes();
+  // The JIT compiler may briefly retain the last producers.
+  expect(references.filter((reference) => reference.deref()).length).toBeLessThan(50);
+});
