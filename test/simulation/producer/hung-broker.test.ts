@@ -41,6 +41,20 @@ scenario("overlapping sends with signals move on, although each is in flight onl
   expect(cluster.messages(topic).length).toBeGreaterThan(20);
 });
 
+scenario("a send that times out is counted once, even if the owner-lost listener aborts it", async (sim) => {
+  const { cluster, app } = await setUp(sim, clusterOptions);
+  const controller = new AbortController();
+  const onEvent = ({ type }: { type: string }) => type === "owner-lost" && controller.abort();
+  const danube = app.connect({ brokers: cluster.urls, attemptTimeoutMs: 2_000, onEvent });
+  const { send } = await danube.createProducer({ topic });
+  cluster.suspend(ownerOf(cluster, topic));
+  let failed = 0n;
+  for (; !controller.signal.aborted; failed++) {
+    await expect(send("order", { timeoutMs: 500, signal: controller.signal })).rejects.toThrow();
+  }
+  expect(danube.status().producers).toMatchObject([{ queuedMessages: 0, queuedBytes: 0, failed }]);
+});
+
 scenario.each([
   ["quick cancellations", 50, false],
   ["slow cancellations between acknowledgements", 1_200, true],
