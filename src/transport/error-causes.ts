@@ -13,9 +13,14 @@ export function isForbidden(text: string): boolean {
   return /Requires net access|ERR_ACCESS_DENIED/.test(text);
 }
 
-/** Whether an error message reports a damaged TLS record. Unlike a failed handshake, it can follow a processed call. */
+/**
+ * Whether an error message may report a damaged TLS record. Unlike a failed handshake, it can follow a processed call.
+ * The message depends on the damaged byte and on the side that reads it. Bun's `fetch` reports all of them as EPROTO.
+ */
 export function isDamagedRecord(text: string): boolean {
-  return /bad.?record.?mac|record.?overflow/i.test(text);
+  return /bad.?record.?mac|record.?overflow|unexpected.?message|protocol.?version|corrupt message|cannot decrypt|EPROTO: The TLS/i.test(
+    text,
+  );
 }
 
 /** Joins the messages in a chain of causes, without duplicates. `getMessage` returns the message of one cause. */

@@ -32,6 +32,16 @@ test.each([
   expect(fetchFailure(new Error(`received fatal alert: ${alert}`), url, true, true).kind).toBe(kind);
 });
 
+test.each([
+  "received fatal alert: UnexpectedMessage",
+  "received fatal alert: ProtocolVersion",
+  "received corrupt message of type InvalidContentType",
+  "EPROTO: The TLS handshake failed. Does the server speak TLS on this port?",
+])("with fetch, %j proves a failed handshake only before the first response", (message) => {
+  expect(fetchFailure(new Error(message), url, false, true).kind).toBe("untrusted");
+  expect(fetchFailure(new Error(message), url, true, true).kind).toBe("lost");
+});
+
 test("with fetch, a connection that closes during the handshake is not a TLS error", () => {
   expect(fetchFailure(new Error("client error (Connect): tls handshake eof"), url, false, true).kind).toBe(
     "unreachable",

@@ -164,6 +164,13 @@ describe("toCallFailure", () => {
     ],
     ["a TLS alert", localError(Code.Aborted, "x", new Error("tlsv1 alert unknown ca")), "untrusted"],
     ["a damaged TLS record", localError(Code.Internal, "ssl/tls alert bad record mac"), "lost"],
+    ["a damaged TLS record type", localError(Code.Internal, "ssl/tls alert unexpected message"), "lost"],
+    ["a damaged TLS record version", localError(Code.Internal, "tlsv1 alert protocol version"), "lost"],
+    [
+      "a damaged TLS record on Deno",
+      localError(Code.Internal, "x", system("cannot decrypt peer's message", "ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE")),
+      "lost",
+    ],
     ["a Deno permission error", localError(Code.Internal, "x", new Error('Requires net access to "a:1"')), "forbidden"],
   ];
 
