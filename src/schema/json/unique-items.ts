@@ -10,6 +10,8 @@ const maxPairwise = 64;
  * result of {@link findDuplicates}.
  */
 export function uniqueItemsRule(arraysWithDuplicates: unknown[]): object {
+  // The validator serializes the `enum` for an error message whenever an array is not in it, which takes quadratic time.
+  Object.defineProperty(arraysWithDuplicates, "toJSON", { value: () => [], configurable: true });
   const isLong = { type: "array", minItems: maxPairwise + 1 };
   // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema
   return { if: isLong, then: { not: { enum: arraysWithDuplicates } }, else: { uniqueItems: true } };

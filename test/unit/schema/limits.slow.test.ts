@@ -207,6 +207,16 @@ describe("JSON", () => {
     expect(() => encode({ ids: [1, 2, 1] })).toThrow("#/ids: Duplicate items");
   });
 
+  test("does not serialize an array with duplicates for each array that is checked for uniqueItems", async () => {
+    const { decode } = await validating({ properties: { groups: { items: { uniqueItems: true } } } });
+    const group = Array.from({ length: 70 }, (_, i) => i);
+    const data = utf8({ samples: Array(10_000).fill(0), groups: Array(100).fill(group) });
+    const stringify = vi.spyOn(JSON, "stringify");
+    onTestFinished(() => stringify.mockRestore());
+    decode?.(data);
+    expect(stringify.mock.results.reduce((sum, { value }) => sum + value.length, 0)).toBeLessThan(data.length);
+  });
+
   test("checks uniqueItems of nested long arrays in linear time", async () => {
     const { decode } = await validating({ uniqueItems: true });
     const numbers = Array.from({ length: 64 }, (_, i) => i);
