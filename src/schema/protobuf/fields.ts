@@ -7,7 +7,7 @@ import {
   type Message,
   ScalarType,
 } from "@bufbuild/protobuf";
-import { isWrapperDesc, timestampFromDate } from "@bufbuild/protobuf/wkt";
+import { isWrapperDesc, FeatureSet_FieldPresence as Presence, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { kindOf } from "../../lib/check.ts";
 import { classOf, isPlainObject } from "../../lib/cross-realm.ts";
 import {
@@ -136,11 +136,19 @@ function convertFields({ descriptor, properties, presetCount }: Layout, input: F
 function withGetters(input: Fields, { members }: DescMessage): Fields {
   const fields = { ...input };
   for (const member of members) {
+    if (member.kind === "field" && member.presence === Presence.EXPLICIT && inheritsDefault(input, member.localName)) {
+      continue;
+    }
     for (const name of member.kind === "oneof" ? oneofProperties(input, member) : [member.localName]) {
       fields[name] = input[name];
     }
   }
   return fields;
+}
+
+/** Whether a field of a protobufjs instance is unset. Its class, generated or not, has a static `encode` method. */
+function inheritsDefault(input: Fields, name: string): boolean {
+  return "encode" in Object(input.constructor) && !Object.hasOwn(input, name) && !hasGetter(input, name);
 }
 
 /** Lists the properties from which to read a oneof of a class instance. */

@@ -198,6 +198,36 @@ test.each([{}, { id: 0 }, { id: 5 }])("reads the oneof of a protobufjs instance 
   }
 });
 
+describe("a field with presence", () => {
+  const definition = fromJson(FileDescriptorProtoSchema, {
+    name: "stock.proto",
+    messageType: [{ name: "Stock", field: numbered(field("count", "INT64"), message("parent", ".Stock")) }],
+  });
+  const Stock = createFileRegistry(definition, () => undefined).getMessage("Stock") as DescMessage;
+  const { encode } = protobuf("s", Stock);
+  const bytesOf = (parent: object) => encode({ parent } as never);
+
+  test.each(["proto2", "proto3"])("keeps its presence in a %s instance of protobufjs", (syntax) => {
+    const { root } = protobufjs.parse(`syntax = "${syntax}"; message Stock { optional int64 count = 1; }`);
+    const type = root.lookupType("Stock");
+    for (const fields of [{}, { count: 0 }, { count: 5 }]) {
+      expect(bytesOf(type.create(fields))).toEqual(bytesOf(fields));
+      expect(bytesOf(type.decode(type.encode(fields).finish()))).toEqual(bytesOf(fields));
+    }
+  });
+
+  test("is inherited by other objects", () => {
+    class Row {
+      static encode() {}
+      get count() {
+        return 5;
+      }
+    }
+    expect(bytesOf(new Row())).toEqual(bytesOf({ count: 5 }));
+    expect(bytesOf(Object.create({ count: 5 }))).toEqual(bytesOf({ count: 5 }));
+  });
+});
+
 test("does not drop a oneof member that a class defines as a getter", () => {
   const parentWith = (oneof: unknown) =>
     Object.create(Object.defineProperties({}, { key: { get: () => oneof }, id: { get: () => 5 } }));
