@@ -43,7 +43,8 @@ export function instrumentProducer<T, Context>(
     }
     const customId = options?.deduplicationId;
     const tracker = new SendTracker(outbox);
-    const tracedOptions = options ? copyOptions(options, sendOptionNames) : {};
+    // `copyOptions` throws for a primitive, which would leave the span open and the message counted as queued.
+    const tracedOptions = options ? copyOptions<SendOptions>(Object(options), sendOptionNames) : {};
     tracedOptions.attributes = tracker.attachTo({ ...carrier, ...userAttributes });
     return producer.send(payload, tracedOptions).then(
       (id) => {

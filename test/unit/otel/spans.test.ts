@@ -106,6 +106,8 @@ describe("send", () => {
     await expect(producer.send("a", { attributes: [] as never })).rejects.toThrow(TypeError);
     await expect(producer.send("a", null as never)).rejects.toThrow(TypeError);
     expect(sdk.ended("send", topic)).toHaveLength(1);
+    await expect(producer.send("a", "key" as never)).rejects.toThrow(TypeError);
+    expect(sdk.ended("send", topic)).toHaveLength(2);
   });
 
   test("records a send span for a message written through writable()", async () => {
