@@ -6,7 +6,12 @@ import { errorText } from "../../lib/user-callbacks.ts";
 import { awaitAdmin } from "../../protocol/optional-query.ts";
 import type { Delivery } from "../delivery.ts";
 import { FailoverReporter } from "../partition/failover-reporter.ts";
-import type { PartitionConsumer, PartitionEvent, PartitionOptions } from "../partition/interfaces.ts";
+import {
+  isBlocked,
+  type PartitionConsumer,
+  type PartitionEvent,
+  type PartitionOptions,
+} from "../partition/interfaces.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
 import { Repairer } from "./repairer.ts";
@@ -67,7 +72,8 @@ export function createRepairedConsumer(
         watcher.onAttached(event.isNewConsumer);
       }
       repairer.onAttached();
-    } else if (event.type === "blocked" && isWatched()) {
+    } else if (event.type === "blocked" && isWatched() && isBlocked(repairer.consumer)) {
+      // A consumer that only resubscribes stays attached, so no "attached" event would release its deliveries.
       repairer.onBlocked();
     } else if (event.type === "standby") {
       void watcher.stop();

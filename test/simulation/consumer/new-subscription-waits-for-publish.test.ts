@@ -37,3 +37,36 @@ scenario.slow.each([
     expect(app.warnings().filter(({ code }) => code !== "SUBSCRIPTION_SUSPECT")).toEqual([]);
   },
 );
+
+scenario.slow(
+  "a consumer with admin that resumes while the queue is full receives after the next publish",
+  async (sim) => {
+    const { cluster, danube, admin } = await setUp(sim, { generation: "0.15", faults: allBugsOf("0.15.1") });
+    await cluster.createTopic(topic, { dispatch: "reliable" });
+    // Only an existing subscription gets a witness, whose messages must not cause a repair here.
+    await (await danube.subscribe({ topic, subscription: "audit", admin })).close();
+    const paused = await danube.subscribe({ topic, subscription: "audit", admin });
+    await cluster.publish(topic, "older");
+    await sim.sleep(500);
+    // The other replica blocks the subscription by acknowledging the newest message first.
+    const other = await sim.spawn().connect().subscribe({ topic, subscription: "audit" });
+    await cluster.publish(topic, "newer");
+    await other.run(() => {}, { forMs: 1_000 });
+    await other.close();
+    paused.stop();
+    await paused.run(() => {});
+    await sim.sleep(1_000);
+    const { consumers } = connectGrpc(sim, cluster.urls[0]);
+    for (let i = 0; i < 32; i++) {
+      const request = { subscriptionName: "audit", msgId: { topicName: topic, topicOffset: 99n } };
+      consumers.nack(request, { timeoutMs: 100 }).catch(() => {});
+      await sim.sleep(200);
+    }
+
+    const texts: string[] = [];
+    void paused.run(({ text }) => texts.push(text()));
+    await sim.sleep(20_000);
+    await cluster.publish(topic, "next");
+    await sim.eventually(() => expect(texts).toEqual(expect.arrayContaining(["older", "next"])), shortWaitMs);
+  },
+);
