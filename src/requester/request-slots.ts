@@ -16,6 +16,8 @@ interface TopicSlots {
   readonly inFlight: Set<string>;
   /** The callbacks that start waiting requests, oldest first. */
   readonly waiting: Map<string, () => void>;
+  /** Yields the oldest of `waiting`. A new iterator would first step over the deleted entries, which is quadratic. */
+  oldest?: Iterator<[id: string, start: () => void]>;
 }
 
 /** Limits the number of in-flight requests for one reply subscription. */
@@ -25,7 +27,7 @@ export class RequestSlots {
 
   /** Returns a promise only if the request has to wait. */
   acquire(topic: string, id: string): Promise<void> | undefined {
-    const slots = this.#topics.get(topic) ?? { inFlight: new Set<string>(), waiting: new Map<string, () => void>() };
+    const slots: TopicSlots = this.#topics.get(topic) ?? { inFlight: new Set(), waiting: new Map() };
     this.#topics.set(topic, slots);
     if (!this.#hasCapacity(slots)) {
       return new Promise((start) => slots.waiting.set(id, start));
@@ -47,10 +49,9 @@ export class RequestSlots {
     const waiting = [...this.#topics.values()].filter((topicSlots) => topicSlots.waiting.size > 0);
     // Serve the topic with the fewest in-flight requests first.
     for (const topicSlots of waiting.sort((a, b) => a.inFlight.size - b.inFlight.size)) {
-      for (const [nextId, start] of topicSlots.waiting) {
-        if (!this.#hasCapacity(topicSlots)) {
-          break;
-        }
+      while (topicSlots.waiting.size > 0 && this.#hasCapacity(topicSlots)) {
+        topicSlots.oldest ??= topicSlots.waiting.entries();
+        const [nextId, start] = topicSlots.oldest.next().value;
         topicSlots.waiting.delete(nextId);
         this.#occupy(topicSlots, nextId);
         start();

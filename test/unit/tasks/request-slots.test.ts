@@ -15,3 +15,30 @@ test("assigns a free request slot to the topic with the fewest requests in fligh
   await sleep(0);
   expect(started).toEqual(["c"]);
 });
+
+test("starts queued requests in linear time", () => {
+  const slots = new RequestSlots();
+  const ids = numberedTexts(200_000);
+  for (const id of ids) {
+    void slots.acquire("a", id);
+  }
+  // CPU time does not depend on the machine's load.
+  const before = process.cpuUsage();
+  for (const id of ids) {
+    slots.release("a", id);
+  }
+  expect(process.cpuUsage(before).user / 1_000).toBeLessThan(3_000);
+});
+
+test("starts queued requests in order, except those that have ended, also after the queue was empty", async () => {
+  const slots = new RequestSlots();
+  const started: string[] = [];
+  const acquire = (...ids: string[]) => ids.forEach((id) => void slots.acquire("a", id)?.then(() => started.push(id)));
+  const release = (...ids: string[]) => ids.forEach((id) => void slots.release("a", id));
+  acquire(...Array.from({ length: 200 }, (_, i) => String(i)), "first", "ended", "second");
+  release("0", "ended", "1", "2");
+  acquire("unqueued", "third", "fourth");
+  release("3");
+  await sleep(0);
+  expect(started).toEqual(["first", "second", "third"]);
+});
