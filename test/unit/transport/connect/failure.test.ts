@@ -163,6 +163,11 @@ describe("toCallFailure", () => {
       "untrusted",
     ],
     ["a TLS alert", localError(Code.Aborted, "x", new Error("tlsv1 alert unknown ca")), "untrusted"],
+    [
+      "a lost connection to a host whose name suggests a TLS error",
+      localError(Code.Unknown, "error sending request for https://alerts.test/danube.ProducerService/SendMessage"),
+      "lost",
+    ],
     ["a damaged TLS record", localError(Code.Internal, "ssl/tls alert bad record mac"), "lost"],
     ["a damaged TLS record type", localError(Code.Internal, "ssl/tls alert unexpected message"), "lost"],
     ["a damaged TLS record version", localError(Code.Internal, "tlsv1 alert protocol version"), "lost"],
