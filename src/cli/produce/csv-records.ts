@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import { formatCount } from "../progress.ts";
 import {
   allowsLiteralQuotes,
   classifyQuoting,
@@ -39,9 +40,10 @@ export async function* readCsvRecords(
   // The text of an incomplete record. It is kept as bytes, because an unclosed quote can span millions of lines.
   const pending = createByteQueue();
   let pendingSize = 0;
-  // The line numbers of the incomplete record's start, and of its open quote.
+  // The line numbers of the incomplete record's start, its open quote and its end.
   let firstLine = 0;
   let quoteLine = 0;
+  let lastLine = 0;
   let hasStarted = false;
   let dialect: Dialect = { separator: "," };
   let columns = 0;
@@ -54,7 +56,10 @@ export async function* readCsvRecords(
   };
   const rejectPending = (reason: string): Line => {
     takePending();
-    const problem = new Error(`${reason}; use --format lines to send each line without parsing it`);
+    // A stray quote joins valid rows to the record, and --from-line and --keep-going skip them with it.
+    const lines = lastLine - firstLine + 1;
+    const extent = lines > 1 ? `; the record spans ${formatCount(lines, "line")}, and skipping it skips them all` : "";
+    const problem = new Error(`${reason}${extent}; use --format lines to send each line without parsing it`);
     return { data: new Uint8Array(), number: firstLine, end: "", problem };
   };
   const rejectUnterminated = (): Line =>
@@ -62,6 +67,7 @@ export async function* readCsvRecords(
 
   /** Adds a line to the incomplete record, and moves that record to `records` if it is complete or invalid. */
   const append = (line: Line, quoting: Quoting, records: Line[]): void => {
+    lastLine = line.number;
     pending.add(line.data);
     pending.add(newlines[line.end] ?? new Uint8Array());
     pendingSize += line.data.length + line.end.length;

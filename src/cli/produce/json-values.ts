@@ -136,7 +136,7 @@ export async function* splitJsonValues(chunks: AsyncIterable<Uint8Array>, maxByt
     batch = [];
   }
   if (depth > 0 || inString) {
-    fail(new Error("unexpected end of JSON: unclosed bracket or string"));
+    fail(new Error("unexpected end of JSON: unclosed bracket or string; the value spans the rest of the input"));
   } else {
     finish();
   }

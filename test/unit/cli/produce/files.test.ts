@@ -247,6 +247,15 @@ describe("CSV", () => {
     expect(stderr).toContain("line 2: unterminated quoted field on line 3");
   });
 
+  test.each([
+    ["the end of the file", 'a,b\n1,"x\n2,y\n3,z\n', ["a,b"]],
+    ["a later quote", 'a,b\n1,"x\n2,y\n3,"z"\n4,w\n', ["a,b", "4,w"]],
+  ])("reports how many lines a stray quote joins, up to %s", async (_, content, expected) => {
+    const { code, payloads, stderr } = await send("a.csv", content, "--keep-going");
+    expect({ code, payloads }).toEqual({ code: 1, payloads: expected });
+    expect(stderr).toMatch(/^danube: line 2: .*the record spans 3 lines, and skipping it skips them all/m);
+  });
+
   test("rejects a header whose unclosed quote would hide the records", async () => {
     const { code, stderr } = await send("a.csv", 'a,"b\n1,2\n', "--header");
     expect([code, stderr]).toEqual([1, expect.stringMatching(/invalid header on line 1 .*unterminated/)]);
@@ -321,7 +330,9 @@ describe("CSV", () => {
   test("does not merge lines because of a stray quote", async () => {
     const { code, payloads, stderr } = await send("a.csv", 'id,name\n1,"Pipe\n2,"Screen"\n3,x\n');
     expect({ code, payloads }).toEqual({ code: 1, payloads: ["id,name"] });
-    expect(stderr).toMatch(/^danube: line 2: unexpected text after the closing quote on line 3; use --format lines/m);
+    expect(stderr).toMatch(
+      /^danube: line 2: unexpected text after the closing quote on line 3; the record spans 2 lines, and skipping it skips them all; use --format lines/m,
+    );
 
     for (const separator of ["\t", "|"]) {
       const rows = [
@@ -400,7 +411,7 @@ describe("JSON", () => {
   test("reports the position of a truncated or invalid JSON value", async () => {
     const cut = await send("a.json", '[{"a":1},{"a":', "--format", "json");
     expect(cut).toMatchObject({ code: 1, payloads: ['{"a":1}'] });
-    expect(cut.stderr).toMatch(/^danube: value 2: unexpected end of JSON/m);
+    expect(cut.stderr).toMatch(/^danube: value 2: unexpected end of JSON.*spans the rest of the input/m);
     const result = await send("a.json", '[{"a":1},{a:2},{"a":3}]', "--format", "json", "--keep-going");
     expect(result).toMatchObject({ code: 1, payloads: ['{"a":1}', '{"a":3}'] });
     expect(result.stderr).toMatch(/^danube: value 2: invalid JSON/m);
