@@ -73,7 +73,9 @@ function selectDecoder(name: string, head: Uint8Array, encoding: string | undefi
     const [, description, hint] = unsupported;
     throw new Error(`${name} is ${description}; ${hint(name)}`);
   }
-  const label = encoding ?? (detectUtf16(head) || "utf-8");
+  // TextDecoder reads "utf-16" as little-endian, whatever the BOM says.
+  const isBigEndian = encoding?.toLowerCase() === "utf-16" && head[0] === 0xfe && head[1] === 0xff;
+  const label = isBigEndian ? "utf-16be" : (encoding ?? (detectUtf16(head) || "utf-8"));
   return encoding === undefined && label === "utf-8" ? createBomStripper(head) : createTranscoder(name, label);
 }
 

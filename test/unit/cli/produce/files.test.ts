@@ -67,6 +67,7 @@ describe("text encodings", () => {
     ["UTF-8 with a BOM (Notepad, Excel)", Buffer.from(`\ufeff${text}`)],
     ["UTF-16LE with a BOM (PowerShell)", Buffer.from(`\ufeff${text}`, "utf16le")],
     ["UTF-16BE with a BOM", utf16be(`\ufeff${text}`)],
+    ["UTF-16BE with a BOM and --encoding utf-16 (Java)", utf16be(`\ufeff${text}`), ["--encoding", "UTF-16"]],
     ["UTF-16LE without a BOM", Buffer.from(text, "utf16le")],
     ["UTF-16BE without a BOM", utf16be(text)],
     ["text with CR line endings", Buffer.from(text.replaceAll("\r\n", "\r"))],
