@@ -36,7 +36,7 @@ Print a script that completes commands, options and option values in bash, zsh o
   });
 }
 
-/** Replaces `root` in a completion script with the name that the CLI was invoked with, such as `danube-js`. */
+/** Replaces `danube` in a completion script with the name that the CLI was invoked with, such as `danube-js`. */
 function replaceCommandName(script: string): string {
   const [, name = "danube"] = /^(?:\w+ )?([\w-]+)$/.exec(cliName) ?? [];
   return script.replace(/_danube/g, `_${name.replace("-", "_")}`).replace(/(?<![\w-])danube(?![\w-])/g, name);

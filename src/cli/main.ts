@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * The `rootCommand` CLI. Run this module instead of importing it.
+ * The `danube` CLI. Run this module instead of importing it.
  *
  * @module
  */
@@ -36,7 +36,7 @@ const commandSuggestions: Readonly<Record<string, string>> = {
 const isHelp = (arg: string | undefined) => arg === "--help" || arg === "-h";
 
 /**
- * Runs the subcommand of `group` that `words` selects, and resolves with its exit code. `parentPath` is the group path.
+ * Runs the subcommand of `group` that `args` selects, and resolves with its exit code. `parentPath` is the group path.
  */
 async function main(group: CommandGroup, args: string[], parentPath: string[] = []): Promise<number> {
   const [name, ...rest] = args;

@@ -3,7 +3,7 @@ import type { Option, Options } from "../options.ts";
 
 /** The completions for one command or command group. */
 export interface CommandNode {
-  /** The words after `root`. Empty for the root. */
+  /** The words after `danube`. Empty for the root. */
   path: readonly string[];
   summary: string;
   /** The subcommands. */
