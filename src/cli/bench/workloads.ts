@@ -116,7 +116,6 @@ export interface LatencyResult {
   received: LatencyHistogram;
   planned: number;
   failed: number;
-  ms: number;
 }
 
 /** Tolerated timer jitter, in milliseconds. A shorter delay before a send is not counted as broker latency. */
@@ -151,7 +150,6 @@ export async function measureLatency(
     received: createLatencyHistogram(),
     planned: 0,
     failed: 0,
-    ms: 0,
   };
   const total = Math.max(1, Math.round((rate * durationMs) / 1_000));
   const dueAt = new Float64Array(total);
@@ -190,7 +188,6 @@ export async function measureLatency(
     await (mayOversleep ? nextTurn() : sleep(1));
   }
   await Promise.all(inFlight);
-  result.ms = now() - startedAt;
   if (!signal.aborted) {
     await Promise.race([allReceived, arrivals.ended, new Promise<void>((resolve) => delay(resolve, lossTimeoutMs))]);
   }

@@ -74,7 +74,7 @@ test("reports throughput, latency and the number of failed or lost messages", ()
     acknowledged.add(ms);
     received.add(ms);
   }
-  const timed = { acknowledged, received, planned: 10, failed: 2, ms: 1_000 };
+  const timed = { acknowledged, received, planned: 10, failed: 2 };
   const settings = { topic: "/default/t", dispatch: "reliable", size: 1_000, atOnce: 64, rate: 10 };
   const rates = { published: { messages: 2_000, ms: 1_000 }, consumed: { messages: 1_500, ms: 1_000 } };
   const text = formatTextReport({ ...settings, ...rates, latency: timed });
