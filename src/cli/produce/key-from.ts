@@ -1,4 +1,4 @@
-import { Buffer } from "node:buffer";
+import { Buffer, isUtf8 } from "node:buffer";
 import { UsageError } from "../usage.ts";
 import { fail, findCellEnd, parseColumnSpec, readCell, type Table, tooFewColumnsMessage } from "./columns.ts";
 import { memberText, withoutMember } from "./json-member.ts";
@@ -165,11 +165,30 @@ function extractKey(line: Uint8Array, find: KeyFinder, stripKey: boolean, isOpti
   if (!stripKey) {
     return { key, data: line };
   }
-  // Latin-1 maps each byte to one character, which preserves invalid UTF-8.
   return {
     key,
-    data: isInvalidUtf8 ? Buffer.from(find(decodeLatin1(line)).rest(), "latin1") : encoder.encode(match.rest()),
+    data: isInvalidUtf8 ? encodeLossless(find(decodeLossless(line)).rest()) : encoder.encode(match.rest()),
   };
+}
+
+const utf8Sequence = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[\x80-\xff]/g;
+
+/**
+ * Decodes UTF-8, with a lone surrogate for each invalid byte. Latin-1 would preserve the bytes too, but the key would
+ * be found in another place: the last byte of "à" becomes a no-break space.
+ */
+function decodeLossless(line: Uint8Array): string {
+  const toSurrogate = (byte: string) => String.fromCharCode(0xdc00 + byte.charCodeAt(0));
+  return decodeLatin1(line).replace(utf8Sequence, (sequence) => {
+    const bytes = sequence.length > 1 && Buffer.from(sequence, "latin1");
+    return bytes && isUtf8(bytes) ? bytes.toString() : Array.from(sequence, toSurrogate).join("");
+  });
+}
+
+function encodeLossless(text: string): Uint8Array {
+  // Latin-1 keeps the low byte of each lone surrogate.
+  const bytes = text.replace(/[^\p{ASCII}\p{Surrogate}]+/gu, (run) => Buffer.from(run).toString("latin1"));
+  return Buffer.from(bytes, "latin1");
 }
 
 function compilePattern(source: string): RegExp {

@@ -181,6 +181,19 @@ test.each([
 });
 
 describe("--strip-key", () => {
+  // Each ? is an invalid byte.
+  test.each([
+    ["field:1", "voilà-1 bad? end", "bad? end"],
+    ["field:1", "a bad?? 💀 voilà", "bad?? 💀 voilà"],
+    ["field:2", "a\u3000b c?", "a\u3000c?"],
+    ["field:1,§", "a§b?", "b?"],
+    ["match:user=(\\S+) ", "user=Århus bad?", "bad?"],
+    ["json:clé", '{"clé":1,"b":"?"}', '{"b":"?"}'],
+  ])("%s removes only the key from %s, which has invalid UTF-8", (spec, line, expected) => {
+    const corrupt = (text: string) => bytes(text).map((byte) => (byte === 0x3f ? 0xe9 : byte));
+    expect([...parseKeyFrom(spec, {}, true)(corrupt(line)).data]).toEqual([...corrupt(expected)]);
+  });
+
   test.each<[string, string, string]>([
     ["csv:1", 'k,"a, b",c', '"a, b",c'],
     ["csv:2", 'a,"k, l",c', "a,c"],
