@@ -43,7 +43,7 @@ function convert(text: string, type: string): string {
     return String(BigInt(text));
   }
 
-  const [, day, minutes, seconds = ":00", fraction = "", zone] = timestampPattern.exec(text) ?? [];
+  const [, day, minutes, seconds = "", fraction = "", zone] = timestampPattern.exec(text) ?? [];
   if (day === undefined) {
     throw invalidTimeError(describeInvalidTime(text));
   }
@@ -57,10 +57,14 @@ function convert(text: string, type: string): string {
     }
     return `"${day}"`;
   }
+  // In ISO 8601, 10:30.5 is 10:30:30, but other sources mean seconds.
+  if (seconds === "" && /[1-9]/.test(fraction)) {
+    throw invalidTimeError("the time has a fraction, but no seconds");
+  }
   if (isLocal === (zone !== undefined)) {
     throw invalidTimeError(isLocal ? "the time zone would be lost" : "missing time zone");
   }
-  const time = `${day}T${minutes ?? "00:00"}${seconds}${fraction && `.${fraction}`}${toIsoZone(zone)}`;
+  const time = `${day}T${minutes ?? "00:00"}${seconds || ":00"}${fraction && `.${fraction}`}${toIsoZone(zone)}`;
   // RFC 3339 allows leap seconds, but JavaScript does not.
   if (Number.isNaN(Date.parse(time.replace(":59:60", ":59:59")))) {
     throw invalidTimeError("the time of day or the time zone does not exist");

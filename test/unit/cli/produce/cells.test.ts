@@ -110,6 +110,8 @@ test.each<[string, string, unknown]>([
   ["timestamp-micros", "2026-07-01 10:00:00.123456 UTC", '"2026-07-01T10:00:00.123456Z"'],
   ["timestamp", "2026-07-01 10:00 -0530", '"2026-07-01T10:00:00-05:30"'],
   ["timestamp-millis", "1782900000000", "1782900000000"],
+  ["timestamp", "2026-07-01T10:30.5Z", error("a fraction, but no seconds")],
+  ["timestamp", "2026-07-01T10:30.0Z", '"2026-07-01T10:30:00.0Z"'],
   ["local-timestamp-millis", "2026-07-01 10:00:00", '"2026-07-01T10:00:00"'],
   ["date", "2026-07-01 00:00:00", '"2026-07-01"'],
   ["timestamp-millis", "2026-07-01 10:00:00", error("missing time zone; expected ISO 8601")],
