@@ -120,7 +120,8 @@ function dateToNanos(input: unknown): bigint | undefined {
   return Number.isNaN(ms) ? undefined : BigInt(ms) * 1_000_000n;
 }
 
-const isoPattern = /^(\d{4}-\d\d-\d\d)(?:T(\d\d:\d\d(?::\d\d)?)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)?)?$/;
+/** Excludes a fraction of a minute, as in `10:30.5`, which would be taken for a fraction of a second. */
+const isoPattern = /^(\d{4}-\d\d-\d\d)(?:T(\d\d:\d\d(?::\d\d|(?!\.\d*[1-9])))(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)?)?$/;
 
 /** Parses an ISO 8601 date or time. Timestamps require a time zone, and local timestamps must not have one. */
 function parseIsoNanos(logicalType: string, input: string): bigint | undefined {

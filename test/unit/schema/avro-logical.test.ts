@@ -61,6 +61,7 @@ describe("dates", () => {
 
   test.each([
     [time("timestamp-millis"), "2026-07-01T10:00:00.123456Z", "more fractional digits"],
+    [time("timestamp-millis"), "2026-07-01T10:30.5Z", "received string"],
     [time("timestamp-millis"), "2026-07-01T10:00:00", "without a time zone"],
     [time("timestamp-nanos"), "9999-07-01T10:00:00Z", "out of range"],
     [time("local-timestamp-micros"), "2026-07-01T10:00:00Z", "with a time zone"],
