@@ -162,7 +162,8 @@ export function lockstepStream<V>(values: LockstepSource<V>): ReadableStream<V> 
       },
       async return() {
         canceled.abort();
-        await Promise.allSettled([reader.cancel(), piped]);
+        // The pipe releases its source only after a running transform, and Node's `pipeline` can reject before that.
+        await Promise.allSettled([reader.cancel(), options?.preventCancel || values.return?.(), piped]);
         return { done: true, value: undefined };
       },
     });
