@@ -146,9 +146,11 @@ function withGetters(input: Fields, { members }: DescMessage): Fields {
   return fields;
 }
 
-/** Whether a field of a protobufjs instance is unset. Its class, generated or not, has a static `encode` method. */
+/** Whether a field of a protobufjs instance is unset. Its class, generated or not, has a static `encodeDelimited`. */
 function inheritsDefault(input: Fields, name: string): boolean {
-  return "encode" in Object(input.constructor) && !Object.hasOwn(input, name) && !hasGetter(input, name);
+  const type = Object(input.constructor);
+  const isInstance = "encodeDelimited" in type && Object.getPrototypeOf(input) === type.prototype;
+  return isInstance && !Object.hasOwn(input, name) && !hasGetter(input, name);
 }
 
 /** Lists the properties from which to read a oneof of a class instance. */

@@ -218,13 +218,16 @@ describe("a field with presence", () => {
 
   test("is inherited by other objects", () => {
     class Row {
-      static encode() {}
+      static encodeDelimited() {}
       get count() {
         return 5;
       }
     }
     expect(bytesOf(new Row())).toEqual(bytesOf({ count: 5 }));
     expect(bytesOf(Object.create({ count: 5 }))).toEqual(bytesOf({ count: 5 }));
+    const { root } = protobufjs.parse('syntax = "proto2"; message Stock { optional int64 count = 1; }');
+    const template = root.lookupType("Stock").create({ count: 5 });
+    expect(bytesOf(Object.create(template))).toEqual(bytesOf({ count: 5 }));
   });
 });
 
