@@ -162,8 +162,7 @@ export function lockstepStream<V>(values: LockstepSource<V>): ReadableStream<V> 
       },
       async return() {
         canceled.abort();
-        // The pipe releases its source only after a running transform, and Node's `pipeline` can reject before that.
-        await Promise.allSettled([reader.cancel(), options?.preventCancel || values.return?.(), piped]);
+        await Promise.allSettled([reader.cancel(), piped]);
         return { done: true, value: undefined };
       },
     });

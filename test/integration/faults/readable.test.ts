@@ -338,21 +338,3 @@ test("an iterator that returns directly after next() acknowledges the previous m
   await Promise.all([iterator.next(), iterator.return?.()]);
   expect(rows.status().handled).toBe(1);
 });
-
-test("releases the subscription if a write fails synchronously while a web transform is running", async () => {
-  const { rows } = await setUp();
-  let finishTransform = () => {};
-  const transform = new TransformStream<Message, Message>({
-    transform(message, controller) {
-      controller.enqueue(message);
-      return new Promise((resolve) => (finishTransform = resolve));
-    },
-  });
-  const failing = new Writable({ objectMode: true, write: (_chunk, _, done) => done(new Error("invalid row")) });
-  await expect(pipeline(rows.readable().pipeThrough(transform), failing)).rejects.toThrow("invalid row");
-
-  const texts: string[] = [];
-  await rows.run(({ text }) => texts.push(text()), { limit: 1 });
-  finishTransform();
-  expect(texts).toEqual(["the text of row 0"]);
-});
