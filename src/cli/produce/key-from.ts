@@ -179,7 +179,9 @@ const utf8Sequence = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf
  */
 function decodeLossless(line: Uint8Array): string {
   const toSurrogate = (byte: string) => String.fromCharCode(0xdc00 + byte.charCodeAt(0));
-  return decodeLatin1(line).replace(utf8Sequence, (sequence) => {
+  // TextDecoder omits a leading BOM too.
+  const text = decodeLatin1(line).replace(/^\xef\xbb\xbf/, "");
+  return text.replace(utf8Sequence, (sequence) => {
     const bytes = sequence.length > 1 && Buffer.from(sequence, "latin1");
     return bytes && isUtf8(bytes) ? bytes.toString() : Array.from(sequence, toSurrogate).join("");
   });

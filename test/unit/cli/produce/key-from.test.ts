@@ -187,6 +187,8 @@ describe("--strip-key", () => {
     ["field:1", "a bad?? 💀 voilà", "bad?? 💀 voilà"],
     ["field:2", "a\u3000b c?", "a\u3000c?"],
     ["field:1,§", "a§b?", "b?"],
+    ["field:1", "\ufeffa bad?", "bad?"],
+    ["match:^(\\S+) ", "\ufeffa bad?", "bad?"],
     ["match:user=(\\S+) ", "user=Århus bad?", "bad?"],
     ["json:clé", '{"clé":1,"b":"?"}', '{"b":"?"}'],
   ])("%s removes only the key from %s, which has invalid UTF-8", (spec, line, expected) => {
