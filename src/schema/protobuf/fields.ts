@@ -149,7 +149,7 @@ function withGetters(input: Fields, { members }: DescMessage): Fields {
 /** Whether a field of a protobufjs instance is unset. Its class, generated or not, has a static `encodeDelimited`. */
 function inheritsDefault(input: Fields, name: string): boolean {
   const type = Object(input.constructor);
-  const isInstance = "encodeDelimited" in type && Object.getPrototypeOf(input) === type.prototype;
+  const isInstance = Object.hasOwn(type, "encodeDelimited") && Object.getPrototypeOf(input) === type.prototype;
   return isInstance && !Object.hasOwn(input, name) && !hasGetter(input, name);
 }
 

@@ -228,6 +228,9 @@ describe("a field with presence", () => {
     const { root } = protobufjs.parse('syntax = "proto2"; message Stock { optional int64 count = 1; }');
     const template = root.lookupType("Stock").create({ count: 5 });
     expect(bytesOf(Object.create(template))).toEqual(bytesOf({ count: 5 }));
+    class Preset extends root.lookupType("Stock").ctor {}
+    Object.assign(Preset.prototype, { count: 5 });
+    expect(bytesOf(new Preset())).toEqual(bytesOf({ count: 5 }));
   });
 });
 
