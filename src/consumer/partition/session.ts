@@ -494,7 +494,7 @@ export class Session implements PartitionConsumer, SessionView {
     }
     if (end.kind === "renew") {
       await sleep(streamEndDelayMs, signal);
-      return this.#reopen(previous, signal, "moved").catch(() => "moved");
+      return this.#reopen(previous, signal).catch(() => "moved");
     }
     // Another consumer of this name may have taken over.
     const contention = this.#createContention(previous, end, signal);
@@ -521,19 +521,13 @@ export class Session implements PartitionConsumer, SessionView {
     return this.driver.isOwner(owner, signal).catch(() => false);
   }
 
-  /**
-   * Opens a new stream for a consumer whose stream this session has ended.
-   *
-   * @param ifCheckFails The result if the consumer's state stays unknown. By default, the stream is opened anyway.
-   */
-  #reopen(consumer: ConsumerRef, signal: AbortSignal, ifCheckFails?: "moved"): Promise<RecoveryStep> {
+  /** Opens a new stream for a consumer whose stream this session has ended. */
+  #reopen(consumer: ConsumerRef, signal: AbortSignal): Promise<RecoveryStep> {
     // If the consumer is still alive, either the broker has not noticed that the stream ended or another consumer has
     // subscribed. In both cases, a new stream would not receive the consumer's messages without a new Subscribe.
     return this.#withNameLock<RecoveryStep>(signal, async () => {
-      const isAlive = await this.isAlive(consumer);
-      if (isAlive === undefined && ifCheckFails) {
-        return ifCheckFails;
-      }
+      // A failed check proves nothing, and may have used a dead connection. A second failure rejects.
+      const isAlive = (await this.isAlive(consumer)) ?? (await this.driver.isAlive(consumer, signal));
       return isAlive ? "subscribe" : this.driver.receive(consumer, this, signal);
     });
   }
