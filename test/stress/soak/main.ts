@@ -57,14 +57,21 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
   process.once(signal, () => process.exit(1));
 }
 
+// Over HTTP/1.1, each call in flight needs a connection, and a busy machine takes seconds to accept a burst of them. A
+// call that times out renews the streams, which would cause duplicates in the fault-free phase.
+const isHttp1 = values.transport === "fetch";
+const configs = isHttp1
+  ? producerConfigs.map((config) => ({ ...config, options: { ...config.options, maxInFlight: 4 } }))
+  : producerConfigs;
+const attemptTimeoutMs = isHttp1 ? 15_000 : realBrokers ? 5_000 : 1_000;
+
 const pids = values.pids?.split(",").map(Number);
 const fixture = await createFixture();
 let listener = (_: DanubeEvent) => {};
 const danube = connect({
   brokers: fixture.urls,
   mapBrokerUrl: fixture.mapBrokerUrl,
-  // Over HTTP/1.1, a burst of sends opens hundreds of connections, which can take more than a second.
-  attemptTimeoutMs: realBrokers || values.transport === "fetch" ? 5_000 : 1_000,
+  attemptTimeoutMs,
   backoff: { maxMs: 500 },
   onEvent: (event) => listener(event),
   ...(values.transport && { transport: values.transport as "socket" | "node" | "fetch" }),
@@ -97,7 +104,7 @@ for (let seed = Number(values.seed); Date.now() < end && findings.length === 0; 
     listener = to;
   };
   const { reports, handled, acknowledged, log } = await runRound(
-    { danube, fixture, random, name, producerConfigs, readModes, settleMs: 100_000, listen },
+    { danube, fixture, random, name, producerConfigs: configs, readModes, settleMs: 100_000, listen },
     randomFaults(fixture, random, realBrokers ? 20_000 : 6_000),
   );
   sums.rounds++;

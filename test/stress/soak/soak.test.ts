@@ -10,6 +10,8 @@ test.concurrent.each([
 ])("accounts for every message during random failures with %s", async (options) => {
   const args = ["test/stress/soak/main.ts", "--seconds", "20", ...options.split(" ")];
   const { code, output } = await runOn("node", args, { timeoutMs: 300_000 });
-  expect(code, output).toBe(0);
+  // The findings come first, because the summary of failures shows only the start of a message.
+  const findings = output.match(/^WRONG: .*/gm) ?? [];
+  expect(code, [...findings, output].join("\n")).toBe(0);
   expect(output).toMatch(/^[1-9]\d* passed, 0 failed$/m);
 });

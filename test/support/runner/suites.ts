@@ -292,5 +292,6 @@ export const suites: Readonly<Record<string, Suite>> = {
     test: { include: ["test/contract/errors/*.test.ts"], maxConcurrency: 16 },
     runs: [...onNodeByDefault(), { run: { runtime: "node", transport: "node" } }],
   },
-  soak: { stage: 0, test: { include: ["test/stress/soak/*.test.ts"], testTimeout: 330_000 }, runs: singleRun },
+  // Runs alone, because its fault-free phase is only free of faults if no call times out.
+  soak: { stage: 2, test: { include: ["test/stress/soak/*.test.ts"], testTimeout: 330_000 }, runs: singleRun },
 };
