@@ -1,4 +1,4 @@
-import { expect } from "vitest";
+import { expect, vi } from "vitest";
 import type { Danube, ProducerOptions, SendOptions } from "../../../src/entries/main.ts";
 import { numberedTexts } from "../../support/collect.ts";
 import { failure, setUp, shortWaitMs, warningsOf } from "../fixture.ts";
@@ -172,12 +172,23 @@ scenario.slow("a queued request has the payload that a telemetry wrapper passes 
         const producer = await client.createProducer(options);
         return {
           ...producer,
-          send: (text: string, sendOptions?: SendOptions) => producer.send(`traced ${text}`, sendOptions),
+          send: ({ text }: { text: string }, sendOptions?: SendOptions) => producer.send(`traced ${text}`, sendOptions),
         };
       },
     }) as Danube;
   const { request } = await app.connect({ telemetry: { instrument } }).createRequester({ topic });
   const texts = numberedTexts(205);
-  const echoes = await Promise.all(texts.map(async (text) => (await request(text)).text()));
+  const echoes = await Promise.all(texts.map(async (text) => (await request({ text })).text()));
   expect(echoes).toEqual(texts.map((text) => `traced ${text}`));
+});
+
+scenario.slow("queued requests hold no encoded copies of a string", async (sim) => {
+  const { danube } = await setUp(sim);
+  const prices = await danube.subscribe(service);
+  const encode = vi.fn((text: string) => new TextEncoder().encode(text));
+  const { request } = await danube.createRequester({ topic, schema: { subject: undefined, encode } });
+  const echoes = Promise.all(Array.from({ length: 205 }, async () => (await request("document")).text()));
+  expect(encode).toHaveBeenCalledTimes(200);
+  void prices.run(({ text, reply }) => reply(text()));
+  expect(await echoes).toEqual(Array(205).fill("document"));
 });
