@@ -26,6 +26,18 @@ test.each([class extends Date {}, Day])("copies a subclass of Date (%#)", (Subcl
   expect(payload.getTime()).toBe(0);
 });
 
+test("copies a subclass of Array with its methods", () => {
+  class Sum extends Array<number> {
+    toJSON() {
+      return this.join("+");
+    }
+  }
+  const sum = Sum.of(1, 2);
+  const { payload } = capturePayload(unprepared, sum, false, () => {});
+  sum.push(3);
+  expect(JSON.stringify(payload)).toBe('"1+2"');
+});
+
 test.each([z.number(), z.unknown()])("a Standard Schema encodes a first message like later ones (%#)", (price) => {
   const schema = json("prices", { schema: z.object({ price }) });
   const payload = { price: { toJSON: () => (JSON as JSON & { rawJSON(text: string): object }).rawJSON("1.50") } };
