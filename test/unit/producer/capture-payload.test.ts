@@ -1,3 +1,4 @@
+import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { json } from "../../../src/entries/main.ts";
@@ -11,9 +12,17 @@ class Day extends Date {
   }
 }
 
+class Sum extends Array<number> {
+  readonly #operator = "+";
+  toJSON() {
+    return this.join(this.#operator);
+  }
+}
+
 test.each([
   ["a toJSON that is not enumerable", Object.defineProperty({ secret: 1 }, "toJSON", { value: () => "hidden" })],
   ["a subclass of Date", new Day(0)],
+  ["a subclass of Array", Sum.of(1, 2)],
 ])("a copy serializes like its original with %s", (_, value) => {
   const { payload } = capturePayload(unprepared, { value }, false, () => {});
   expect(JSON.stringify(payload)).toBe(JSON.stringify({ value }));
@@ -26,16 +35,11 @@ test.each([class extends Date {}, Day])("copies a subclass of Date (%#)", (Subcl
   expect(payload.getTime()).toBe(0);
 });
 
-test("copies a subclass of Array with its methods", () => {
-  class Sum extends Array<number> {
-    toJSON() {
-      return this.join("+");
-    }
-  }
-  const sum = Sum.of(1, 2);
-  const { payload } = capturePayload(unprepared, sum, false, () => {});
-  sum.push(3);
-  expect(JSON.stringify(payload)).toBe('"1+2"');
+test("copies an array of another realm", () => {
+  const list = runInNewContext("[1]");
+  const { payload } = capturePayload(unprepared, list, false, () => {});
+  list.push(2);
+  expect(payload).toEqual([1]);
 });
 
 test.each([z.number(), z.unknown()])("a Standard Schema encodes a first message like later ones (%#)", (price) => {
