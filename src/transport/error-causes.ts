@@ -18,7 +18,7 @@ export function isForbidden(text: string): boolean {
  * The message depends on the damaged byte and on the side that reads it. Bun's `fetch` reports all of them as EPROTO.
  */
 export function isDamagedRecord(text: string): boolean {
-  return /bad.?record.?mac|record.?overflow|unexpected.?message|protocol.?version|corrupt message|cannot decrypt|EPROTO: The TLS/i.test(
+  return /bad.?record.?mac|record.?overflow|decode.?error|unexpected.?message|protocol.?version|corrupt message|cannot decrypt|EPROTO: The TLS/i.test(
     text,
   );
 }

@@ -35,6 +35,8 @@ test.each([
 test.each([
   "received fatal alert: UnexpectedMessage",
   "received fatal alert: ProtocolVersion",
+  "received fatal alert: DecodeError",
+  "received fatal alert: RecordOverflow",
   "received corrupt message of type InvalidContentType",
   "EPROTO: The TLS handshake failed. Does the server speak TLS on this port?",
 ])("with fetch, %j proves a failed handshake only before the first response", (message) => {

@@ -170,6 +170,7 @@ describe("toCallFailure", () => {
     ],
     ["a damaged TLS record", localError(Code.Internal, "ssl/tls alert bad record mac"), "lost"],
     ["a damaged TLS record type", localError(Code.Internal, "ssl/tls alert unexpected message"), "lost"],
+    ["a TLS record header that Danube cannot read", localError(Code.Internal, "tlsv1 alert decode error"), "lost"],
     ["a damaged TLS record version", localError(Code.Internal, "tlsv1 alert protocol version"), "lost"],
     [
       "a damaged TLS record on Deno",
