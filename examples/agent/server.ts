@@ -69,8 +69,10 @@ for (const page of pages) {
 }
 // Active requests still need the client, so drain the server first.
 server.close();
-const signal = AbortSignal.timeout(15_000);
-const drained = await once(server, "close", { signal }).catch(() => console.error("drain timed out"));
+const drain = new AbortController(); // AbortSignal.timeout() would delay the exit on older Deno versions
+const timer = setTimeout(() => drain.abort(), 15_000);
+const drained = await once(server, "close", { signal: drain.signal }).catch(() => console.error("drain timed out"));
+clearTimeout(timer);
 await danube.close({ timeoutMs: 5_000 });
 if (!drained) {
   // End stalled uploads, after the last responses are sent.

@@ -103,7 +103,7 @@ for (const runtime of runtimes) {
 }
 
 test.for(["2.0.0", "2.1.4", "2.7.14"])(
-  "deno %s: exits with 0",
+  "deno %s: exits with 0 before the drain timeout",
   { concurrent: true },
   async (version, { expect, onTestFinished }) => {
     const deno = await installRuntime("deno", version);
@@ -111,6 +111,7 @@ test.for(["2.0.0", "2.1.4", "2.7.14"])(
     const finish = await beginRequest();
     expect(await finish()).toMatch(/^HTTP\/1.1 202/);
     await terminate();
-    expect(await exited, stderr()).toEqual([0, null]);
+    const deadline = sleep(14_000, "still running", { ref: false });
+    expect(await Promise.race([exited, deadline]), stderr()).toEqual([0, null]);
   },
 );
