@@ -1,10 +1,11 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { createProgress, formatCount, formatSummary } from "../../../src/cli/progress.ts";
 
 function terminal(options: { isTTY?: boolean; columns?: number } = { isTTY: true }) {
   const written: string[] = [];
   let time = 1_000;
   const progress = createProgress({ ...options, write: (text: string) => written.push(text) }, () => time);
+  onTestFinished(() => progress.clear());
   // biome-ignore lint/suspicious/noControlCharactersInRegex: terminal escape sequences start with ESC
   const lines = () => written.map((text) => text.replace(/^\r\x1b\[2K/, ""));
   return { progress, written, lines, pass: (ms: number) => (time += ms) };
