@@ -1,4 +1,5 @@
 import { DanubeError } from "../errors.ts";
+import { sanitizeText } from "../lib/safe-text.ts";
 import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
 import { errorText } from "../lib/user-callbacks.ts";
@@ -10,7 +11,7 @@ import { listSubscriptionNames, topicPropagationMs } from "./find-topics.ts";
 import { type OwnedPartition, resolveOwners } from "./owners.ts";
 
 /** A subscription that may be missing from added partitions. */
-export interface CopyFailure {
+interface CopyFailure {
   /** `undefined` if the subscriptions could not be listed. */
   readonly subscription: string | undefined;
   readonly reason: string;
@@ -18,12 +19,28 @@ export interface CopyFailure {
 
 /** The result of adding partitions to an existing topic. */
 export interface TopicGrowth {
+  readonly topic: string;
   /** Number of partitions before the call. */
   readonly from: number;
   readonly failures: readonly CopyFailure[];
 }
 
 export type GrowthListener = (growth: TopicGrowth) => void;
+
+export function describeCopyFailures({ topic, failures }: TopicGrowth): string[] {
+  const fix = `before publishing, restart the consumers or run \`danube subscriptions create ${topic} NAME --type TYPE\``;
+  return failures.map(({ subscription, reason }) => {
+    const affected = subscription === undefined ? "the subscriptions" : `subscription ${subscription}`;
+    return `could not extend ${affected} to the new partitions (${reason}); ${fix}`;
+  });
+}
+
+/** The admin client has no event listener, so it logs warnings like a client without `onEvent`. */
+export function warnOfCopyFailures(growth: TopicGrowth): void {
+  for (const message of describeCopyFailures(growth)) {
+    console.warn(`danube: SUBSCRIPTION_MISSING: ${sanitizeText(message)}`);
+  }
+}
 
 /** How long to wait for a cluster to assign and load new partitions. */
 const retryTimeoutMs = 5_000;

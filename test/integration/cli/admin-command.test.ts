@@ -192,6 +192,15 @@ describe("subscriptions", () => {
     expect(await outputOf("subscriptions", "policy", topic, "s")).toMatch(/^ack timeout ms +600000$/m);
   });
 
+  test("subscriptions policy does not read a change back, which a follower may not have yet", async () => {
+    const topic = await subscribedTopic("billing");
+    const reads = broker.calls("GetSubscriptionFailurePolicy");
+    expect(await json("subscriptions", "policy", topic, "billing", "--redeliveries", "9")).toMatchObject({
+      maxRedeliveryCount: 9,
+    });
+    expect(broker.calls("GetSubscriptionFailurePolicy")).toBe(reads + 1);
+  });
+
   test("subscriptions policy says when a change takes effect", async () => {
     const policy = ["subscriptions", "policy", await subscribedTopic("billing"), "billing"] as const;
     expect(await outputOf(...policy, "--redeliveries", "9")).toMatch(/takes effect .* next loads the topic/);
