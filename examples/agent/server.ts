@@ -61,7 +61,9 @@ const server = createServer((request, response) => {
 server.listen(Number(process.env["PORT"] ?? 3000), "127.0.0.1", () => {
   console.log(`open http://127.0.0.1:${(server.address() as AddressInfo).port}`);
 });
-process.once("SIGTERM", () => reports.stop({ timeoutMs: 1_000 }));
+for (const name of ["SIGINT", "SIGTERM"]) {
+  process.on(name, () => reports.stop({ timeoutMs: 1_000 }));
+}
 
 await reports.run(({ json }) => show(json<Progress>()));
 for (const page of pages) {

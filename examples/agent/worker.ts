@@ -1,6 +1,7 @@
 // A worker for long-running jobs. If you kill it, the next worker resumes after the last completed step.
 // Run it with: node examples/agent/worker.ts
 import process from "node:process";
+import { setTimeout } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@danube-messaging/client";
 import { brokers, type Job, jobs, type Progress, progress } from "./jobs.ts";
@@ -14,31 +15,41 @@ async function work(step: string, question: string, signal: AbortSignal): Promis
 }
 
 const danube = connect(brokers);
-const reports = await danube.createProducer({ topic: progress, subscriptions: [{ name: "page" }] });
-const queue = await danube.subscribe({
-  topic: jobs,
-  subscription: "workers",
-  create: { dispatch: "reliable" },
-  deadLetter: "/default/dead-agent-jobs",
-});
-process.once("SIGTERM", () => queue.stop({ timeoutMs: 0 }));
-console.log("waiting for jobs");
+try {
+  const reports = await danube.createProducer({ topic: progress, subscriptions: [{ name: "page" }] });
+  const queue = await danube.subscribe({
+    topic: jobs,
+    subscription: "workers",
+    create: { dispatch: "reliable" },
+    deadLetter: "/default/dead-agent-jobs",
+  });
+  for (const name of ["SIGINT", "SIGTERM"]) {
+    process.on(name, () => queue.stop({ timeoutMs: 0 }));
+  }
+  console.log("waiting for jobs");
 
-await queue.run(
-  async (message, { signal, checkpoint }) => {
-    const { id, question } = message.json<Job>();
-    const notes = message.checkpoint?.json<string[]>() ?? [];
-    const report = () => reports.send(JSON.stringify({ id, notes, steps: steps.length } satisfies Progress));
-    signal.addEventListener("abort", () => console.log(`${id} canceled`));
-    // The previous worker may have crashed between its checkpoint and its report.
-    await report();
-    for (const step of steps.slice(notes.length)) {
-      console.log(`${id} ${step}`);
-      notes.push(await work(step, question, signal));
-      await checkpoint(notes);
+  await queue.run(
+    async (message, { signal, checkpoint }) => {
+      const { id, question } = message.json<Job>();
+      const notes = message.checkpoint?.json<string[]>() ?? [];
+      const report = () => reports.send(JSON.stringify({ id, notes, steps: steps.length } satisfies Progress));
+      signal.addEventListener("abort", () => console.log(`${id} canceled`));
+      // The previous worker may have crashed between its checkpoint and its report.
       await report();
-    }
-  },
-  { concurrency: 4, order: "none" },
-);
-await danube.close();
+      for (const step of steps.slice(notes.length)) {
+        console.log(`${id} ${step}`);
+        notes.push(await work(step, question, signal));
+        await checkpoint(notes);
+        await report();
+      }
+    },
+    { concurrency: 4, order: "none" },
+  );
+} catch (error) {
+  console.error(error);
+  process.exitCode = 1;
+} finally {
+  await danube.close();
+  // PM2 would keep the process alive.
+  setTimeout(() => process.exit(), 1_000).unref();
+}

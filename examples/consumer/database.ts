@@ -3,36 +3,44 @@
 
 import process from "node:process";
 import { DatabaseSync } from "node:sqlite";
+import { setTimeout } from "node:timers";
 import { connect } from "@danube-messaging/client";
 
 const database = new DatabaseSync(process.argv[2] ?? "events.db");
 // Wait for other readers and writers of the file. Without this, a commit fails immediately if the file is locked.
 database.exec("PRAGMA busy_timeout = 5000");
 database.exec("CREATE TABLE IF NOT EXISTS events (id TEXT PRIMARY KEY, at TEXT, text TEXT)");
-// A redelivered message has the same ID, so the insert is idempotent.
+// A redelivered message has the same ID, so the insert is idempotent. Another subscription needs its own table.
 const insert = database.prepare("INSERT OR IGNORE INTO events VALUES (?, ?, ?)");
 
 const danube = connect(process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650");
-const events = await danube.subscribe({
-  topic: "/default/inserts",
-  subscription: "database",
-  type: "exclusive",
-  create: { dispatch: "reliable" },
-});
-for (const signal of ["SIGINT", "SIGTERM"]) {
-  process.once(signal, events.stop);
-}
-console.log("waiting for events");
-
-// A batch is acknowledged when the loop requests the next one.
-for await (const batch of events.batches({ limit: 500 })) {
-  database.exec("BEGIN");
-  for (const { id, publishedAt, text } of batch) {
-    insert.run(id, publishedAt.toISOString(), text());
+try {
+  const events = await danube.subscribe({
+    topic: "/default/inserts",
+    subscription: "database",
+    type: "exclusive",
+    create: { dispatch: "reliable" },
+  });
+  for (const signal of ["SIGINT", "SIGTERM"]) {
+    process.on(signal, events.stop);
   }
-  database.exec("COMMIT");
-  console.log(`${batch.length} stored`);
-}
+  console.log("waiting for events");
 
-await danube.close();
-database.close();
+  // A batch is acknowledged when the loop requests the next one.
+  for await (const batch of events.batches({ limit: 500 })) {
+    database.exec("BEGIN");
+    for (const { id, publishedAt, text } of batch) {
+      insert.run(id, publishedAt.toISOString(), text());
+    }
+    database.exec("COMMIT");
+    console.log(`${batch.length} stored`);
+  }
+} catch (error) {
+  console.error(error);
+  process.exitCode = 1;
+} finally {
+  await danube.close();
+  database.close();
+  // PM2 would keep the process alive.
+  setTimeout(() => process.exit(), 1_000).unref();
+}

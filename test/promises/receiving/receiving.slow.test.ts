@@ -1,5 +1,6 @@
 import process from "node:process";
-import { allCells, cellsCovering, testCells } from "./table.ts";
+import { cellsCovering } from "../../support/tables.ts";
+import { allCells, testCells } from "./table.ts";
 
 const cells = allCells();
 // A failover subscription differs from an exclusive one only on the wire.

@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { cellsCovering } from "../../support/tables.ts";
 import { exemptions } from "./exemptions.ts";
-import { allCells, cellsCovering, testCells } from "./table.ts";
+import { allCells, testCells } from "./table.ts";
 
 const cells = allCells();
 /** A single message does not show whether its topic is reliable. */

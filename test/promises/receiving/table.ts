@@ -1,16 +1,13 @@
 import { expect } from "vitest";
 import { scenario } from "../../simulation/harness/scenario.ts";
-import { seeded } from "../../support/random.ts";
+import { crossProduct, type Dimensions, labelOf, rowsOf } from "../../support/tables.ts";
 import { type Cell, disturbances } from "./disturbances.ts";
 import { exemptions } from "./exemptions.ts";
 import { paths } from "./paths.ts";
 import { laterCount, promises } from "./promises.ts";
 import { deniedCalls, Trial } from "./trial.ts";
 
-const rowsOf = <Row>(table: Record<string, Row>) => Object.entries(table).map(([name, row]) => ({ name, ...row }));
-const labelOf = (value: Cell[keyof Cell]) => (typeof value === "object" ? value.name : value);
-
-const dimensions: { readonly [Name in keyof Cell]: readonly Cell[Name][] } = {
+const dimensions: Dimensions<Cell> = {
   disturbance: rowsOf(disturbances),
   path: rowsOf(paths),
   dispatch: ["reliable", "non-reliable"],
@@ -24,34 +21,7 @@ const dimensions: { readonly [Name in keyof Cell]: readonly Cell[Name][] } = {
 };
 
 export function allCells(): Cell[] {
-  let cells: Partial<Cell>[] = [{}];
-  for (const [name, values] of Object.entries(dimensions)) {
-    cells = cells.flatMap((cell) => values.map((value) => ({ ...cell, [name]: value })));
-  }
-  return (cells as Cell[]).filter((cell) => cell.disturbance.appliesTo?.(cell) ?? true);
-}
-
-/** Selects cells such that each group of dimensions occurs with every combination of its values. */
-export function cellsCovering(cells: readonly Cell[], ...groups: (keyof Cell)[][]): Cell[] {
-  const random = seeded(1);
-  const candidates = cells
-    .map((cell) => {
-      const combinations = groups.map((group) => `${group}: ${group.map((name) => labelOf(cell[name]))}`);
-      return { cell, combinations, rank: random.next() };
-    })
-    .sort((a, b) => a.rank - b.rank);
-  const covered = new Set<string>();
-  const selected: Cell[] = [];
-  // Cells that add a combination to many groups go first, so that fewer are needed.
-  for (let minGain = groups.length; minGain > 0; minGain--) {
-    for (const { cell, combinations } of candidates) {
-      if (combinations.filter((combination) => !covered.has(combination)).length >= minGain) {
-        selected.push(cell);
-        combinations.forEach(covered.add, covered);
-      }
-    }
-  }
-  return selected;
+  return crossProduct(dimensions).filter((cell) => cell.disturbance.appliesTo?.(cell) ?? true);
 }
 
 /** Defines one test per cell, which checks every promise that applies. */

@@ -1,0 +1,44 @@
+// Builds and samples the cells of a table of tests.
+
+import { seeded } from "./random.ts";
+
+export type Dimensions<Cell> = { readonly [Name in keyof Cell]: readonly Cell[Name][] };
+
+export function rowsOf<Row>(table: Record<string, Row>): (Row & { name: string })[] {
+  return Object.entries(table).map(([name, row]) => ({ name, ...row }));
+}
+
+export function labelOf(value: unknown): string {
+  return String(typeof value === "object" && value && "name" in value ? value.name : value);
+}
+
+export function crossProduct<Cell>(dimensions: Dimensions<Cell>): Cell[] {
+  let cells: Partial<Cell>[] = [{}];
+  for (const [name, values] of Object.entries<readonly unknown[]>(dimensions)) {
+    cells = cells.flatMap((cell) => values.map((value) => ({ ...cell, [name]: value })));
+  }
+  return cells as Cell[];
+}
+
+/** Selects cells such that each group of dimensions occurs with every combination of its values. */
+export function cellsCovering<Cell>(cells: readonly Cell[], ...groups: (keyof Cell)[][]): Cell[] {
+  const random = seeded(1);
+  const candidates = cells
+    .map((cell) => {
+      const combinations = groups.map((group) => `${group}: ${group.map((name) => labelOf(cell[name]))}`);
+      return { cell, combinations, rank: random.next() };
+    })
+    .sort((a, b) => a.rank - b.rank);
+  const covered = new Set<string>();
+  const selected: Cell[] = [];
+  // Cells that add a combination to many groups go first, so that fewer are needed.
+  for (let minGain = groups.length; minGain > 0; minGain--) {
+    for (const { cell, combinations } of candidates) {
+      if (combinations.filter((combination) => !covered.has(combination)).length >= minGain) {
+        selected.push(cell);
+        combinations.forEach(covered.add, covered);
+      }
+    }
+  }
+  return selected;
+}
