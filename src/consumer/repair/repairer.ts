@@ -3,6 +3,7 @@ import { untilAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
 import { mayBeBlocked, probeSubscription } from "../../protocol/subscription-probe.ts";
+import { isAccessDenied } from "../errors.ts";
 import { streamEndDelayMs } from "../partition/consumer-stream.ts";
 import type { PartitionConsumer } from "../partition/interfaces.ts";
 import { republishAdvice } from "../partition/loss-reports.ts";
@@ -74,7 +75,8 @@ export class Repairer implements WatchedSubscription {
       .then(({ target }) => probeSubscription(cluster, { target, topic, signal }, options.subscription, "loaded"))
       .then(
         (state) => !mayBeBlocked(state),
-        () => false,
+        // An expired token is no reason to give up a stream that could not be opened again.
+        isAccessDenied,
       );
   }
 

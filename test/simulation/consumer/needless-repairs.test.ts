@@ -56,3 +56,27 @@ scenario("a replica that reconnects to a blocked, idle subscription keeps anothe
   await sim.eventually(() => expect(received).toContain("job"), 5_000);
   expect(repairsOf(app)).toEqual([]);
 });
+
+scenario.each([7, 16])("replicas with admin wait quietly for access (status %d)", async (sim, code) => {
+  const { cluster, danube } = await setUp(sim, { generation: "0.15", faults: "0.15.1" });
+  await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
+  const apps = [sim.spawn(), sim.spawn(), sim.spawn()];
+  for (const app of apps) {
+    void (await app.connect().subscribe({ ...billing, admin: app.connectAdmin() })).run(() => {});
+  }
+  async function publishSlowly(count: number) {
+    for (let i = 0; i < count; i++) {
+      await cluster.publish(topic, "order");
+      await sim.sleep(3_000);
+    }
+  }
+  await publishSlowly(7);
+  const calls = ["ReceiveMessages", "Ack", "Nack", "ListSubscriptions"] as const;
+  const cures = calls.map((rpc) => cluster.fault({ rpc, code, message: "access denied", times: 1e6 }));
+  await publishSlowly(20);
+  cures.forEach((cure) => void cure());
+  await publishSlowly(3);
+  await cluster.acknowledged(topic, "billing");
+  expect(new Set(apps.flatMap((app) => app.warnings().map(({ code }) => code)))).toEqual(new Set(["RECEIVE_STALLED"]));
+  expect(apps.flatMap(repairsOf)).toEqual([]);
+});

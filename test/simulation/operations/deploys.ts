@@ -100,6 +100,8 @@ const rows: Record<string, Deploy> = {
     hasKeys: false,
     longJobs: [7_500],
     stopAtMs: 4_000,
+    // A takeover starts the job again.
+    exceedsBacklog: ({ type }) => type === "exclusive",
     runsOnce: true,
     isHealthy: false,
   },
