@@ -83,7 +83,11 @@ export class Service {
     await cluster.createTopic(topic, { partitions });
     await cluster.createTopic(deadLetter);
     await service.admin.subscriptions.setFailurePolicy(topic, "billing", policy);
-    await service.danube.createProducer({ topic, subscriptions: [{ name: "billing", type: cell.type }] });
+    await service.danube.createProducer({
+      topic,
+      admin: service.admin,
+      subscriptions: [{ name: "billing", type: cell.type }],
+    });
     await service.scale(cell.replicas);
     // Exclusive replicas take this long to agree on the active one.
     await sim.sleep(cell.type === "exclusive" ? 6_000 : 0);
