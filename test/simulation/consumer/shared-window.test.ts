@@ -7,7 +7,7 @@ const topic = "/default/orders";
 const billing = { topic, subscription: "billing" };
 const fail = () => Promise.reject(new Error("the database is down"));
 
-scenario.each<[string, number, number, Handler, string[]]>([
+scenario.each<[string, number, number, Handler<Uint8Array>, string[]]>([
   ["replicas that keep failing", 3, 40, fail, ["WINDOW_BLOCKED"]],
   ["replicas that postpone messages", 3, 6, ({ nack }) => nack({ delayMs: 5_000 }), []],
   ["replicas with long jobs", 3, 40, () => new Promise(() => {}), []],

@@ -1,11 +1,11 @@
-import { now } from "../../../lib/time.ts";
-import { sleep } from "../../../lib/timers.ts";
-import { type Delivery, offsetOf } from "../../delivery.ts";
-import { streamEndDelayMs } from "../consumer-stream.ts";
-import type { SessionView } from "../interfaces.ts";
-import { retainedCount } from "./lag-is-lost.ts";
-import type { Workaround } from "./workaround.ts";
+import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
+import { type Delivery, offsetOf } from "../delivery.ts";
+import { streamEndDelayMs } from "./consumer-stream.ts";
+import type { SessionView } from "./interfaces.ts";
 
+/** Half of what the broker retains, because the lag is only an estimate. */
+const maxLag = 128;
 /** The number of messages after `stop()` that show continuing traffic. */
 const minArrivals = 3;
 /** Messages that were published within this time are a burst, which says nothing about the rate. */
@@ -17,44 +17,38 @@ const rejoinTimeoutMs = 2_000;
  * A stopped shared consumer keeps receiving messages until they fill the window that all replicas share. Danube 0.16 and
  * earlier then lose the backlog (`lag-is-lost`). The consumer therefore ends its stream before the lag reaches the limit,
  * although another replica then repeats the jobs that are still running.
+ *
+ * If it has left, resolves with a function that waits for the acknowledgements of those jobs.
  */
-export class LeaveBeforeLoss implements Workaround {
-  #flushReleased: (() => unknown) | undefined;
-
-  async onPause(session: SessionView, resumed: AbortSignal, isBusy: () => boolean): Promise<void> {
-    this.#watch(session, resumed, isBusy).catch(() => {});
+export async function leaveBeforeLoss(
+  session: SessionView,
+  resumed: AbortSignal,
+  isBusy: () => boolean,
+): Promise<(() => unknown) | undefined> {
+  const stoppedAt = now();
+  await pollWhile(() => isBusy() && estimateLag(session, stoppedAt) < maxLag, resumed);
+  const { driver, stream } = session;
+  const isNeeded = () => isBusy() && !resumed.aborted && !stream?.result && session.dispatch === "reliable";
+  if (!stream || !isNeeded() || (await driver.supports(stream.owner, "ExtendVisibility", resumed))) {
+    return undefined;
   }
-
-  async flush(): Promise<void> {
-    await this.#flushReleased?.();
+  // Brokers without Nack retain no messages for a shared subscription that has no stream.
+  if (!(await driver.supports(stream.owner, "Nack", resumed)) || !isNeeded()) {
+    return undefined;
   }
-
-  async #watch(session: SessionView, resumed: AbortSignal, isBusy: () => boolean): Promise<void> {
-    const stoppedAt = now();
-    await pollWhile(() => isBusy() && estimateLag(session, stoppedAt) < retainedCount / 2, resumed);
-    const { driver, stream } = session;
-    const isNeeded = () => isBusy() && !resumed.aborted && !stream?.result && session.dispatch === "reliable";
-    if (!stream || !isNeeded() || (await driver.supports(stream.owner, "ExtendVisibility", resumed))) {
-      return;
-    }
-    // Brokers without Nack retain no messages for a shared subscription that has no stream.
-    if (!(await driver.supports(stream.owner, "Nack", resumed)) || !isNeeded()) {
-      return;
-    }
-    const idle = new AbortController();
-    stream.end({ kind: "resubscribe", after: idle.signal });
-    const waiting = session.unhandled().filter(({ attempts }) => attempts === 0);
-    session.markLost(false, waiting);
-    for (const delivery of session.unhandled()) {
-      delivery.isReleased = true;
-    }
-    const rejoined = pollWhile(isBusy, resumed).then(() => {
-      idle.abort();
-      return session.closing.withSignal((signal) => acknowledgeRedeliveries(session, signal));
-    });
-    // A handler may itself be waiting for `close()`.
-    this.#flushReleased = () => isBusy() || rejoined;
+  const idle = new AbortController();
+  stream.end({ kind: "resubscribe", after: idle.signal });
+  const waiting = session.unhandled().filter(({ attempts }) => attempts === 0);
+  session.markLost(false, waiting);
+  for (const delivery of session.unhandled()) {
+    delivery.isReleased = true;
   }
+  const rejoined = pollWhile(isBusy, resumed).then(() => {
+    idle.abort();
+    return session.closing.withSignal((signal) => acknowledgeRedeliveries(session, signal));
+  });
+  // A handler may itself be waiting for `close()`.
+  return () => isBusy() || rejoined;
 }
 
 /** If no other consumer has taken the jobs, the broker ignores their Acks. The ledger repeats them on the next stream. */
