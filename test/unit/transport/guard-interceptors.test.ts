@@ -29,10 +29,13 @@ test("a TimeoutError abandons a pending call", async () => {
   await expect(throwDuring(soon(), new DOMException("late", "TimeoutError"))).rejects.toThrow("late");
 });
 
-test("the text of a TimeoutError does not hide a pending call", async () => {
-  const error = new DOMException("the send to /default/alerts timed out", "TimeoutError");
-  await expect(throwDuring(soon(), error)).rejects.toMatchObject({ kind: "lost" });
-});
+test.for(["the send to /default/alerts timed out", "alert: no certificate", "ECONNREFUSED", "REFUSED_STREAM"])(
+  "the text of a TimeoutError does not hide a pending call: %s",
+  async (text) => {
+    const error = new DOMException(text, "TimeoutError");
+    await expect(throwDuring(soon(), error)).rejects.toMatchObject({ kind: "lost" });
+  },
+);
 
 test("a repetition that was not sent does not hide a pending call", async () => {
   const unsent = toConnectError(new CallFailure("unreachable", "cannot connect"));
