@@ -1,5 +1,6 @@
 import { type StallReport, sampleIntervalMs, stalledAfterMs } from "../../cluster/health/stall-monitor.ts";
 import { now } from "../../lib/time.ts";
+import { isAccessDenied } from "../errors.ts";
 import type { Outage } from "../outage.ts";
 
 /** The outages of a subscription, by partition name. */
@@ -43,7 +44,8 @@ export class ReceiveStallDetector {
     const othersSuffix = stalled.length > 1 ? ` and ${stalled.length - 1} other partition(s)` : "";
     const seconds = Math.round((now() - first.since) / 1_000);
     const problem = `subscription ${subscription} has been unable to receive from ${first.partition}${othersSuffix} for ${seconds} s`;
-    const message = `${problem} (${first.error.message}); the client keeps retrying; check the brokers and the network`;
+    const suspects = isAccessDenied(first.error) ? "the token and its roles" : "the brokers and the network";
+    const message = `${problem} (${first.error.message}); the client keeps retrying; check ${suspects}`;
     return [{ code: "RECEIVE_STALLED", level: "unready", topic, subscription, message }];
   }
 }

@@ -26,23 +26,30 @@ scenario.each<[string, number, number, Handler<Uint8Array>, string[]]>([
   expect(apps.map((app) => app.warnings().map(({ code }) => code))).toEqual(apps.map(() => expected));
 });
 
-scenario("repeated aborted runs release their messages only once", async (sim) => {
-  const { cluster, app, danube } = await setUp(sim);
-  await cluster.createTopic(topic, { partitions: 3 });
-  const { run } = await danube.subscribe(billing);
-  for (let i = 0; i < 30; i++) {
-    await cluster.publish(topic, "order");
-  }
-  const runBriefly = () => run(() => app.sleep(1_000), { signal: app.timeoutSignal(100) });
-  await runBriefly();
-  await sim.sleep(500);
-  const streams = cluster.calls("ReceiveMessages");
-  for (let i = 1; i < 30; i++) {
+scenario.each(["a signal", "stop()"])(
+  "short runs that end by %s release their messages only once",
+  async (sim, end) => {
+    const { cluster, app, danube } = await setUp(sim);
+    await cluster.createTopic(topic, { partitions: 3 });
+    const { run, stop } = await danube.subscribe(billing);
+    for (let i = 0; i < 30; i++) {
+      await cluster.publish(topic, "order");
+    }
+    function runBriefly() {
+      const signal = app.timeoutSignal(100);
+      signal.addEventListener("abort", () => end === "stop()" && stop());
+      return run(() => app.sleep(1_000), end === "stop()" ? {} : { signal });
+    }
     await runBriefly();
-  }
-  await cluster.acknowledged(topic, "billing");
-  expect(cluster.calls("ReceiveMessages")).toBe(streams);
-});
+    await runBriefly();
+    const streams = cluster.calls("ReceiveMessages");
+    for (let i = 2; i < 30; i++) {
+      await runBriefly();
+    }
+    await cluster.acknowledged(topic, "billing");
+    expect(cluster.calls("ReceiveMessages")).toBe(streams);
+  },
+);
 
 scenario("a closing replica leaves new non-reliable messages to the others", async (sim) => {
   const { cluster, app, danube } = await setUp(sim);
@@ -75,4 +82,17 @@ scenario.each([2, 16])("a lease extension is repeated after status %d", async (s
   cluster.fault({ rpc: "ExtendVisibility", code });
   await running;
   expect(other.status().received).toBe(0);
+});
+
+scenario("a burst of 256 messages after a restart is not taken for a lost backlog", async (sim) => {
+  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", faults: "0.15.1" });
+  await cluster.createTopic(topic);
+  const previous = await danube.subscribe(billing);
+  await cluster.publish(topic, "order");
+  await previous.run(() => {}, { limit: 1 }).then(() => previous.close());
+  const { run } = await danube.subscribe(billing);
+  await sim.sleep(2_000);
+  await Promise.all(Array.from({ length: 256 }, () => cluster.publish(topic, "order")));
+  expect(await run(() => {}, { forMs: 5_000 })).toMatchObject({ handled: 256 });
+  expect(app.warnings()).toEqual([]);
 });
