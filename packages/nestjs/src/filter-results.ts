@@ -1,0 +1,31 @@
+import type { MessageHandler } from "@nestjs/microservices";
+import { RpcProxy } from "@nestjs/microservices/context/rpc-proxy.js";
+import { concatMap, forkJoin, isObservable, merge, type Observable, of, take } from "rxjs";
+
+/** Nest added this private method with its own fix, and does not export its version. */
+const nestUnwrapsResults = "transformToObservable" in RpcProxy.prototype;
+
+/**
+ * Behind an interceptor, Nest 11 and early versions of 12 emit the `throwError(…)` of an async filter as a value, so a
+ * failed event would be acknowledged. Only subscribing reveals the error. That also runs an observable that a handler
+ * emits, such as an HTTP request, so it is done only where Nest requires it.
+ */
+export function unwrapFilterResults(result: Observable<unknown>, handler: MessageHandler): Observable<unknown> {
+  return nestUnwrapsResults ? result : result.pipe(concatMap((value) => unwrap(value, handler)));
+}
+
+function unwrap(value: unknown, handler?: MessageHandler): Observable<unknown> {
+  if (isObservable(value)) {
+    // Only an immediate result counts, because a handler may emit an observable that never completes.
+    return merge(value, of(value)).pipe(take(1));
+  }
+  if (handler?.next && isJoined(value)) {
+    return forkJoin({ current: unwrap(value.current), next: unwrap(value.next, handler.next) });
+  }
+  return of(value);
+}
+
+/** Whether a value has the form in which Nest joins the results of a pattern's event handlers. */
+function isJoined(value: unknown): value is { current: unknown; next: unknown } {
+  return typeof value === "object" && value !== null && "current" in value && "next" in value;
+}
