@@ -97,6 +97,7 @@ test.each(["concurrency", "order", "retries", "handlerTimeoutMs"])(
 
 test.each([
   [{ create: { partitions: 3 } }, {}, 1],
+  [{ create: { dispatch: undefined } }, {}, 1],
   [{}, { create: { partitions: 3 } }, 1],
   [{ create: { dispatch: "reliable" } }, { create: {} }, 1],
   [{ create: { dispatch: "non-reliable" } }, { create: { partitions: 3 } }, 0],
@@ -111,6 +112,23 @@ test.each([
   );
   expect(failure).toBeUndefined();
   expect(warn.mock.calls).toEqual(Array(count).fill([expect.stringContaining('no "dispatch" for pattern orders')]));
+});
+
+test.each([
+  [{ dispatch: undefined }, "missing", 1],
+  [{ dispatch: undefined }, "non-reliable", 1],
+  [{ dispatch: undefined }, "reliable", 0],
+  [{ dispatch: "non-reliable" }, "missing", 0],
+  [{}, "missing", 0],
+] as const)("producer options %o publish to a %s topic with %i warning(s)", async (producer, dispatch, count) => {
+  using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  const { broker } = await createFixture();
+  if (dispatch !== "missing") {
+    await broker.createTopic("/default/orders", { dispatch });
+  }
+  const client = new DanubeClient({ brokers: broker.urls, onEvent() {}, producer });
+  await Promise.all([1, 2].map((n) => lastValueFrom(client.emit("orders", n)))).finally(() => client.close());
+  expect(warn.mock.calls).toEqual(Array(count).fill([expect.stringContaining("/default/orders is non-reliable")]));
 });
 
 test("a client's partitions keep the topic reliable", async () => {
