@@ -14,6 +14,13 @@ test.each<[string, unknown, unknown, string[]]>([
   ["identical schemas", a("long"), a("long"), []],
   ["a wider type", a("double"), a("long"), []],
   ["a narrower type", a("int"), a("long"), ["a: written as long, read as int"]],
+  [
+    "a changed time unit",
+    a({ type: "long", logicalType: "time-micros" }),
+    a({ type: "int", logicalType: "time-millis" }),
+    ["a: written as time-millis, read as time-micros"],
+  ],
+  ["an added time unit", a({ type: "int", logicalType: "time-millis" }), a("int"), []],
   ["a new field", a("long"), record("R"), ["a: missing from the writer schema and has no default"]],
   ["a new field with a default", a("long", { default: 1 }), record("R"), []],
   [
