@@ -25,6 +25,15 @@ describe("protobuf", () => {
     expect(file[0]?.messageType.map(({ name }) => name)).toContain("StreamMessage");
   });
 
+  test("advises copying a class instance to a plain object", () => {
+    const { encode } = protobuf("times", TimestampSchema);
+    const entity = new (class {
+      seconds = 5n;
+    })();
+    expect(() => encode(entity)).toThrow(/a plain object .* \{ \.\.\.entity \}/);
+    expect([...encode({ ...entity })]).toEqual([8, 5]);
+  });
+
   test("rejects values of the wrong type instead of sending an empty message", () => {
     const schema = protobuf("times", TimestampSchema);
     const others = [
