@@ -143,3 +143,17 @@ test("ignores annotations, but not types, when comparing unenforced definitions"
   expect(withNote(z.string().describe("new")).isSame?.(definition)).toBe(true);
   expect(withNote(z.number()).isSame?.(definition)).toBe(false);
 });
+
+test("Valibot: registers and applies a bigint default", () => {
+  const schema = json("s", { schema: toStandardJsonSchema(v.object({ id: v.optional(v.bigint(), 5n) })) });
+  expect(JSON.parse(schema.definition ?? "").properties).toEqual({ id: { default: "5" } });
+  expect(schema.decode?.(schema.encode({}))).toEqual({ id: 5n });
+});
+
+test("blames the altered member, not a harmless one nearer to the root", () => {
+  const schema = json("s", {
+    schema: z.object({ at: z.date(), rows: z.array(z.object({ at: z.date().or(z.string()) })) }),
+  });
+  const at = new Date(0);
+  expect(() => schema.encode({ at, rows: [{ at: "now" }, { at }] })).toThrow("#/rows/1/at: JSON turns a Date");
+});
