@@ -8,7 +8,8 @@ export interface Interrupt extends Disposable {
 /** The exit code of a command that was interrupted. */
 export const interruptedExitCode = 130;
 
-export function watchInterrupt(): Interrupt {
+/** With `includesHangup`, closing the terminal also starts the shutdown, instead of killing the process. */
+export function watchInterrupt({ includesHangup = false }: { includesHangup?: boolean } = {}): Interrupt {
   const controller = new AbortController();
   const onSignal = () => {
     if (controller.signal.aborted) {
@@ -16,13 +17,20 @@ export function watchInterrupt(): Interrupt {
     }
     controller.abort();
   };
+  const onHangup = () => controller.abort();
   process.on("SIGINT", onSignal);
   process.on("SIGTERM", onSignal);
+  // A listener would override nohup, which leaves neither output on a terminal.
+  if (includesHangup && (process.stdout.isTTY || process.stderr.isTTY)) {
+    // Both the shell and the kernel send this signal, so a second one must not cut the shutdown short.
+    process.on("SIGHUP", onHangup);
+  }
   return {
     signal: controller.signal,
     [Symbol.dispose]() {
       process.off("SIGINT", onSignal);
       process.off("SIGTERM", onSignal);
+      process.off("SIGHUP", onHangup);
     },
   };
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { broker, consuming, environment, newTopic, subscriptionsOf } from "../../support/cli-broker.ts";
-import { run } from "../../support/command.ts";
+import { run, start } from "../../support/command.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
 
 describe("consume output", () => {
@@ -25,6 +25,15 @@ describe("consume output", () => {
     const { ended } = await consuming(topic, "--type", "key-shared", "--count", "3");
     await Promise.all(Array.from({ length: 8 }, () => broker.publish(topic, "tick")));
     expect((await ended).stderr).toMatch(/^subscribed .*\n3 messages from \S+\n$/);
+  });
+
+  test("? in --keys matches one byte, as it does on brokers", async () => {
+    const topic = await newTopic();
+    const { ended } = await consuming(topic, "--keys", "K?ln", "--keys", "Z??r*", "--count", "2");
+    for (const key of ["Köln", "Koln", "Zürich"]) {
+      await broker.publish(topic, key, { key });
+    }
+    expect((await ended).stdout).toBe("Koln\nZürich\n");
   });
 
   test("--json prints all message fields, with binary payloads as base64", async () => {
@@ -72,6 +81,16 @@ describe("consume exit conditions", () => {
     expect(code).toBe(1);
     expect(stderr).toContain("waiting up to 5 s for it");
     expect(stderr).toContain("danube: TOPIC_NOT_FOUND: /default/not-there does not exist");
+  });
+
+  test.skipIf(process.platform === "win32")("deletes the temporary subscription when the terminal closes", async () => {
+    const topic = await newTopic();
+    const terminal = { NODE_OPTIONS: "--import=data:text/javascript,process.stdout.isTTY=true" };
+    const { child, ended } = start(["consume", topic], { ...environment(), ...terminal });
+    await new Promise<void>((resolve) => child.stderr.on("data", (text) => text.includes("subscribed") && resolve()));
+    child.kill("SIGHUP");
+    expect((await ended).code).toBe(130);
+    expect(await subscriptionsOf(topic)).toEqual([]);
   });
 
   test("warns if the temporary subscription cannot be deleted", async () => {
