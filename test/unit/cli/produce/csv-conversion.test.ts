@@ -376,3 +376,12 @@ describe("the order of day and month", () => {
     expect(days).toEqual(["2026-03-04", error("has the order dmy, but --date-order is mdy")]);
   });
 });
+
+test.each([
+  ["ID,Id", 'columns "ID" and "Id" both match the field "id"; rename one of them'],
+  ["ID,ID", 'duplicate column "ID" in the CSV header'],
+  ["ID,id", { ID: "1", id: 2 }],
+])("the header %s does not lose a cell", async (header, expected) => {
+  const { rows } = await convert(`${header}\n1,2\n`, (name) => (name === "id" ? ["integer"] : []));
+  expect(rows).toEqual([expected]);
+});

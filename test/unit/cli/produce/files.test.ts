@@ -497,3 +497,11 @@ test("prints the --from-line value for resuming after a failure", async () => {
   const rest = await send("a.csv", table, "--header", "--key-from", "csv:customer", "--from-line", "3");
   expect(rest).toMatchObject({ payloads: ["2,b"], keys: ["b"] });
 });
+
+test.each([
+  ["skips them in JSON Lines", "{}", [], ["{}"]],
+  ["sends them with --blank-lines send", "{}", ["--blank-lines", "send"], ["", " ", "{}"]],
+  ["sends them in text", "tea", [], ["", " ", "tea"]],
+])("leading blank lines: %s", async (_, line, args, payloads) => {
+  expect(await send("input", `\n \n${line}\n`, ...args)).toMatchObject({ code: 0, payloads });
+});
