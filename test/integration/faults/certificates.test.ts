@@ -103,6 +103,16 @@ describe("an untrusted broker", () => {
     expect(danube.warnings).toEqual([]);
   });
 
+  test.each(["secureconnect.test", "refused.test", "genetics.test", "somehost"])(
+    "fails immediately if the certificate is not for %s, whose name resembles a network error",
+    async (serverName) => {
+      const broker = await serve(identity("server"));
+      const danube = client({ brokers: broker.urls, tls: { ca, serverName } });
+      const error = await rejectionOf(danube.createProducer({ topic }));
+      expect(error).toMatchObject({ code: "PROTOCOL", message: expect.stringContaining(serverName) });
+    },
+  );
+
   test("suggests tls.ca if the certificate is from an unknown CA", async () => {
     const broker = await serve(identity("server"));
     for (const tls of [undefined, { ca: otherCa }]) {
