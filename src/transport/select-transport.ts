@@ -22,9 +22,19 @@ export type TransportName = "auto" | "node" | "socket" | "fetch";
  * import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
  *
  * const toBuffer = (pem: string | Uint8Array) => Buffer.from(pem);
+ * const ignore = () => {};
+ *
+ * class SessionManager extends Http2SessionManager {
+ *   override async request(...args: Parameters<Http2SessionManager["request"]>) {
+ *     const stream = await super.request(...args);
+ *     // abort() removes Connect's listener, so a late TLS error would end the process. Calls still get the error.
+ *     stream.session?.off("error", ignore).on("error", ignore);
+ *     return stream;
+ *   }
+ * }
  *
  * const transport: TransportFactory = (baseUrl, { tls = {}, interceptors = [] }) => {
- *   const sessionManager = new Http2SessionManager(baseUrl, undefined, {
+ *   const sessionManager = new SessionManager(baseUrl, undefined, {
  *     ...(tls.ca && { ca: [tls.ca].flat().map(toBuffer) }),
  *     ...(tls.cert && tls.key && { cert: toBuffer(tls.cert), key: toBuffer(tls.key), passphrase: tls.passphrase }),
  *     ...(tls.serverName && { servername: tls.serverName }),
