@@ -1,7 +1,9 @@
+import { constants } from "node:http2";
 import type { Interceptor } from "@connectrpc/connect";
 import { connect, type DanubeEvent } from "@danube-messaging/client";
 import { startBroker } from "@danube-messaging/client/testing";
 import { describe, expect, inject, onTestFinished, test } from "vitest";
+import { type FakeResponse, served, startRawServer } from "./raw-servers.ts";
 
 const { runtime } = inject("run");
 const topic = "/default/orders";
@@ -39,6 +41,18 @@ describe.each([
       }
       expect(broker.messages(topic)).toHaveLength(1);
       expect(events.filter(({ type }) => type === "warning" || type === "disconnected")).toEqual([]);
+    });
+
+    test('repeats a send whose stream was refused, even with resend "never"', async () => {
+      const refusals: FakeResponse[] = [{ by: (stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM) }];
+      const { port, close } = await startRawServer(
+        (call) => (call.rpc === "SendMessage" && refusals.pop()) || served(call),
+      );
+      onTestFinished(close);
+      await using danube = connect({ brokers: `http://127.0.0.1:${port}`, transport: "fetch", interceptors });
+      const { send } = await danube.createProducer({ topic, resend: "never" });
+      await send("x");
+      expect(refusals).toEqual([]);
     });
   } else {
     test("fails with an error that mentions Envoy", async () => {

@@ -16,6 +16,13 @@ const http = (status: number, header = {}): FakeResponse => ({
   },
 });
 
+const withoutBody: FakeResponse = {
+  by(stream) {
+    stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
+    stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" })).end();
+  },
+};
+
 async function rejectionOf(options: ConnectOptions): Promise<DanubeError> {
   const danube = connect({ onEvent: () => {}, ...options });
   onTestFinished(() => danube.close({ timeoutMs: 0 }));
@@ -80,6 +87,14 @@ for (const [label, options] of Object.entries(variants)) {
       onTestFinished(() => danube.close());
       const { send } = await danube.createProducer({ topic });
       await expect(send("x")).rejects.toMatchObject({ code: "PERMISSION_DENIED", outcome: "rejected" });
+      expect(calls.filter(({ rpc }) => rpc === "SendMessage").length).toBe(1);
+    });
+
+    test("reports an unknown outcome if a proxy drops the body of an acknowledgement", async () => {
+      const { url, calls } = await serve((call) => (call.rpc === "SendMessage" ? withoutBody : served(call)));
+      await using danube = connect({ ...options, brokers: url, onEvent: () => {} });
+      const { send } = await danube.createProducer({ topic, resend: "never" });
+      await expect(send("x")).rejects.toMatchObject({ outcome: "unknown" });
       expect(calls.filter(({ rpc }) => rpc === "SendMessage").length).toBe(1);
     });
 
