@@ -1,36 +1,10 @@
-import { type AddressInfo, connect as dial } from "node:net";
-import { createServer, type TLSSocket } from "node:tls";
 import { startBroker } from "@danube-messaging/client/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { pem } from "../../support/pem.ts";
 import { connect } from "./connect.ts";
+import { terminateTls } from "./terminate-tls.ts";
 
 // A TLS-terminating proxy, such as an ingress, in front of plaintext brokers that are unaware of it.
-
-/** Terminates TLS and forwards the plaintext to `port()`. */
-async function terminateTls(port: () => number): Promise<number> {
-  const sockets = new Set<TLSSocket>();
-  const server = createServer({ cert: pem("server.pem"), key: pem("server.key"), ALPNProtocols: ["h2"] }, (socket) => {
-    const inner = dial(port(), "127.0.0.1");
-    sockets.add(socket);
-    for (const [source, other] of [
-      [socket, inner],
-      [inner, socket],
-    ] as const) {
-      source.on("error", () => {});
-      source.on("close", () => other.destroy());
-      source.pipe(other);
-    }
-  });
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  onTestFinished(() => {
-    server.close();
-    for (const socket of sockets) {
-      socket.destroy();
-    }
-  });
-  return (server.address() as AddressInfo).port;
-}
 
 test.each<[how: string, connectUrl: (port: number) => string]>([
   ["host:port", (port) => `127.0.0.1:${port}`],
@@ -38,7 +12,8 @@ test.each<[how: string, connectUrl: (port: number) => string]>([
   ["https://host:port", (port) => `https://127.0.0.1:${port}`],
 ])("publishes through a TLS-terminating proxy when --connect-url is %s", async (_name, connectUrl) => {
   let inner = 0;
-  const port = await terminateTls(() => inner);
+  const { port, close } = await terminateTls(() => inner, "server", ["h2"]);
+  onTestFinished(close);
   const broker = await startBroker({ connectUrl: connectUrl(port) });
   onTestFinished(() => broker.close());
   inner = Number(new URL(broker.urls[0] as string).port);

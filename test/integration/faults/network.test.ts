@@ -19,7 +19,7 @@ interface Variant {
   isWeb?: true;
 }
 
-/** The example in the documentation of `TransportFactory`, without TLS. */
+/** A minimal custom transport, without TLS. The `sweep` suite runs the manual's recipe. */
 const custom: TransportFactory = (baseUrl, { interceptors = [] }) => {
   const sessionManager = new Http2SessionManager(baseUrl);
   return { ...createGrpcTransport({ baseUrl, sessionManager, interceptors }), close: () => sessionManager.abort() };

@@ -6,6 +6,7 @@ const longFiles = [
   "test/package/package.test.ts",
   "test/integration/faults/generations.test.ts",
   "test/integration/faults/network.test.ts",
+  "test/integration/sweep/sweep.test.ts",
 ];
 
 /** Starts the long files first in their stage. Vitest orders files by project name. */

@@ -207,6 +207,11 @@ export const suites: Readonly<Record<string, Suite>> = {
   released: { stage: 0, test: { include: ["test/released/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
   cli: { stage: 0, test: { include: ["test/integration/cli/**/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
   shell: { stage: 0, test: { include: ["test/integration/shell/*.test.ts"] }, runs: singleRun },
+  sweep: {
+    stage: 0,
+    test: { include: ["test/integration/sweep/*.test.ts"], maxConcurrency: 8 },
+    runs: onEachRuntime(),
+  },
   package: {
     stage: 1,
     test: { include: ["test/package/*.test.ts"], testTimeout: 600_000, maxConcurrency: 2 },
