@@ -18,7 +18,7 @@ export interface TokenOutage {
 /** Requests tokens, one request at a time. */
 export interface TokenRenewal {
   /** Resolves with a new token. Concurrent callers share one request. */
-  renew(signal: AbortSignal): Promise<string>;
+  renew(signal?: AbortSignal): Promise<string>;
   /** Whether `renew` would have to wait before its request, because earlier requests have failed. */
   isPaused(): boolean;
   outage(): Readonly<TokenOutage> | undefined;
