@@ -18,6 +18,9 @@ interface Sink<T> {
   flush(): Promise<void>;
 }
 
+/** The latest send of each stream. A write only queues it, so a pipe from a subscription must wait for it. */
+export const latestSends: WeakMap<object, Promise<unknown>> = new WeakMap();
+
 /**
  * Returns a stream that writes to a producer. The stream accepts values only while the send queue has capacity, so a
  * pipe runs at the broker's speed. If a send fails, the stream enters the errored state. Closing the stream waits until
@@ -27,13 +30,14 @@ export function createWritable<T>(sink: Sink<T>, options: WritableOptions<T>): W
   checkOptions("the options of writable()", options, ["key", "attributes"]);
   const { key, attributes } = options;
   let failure: { reason: unknown } | undefined;
-  return new WritableStream<T>({
+  const stream: WritableStream<T> = new WritableStream<T>({
     async write(value, controller) {
       await sink.ready();
       const sent = sink.send(value, {
         key: typeof key === "function" ? syncResult(key(value)) : key,
         attributes: typeof attributes === "function" ? syncResult(attributes(value)) : attributes,
       });
+      latestSends.set(stream, sent);
       // Do not await the send, so that several messages can be in flight. A later failure still aborts the stream.
       sent.catch((reason: unknown) => {
         failure ??= { reason };
@@ -50,4 +54,5 @@ export function createWritable<T>(sink: Sink<T>, options: WritableOptions<T>): W
       }
     },
   });
+  return stream;
 }

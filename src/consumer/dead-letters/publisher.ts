@@ -1,6 +1,6 @@
-import { closedError, isDanubeError } from "../../errors.ts";
+import { closedError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
-import { LazyAbortController, unlessAborted } from "../../lib/abort.ts";
+import { LazyAbortController } from "../../lib/abort.ts";
 import { delay } from "../../lib/timers.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import type { Producers } from "../../producer/create-producer.ts";
@@ -11,6 +11,7 @@ import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { type Delivery, publicId } from "../delivery.ts";
 import type { Message } from "../message.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
+import { ProducerPool } from "../producer-pool.ts";
 import { ignoreExclusiveConflict } from "../provisioning/subscription-setup.ts";
 import type { Subscribe } from "../subscription.ts";
 import { deadLetterAttributes } from "./attributes.ts";
@@ -44,9 +45,9 @@ export function createDeadLetterPublisher<T>(
     const message = `topic names ${sourceTopic} and ${topic} overlap, so a cluster may confuse them during lookup; use a dead-letter topic name that neither contains nor is part of the source name, such as /default/dead-orders`;
     events.warn("DEAD_LETTER_NAME", message);
   }
-  // One producer per schema version, so that each dead letter keeps the schema ID and version of its payload.
-  const producers = new Map<string, Promise<Producer<Uint8Array>>>();
   let prepared: Promise<void> | undefined;
+  // A recreated topic may also lack its subscription.
+  const producers = new ProducerPool(["TOPIC_CONFLICT"], () => (prepared = undefined));
   const closing = new LazyAbortController();
   let total = 0;
   let reportedCount = 1;
@@ -64,11 +65,10 @@ export function createDeadLetterPublisher<T>(
       .then((consumer) => consumer.close(), ignoreExclusiveConflict);
   }
 
-  async function createProducer(
-    key: string,
-    message: DeliveredMessage,
-    signal: AbortSignal,
-  ): Promise<Producer<Uint8Array>> {
+  async function createProducer(message: DeliveredMessage, signal: AbortSignal): Promise<Producer<Uint8Array>> {
+    if (closing.isEnded) {
+      throw closedError(`the subscription ${subscription}`);
+    }
     try {
       prepared ??= createSubscription(signal);
       await prepared;
@@ -80,33 +80,6 @@ export function createDeadLetterPublisher<T>(
       return producer;
     } catch (error) {
       prepared = undefined;
-      producers.delete(key);
-      throw error;
-    }
-  }
-
-  async function sendLetter(
-    message: DeliveredMessage,
-    attributes: Record<string, string>,
-    signal: AbortSignal,
-  ): Promise<void> {
-    if (closing.isEnded) {
-      throw closedError(`the subscription ${subscription}`);
-    }
-    const key = schemaKeyOf(message);
-    const producer =
-      producers.get(key) ?? closing.withSignal((closeSignal) => createProducer(key, message, closeSignal));
-    producers.set(key, producer);
-    const { send, close } = await unlessAborted(producer, signal);
-    try {
-      await send(message.payload, { attributes, controlAttributes: "keep", key: message.routingKey, signal });
-    } catch (error) {
-      if (isConflict(error) && producers.get(key) === producer) {
-        // The topic was recreated with other partitions, and perhaps without its subscription.
-        prepared = undefined;
-        producers.delete(key);
-        close().catch(() => {});
-      }
       throw error;
     }
   }
@@ -124,9 +97,12 @@ export function createDeadLetterPublisher<T>(
   return {
     async publish(_, delivery, error, signal) {
       const attributes = deadLetterAttributes(delivery, subscription, error);
-      const attempt = () => sendLetter(delivery.message, attributes, signal);
-      const wasCached = producers.has(schemaKeyOf(delivery.message));
-      await attempt().catch((reason) => (wasCached && isConflict(reason) ? attempt() : Promise.reject(reason)));
+      const { message } = delivery;
+      const create = () => closing.withSignal((closeSignal) => createProducer(message, closeSignal));
+      // One producer per schema version, so that each dead letter keeps the schema ID and version of its payload.
+      await producers.use(`${message.schemaId} ${message.schemaVersion}`, create, signal, ({ send }) =>
+        send(message.payload, { attributes, controlAttributes: "keep", key: message.routingKey, signal }),
+      );
       cancelReportTimer ??= delay(reportCount, reportIntervalMs);
       if (++total === 1) {
         const problem = `message ${publicId(delivery)} failed (${errorText(error)}) and was dead-lettered to ${topic}`;
@@ -137,18 +113,10 @@ export function createDeadLetterPublisher<T>(
     async close() {
       // The subscription has stopped waiting for its dead letters, so a setup that is still running is of no use.
       closing.end();
-      await Promise.allSettled([...producers.values()].map(async (producer) => (await producer).close()));
+      await producers.close();
       reportCount();
     },
   };
-}
-
-function schemaKeyOf({ schemaId, schemaVersion }: DeliveredMessage): string {
-  return `${schemaId} ${schemaVersion}`;
-}
-
-function isConflict(error: unknown): boolean {
-  return isDanubeError(error) && error.code === "TOPIC_CONFLICT";
 }
 
 /** A pass-through codec that preserves the message's schema ID and version. */

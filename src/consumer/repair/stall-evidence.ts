@@ -41,7 +41,7 @@ export class StallEvidence {
 
   /**
    * @param readySince Returns the time since which the consumer has had its stream, or `undefined` if it has none, is
-   *   paused, or has unhandled messages.
+   *   paused, or has unhandled messages that are not parked.
    */
   constructor(isExclusive: boolean, undelivered: UndeliveredMessages, readySince: () => number | undefined) {
     this.#isExclusive = isExclusive;

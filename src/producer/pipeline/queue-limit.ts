@@ -2,6 +2,7 @@ import { DanubeError } from "../../errors.ts";
 import { nextMicrotask } from "../../lib/event-loop.ts";
 import { createQueue } from "../../lib/queue.ts";
 import { clearTimeout, setTimeout } from "../../lib/time.ts";
+import type { Purpose } from "../setup/purpose.ts";
 
 /** The limits of a producer's queue. */
 export interface QueueLimitOptions {
@@ -140,8 +141,9 @@ export function createQueueLimit({
   };
 }
 
-export function queueFullError(topic: string, limit: QueueLimit): DanubeError {
+export function queueFullError(topic: string, limit: QueueLimit, purpose?: Purpose): DanubeError {
+  const fix = purpose ? `send fewer ${purpose} concurrently` : "await ready() before send()";
   const usage = `${limit.messages()} messages, ${limit.bytes()} bytes`;
-  const message = `send queue for ${topic} is full (${usage}); await ready() before send()`;
+  const message = `send queue for ${topic} is full (${usage}); ${fix}`;
   return new DanubeError("QUEUE_FULL", message, { outcome: "not-sent" });
 }

@@ -44,3 +44,24 @@ scenario.each(["0.15", "0.19"])(
     expect(await running).toMatchObject({ reason: "limit" });
   },
 );
+
+scenario.each([
+  ["stalled", ["resumed-subscription-stops"], [expect.stringContaining("parked messages")]],
+  ["working", [], []],
+])("a %s subscription with a parked message is not repaired after a move", async (sim, _, faults, reports) => {
+  const { app, danube, admin } = await setUp(sim, { generation: "0.15", brokers: 2, faults });
+  const { run } = await danube.subscribe({ ...options, admin });
+  void run(({ text }) => text() === "bad" && fail(), { retries: 0 });
+  const { send } = await danube.createProducer({ topic, order: "none" });
+  await send("good");
+  await sim.sleep(1_000);
+  await admin.topics.unload(topic);
+  await sim.sleep(3_000);
+  await send("bad");
+  for (let i = 0; i < 30; i++) {
+    await sim.sleep(1_000);
+    await Promise.all(Array.from({ length: 4 }, () => send("good")));
+  }
+  expect(app.warnings("SUBSCRIPTION_SUSPECT").map(({ message }) => message)).toEqual(reports);
+  expect(app.events.map(({ type }) => type)).not.toContain("subscription-repaired");
+});

@@ -182,6 +182,38 @@ scenario.slow("a queued request has the payload that a telemetry wrapper passes 
   expect(echoes).toEqual(texts.map((text) => `traced ${text}`));
 });
 
+scenario.slow("a queued request uses the schema that a telemetry wrapper substitutes", async (sim) => {
+  const { app, danube } = await setUp(sim);
+  void (await danube.subscribe(service)).run(({ text, reply }) => reply(text()));
+  const schema = { subject: undefined, encode: () => new TextEncoder().encode("redacted") };
+  const instrument = (client: Danube) =>
+    ({
+      ...client,
+      createProducer: (options: ProducerOptions) => client.createProducer({ ...options, schema }),
+    }) as Danube;
+  const { request } = await app.connect({ telemetry: { instrument } }).createRequester({ topic });
+  const echoes = await Promise.all(numberedTexts(205).map(async (secret) => (await request({ secret })).text()));
+  expect(new Set(echoes)).toEqual(new Set(["redacted"]));
+});
+
+scenario.slow("a requester's full queue does not advise ready()", async (sim) => {
+  const { app, danube } = await setUp(sim);
+  const { request } = await danube.createRequester({ topic });
+  app.link.hang();
+  const payload = new Uint8Array(4_000_000);
+  await expect(Promise.all(Array.from({ length: 17 }, () => request(payload)))).rejects.toThrow(/send fewer requests/);
+});
+
+scenario("the first reply of a wrapped JSON schema is encoded from the original value", async (sim) => {
+  const { app, danube } = await setUp(sim);
+  const opens = new Date(0);
+  const base = app.modules.json("hours");
+  const schema = { ...base, encode: (value: Date) => base.encode(value === opens) };
+  void (await danube.subscribe(service)).run(({ reply }) => reply(opens, { schema }));
+  const { request } = await danube.createRequester({ topic });
+  expect((await request("when")).json()).toBe(true);
+});
+
 scenario.slow("queued requests hold no encoded copies of a string", async (sim) => {
   const { danube } = await setUp(sim);
   const prices = await danube.subscribe(service);

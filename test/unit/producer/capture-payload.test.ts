@@ -48,3 +48,14 @@ test.each([z.number(), z.unknown()])("a Standard Schema encodes a first message 
   const bytes = schema.encode(capturePayload(schema, payload, false, () => {}).payload);
   expect(new TextDecoder().decode(bytes)).toBe('{"price":1.50}');
 });
+
+test.for([Float32Array.of(1, 2, 3, 4), BigInt64Array.of(1n, 2n, 3n, 4n)])(
+  "captures only the elements of a view of %o",
+  (all) => {
+    const expected = all.slice(1, 3);
+    const { payload } = capturePayload(unprepared, all.subarray(1, 3), false, () => {});
+    all.reverse();
+    expect(payload).toEqual(expected);
+    expect(payload.buffer.byteLength).toBe(expected.byteLength);
+  },
+);

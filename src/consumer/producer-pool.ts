@@ -1,0 +1,84 @@
+import { type DanubeError, isDanubeError } from "../errors.ts";
+import { unlessAborted } from "../lib/abort.ts";
+import type { Producer } from "../producer/types.ts";
+
+/** Maximum number of cached producers, since requests can specify any reply topic. Producers in use are not evicted. */
+const maxProducers = 100;
+
+interface Entry {
+  readonly producer: Promise<Producer<Uint8Array>>;
+  refCount: number;
+  isReady: boolean;
+}
+
+/** Caches the most recently used producers of replies or dead letters. */
+export class ProducerPool {
+  /** Ordered from least to most recently used. */
+  readonly #entries = new Map<string, Entry>();
+  readonly #staleCodes: readonly DanubeError["code"][];
+  readonly #onStale: (() => void) | undefined;
+
+  /** @param staleCodes The errors of a producer whose topic may have been recreated with other partitions. */
+  constructor(staleCodes: readonly DanubeError["code"][], onStale?: () => void) {
+    this.#staleCodes = staleCodes;
+    this.#onStale = onStale;
+  }
+
+  /** Calls `send` with the producer for `key`, and again with a new one if a cached producer was stale. */
+  async use<T>(
+    key: string,
+    create: () => Entry["producer"],
+    signal: AbortSignal,
+    send: (producer: Producer<Uint8Array>) => Promise<T>,
+  ): Promise<T> {
+    const entry = this.#entries.get(key) ?? this.#createEntry(key, create());
+    const wasCached = entry.isReady;
+    this.#entries.delete(key);
+    this.#entries.set(key, entry);
+    entry.refCount++;
+    try {
+      return await send(await unlessAborted(entry.producer, signal));
+    } catch (error) {
+      if (!wasCached || !isDanubeError(error) || !this.#staleCodes.includes(error.code)) {
+        throw error;
+      }
+      if (this.#entries.get(key) === entry) {
+        this.#onStale?.();
+        void this.#evict(key, entry);
+      }
+      return await this.use(key, create, signal, send);
+    } finally {
+      entry.refCount--;
+      this.#closeIdle();
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#entries].map(([key, entry]) => this.#evict(key, entry)));
+  }
+
+  #createEntry(key: string, producer: Entry["producer"]): Entry {
+    const entry = { producer, refCount: 0, isReady: false };
+    producer.then(
+      () => (entry.isReady = true),
+      () => this.#entries.get(key) === entry && this.#entries.delete(key),
+    );
+    return entry;
+  }
+
+  #evict(key: string, { producer }: Entry): Promise<void> {
+    this.#entries.delete(key);
+    return producer.then(({ close }) => close()).catch(() => {});
+  }
+
+  #closeIdle(): void {
+    for (const [key, entry] of this.#entries) {
+      if (this.#entries.size <= maxProducers) {
+        return;
+      }
+      if (entry.refCount === 0) {
+        void this.#evict(key, entry);
+      }
+    }
+  }
+}
