@@ -7,6 +7,15 @@ import { rejectTopicOption } from "./common.ts";
  *
  * To configure all handlers, use the server's `consumer` option. To configure one handler, use
  * `@EventPattern("orders", { danube: options })`.
+ *
+ * An explicit `undefined` also replaces a default. For example, `create: undefined` creates no topic.
+ *
+ * After `handlerTimeoutMs`, the retry and the next message wait for the handler's promise to settle, for at most
+ * `handlerTimeoutMs` or 5 seconds, whichever is less. An observable is unsubscribed, and they wait for all of that
+ * time. This includes every handler behind an interceptor.
+ *
+ * A request's deadline applies even with `replies: false`. After the deadline, a handler behind an interceptor keeps
+ * running, but no longer counts towards `concurrency`, and its failure causes no retry or dead letter.
  */
 export type DanubeHandlerOptions = Partial<Omit<SubscribeOptions<unknown>, "topic">> &
   Pick<RunOptions, "concurrency" | "order" | "retries" | "handlerTimeoutMs">;

@@ -1,22 +1,89 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@danube-messaging/client";
-import { expect, onTestFinished, test } from "vitest";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { pack } from "../../../scripts/pack.ts";
 import { take } from "../../support/collect.ts";
 import { install, runOrThrow, startProgram } from "../../support/example-project.ts";
 import { startBrokers } from "./brokers.ts";
 
-// Installs, builds and runs packages/nestjs as a user would, with examples/nestjs and the README's example.
+// Installs, builds and runs packages/nestjs as a user would, with examples/nestjs and the README's examples.
 
-test("the NestJS example works end to end", { timeout: 300_000 }, async () => {
-  await runOrThrow("tsc", ["-p", "packages/nestjs"]);
-  const folder = await install("nestjs", [".", "./packages/nestjs"]);
+const packages = [".", "./packages/nestjs"];
+const manual = readFileSync("packages/nestjs/README.md", "utf8");
+const [readme = "", ...examples] = [...manual.matchAll(/```typescript\n(.*?)```/gs)].map(([, code = ""]) => code);
+
+beforeAll(() => runOrThrow("tsc", ["-p", "packages/nestjs"]), 300_000);
+
+/** Adds a CommonJS application to a project. Each of the README's later examples is a class, followed by its calls. */
+function addCommonJsApp(folder: string): void {
+  const parts = examples.map((code) => code.split(/(?<=^}\n)/m));
+  const source = readFileSync("test/package/examples/nestjs-app.cts", "utf8")
+    .replace("// README classes", parts.map(([declaration]) => declaration).join(""))
+    .replace("// README calls", parts.map(([, calls]) => calls).join(""))
+    .replace("// README retries", /^retries: .*/m.exec(manual)?.[0] ?? "");
+  writeFileSync(join(folder, "app.cts"), source);
+}
+
+/** Runs that application, checks what all NestJS versions have in common, and returns its report. */
+async function runCommonJsApp(folder: string): Promise<unknown> {
+  const app = startProgram(["dist/app.cjs"], {}, folder);
+  expect(await app.ended, app.output).toEqual([0, null]);
+  for (const line of [
+    "shipping A1",
+    "in stock: 12",
+    "rejected: unknown item milk",
+    "handler failed: filtered",
+    "ada visited /tea { shop: 'north' }",
+  ]) {
+    expect(app.output).toContain(line);
+  }
+  const report = JSON.parse(/^report (.*)/m.exec(app.output)?.[1] ?? "");
+  expect(report.deadLetters).toEqual({
+    "/default/refunds": "Error: the amount must be positive",
+    "/default/filtered": "Error: filtered",
+    "/default/intercepted": "Error: only handler",
+    "/default/joined": "Error: second handler",
+  });
+  expect(report.rethrown).toEqual({ status: "error", message: "Internal server error" });
+  expect(report.delays).toEqual([5_000, 100, false]);
+  return report;
+}
+
+test("a CommonJS application works on NestJS 11", { timeout: 300_000 }, async () => {
+  const folder = mkdtempSync(join(tmpdir(), "danube-nestjs-11-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
+  const example = JSON.parse(readFileSync("examples/nestjs/package.json", "utf8"));
+  const dependencies = {
+    "@nestjs/common": "11.2.12",
+    "@nestjs/core": "11.2.12",
+    "@nestjs/microservices": "11.2.12",
+    "@types/node": example.devDependencies["@types/node"],
+    "reflect-metadata": example.dependencies["reflect-metadata"],
+    rxjs: example.dependencies.rxjs,
+  };
+  writeFileSync(join(folder, "package.json"), JSON.stringify({ dependencies }));
+  const tarballs = await Promise.all(packages.map((source) => pack(folder, source)));
+  await runOrThrow("npm", ["install", "--prefer-offline", "--strict-peer-deps", ...tarballs], folder);
+  cpSync("examples/nestjs/tsconfig.json", join(folder, "tsconfig.json"));
+  writeFileSync(join(folder, "readme.ts"), readme);
+  addCommonJsApp(folder);
+  await runOrThrow("tsc", ["-p", folder]);
+  expect(await runCommonJsApp(folder)).toMatchObject({ loggedRefunds: 0, innerSubscriptions: 1 });
+});
+
+// Both share one installation, which takes most of the time.
+test("the example and a CommonJS application work on NestJS 12", { timeout: 300_000 }, async () => {
+  const folder = await install("nestjs", packages);
   const brokers = await startBrokers();
   onTestFinished(brokers.close);
   const [url = ""] = brokers.urls;
-  const [, readme = ""] = /```typescript\n(.*?)```/s.exec(readFileSync("packages/nestjs/README.md", "utf8")) ?? [];
   writeFileSync(join(folder, "readme.ts"), readme.replace("http://127.0.0.1:6650", url));
+  addCommonJsApp(folder);
   await runOrThrow("npm", ["run", "build"], folder);
+  expect(await runCommonJsApp(folder)).toMatchObject({ loggedRefunds: 4, innerSubscriptions: 0 });
+
   const first = startProgram(["dist/readme.js"], {}, folder);
   await first.prints("ordered 1");
   await first.prints("price 3");
