@@ -3,7 +3,7 @@ import { watchInterrupt } from "../../../src/cli/interrupt.ts";
 
 const fakeProcess = await vi.hoisted(async () => {
   const { EventEmitter } = await import("node:events");
-  return Object.assign(new EventEmitter(), { exit: vi.fn() });
+  return Object.assign(new EventEmitter(), { exit: vi.fn(), kill: vi.fn() });
 });
 vi.mock("node:process", () => ({ default: fakeProcess }));
 
