@@ -20,7 +20,10 @@
 //                                 release the memory used for sending within two minutes (use --seconds 130)
 //   npm run bench -- scale        cost of a send with 10,000 topics on 1,000 in-memory brokers, compared with 100
 //                                 topics on 10 brokers; exits with 1 if the ratio exceeds 1.2
-//   npm run bench -- telemetry    CPU overhead of OpenTelemetry per message
+//   npm run bench -- telemetry    CPU overhead of OpenTelemetry per message, by sampling ratio
+//   npm run bench -- features     CPU time per message of schemas, an interceptor, telemetry, requests and the README's
+//                                 example, at 1 and 50 kB, compared with raw bytes, hand-written code and nats.js; a
+//                                 round has a fixed number of messages; --rows matches names like "send, 1 kB: Zod"
 //
 //   --rounds N          number of rounds (default: 5 for rates, 3 for wan, otherwise 10)
 //   --seconds N         duration of each row in each round (default: 10 for wan, otherwise 2)
@@ -34,8 +37,8 @@
 //                       "broker: h2load, 64 in flight"; rust matches the names of our rows; cold matches
 //                       "RUNTIME, TRANSPORT"; wan matches cells, such as "8 Mbit/s, 32 KiB" or
 //                       "import: key, sorted, 8 partitions, 20 ms, 100 B"
-//   --against FOLDER    alternate with the library of another built checkout, for rates, consume and cold; the imports
-//                       of wan accept several folders, separated by commas
+//   --against FOLDER    alternate with the library of another built checkout, for rates, consume, features and cold; the
+//                       imports of wan accept several folders, separated by commas
 //
 // Set DANUBE_TEST_URL=http://host:6650,… to use external brokers. The embedded broker is limited by JavaScript speed.
 //
@@ -80,6 +83,7 @@ import process from "node:process";
 import { parseArgs } from "node:util";
 import { benchColdStart } from "./cold.ts";
 import { benchConsume } from "./consume.ts";
+import { benchFeatures } from "./features/features.ts";
 import { benchIdle } from "./idle.ts";
 import { benchMemory } from "./memory.ts";
 import { benchRates } from "./rates.ts";
@@ -147,6 +151,8 @@ if (extraArgs.length > 0 || !areNumbersValid || !areNamesValid || !rows) {
   await benchIdle(seconds, json);
 } else if (benchmark === "scale") {
   process.exitCode = (await benchScale(rounds, json)) ? 0 : 1;
+} else if (benchmark === "features") {
+  await benchFeatures({ against, rounds, json, rows });
 } else if (benchmark === "telemetry") {
   await benchTelemetry({ rounds, seconds, json });
 } else {
@@ -175,7 +181,7 @@ function printUsage(): void {
   ];
   const list = options.map((option) => `[--${option}]`).join(" ");
   console.error(
-    `usage: npm run bench -- [rates | rust | consume | request | wan | cold | round-trips | memory | idle | scale | telemetry] ${list} [--json]`,
+    `usage: npm run bench -- [rates | rust | consume | request | wan | cold | round-trips | memory | idle | scale | telemetry | features] ${list} [--json]`,
   );
   process.exitCode = 2;
 }

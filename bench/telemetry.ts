@@ -26,24 +26,33 @@ const noopExporter: SpanExporter = {
   shutdown: async () => {},
 };
 
-/** Creates telemetry with the OpenTelemetry SDK, sampling the fraction `sampleRatio` of traces. */
-function createTelemetry(sampleRatio: number): Telemetry {
-  const provider = new TracerProvider({
+/** Samples the fraction `sampleRatio` of traces. */
+export function createTracerProvider(sampleRatio: number): TracerProvider {
+  return new TracerProvider({
     sampler: new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(sampleRatio) }),
     spanProcessors: [new BatchSpanProcessor({ exporter: noopExporter })],
   });
+}
+
+function createTelemetry(sampleRatio: number): Telemetry {
+  const provider = createTracerProvider(sampleRatio);
   const { setSpan, getSpanContext } = api.trace;
   const getTracer = (name: string) => provider.getTracer(name);
   return openTelemetry({ ...api, trace: { getTracer, setSpan, getSpanContext } });
 }
 
-/** Compares the client's CPU time per message with and without telemetry; see main.ts. */
-export async function benchTelemetry({ rounds, seconds, json }: RunSettings & { json: boolean }): Promise<void> {
+/** Sets up everything but the tracer provider. */
+export function startOpenTelemetry(): void {
   api.context.setGlobalContextManager(new AsyncLocalStorageContextManager());
   api.propagation.setGlobalPropagator(new W3CTraceContextPropagator());
   api.metrics.setGlobalMeterProvider(
     new MeterProvider({ readers: [new PrometheusExporter({ preventServerStart: true })] }),
   );
+}
+
+/** Compares the client's CPU time per message with and without telemetry; see main.ts. */
+export async function benchTelemetry({ rounds, seconds, json }: RunSettings & { json: boolean }): Promise<void> {
+  startOpenTelemetry();
   const variants: [name: string, telemetry: Telemetry | undefined][] = [
     ["without", undefined],
     ["1 % of the traces recorded", createTelemetry(0.01)],
