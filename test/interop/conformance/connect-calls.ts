@@ -1,5 +1,5 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
-import { type CallOptions, Code, ConnectError, createClient } from "@connectrpc/connect";
+import { type CallOptions, Code, ConnectError, createClient, type Interceptor } from "@connectrpc/connect";
 import { ClientResponseResultSchema } from "../../../.conformance/gen/connectrpc/conformance/v1/client_compat_pb.ts";
 import {
   type ConformancePayload,
@@ -11,17 +11,34 @@ import {
   ServerStreamRequestSchema,
   UnaryRequestSchema,
 } from "../../../.conformance/gen/connectrpc/conformance/v1/service_pb.ts";
+import { mayBeStored } from "../../../src/cluster/errors/error-table.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
 import { dialNode } from "../../../src/transport/dial/node.ts";
 import { findCause } from "../../../src/transport/error-causes.ts";
+import { guardInterceptors } from "../../../src/transport/guard-interceptors.ts";
 import { createNodeConnectTransport } from "../../../src/transport/node/transport.ts";
 import { socketConnect } from "../../../src/transport/socket/intercepted.ts";
 import { type Calls, forEachServer, requestHeader, toHeaderList } from "./calls.ts";
 
-/** Makes calls with a Connect client over a built-in transport, as interceptors see them. */
+const testNameHeader = "x-test-case-name";
+
+/** The runner's server requires this header, so a call that bypasses the interceptor fails. */
+const restoreTestName: Interceptor = (next) => (request) => {
+  request.header.set(testNameHeader, request.header.get(`hidden-${testNameHeader}`) ?? "");
+  return next(request);
+};
+
+function hideTestName(header: Headers): Headers {
+  header.set(`hidden-${testNameHeader}`, header.get(testNameHeader) ?? "");
+  header.delete(testNameHeader);
+  return header;
+}
+
+/** Makes calls with a Connect client over a built-in transport, through an interceptor. */
 export function byConnect(name: string): Calls {
   const connect = name === "node" ? createNodeConnectTransport : socketConnect(dialNode);
-  const transports = forEachServer((url, tls) => connect(url, { tls }));
+  const interceptors = [guardInterceptors([restoreTestName], console.error, mayBeStored)];
+  const transports = forEachServer((url, tls) => connect(url, { tls, interceptors }));
   return {
     async call(request) {
       const client = createClient(ConformanceService, transports.get(request));
@@ -29,7 +46,7 @@ export function byConnect(name: string): Calls {
       const [message] = request.requestMessages.map(({ value }) => value);
       const abort = new AbortController();
       const options: CallOptions = {
-        headers: requestHeader(request),
+        headers: hideTestName(new Headers(requestHeader(request))),
         signal: abort.signal,
         ...(request.timeoutMs !== undefined && { timeoutMs: request.timeoutMs }),
         onHeader(header) {
