@@ -121,6 +121,11 @@ describe.each(["create", "createIntercepted"] as const)("fetch negotiation (%s)"
     expect(await send()).toBe("unreachable");
   });
 
+  test("reports a transient failure if the response to the probe ends within a frame", async () => {
+    const { send } = await setUp([notHttp1, fail("bytes remaining on stream")]);
+    expect(await send()).toBe("silent");
+  });
+
   test.each([
     ["no message", respond("application/grpc", []), "lost"],
     ["a truncated message", respond("application/grpc", message.slice(0, -1)), "lost"],
