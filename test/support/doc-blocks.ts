@@ -37,3 +37,24 @@ export function codeWith(page: string, marker: string, language = "ts"): string 
   }
   return block.code;
 }
+
+/** Returns a page without its code blocks. */
+export function proseOf(page: string): string {
+  return readFileSync(page, "utf8").replaceAll(/^```.*?^```$/gms, "");
+}
+
+/** Whether a link such as `docs/errors.md#warnings` leads to a heading. */
+export function hasSection(link: string): boolean {
+  const [page = "", anchor] = link.split("#");
+  return [...proseOf(page).matchAll(/^#+ (.*)$/gm)].some(([, title = ""]) => anchorOf(title) === anchor);
+}
+
+/** Returns GitHub's anchor for a heading. */
+function anchorOf(heading: string): string {
+  return heading
+    .replaceAll(/\[([^\]]*)\]\([^)]*\)/g, "$1")
+    .toLowerCase()
+    .replaceAll(/[^\p{L}\p{N}\s_-]/gu, "")
+    .trim()
+    .replaceAll(/\s/g, "-");
+}

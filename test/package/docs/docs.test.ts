@@ -1,11 +1,11 @@
 // Checks the README, docs/ and examples/: every TypeScript block compiles, links resolve, and the CLI accepts the
 // documented options. pages.test.ts runs the examples.
 
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { type RunResult, run } from "../../../scripts/run.ts";
-import { type Block, blocksOf, pages } from "../../support/doc-blocks.ts";
+import { type Block, blocksOf, hasSection, pages, proseOf } from "../../support/doc-blocks.ts";
 
 /** Inside the package, so that the blocks can import it by name. */
 const folder = ".test-results/docs";
@@ -28,24 +28,11 @@ async function compile(blocks: readonly Block[]): Promise<void> {
   }
 }
 
-/** Returns GitHub's anchor for a heading. */
-const anchorOf = (heading: string) =>
-  heading
-    .replaceAll(/\[([^\]]*)\]\([^)]*\)/g, "$1")
-    .toLowerCase()
-    .replaceAll(/[^\p{L}\p{N}\s_-]/gu, "")
-    .trim()
-    .replaceAll(/\s/g, "-");
-
 function links(): void {
-  const textOf = (page: string) => readFileSync(page, "utf8").replaceAll(/^```.*?^```$/gms, "");
   const brokenLinks = pages().flatMap((page) =>
-    [...textOf(page).matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g)].flatMap(([link, path = "", anchor]) => {
+    [...proseOf(page).matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g)].flatMap(([link, path = "", anchor]) => {
       const target = path === "" ? page : join(dirname(page), path);
-      const exists =
-        existsSync(target) &&
-        (anchor === undefined ||
-          [...textOf(target).matchAll(/^#+ (.*)$/gm)].some(([, title = ""]) => anchorOf(title) === anchor));
+      const exists = existsSync(target) && (anchor === undefined || hasSection(`${target}#${anchor}`));
       return exists ? [] : [`${page}: ${link}`];
     }),
   );

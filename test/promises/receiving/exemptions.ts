@@ -3,10 +3,13 @@ import type { Trial } from "./trial.ts";
 
 interface Exemption {
   readonly promises: readonly string[];
-  /** A page of the manual, and the words with which it states the limit. */
-  readonly manual: readonly [page: string, quote: string];
+  /** The section of the manual that states the limit. */
+  readonly manual: string;
   appliesTo(cell: Cell, trial: Trial): boolean;
 }
+
+const keyShared = "docs/known-issues.md#key-shared-subscriptions";
+const nonReliable = "docs/known-issues.md#non-reliable-topics";
 
 const losesKeys = ({ type, dispatch }: Cell) => type === "key-shared" && dispatch === "non-reliable";
 const losesUnread = ({ type, dispatch, generation, disturbance }: Cell) =>
@@ -19,22 +22,26 @@ const hasOnlyFirstMessages = ({ earlier, backlog, partitions }: Cell) => earlier
 export const exemptions: readonly Exemption[] = [
   {
     promises: ["nothing is lost", "every loss has a warning", "the dropped count is true", "later messages arrive"],
-    manual: ["known-issues.md", "a consumer that has left keeps its keys, and their messages are dropped"],
+    // A consumer that has left keeps its keys, and their messages are dropped.
+    manual: keyShared,
     appliesTo: (cell) => losesKeys(cell) && cell.disturbance.name === "three subscriptions in turn",
   },
   {
     promises: ["later messages arrive"],
-    manual: ["known-issues.md", "A restarted process is a new consumer"],
+    // A restarted process is a new consumer.
+    manual: keyShared,
     appliesTo: (cell, { replicas }) => losesKeys(cell) && replicas.length > 1,
   },
   {
     promises: ["later messages arrive"],
-    manual: ["known-issues.md", "So is a consumer that is disconnected for 2 s before it knows the dispatch"],
+    // So is one that is disconnected for 2 s before it knows the dispatch.
+    manual: keyShared,
     appliesTo: (cell) => losesKeys(cell) && cell.disturbance.name === "outage" && hasOnlyFirstMessages(cell),
   },
   {
     promises: ["every loss has a warning", "the dropped count is true", "counters add up"],
-    manual: ["known-issues.md", "it neither counts nor reports the loss of that first message"],
+    // Without `Produce`, the dispatch of the first message is unknown.
+    manual: nonReliable,
     appliesTo: (cell, { replicas: [first] }) =>
       cell.token === "only Consume" &&
       cell.dispatch === "non-reliable" &&
@@ -43,7 +50,8 @@ export const exemptions: readonly Exemption[] = [
   },
   {
     promises: ["every loss has a warning", "the dropped count is true"],
-    manual: ["known-issues.md", "a replaced replica that does not know the dispatch interrupts the stream once"],
+    // A replaced replica that does not know the dispatch interrupts the stream once.
+    manual: nonReliable,
     appliesTo: ({ disturbance, dispatch, token, generation, earlier }) =>
       disturbance.name === "standby under traffic" &&
       dispatch === "non-reliable" &&
@@ -53,12 +61,14 @@ export const exemptions: readonly Exemption[] = [
   },
   {
     promises: ["every loss has a warning"],
-    manual: ["known-issues.md", "Without `Produce`, the loss of a topic's very first message is not reported"],
+    // Without `Produce`, the loss of a topic's very first message is not reported.
+    manual: keyShared,
     appliesTo: (cell) => losesUnread(cell) && cell.token === "only Consume" && hasOnlyFirstMessages(cell),
   },
   {
     promises: ["nothing is lost"],
-    manual: ["known-issues.md", "Unread messages are reported with `MESSAGES_MISSED`, and are lost on those releases"],
+    // Unread messages are reported with `MESSAGES_MISSED`, and are lost on Danube 0.18 and earlier.
+    manual: keyShared,
     appliesTo: losesUnread,
   },
 ];

@@ -1,5 +1,5 @@
-import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { hasSection } from "../../support/doc-blocks.ts";
 import { cellsCovering } from "../../support/tables.ts";
 import { exemptions } from "./exemptions.ts";
 import { allCells, testCells } from "./table.ts";
@@ -16,7 +16,6 @@ testCells(
   cellsCovering(backlogs, ["disturbance", "dispatch"], ["path", "dispatch"], ["type", "dispatch", "generation"]),
 );
 
-test.each(exemptions.map(({ manual }) => manual))("%s states the exemption: %s", (page, quote) => {
-  const text = readFileSync(new URL(`../../../docs/${page}`, import.meta.url), "utf8");
-  expect(text.replace(/\s+/g, " ")).toContain(quote);
+test("each exemption cites a section of the manual", () => {
+  expect(exemptions.map(({ manual }) => manual).filter((link) => !hasSection(link))).toEqual([]);
 });

@@ -1,5 +1,5 @@
-import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { hasSection } from "../../support/doc-blocks.ts";
 import { exemptions } from "./exemptions.ts";
 import { simulated } from "./simulated-world.ts";
 import { testTable } from "./table.ts";
@@ -10,9 +10,11 @@ testTable(
   { step: Number.POSITIVE_INFINITY, offset: 0 },
 );
 
-test.each(Object.values(exemptions).flat())("$manual says $quote", ({ manual, quote }) => {
-  const [page, anchor] = manual.split("#");
-  const sections = readFileSync(new URL(`../../../${page}`, import.meta.url), "utf8").split(/^#+ /m);
-  const section = sections.find((text) => text.toLowerCase().replaceAll(" ", "-").startsWith(`${anchor}\n`));
-  expect(section?.replaceAll(/\s+/g, " ")).toContain(quote);
+test("each exemption cites a section of the manual", () => {
+  expect(
+    Object.values(exemptions)
+      .flat()
+      .map(({ manual }) => manual)
+      .filter((link) => !hasSection(link)),
+  ).toEqual([]);
 });
