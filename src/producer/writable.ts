@@ -18,7 +18,7 @@ interface Sink<T> {
   flush(): Promise<void>;
 }
 
-/** The latest send of each stream. A write only queues it, so a pipe from a subscription must wait for it. */
+/** The latest send of each stream. A write only queues it, so a piped message's acknowledgement must wait for it. */
 export const latestSends: WeakMap<object, Promise<unknown>> = new WeakMap();
 
 /**

@@ -63,6 +63,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
   const cluster: Cluster = {
     seeds: createSeeds(["http://a:1"]),
     tokenOutage: () => undefined,
+    pendingRenewal: () => undefined,
     waitForNewOwner: async () => undefined,
     failovers: new Map(),
     outages: { trackOperation: () => () => {}, probe() {}, close() {} },

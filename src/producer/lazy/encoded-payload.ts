@@ -1,4 +1,3 @@
-import type { Schema } from "../../schema/schema.ts";
 import type { SendOptions } from "../options.ts";
 import type { CapturedPayload } from "./capture-payload.ts";
 
@@ -15,15 +14,12 @@ export function withEncodedPayload(bytes: Uint8Array | undefined): object {
   return bytes ? { [encodedKey]: bytes } : {};
 }
 
-type Encoder = Pick<Schema<never, unknown>, "encode">;
-type Encoding = { [encodedKey]?: Uint8Array; [sourceKey]?: Encoder & { payload: unknown } };
-
-/** Like {@link withEncodedPayload}, unless a wrapper substitutes another payload or schema. */
-export function withEncodingOf({ payload, bytes }: CapturedPayload<unknown>, { encode }: Encoder): object {
-  return { ...withEncodedPayload(bytes), [sourceKey]: { payload, encode } };
+/** Like {@link withEncodedPayload}, unless a wrapper passes `send` another value than `payload`. */
+export function withEncodingOf({ payload, bytes }: CapturedPayload<unknown>): object {
+  return { ...withEncodedPayload(bytes), [sourceKey]: payload };
 }
 
-export function encodedPayloadOf(options: SendOptions, payload: unknown, schema: Encoder): Uint8Array | undefined {
-  const { [encodedKey]: bytes, [sourceKey]: source } = options as Encoding;
-  return source && (source.payload !== payload || source.encode !== schema.encode) ? undefined : bytes;
+export function encodedPayloadOf(options: SendOptions, payload: unknown): Uint8Array | undefined {
+  const bytes = (options as { [encodedKey]?: Uint8Array })[encodedKey];
+  return bytes && sourceKey in options && options[sourceKey] !== payload ? undefined : bytes;
 }

@@ -12,14 +12,19 @@ const toText = () => new TransformStream<Message, string>({ transform: ({ text }
 scenario.each([0, 3, 7])(
   "a pipe into writable() that fails after %d sends keeps the other messages",
   async (sim, count) => {
-    const { cluster, danube } = await setUp(sim);
+    const { cluster } = await setUp(sim);
+    const danube = sim.spawn({ rttMs: 20 }).connect();
     const source = await danube.subscribe(options);
     const target = await danube.createProducer({ topic: archive, sendTimeoutMs: 2_000 });
     const orders = numberedTexts(8);
     await Promise.all(orders.map((order) => cluster.publish(topic, order)));
-    const key = (text: unknown) =>
-      void (text === orders[count] && cluster.fault({ rpc: "SendMessage", code: 14, times: 1e4 }));
-    const piped = source.readable({ limit: 8 }).pipeThrough(toText()).pipeTo(target.writable({ key }));
+    void (async () => {
+      while (cluster.messages(archive).length < count) {
+        await sim.sleep(1);
+      }
+      cluster.fault({ rpc: "SendMessage", code: 14, times: 1e4 });
+    })();
+    const piped = source.readable({ limit: 8 }).pipeThrough(toText()).pipeTo(target.writable());
     await expect(piped).rejects.toMatchObject({ code: "TIMEOUT" });
     await source.close();
     expect(cluster.messages(archive).map(({ text }) => text)).toEqual(orders.slice(0, count));
@@ -27,7 +32,7 @@ scenario.each([0, 3, 7])(
   },
 );
 
-scenario.each([{ create: { dispatch: "non-reliable" } }, { ack: "manual" }])(
+scenario.each([{}, { create: { dispatch: "non-reliable" } }, { ack: "manual" }])(
   "with %j, a pipe overlaps its sends",
   async (sim, changes) => {
     const { cluster } = await setUp(sim);

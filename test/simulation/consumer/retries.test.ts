@@ -26,6 +26,17 @@ scenario.each<[RunOptions["retries"], string | undefined, object]>([
   expect({ attempts, ...status() }).toMatchObject(expected);
 });
 
+scenario("a message that late nacks postpone is not parked", async (sim) => {
+  const { cluster, app, danube } = await setUp(sim);
+  const { run } = await danube.subscribe({ ...options, ack: "manual" });
+  await cluster.publish(topic, "charge");
+  void run(({ ack, nack, attempt }) => void app.sleep(20).then(() => (attempt < 10 ? nack({ delayMs: 200 }) : ack())), {
+    retries: 1,
+  });
+  await cluster.acknowledged(topic, "bank");
+  expect(app.warnings()).toEqual([]);
+});
+
 scenario("the error of a retries function is logged, and a thrown object's message is the reason", async (sim) => {
   const { cluster, app, danube } = await setUp(sim);
   const { run } = await danube.subscribe({ ...options, deadLetter });

@@ -185,15 +185,16 @@ scenario.slow("a queued request has the payload that a telemetry wrapper passes 
 scenario.slow("a queued request uses the schema that a telemetry wrapper substitutes", async (sim) => {
   const { app, danube } = await setUp(sim);
   void (await danube.subscribe(service)).run(({ text, reply }) => reply(text()));
-  const schema = { subject: undefined, encode: () => new TextEncoder().encode("redacted") };
+  const schema = { subject: undefined, encode: ({ id }: { id: string }) => new TextEncoder().encode(id) };
   const instrument = (client: Danube) =>
     ({
       ...client,
       createProducer: (options: ProducerOptions) => client.createProducer({ ...options, schema }),
     }) as Danube;
   const { request } = await app.connect({ telemetry: { instrument } }).createRequester({ topic });
-  const echoes = await Promise.all(numberedTexts(205).map(async (secret) => (await request({ secret })).text()));
-  expect(new Set(echoes)).toEqual(new Set(["redacted"]));
+  const reused = { secret: "password" };
+  const ids = numberedTexts(205);
+  expect(await Promise.all(ids.map(async (id) => (await request(Object.assign(reused, { id }))).text()))).toEqual(ids);
 });
 
 scenario.slow("a requester's full queue does not advise ready()", async (sim) => {
