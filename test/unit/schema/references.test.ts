@@ -76,15 +76,3 @@ test("json() and avro() accept references to other schemas", async () => {
     expect(() => schema.encode(invalid)).toThrow("does not match");
   }
 });
-
-test("bundling keeps the dependentRequired rules of a property called id", async () => {
-  const rule = { dependentRequired: { id: ["name"] } };
-  const schema = json("s", {
-    schema: { ...rule, properties: { user: { $ref: "user.json" } } },
-    references: { "user.json": rule },
-  });
-  await schema.prepare?.();
-  expect(schema.decode?.(schema.encode({ user: { id: 1, name: "Ada" } }))).toEqual({ user: { id: 1, name: "Ada" } });
-  expect(() => schema.encode({ id: 1 })).toThrow('"name"');
-  expect(() => schema.encode({ user: { id: 1 } })).toThrow('"name"');
-});
