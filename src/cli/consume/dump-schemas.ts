@@ -20,6 +20,7 @@ type Registry = Pick<Schemas, "get" | "versions">;
 export function createSchemaLookup(
   schemas: Registry,
 ): (message: Message<unknown>) => Promise<DumpedSchema | undefined> {
+  // A registry that is reset reuses its IDs, so the command must be restarted afterwards.
   const cache = new Map<string, DumpedSchema | undefined>();
   return async (message) => {
     const { schemaId, schemaVersion = 1 } = (message as ReceivedMessage<unknown>).schemaTag;

@@ -6,6 +6,8 @@ import { decodeLatin1, type Line } from "./lines.ts";
 
 // Records arrive split at every CR outside quotes. In a file with LF endings, such a CR is usually part of a cell:
 // Python's csv module does not quote it, and awk keeps the CR of a CRLF file in the last column that it has read.
+// The CRs of such a line end rows only if it has the cells of several rows. On a pipe, a row that ends with a lone CR
+// may therefore wait for the next row, or for the sample that shows the line ending.
 
 /** No row has this many CRs, so they are line endings. */
 const maxFragments = 10_000;
