@@ -16,7 +16,12 @@ export interface Input {
   size: number | undefined;
 }
 
-/** Opens a file, or standard input for `-`. Rejects if it cannot be read. */
+/**
+ * Opens a file, or standard input for `-`. Rejects if it cannot be read.
+ *
+ * On Node, a pipe that is passed as a file, such as `<(tail -f app.log)`, delays the exit after a failure until it has
+ * more data or is closed. Standard input does not.
+ */
 export async function open(file: string): Promise<Input> {
   if (file === "-") {
     return { name: "standard input", chunks: endAfterSignals(process.stdin), size: undefined };
@@ -38,6 +43,8 @@ export async function open(file: string): Promise<Input> {
 /**
  * Lets pending signal handlers run before the input ends. Ctrl-C also kills the writer of a pipe, possibly in the
  * middle of a line. Runtimes may report the end of the pipe first, which would make that line look complete.
+ *
+ * On Deno, such a line may still be published.
  */
 async function* endAfterSignals(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   yield* chunks;
@@ -46,7 +53,11 @@ async function* endAfterSignals(chunks: AsyncIterable<Uint8Array>): AsyncGenerat
   await nextTurn();
 }
 
-/** Decompresses the stream if it starts with the gzip magic number. Otherwise passes it through. */
+/**
+ * Decompresses the stream if it starts with the gzip magic number. Otherwise passes it through.
+ *
+ * The output ends at zero padding, even if another archive follows.
+ */
 export async function* gunzipIfCompressed(
   name: string,
   chunks: AsyncGenerator<Uint8Array>,

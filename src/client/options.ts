@@ -44,6 +44,14 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
    * The client reads the settings for each new connection. Changes do not affect open connections. To rotate
    * certificates, mutate the object or use a function. The function can return the whole object or a single setting,
    * as in `ca: () => readFile(path)`. If the function fails, the client retries as it would for an unavailable broker.
+   *
+   * A function is also retried if it exceeds half of the client's shortest timeout (5 s by default). A custom transport
+   * receives the settings only when it is created.
+   *
+   * Keys can be PKCS #8, PKCS #1 or SEC 1, plain or encrypted. Deno 2.9 cannot decrypt `PBE-SHA1-3DES`, and Bun 1.4
+   * cannot decrypt scrypt. Invalid PEM, an empty `ca`, a mismatched key or a wrong passphrase causes a `TypeError`.
+   *
+   * The client offers `h2` via ALPN, and uses HTTP/2 even if the server selects no protocol, as some proxies do.
    */
   tls?: Tls | undefined;
   /**
@@ -52,6 +60,9 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
    *
    * The proxy resolves broker host names. Environment variables such as `HTTPS_PROXY` and `NO_PROXY` are ignored. This
    * option is supported only for socket connections on Node, Deno and Bun.
+   *
+   * It requires the `"socket"` or `"node"` transport. HTTP 407 maps to `UNAUTHENTICATED`, and HTTP 403 to
+   * `PERMISSION_DENIED`. If the server is not an HTTP proxy, calls fail with `PROTOCOL`.
    */
   proxy?: string | undefined;
   /**
@@ -67,12 +78,17 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
    * three consecutive failures, the client calls the function at most four times per second.
    *
    * This option is equivalent to `with_token` in the Rust client and `WithTokenSupplier` in the Go client.
+   *
+   * An unusable result is retried only if the function has returned a token before. `ready()` does not retry, and an
+   * admin call does not retry a function that hangs. The client follows no HTTP redirects, which could leak the token.
    */
   token?: TokenSource | undefined;
   /**
    * API key to use instead of `token` with Danube 0.10 and earlier. The client exchanges the key for a JWT. The JWT is
    * cached for one hour, or until a broker responds with `UNAUTHENTICATED`. With Danube 0.11 or later, calls that use
    * an API key fail with `UNSUPPORTED`.
+   *
+   * The key is sent only to the URLs in `brokers`.
    */
   apiKey?: string | undefined;
   /**
@@ -130,11 +146,31 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
   /** Listener for all client events. If omitted, warnings are printed with `console.warn`. */
   onEvent?: ((event: DanubeEvent) => void) | undefined;
   /**
-   * Connect interceptors to apply to every broker call. If an interceptor throws after it has called `next`, the call's
-   * own result applies. An earlier error is retried, unless it is a `ConnectError` with the code `InvalidArgument`,
-   * `PermissionDenied`, `FailedPrecondition`, `OutOfRange` or `Unimplemented`. The original error is not rethrown.
+   * Connect interceptors to apply to every broker call. The effect of an error depends on when it is thrown:
+   *
+   * - Before `next`, with a `ConnectError` with `InvalidArgument`, `FailedPrecondition`, `OutOfRange`,
+   *   `PermissionDenied` or `Unimplemented`: only that call fails, as `"not-sent"`. The code is `PERMISSION_DENIED` or
+   *   `UNSUPPORTED` for the last two, and otherwise `PROTOCOL`.
+   * - Before `next`, with another service's gRPC or HTTP status, or any `ConnectError` on a custom transport: the
+   *   status counts as the broker's, unless it is `Internal` or `Unknown`.
+   * - Before `next`, with any other error: the call is retried on the same connection. The outcome is `"unknown"`, so a
+   *   send with `resend: "never"` fails. A `CallFailure` in the `cause` chain keeps its meaning.
+   * - While the call is pending: the call gets one more second, and is then retried. A `TimeoutError`, or a
+   *   `ConnectError` with `DeadlineExceeded`, abandons it immediately.
+   * - After `next`: the call's own result applies, and a success warns with `INTERCEPTOR_FAILED`. If a send was
+   *   repeated, a failure with an unknown outcome outweighs the other failures.
+   * - After `next` failed with `Unauthenticated`: the call is retried as `"not-sent"`. It fails instead if the client
+   *   has its own `token` or `apiKey`, or if the error wraps or quotes that status, or has one of the five codes above.
+   * - After a subscription's stream has opened: the client warns, and reopens the stream, so that no message bypasses
+   *   the interceptors. A non-reliable topic loses the messages in flight.
    *
    * A custom `transport` function receives the interceptors in its options and must apply them itself.
+   *
+   * The caller receives a `DanubeError`. Its `cause` chain omits a `ConnectError`, whose metadata could contain the
+   * token, and any error whose message contains a secret or control characters.
+   *
+   * With the default transport, a request's `signal` aborts with a plain `AbortError` once a unary call has succeeded.
+   * An abort in the same tick as `next()` does not withhold the message.
    */
   interceptors?: readonly Interceptor[] | undefined;
   /**

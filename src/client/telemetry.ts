@@ -9,7 +9,11 @@ import type { Danube } from "./danube.ts";
  * provide a custom implementation.
  */
 export interface Telemetry {
-  /** Returns an instrumented wrapper around the client. Called once for each `connect` call. */
+  /**
+   * Returns an instrumented wrapper around the client. Called once for each `connect` call.
+   *
+   * A wrapper of `send` should add its data to `attributes`, because a payload that has waited may already be encoded.
+   */
   instrument(danube: Danube): Danube;
   /** Called before each attempt to send a message to a broker, including retries. */
   sending?(message: SentMessage): void;
@@ -22,7 +26,12 @@ export interface Telemetry {
 
 /** Telemetry options for `connect`. These options are not available in the publish-only entry points. */
 export interface TelemetryOptions {
-  /** Records traces and metrics. Pass `openTelemetry(api)` from `@danube-messaging/client/otel`. Default: none. */
+  /**
+   * Records traces and metrics. Pass `openTelemetry(api)` from `@danube-messaging/client/otel`. Default: none.
+   *
+   * Trace attributes never overwrite a message's own. If it already has a trace context, its `send` span links to that.
+   * Samplers see the broker of a `send` span only after the first message, and only on a non-partitioned topic.
+   */
   telemetry?: Telemetry | undefined;
 }
 

@@ -120,7 +120,11 @@ export interface LatencyResult {
 
 /** Tolerated timer jitter, in milliseconds. A shorter delay before a send is not counted as broker latency. */
 const timerJitterMs = 2;
-/** Timers that tick less often, such as every 15.6 ms on Windows, would send in bursts and add to the latency. */
+/**
+ * Timers that tick less often, such as every 15.6 ms on Windows, would send in bursts and add to the latency.
+ *
+ * With such timers, the command keeps one core busy to hold its schedule.
+ */
 const maxTickMs = 5;
 
 /** Returns the shortest time that a timer takes. */

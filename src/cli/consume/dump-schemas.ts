@@ -17,6 +17,10 @@ export interface DumpedSchema extends Pick<RegisteredSchema, "subject" | "type" 
 
 type Registry = Pick<Schemas, "get" | "versions">;
 
+/**
+ * Looks up each schema ID once, so the command needs a restart after a broker has lost its data. If a lookup fails, the
+ * command warns, and prints the messages of that version without `schema`.
+ */
 export function createSchemaLookup(
   schemas: Registry,
 ): (message: Message<unknown>) => Promise<DumpedSchema | undefined> {

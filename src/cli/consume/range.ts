@@ -76,6 +76,8 @@ type SubscriptionTarget = { topic: string; subscription: string; partitions: num
 /**
  * Moves the subscription's cursor if `--last` is set, and records the end offsets that `--until-end` needs. Must be
  * called before the subscription is opened.
+ *
+ * Moving the cursor creates the subscription, so even a temporary one remains if `subscribe` then fails.
  */
 export async function prepareRange(
   withAdmin: WithAdmin,

@@ -19,7 +19,12 @@ export function hasDates(types: readonly string[]): boolean {
   return !isText(types) && types.some(isTimeType);
 }
 
-/** Converts a cell to JSON text, so that numbers keep all their digits. Returns `undefined` to omit the field. */
+/**
+ * Converts a cell to JSON text, so that numbers keep all their digits. Returns `undefined` to omit the field.
+ *
+ * A `float` or `double` field later takes the nearest value that it can hold. An Avro or Protobuf integer field drops a
+ * fraction that is too small for a double, as in `1.00000000000000000001`.
+ */
 export function cellToJson(
   cell: string,
   types: readonly string[],

@@ -6,6 +6,8 @@ import { cliName } from "../invocation.ts";
 /**
  * Returns this cluster's version number for a schema from `consume --json` output. If the version is missing,
  * registers its earlier versions and then the version itself.
+ *
+ * A copied subject gets the source cluster's compatibility mode.
  */
 export async function copyVersion(
   schemas: Schemas,
