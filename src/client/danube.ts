@@ -21,6 +21,9 @@ import type { Generation } from "../wire/generation.ts";
  *
  * In a publish-only client, `subscribe`, `createRequester`, `cancel`, `health` and `schemas` fail with `UNSUPPORTED`.
  * Import `/web/full` or `/edge/full` to use them.
+ *
+ * Every client calls the methods of a schema, a `telemetry` object and a `cacheIn` store on their object, and a
+ * function that is itself an option, such as `token` or `route`, without `this`.
  */
 export interface Danube {
   /**
@@ -55,6 +58,9 @@ export interface Danube {
   /**
    * Subscribes to a topic. Resolves when a message stream is open for every partition. A new subscription starts at
    * the next published message, unless `from` is set.
+   *
+   * Unless the topic is known to be non-reliable, each connection or reconnection to a partition makes one more call to
+   * check the permission, because a consumer that cannot read would block the topic.
    *
    * Rejects with a `TypeError` if the options are invalid. Other failures reject with a {@link DanubeError}. Common
    * codes are `TOPIC_NOT_FOUND`, `EXCLUSIVE_CONSUMER`, `CONSUMER_LIMIT`, `PERMISSION_DENIED` and `TIMEOUT`. The `cause`

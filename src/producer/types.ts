@@ -4,7 +4,11 @@ import type { MessageId, Payload } from "./message.ts";
 import type { CloseOptions, ProducerOptions, SendOptions } from "./options.ts";
 import type { WritableOptions } from "./writable.ts";
 
-/** Publishes values of type `T` to a topic. Its methods do not use `this`, so they can be destructured. */
+/**
+ * Publishes values of type `T` to a topic. Its methods do not use `this`, so they can be destructured.
+ *
+ * An unreferenced producer can be garbage-collected after one to two idle minutes, unless it is exclusive.
+ */
 export interface Producer<T = Payload> {
   /**
    * Publishes a message. Resolves with the message ID when the broker has accepted the message. The payload is encoded
@@ -15,6 +19,8 @@ export interface Producer<T = Payload> {
    *
    * If the topic's broker is unavailable, the message stays queued until a broker serves the topic again. Retries may
    * create duplicates. See {@link ProducerOptions.resend}.
+   *
+   * `JSON.stringify` accepts the ID, but not a copy such as `{ ...id }`, whose `sequence` is a plain bigint.
    *
    * Rejects with a `TypeError` if an argument is invalid. Other failures reject with a {@link DanubeError}. Its
    * `outcome` property indicates whether the broker may have received the message. Common codes are:
@@ -47,6 +53,8 @@ export interface Producer<T = Payload> {
    *
    * A `send` that directly follows `ready()` never rejects with `QUEUE_FULL`, even if many callers share the producer.
    * Prepare the payload first, because an unused reservation passes to the next caller after 10 ms.
+   *
+   * The guarantee requires every caller to await `ready()`. One that skips it can take the last place in the queue.
    *
    * @example
    * ```ts

@@ -1,7 +1,11 @@
 import type { Target } from "../connections/connection-pool.ts";
 import type { LookupContext } from "./lookup-context.ts";
 
-/** Warns if more than one of the known brokers serves a topic. Never rejects. */
+/**
+ * Warns if more than one of the known brokers serves a topic. Never rejects.
+ *
+ * It misses an owner that is down, or is behind a proxy and has not appeared in a lookup yet.
+ */
 export async function warnOfSecondOwner({ topic, brokers, query, warn }: LookupContext): Promise<void> {
   /** Keyed by advertised name, because one broker may have several addresses. */
   async function findOwners(targets: readonly Target[]): Promise<Map<string, Target>> {

@@ -59,7 +59,11 @@ async function acknowledgeRedeliveries(session: SessionView, signal: AbortSignal
   await session.driver.flush();
 }
 
-/** Estimates the backlog behind a stopped consumer, from the offsets of the messages that it holds. */
+/**
+ * Estimates the backlog behind a stopped consumer, from the offsets of the messages that it holds.
+ *
+ * If the traffic ends just after `stop()`, the estimate is too high, and a job is repeated needlessly.
+ */
 function estimateLag(session: SessionView, stoppedAt: number): number {
   const held = session.unhandled();
   const job = held.find(({ attempts }) => attempts > 0);

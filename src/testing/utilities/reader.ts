@@ -63,7 +63,12 @@ export interface Reader {
 
 /** Options for {@link openReader}. */
 export interface Reading {
-  /** Subscription name. Each subscription receives its own copy of every message. Default: `"reader"`. */
+  /**
+   * Subscription name. Each subscription receives its own copy of every message. Default: `"reader"`.
+   *
+   * Of concurrent readers with the same subscription, only one receives messages. On a reliable topic, a later reader
+   * first receives the messages that were published in between.
+   */
   subscription?: string | undefined;
   /** Consumer name. Default: `"reader"`. */
   consumer?: string | undefined;

@@ -36,6 +36,8 @@ const messageMembers = [
  * The message records calls to `ack()`, `nack()` and `reply()`. If you override one of these methods in `members`,
  * calls to that method are not recorded.
  *
+ * If you spread one test message into another, the copy keeps the first one's bytes, and records its calls there.
+ *
  * @example
  * ```ts
  * const message = createTestMessage({ payload: { total: 5 }, key: "user-1" });
