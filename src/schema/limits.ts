@@ -1,7 +1,7 @@
 import { isError } from "../lib/cross-realm.ts";
 import { now } from "../lib/time.ts";
 
-// Limits on the time and memory spent on one message. They are documented in docs/schemas.md.
+// Limits on the time and memory spent on one message. They are documented in docs/schema-formats.md.
 
 /** Maximum nesting depth of Avro records. */
 export const maxDepth = 500;

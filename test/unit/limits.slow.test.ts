@@ -14,8 +14,6 @@ import { numberedTexts } from "../support/collect.ts";
 import { createFixture, texts, warningsOf } from "../support/fixture.ts";
 
 // Exceeds each internal limit slightly. An eviction may cost time or a duplicate, but never a message or its order.
-// docs/contributing/architecture.md lists the limits, including those that are tested elsewhere.
-
 const topic = "/default/orders";
 const billing = { topic, subscription: "billing", create: { dispatch: "reliable" } } as const;
 const range = (length: number) => Array.from({ length }, (_, i) => i);

@@ -13,14 +13,23 @@ export interface JsonForm {
   readonly conversions: readonly Conversion[];
 }
 
+interface CopyState {
+  readonly isStandard: boolean;
+  readonly path: (string | number)[];
+  readonly conversions: Conversion[];
+}
+
 const unsupported = Symbol();
 /** A deeper value may be cyclic, which `JSON.stringify` reports. */
 const maxDepth = 100;
 
-/** The fast path for the usual messages. Returns `undefined` for anything but JSON data, valid dates and bigints. */
-export function toSimpleJsonForm(input: unknown): JsonForm | undefined {
+/**
+ * The fast path for the usual messages. Returns `undefined` for anything but JSON data and valid dates. For a Standard
+ * Schema, it also converts bigints, and takes a `JSON.rawJSON` value for an object.
+ */
+export function toSimpleJsonForm(input: unknown, isStandard: boolean): JsonForm | undefined {
   const conversions: Conversion[] = [];
-  const value = copy(input, [], conversions);
+  const value = copy(input, { isStandard, path: [], conversions });
   return value === unsupported ? undefined : { value, conversions };
 }
 
@@ -33,11 +42,12 @@ export function isPreserved({ conversions }: JsonForm, output: unknown): boolean
   });
 }
 
-function copy(value: unknown, path: (string | number)[], conversions: Conversion[]): unknown {
+function copy(value: unknown, state: CopyState): unknown {
+  const { isStandard, path, conversions } = state;
   if (isJsonPrimitive(value)) {
     return value;
   }
-  if (typeof value === "bigint" || value instanceof Date) {
+  if ((isStandard && typeof value === "bigint") || value instanceof Date) {
     // Applications sometimes define `toJSON` for bigints.
     const text: unknown = "toJSON" in Object(value) ? (value as Date).toJSON() : String(value);
     if (typeof text !== "string") {
@@ -49,15 +59,26 @@ function copy(value: unknown, path: (string | number)[], conversions: Conversion
   if (!isContainer(value) || Symbol.asyncIterator in value || path.length > maxDepth) {
     return unsupported;
   }
-  return Array.isArray(value) ? copyItems(value, path, conversions) : copyProperties(value, path, conversions);
+  if (Array.isArray(value)) {
+    return copyItems(value, state);
+  }
+  return !isStandard && "rawJSON" in value ? unsupported : copyProperties(value, state);
 }
 
-function copyItems(items: unknown[], path: (string | number)[], conversions: Conversion[]): unknown {
+function copyMember(member: unknown, key: string | number, state: CopyState): unknown {
+  if (isJsonPrimitive(member)) {
+    return member;
+  }
+  state.path.push(key);
+  const copied = copy(member, state);
+  state.path.pop();
+  return copied;
+}
+
+function copyItems(items: unknown[], state: CopyState): unknown {
   const result: unknown[] = [];
   for (const item of items) {
-    path.push(result.length);
-    const copied = copy(item, path, conversions);
-    path.pop();
+    const copied = copyMember(item, result.length, state);
     if (copied === unsupported) {
       return unsupported;
     }
@@ -66,16 +87,14 @@ function copyItems(items: unknown[], path: (string | number)[], conversions: Con
   return result;
 }
 
-function copyProperties(object: Container, path: (string | number)[], conversions: Conversion[]): unknown {
+function copyProperties(object: Container, state: CopyState): unknown {
   const result: Container = {};
   for (const key of Object.keys(object)) {
     const member = object[key];
     if (member === undefined) {
       continue;
     }
-    path.push(key);
-    const copied = copy(member, path, conversions);
-    path.pop();
+    const copied = copyMember(member, key, state);
     // Assigning `__proto__` would replace the prototype.
     if (copied === unsupported || key === "__proto__") {
       return unsupported;

@@ -1,0 +1,31 @@
+import { Code, type Interceptor } from "@connectrpc/connect";
+import { expect, test } from "vitest";
+import { Discovery } from "../../../gen/danube/danube_api_pb.ts";
+import { untilAborted } from "../../../src/lib/abort.ts";
+import { createInterceptedUnary } from "../../../src/transport/socket/intercepted-unary.ts";
+
+const unreachable = () => Promise.reject(new Error("no call is expected"));
+
+function call(interceptor: Interceptor, signal?: AbortSignal, timeoutMs?: number) {
+  const unary = createInterceptedUnary("http://broker.test", unreachable, [interceptor]);
+  return unary(Discovery.method.topicLookup, signal, timeoutMs, undefined, {});
+}
+
+test("an interceptor's signal aborts when its call has succeeded", async () => {
+  let signal: AbortSignal | undefined;
+  await call(() => async (request) => {
+    ({ signal } = request);
+    expect(signal.aborted).toBe(false);
+    return {} as never;
+  });
+  expect(signal?.aborted).toBe(true);
+});
+
+test("an interceptor's signal follows the caller's signal and timeout", async () => {
+  const waits: Interceptor =
+    () =>
+    ({ signal }) =>
+      untilAborted(signal).then(unreachable);
+  await expect(call(waits, AbortSignal.abort())).rejects.toMatchObject({ code: Code.Canceled });
+  await expect(call(waits, undefined, 1)).rejects.toMatchObject({ code: Code.DeadlineExceeded });
+});
