@@ -147,6 +147,15 @@ test("evicts the least recently used blocks of sequence numbers", () => {
   expect([1_024, 5_000_000_000].filter((sequence) => handled.has("s", sequence))).toHaveLength(2);
 });
 
+test("a producer that keeps sending outlasts any number of short-lived ones", () => {
+  const handled = createSequenceSet(2);
+  for (let i = 0; i < 10; i++) {
+    handled.add("steady", i);
+    handled.add(`brief-${i}`, 0);
+  }
+  expect([handled.has("steady", 0), handled.has("brief-0", 0)]).toEqual([true, false]);
+});
+
 test("an aborted subscribe() releases its received messages to the next consumer", async () => {
   const broker = await start();
   const partitioned = { ...exclusive, topic: "/default/partitioned" };
