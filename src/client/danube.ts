@@ -92,7 +92,8 @@ export interface Danube {
   /**
    * Cancels a task. For the next hour, brokers skip the task's messages in the given reliable topics. If a handler is
    * already processing one of these messages, the handler's `signal` normally aborts within seconds. The client emits
-   * the `CANCEL_UNCONFIRMED` warning if the abort may be delayed.
+   * the `CANCEL_UNCONFIRMED` warning if the abort may be delayed. This client's pending requests of the task reject
+   * with `CANCELED`.
    *
    * Rejects with `TOPIC_NOT_FOUND` if a topic does not exist. Rejects with `UNSUPPORTED` on Danube 0.16 and earlier.
    *

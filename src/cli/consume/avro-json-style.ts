@@ -8,7 +8,8 @@ type Evidence = "avro" | "plain" | "digits";
 
 /**
  * Creates a function that recognizes plain JSON by its decimals. Decoding such a payload as Avro JSON would not fail,
- * because `"12.30"` is also a valid byte string.
+ * because `"12.30"` is also a valid byte string. Decimals of scale 0 indicate plain JSON only until a payload in Avro
+ * JSON has arrived.
  */
 export function createPlainJsonDetector(type: avsc.Type): (json: unknown) => boolean {
   let hasSeenAvroJson = false;

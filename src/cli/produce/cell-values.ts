@@ -24,6 +24,8 @@ export function hasDates(types: readonly string[]): boolean {
  *
  * A `float` or `double` field later takes the nearest value that it can hold. An Avro or Protobuf integer field drops a
  * fraction that is too small for a double, as in `1.00000000000000000001`.
+ *
+ * An empty cell does not select a member of a Protobuf oneof.
  */
 export function cellToJson(
   cell: string,

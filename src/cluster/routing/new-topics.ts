@@ -4,6 +4,8 @@ import { now } from "../../lib/time.ts";
 // loaded it, a seed's response to a lookup can change. A client that uses the first response would then publish to
 // another log than its consumers read.
 //
+// A topic also looks new if it is moving at its first lookup, or if its name is the end of another topic's name.
+//
 // | State   | Entered when                                    | Effect in a cluster                               |
 // | ------- | ----------------------------------------------- | ------------------------------------------------- |
 // | missing | There is a sign that the topic is new           | Its owner is not cached                           |
