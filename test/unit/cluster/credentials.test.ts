@@ -252,3 +252,22 @@ describe("token validation", () => {
     expect(await authorization(url)).toBe("Bearer good");
   });
 });
+
+test("a Worker's request stays alive until a slow renewal has ended", async () => {
+  const renewal = Promise.withResolvers<string>();
+  const tokenState = { cached: { token: "old", expiresAtMs: start + 4_000 }, recent: [] };
+  const onEnd = vi.fn();
+  const waitUntil = (work: Promise<unknown>) => void work.then(onEnd);
+  const result = createCredentials(() => renewal.promise, {
+    allowInsecure: false,
+    tokenState,
+    waitUntil,
+  }).authorization(url);
+  const header = typeof result === "function" && result(new AbortController().signal);
+  await vi.advanceTimersByTimeAsync(600);
+  expect(await header).toBe("Bearer old");
+  expect(onEnd).not.toHaveBeenCalled();
+  renewal.resolve("new");
+  await vi.advanceTimersByTimeAsync(0);
+  expect(onEnd).toHaveBeenCalledOnce();
+});
