@@ -6,9 +6,14 @@ import type { UndeliveredMessages } from "./undelivered-messages.ts";
 const maxSkewMs = 2_000;
 /**
  * The silence that a shared consumer needs if the subscription may have delivered messages to other consumers, which
- * can fill its window with slow jobs. It outlasts the usual overlap of two replicas in a rolling deploy.
+ * can fill its window with slow jobs.
  */
 const sharedIdleThresholdMs = 12_000;
+/**
+ * The same for a consumer that has seen no reload, such as the new replica in a rolling deploy. It outlasts the usual
+ * grace period, because a deletion would succeed if it coincided with the exit of the replica that holds the window.
+ */
+const deployIdleThresholdMs = 30_000;
 /** The number of missing messages that a shared consumer needs, if it appears to be alone, or if it does not. */
 const minMissingAlone = 3;
 const minMissingShared = 11;
@@ -106,7 +111,8 @@ export class StallEvidence {
     }
     const missing = this.#missingMessages();
     const missingMs = Math.min(this.idleMs(), now() - (missing[0]?.deliveredAt ?? now()));
-    if (missing.length >= this.#minMissing() && (this.hasFullView() || missingMs >= sharedIdleThresholdMs)) {
+    const thresholdMs = this.hasSeenReload ? sharedIdleThresholdMs : deployIdleThresholdMs;
+    if (missing.length >= this.#minMissing() && (this.hasFullView() || missingMs >= thresholdMs)) {
       return "stalled";
     }
     return this.#isIdleSinceReload ? "suspected" : "none";
