@@ -63,7 +63,7 @@ export interface ErrorRow {
   message: string;
   /**
    * The error that the caller receives if the response persists; omitted if the call succeeds. `outcome` applies to
-   * SendMessage. A rejected Ack is not reported; the message is redelivered.
+   * SendMessage. A rejected Ack fails no call; the message is redelivered.
    */
   error?: { code: DanubeErrorCode; outcome?: SendOutcome };
   recovery: Recovery;

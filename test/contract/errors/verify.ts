@@ -16,6 +16,8 @@ export interface Outcome {
 /** Limits on failed calls and on other calls such as lookups, per recovery kind, including a margin for setup. */
 const maxFailed = { none: 4, few: 14, time: 60 } as const;
 const maxFinding = { none: 20, few: 20, time: 90 } as const;
+/** A refused Ack is retried with a backoff for the 20 s of `close()`: 14 times, each with a renewed token too. */
+const maxRefusedAcks = 30;
 /** How far a call may exceed its timeout. */
 const slackMs = 2_000;
 
@@ -47,12 +49,15 @@ export async function evaluateAttempt(
   const failed = wire.calls(rpc).filter(({ status }) => status !== 0).length;
   const finding = wire.calls().filter((call) => call.rpc !== "SendMessage" && call.rpc !== rpc).length;
   const { calls = 1 } = attempt;
+  // The responses that other RPCs get too come from the checks in front of the subscription.
+  const isRefusedAck = rpc === "Ack" && row.rpcs.length > 1 && row.recovery !== "time";
+  const failureLimit = isRefusedAck ? maxRefusedAcks : maxFailed[row.recovery];
   const problems = [
     seen.length === 0 ? `expected response not seen; received ${summary(wire, rpc, anonymous)}` : undefined,
     findResultProblem(row, rpc, attempt, error),
     arrived === undefined ? undefined : findArrivalProblem(row, error, arrived),
     tookMs > limitMs + slackMs ? `the call took ${tookMs} ms` : undefined,
-    failed > maxFailed[row.recovery] * calls || finding > maxFinding[row.recovery] * calls
+    failed > failureLimit * calls || finding > maxFinding[row.recovery] * calls
       ? `too many calls: ${failed} failed calls and ${finding} lookups or other calls`
       : undefined,
   ].filter((problem) => problem !== undefined);
