@@ -1,4 +1,5 @@
 import type { Reader } from "@danube-messaging/client/testing";
+import { seeded } from "../support/random.ts";
 import { codeOf, equal, ok, rejection } from "./assert.ts";
 import type { Case, CaseContext } from "./fixture.ts";
 import { textsOf } from "./support.ts";
@@ -64,7 +65,8 @@ export const nameCases: Case[] = [
   {
     name: "topics with a common name prefix receive only their own messages",
     async run(context) {
-      const random = () => `x${Math.random().toString(36).slice(2, 6)}`;
+      const { next } = seeded(1);
+      const random = () => `x${next().toString(36).slice(2, 6)}`;
       await makeBrokersDiscoverable(context);
       const bases = ["orders", `${random()}-${random()}`];
       await Promise.all(

@@ -1,5 +1,6 @@
 // Tests the published package: packs it once, installs it with only its dependencies, and then imports, type-checks,
 // bundles and tests it with the tools that test/package/tools pins.
+
 import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
@@ -8,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
 import { pack } from "../../scripts/pack.ts";
 import { expectOutput, run, runOrThrow } from "../../scripts/run.ts";
+import { pinnedInstall } from "../support/example-project.ts";
 import {
   checkPackageManagers,
   checkWithPeerVersions,
@@ -105,7 +107,7 @@ async function install(): Promise<void> {
   }
   mkdirSync(plainProject.folder);
   writeFileSync(join(plainProject.folder, "package.json"), JSON.stringify({ private: true, type: "module" }));
-  await runOrThrow("npm", ["install", "--prefer-offline", tarball], { cwd: plainProject.folder });
+  await runOrThrow("npm", [...pinnedInstall, tarball], { cwd: plainProject.folder });
   for (const file of globSync("*.{js,mjs,cjs,ts,html}", { cwd: programs, exclude: ["*.test.ts"] }).concat(
     "wrangler.json",
   )) {

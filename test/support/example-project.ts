@@ -14,13 +14,16 @@ export async function runOrThrow(command: string, args: string[], cwd = "."): Pr
   expect(code, output).toBe(0);
 }
 
+/** Pins the indirect dependencies of projects without a lockfile. Advance the date when you update a direct one. */
+export const pinnedInstall = ["install", "--prefer-offline", "--before", "2027-01-02"];
+
 /** Copies a standalone example to a temporary directory, installs the packed `packages`, and returns the directory. */
 export async function install(example: string, packages: string[]): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), `danube-${example}-`));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
   cpSync(`examples/${example}`, folder, { recursive: true, filter: (path) => !/node_modules|\.next/.test(path) });
   const tarballs = await Promise.all(packages.map((source) => pack(folder, source)));
-  await runOrThrow("npm", ["install", "--prefer-offline", ...tarballs], folder);
+  await runOrThrow("npm", [...pinnedInstall, ...tarballs], folder);
   return folder;
 }
 

@@ -5,7 +5,7 @@ import { connect } from "@danube-messaging/client";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { pack } from "../../../scripts/pack.ts";
 import { take } from "../../support/collect.ts";
-import { install, runOrThrow, startProgram } from "../../support/example-project.ts";
+import { install, pinnedInstall, runOrThrow, startProgram } from "../../support/example-project.ts";
 import { startBrokers } from "./brokers.ts";
 
 // Installs, builds and runs packages/nestjs as a user would, with examples/nestjs and the README's examples.
@@ -65,7 +65,7 @@ test("a CommonJS application works on NestJS 11", { timeout: 300_000 }, async ()
   };
   writeFileSync(join(folder, "package.json"), JSON.stringify({ dependencies }));
   const tarballs = await Promise.all(packages.map((source) => pack(folder, source)));
-  await runOrThrow("npm", ["install", "--prefer-offline", "--strict-peer-deps", ...tarballs], folder);
+  await runOrThrow("npm", [...pinnedInstall, "--strict-peer-deps", ...tarballs], folder);
   cpSync("examples/nestjs/tsconfig.json", join(folder, "tsconfig.json"));
   writeFileSync(join(folder, "readme.ts"), readme);
   addCommonJsApp(folder);

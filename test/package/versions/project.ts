@@ -3,6 +3,8 @@ import { join, resolve } from "node:path";
 import { pack } from "../../../scripts/pack.ts";
 import { runOrThrow } from "../../../scripts/run.ts";
 
+import { pinnedInstall } from "../../support/example-project.ts";
+
 /** The optional packages that the programs import. */
 const packages = ["zod", "avsc", "@cfworker/json-schema"];
 const { devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
@@ -17,7 +19,7 @@ export async function createNpmProject(folder: string): Promise<string> {
   cpSync("test/released", join(project, "released"), { recursive: true, filter: (file) => !file.endsWith(".test.ts") });
   writeFileSync(join(project, "package.json"), JSON.stringify({ private: true, type: "module" }));
   const versions = packages.map((name) => `${name}@${devDependencies[name]}`);
-  await runOrThrow("npm", ["install", "--prefer-offline", await pack(folder), ...versions], { cwd: project });
+  await runOrThrow("npm", [...pinnedInstall, await pack(folder), ...versions], { cwd: project });
 
   const compilerOptions = {
     strict: true,

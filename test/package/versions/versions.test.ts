@@ -30,6 +30,13 @@ const others: Record<Runtime, string[]> = {
 };
 const versions = [...others[runtime], current].sort((a, b) => (isBefore(a, b) ? -1 : 1));
 
+/** Each program runs on the current version, and on one of the others. `ALL_CELLS=1` runs it on all. */
+function releasedProgramsFor(version: string): string[] {
+  const programs = globSync("*/*.ts", { cwd: "test/released" }).sort();
+  const runsAll = version === current || process.env["ALL_CELLS"];
+  return programs.filter((_, index) => runsAll || others[runtime][index % others[runtime].length] === version);
+}
+
 const cli = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
 const ca = pem("ca.pem");
 const serverTls = { cert: pem("server.pem"), key: pem("server.key") };
@@ -217,12 +224,9 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     );
   });
 
-  test.concurrent.each(globSync("*/*.ts", { cwd: "test/released" }))(
-    "runs %s from an earlier release unchanged",
-    async (file) => {
-      await succeeds(start(join("released", file.replace(/\.ts$/, ".js")), {}, ["-A"]));
-    },
-  );
+  test.concurrent.each(releasedProgramsFor(version))("runs %s from an earlier release unchanged", async (file) => {
+    await succeeds(start(join("released", file.replace(/\.ts$/, ".js")), {}, ["-A"]));
+  });
 
   if (runtime !== "node") {
     test.concurrent("runs the quickstart from a git clone with no other runtime on the PATH", async () => {
