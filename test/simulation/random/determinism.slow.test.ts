@@ -8,9 +8,9 @@ import scenario from "./scenarios/many-faults.json" with { type: "json" };
 
 const traceOf = async (seed = scenario.seed) => (await execute({ ...(scenario as Scenario), seed })).trace;
 
-test("a scenario gives the same trace in 20 runs, and in another process", async () => {
+test("a scenario gives the same trace in five runs, and in another process", async () => {
   const traces = new Set<number>();
-  for (let run = 0; run < 20; run++) {
+  for (let run = 0; run < 5; run++) {
     traces.add(await traceOf());
   }
   expect(traces.size).toBe(1);

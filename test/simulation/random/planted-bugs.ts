@@ -102,8 +102,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   "last-nack-is-dropped": {
     file: "consumer/dispatch/dispatcher.ts",
-    original: '(await this.abandon(attempt, new Error(reason))) === "settled"',
-    replacement: "(await this.abandon(attempt, new Error(reason)))",
+    original: 'if (outcome === "settled") {',
+    replacement: "if (outcome) {",
   },
   "moved-stream-is-kept": {
     file: "consumer/partition/session.ts",

@@ -1,5 +1,5 @@
+import { exceptions, isException } from "../../support/exceptions.ts";
 import type { Result } from "./check.ts";
-import { exceptions, isException } from "./exceptions.ts";
 import { invariantNames } from "./invariants/index.ts";
 
 /** Sums up the results of an exploration, and shows how much was checked and excused. */

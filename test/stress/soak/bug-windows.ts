@@ -1,8 +1,8 @@
-import type { BrokerFault } from "../../../src/testing/types.ts";
+import type { ExceptionName } from "../../support/exceptions.ts";
 
 /** An action on a topic or partition that a known broker bug can turn into message loss or reordering. */
 export interface BugTrigger {
-  readonly bug: BrokerFault | "stopped-broker-skips-messages";
+  readonly bug: ExceptionName;
   /** `undefined` means every topic. */
   readonly topic: string | undefined;
   /** Milliseconds since the Unix epoch. */

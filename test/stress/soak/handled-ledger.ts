@@ -1,4 +1,5 @@
 import type { Message } from "@danube-messaging/client";
+import type { ExceptionName } from "../../support/exceptions.ts";
 import type { BugWindows } from "./bug-windows.ts";
 import type { AcceptedSend } from "./ledger.ts";
 
@@ -17,6 +18,8 @@ export interface Consumer {
   /** When close() was called. */
   closedAt?: number;
   isKeyShared?: boolean;
+  /** Whether it subscribed while its predecessor was still open. */
+  isTakeover?: boolean;
   /** Whether close() was given enough time to acknowledge handled messages. */
   isClosedCleanly?: boolean;
 }
@@ -40,8 +43,8 @@ export interface HandlingReport {
   accepted: number;
   /** Number of duplicates that the broker accepted of messages with a deduplication ID. */
   copies: number;
-  /** Number of messages lost inside the window of a broker bug, by bug name. */
-  excused: Record<string, number>;
+  /** Number of messages whose loss or reordering each exception has excused. */
+  excused: Partial<Record<ExceptionName, number>>;
   /** Number of times that a message was handled after its first success. */
   repeats: number;
   /** Number of handler calls that failed or were aborted. */
@@ -61,7 +64,10 @@ export class HandledLedger {
   readonly #bugs: BugWindows | undefined;
   readonly #messages = new Map<string, MessageRecord>();
   readonly #newest = new Map<string, MessageRecord>();
+  /** The offset with which each consumer began on each topic. */
+  readonly #firstOffsets = new Map<string, number>();
   readonly #violations: string[] = [];
+  readonly #excused: HandlingReport["excused"] = {};
   #handled = 0;
   #failures = 0;
 
@@ -85,6 +91,9 @@ export class HandledLedger {
     const before = record.handlings.filter((handling) => handling.consumer === consumer);
     const handling: Handling = { consumer, startedAt: this.#elapsed() };
     record.handlings.push(handling);
+    if (!this.#firstOffsets.has(`${consumer.name} ${topic}`)) {
+      this.#firstOffsets.set(`${consumer.name} ${topic}`, record.offset);
+    }
     if (before.some(({ isHandled }) => isHandled)) {
       this.#addViolation(record, "was redelivered to a consumer that had already handled it");
     } else if (before.some(({ endedAt }) => endedAt === undefined)) {
@@ -137,7 +146,7 @@ export class HandledLedger {
     const violations = [...this.#violations];
     const messages = [...this.#messages.values()];
     const byText = new Map(messages.map((message) => [message.text, message]));
-    const excused: Record<string, number> = {};
+    const excused = { ...this.#excused };
     for (const { text, topic, at } of this.missing(accepted)) {
       const bug = this.#bugs?.bugAt(topic, at);
       const message = byText.get(text);
@@ -165,9 +174,17 @@ export class HandledLedger {
     const isFromNewLog = this.#bugs && newest && message.publishedAt > newest.publishedAt;
     if (!newest || newest.offset <= message.offset || isFromNewLog) {
       this.#newest.set(orderKey, message);
+    } else if (newest.handlings.some(({ consumer }) => this.#tookOverAfter(consumer, message))) {
+      const exception = "takeover-starts-with-a-newer-message";
+      this.#excused[exception] = (this.#excused[exception] ?? 0) + 1;
     } else if (!this.#bugs?.bugAt(message.topic, Date.now())) {
       this.#addViolation(message, `was handled out of order, behind offset ${newest.offset}`);
     }
+  }
+
+  /** Whether the consumer took over, and its very first message was newer than this one. */
+  #tookOverAfter({ name, isTakeover = false }: Consumer, { topic, offset }: MessageRecord): boolean {
+    return isTakeover && (this.#firstOffsets.get(`${name} ${topic}`) ?? 0) > offset;
   }
 
   #addViolation(message: MessageRecord, description: string): void {
@@ -233,7 +250,7 @@ export class HandledLedger {
         }
       }
     }
-    return { accepted, copies, excused: {}, repeats, failures: this.#failures, violations };
+    return { accepted, copies, excused: this.#excused, repeats, failures: this.#failures, violations };
   }
 }
 

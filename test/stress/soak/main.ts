@@ -133,7 +133,7 @@ for (let seed = Number(values.seed); Date.now() < end && findings.length === 0; 
     findings.push(...violations.map((violation) => `seed ${seed}, ${subscription}: ${violation}`));
     for (const [bug, count] of Object.entries(excused)) {
       sums.excused += count;
-      console.log(`${subscription}: ${count} of ${accepted} messages were lost to ${bug}`);
+      console.log(`${subscription}: ${count} of ${accepted} messages were lost or reordered by ${bug}`);
     }
   }
   if (findings.length > 0 || values.log) {

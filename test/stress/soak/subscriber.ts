@@ -73,10 +73,10 @@ export async function startSubscriber(options: SubscriberOptions, readMode: Read
   }
 
   /** Starts a consumer and returns a function that closes it. */
-  async function consume(random: Random): Promise<() => Promise<void>> {
+  async function consume(random: Random, isTakeover = false): Promise<() => Promise<void>> {
     const subscription = await subscribe(random);
     const isKeyShared = readMode.options.type === "key-shared";
-    const consumer: Consumer = { name: `${readMode.name} ${++opened}`, isKeyShared };
+    const consumer: Consumer = { name: `${readMode.name} ${++opened}`, isKeyShared, isTakeover };
     logLine(`${topic}: ${consumer.name} is open`);
 
     async function handleBatch(messages: readonly Message[], signal?: AbortSignal): Promise<boolean> {
@@ -128,7 +128,7 @@ export async function startSubscriber(options: SubscriberOptions, readMode: Read
       }
       if (stage === "troubled" && random.below(3) === 0) {
         // As in a rolling update, start the next consumer before closing this one.
-        const next = await consume(random);
+        const next = await consume(random, true);
         await end();
         end = next;
       } else {
@@ -141,7 +141,7 @@ export async function startSubscriber(options: SubscriberOptions, readMode: Read
   }
 
   const randoms = Array.from({ length: readMode.consumers }, () => seeded(options.random.below(2 ** 32)));
-  const first = await Promise.all(randoms.map(consume));
+  const first = await Promise.all(randoms.map((random) => consume(random)));
   const consumerLoops = first.map((close, i) =>
     succeed(close, randoms[i] as Random).catch((error) => {
       violations.push(`failed to replace a consumer: ${String(error)}`);

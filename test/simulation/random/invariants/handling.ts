@@ -1,4 +1,4 @@
-import type { ExceptionName } from "../exceptions.ts";
+import type { ExceptionName } from "../../../support/exceptions.ts";
 import { type Attempt, isAcknowledged, type ProcessRecord, type Send } from "../history.ts";
 import { isExclusive } from "../scenario.ts";
 import { type Analysis, type ServiceHistory, seconds, type Violation } from "./analysis.ts";

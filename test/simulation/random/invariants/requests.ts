@@ -1,4 +1,4 @@
-import type { ExceptionName } from "../exceptions.ts";
+import type { ExceptionName } from "../../../support/exceptions.ts";
 import { requestTopic } from "../messages.ts";
 import { replyTo } from "../requests.ts";
 import { type Analysis, seconds, slackMs, type Violation } from "./analysis.ts";

@@ -1,4 +1,4 @@
-import { type ExceptionName, isException } from "../exceptions.ts";
+import { type ExceptionName, isException } from "../../../support/exceptions.ts";
 import { isAcknowledged, type ProcessRecord, type ScriptRun, type ScriptSend } from "../history.ts";
 import { listedSubscriptions, scriptTopic } from "../messages.ts";
 import { links } from "../scenario.ts";

@@ -1,7 +1,6 @@
 /**
- * The cases in which an invariant does not hold, each with the place where the manual says so. An exception is either a
- * broker bug, which applies only if the embedded broker reports that the bug affected this very message or
- * subscription, or a documented limit. The report counts the scenarios and messages that each one excused.
+ * The cases in which the simulation and the soak test excuse a broken guarantee, each with the place where the manual
+ * says so. An exception is either a broker bug or a documented limit, and applies only with evidence of its cause.
  */
 export const exceptions = {
   "killed-broker-loses-log": "known-issues.md#message-loss",
@@ -15,6 +14,8 @@ export const exceptions = {
   "sixth-delivery-stops-subscription": "known-issues.md#stalled-subscriptions",
   "redelivery-waits-for-publish": "known-issues.md#stalled-subscriptions",
   "unread-stream-blocks-topic": "known-issues.md#stalled-subscriptions",
+  "stopped-broker-skips-messages": "contributing/broker-faults.md#rare-races",
+  "takeover-starts-with-a-newer-message": "reliability.md#consumers",
   "repair deletes the backlog of a stalled subscription": "recovery.md#automatic-repair",
   "non-reliable topics deliver only to connected consumers": "reliability.md#delivery-guarantees",
   "non-reliable topics drop what a slow link cannot carry": "reliability.md#delivery-guarantees",
