@@ -18,6 +18,7 @@ import { createEventLog } from "../events.ts";
 import { unlessAborted } from "../lib/abort.ts";
 import { exponentialBackoff } from "../lib/backoff.ts";
 import { now } from "../lib/time.ts";
+import { waitFor } from "../lib/timeout.ts";
 import { createSweeper, sleep } from "../lib/timers.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
@@ -209,6 +210,11 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
       }
     },
     async close() {
+      // A token function may have to store a rotated refresh token before the process exits.
+      const renewal = credentials.pendingRenewal();
+      if (renewal) {
+        await waitFor(renewal, timeoutMs);
+      }
       closing.abort();
       await brokers.finishCreations();
       brokers.close();
