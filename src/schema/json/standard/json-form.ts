@@ -49,7 +49,7 @@ function copy(value: unknown, state: CopyState): unknown {
   }
   if ((isStandard && typeof value === "bigint") || value instanceof Date) {
     // Applications sometimes define `toJSON` for bigints.
-    const text: unknown = "toJSON" in Object(value) ? (value as Date).toJSON() : String(value);
+    const text: unknown = "toJSON" in Object(value) ? (value as Date).toJSON(String(path.at(-1) ?? "")) : String(value);
     if (typeof text !== "string") {
       return unsupported;
     }
@@ -60,7 +60,8 @@ function copy(value: unknown, state: CopyState): unknown {
     return unsupported;
   }
   if (Array.isArray(value)) {
-    return copyItems(value, state);
+    // `JSON.stringify` ignores the iterator of a subclass.
+    return isStandard || value.constructor === Array ? copyItems(value, state) : unsupported;
   }
   return !isStandard && "rawJSON" in value ? unsupported : copyProperties(value, state);
 }
