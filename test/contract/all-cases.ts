@@ -29,10 +29,11 @@ export const allCases: readonly Case[] = [
 
 /**
  * Whether a case may run beside others, so that their waits for new topics overlap. The cluster cases check the
- * distribution of topics, which concurrent creations would distort.
+ * distribution of topics, which concurrent creations would distort. In a first deploy, a replica waits only seconds for
+ * another one's subscriptions, which the load of other cases could outlast.
  */
 export function isConcurrent(name: string): boolean {
-  return !clusterCases.some((testCase) => testCase.name === name);
+  return ![...clusterCases, ...firstDeployCases].some((testCase) => testCase.name === name);
 }
 
 /**

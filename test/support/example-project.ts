@@ -15,7 +15,7 @@ export async function runOrThrow(command: string, args: string[], cwd = "."): Pr
 }
 
 /** Pins the indirect dependencies of projects without a lockfile. Advance the date when you update a direct one. */
-export const pinnedInstall = ["install", "--prefer-offline", "--before", "2027-01-02"];
+export const pinnedInstall: readonly string[] = ["install", "--prefer-offline", "--before", "2027-01-02"];
 
 /** Copies a standalone example to a temporary directory, installs the packed `packages`, and returns the directory. */
 export async function install(example: string, packages: string[]): Promise<string> {
