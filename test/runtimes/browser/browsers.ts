@@ -11,15 +11,20 @@ export interface Browser {
   close(): Promise<void>;
 }
 
+export function findBrowser(): string {
+  const path = findProgram(browserName);
+  if (path === undefined) {
+    throw new Error(`${browserName} not found on the PATH; .ci/programs installs it`);
+  }
+  return path;
+}
+
 /**
  * Starts the system's browser. Host names that end in `.test` resolve to 127.0.0.1. Chromium runs without its sandbox,
  * which is unavailable to root and in containers.
  */
 export async function startBrowser(): Promise<Browser> {
-  const executablePath = findProgram(browserName);
-  if (executablePath === undefined) {
-    throw new Error(`${browserName} not found on the PATH; .ci/programs installs it`);
-  }
+  const executablePath = findBrowser();
   const browser = await (browserName === "Firefox"
     ? firefox.launch({
         executablePath,
@@ -39,7 +44,7 @@ export async function startBrowser(): Promise<Browser> {
 }
 
 /** Firefox reports its own console notices as page errors, even if the script handles the failed request. */
-const blockedRequestNotice = /^(Cross-Origin Request Blocked:|Blocked loading mixed active content) /;
+export const blockedRequestNotice: RegExp = /^(Cross-Origin Request Blocked:|Blocked loading mixed active content) /;
 
 /** Opens a page, waits for its script to load, and records uncaught errors. */
 export async function openPage(context: BrowserContext, url: string): Promise<{ page: Page; uncaught: string[] }> {

@@ -1,13 +1,12 @@
 import { startBroker } from "@danube-messaging/client/testing";
-import type { Page } from "playwright-core";
-import { afterAll, beforeAll, expect, inject, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { versionOf } from "../../../src/testing/versions/generations.ts";
 import { isConcurrent, portableCases } from "../../contract/all-cases.ts";
 import { casesFor, type Fixture } from "../../contract/fixture.ts";
 import { bundle, withEntry } from "../../support/bundle.ts";
 import { freePort, startGrpcWebEnvoy } from "../../support/external-programs.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
-import { openPage, startBrowser } from "./browsers.ts";
+import { openScriptPage, type ScriptPage } from "./script-page.ts";
 import { startSite } from "./site.ts";
 
 // Runs the contract suite in a browser against a three-broker cluster behind Envoy with TLS.
@@ -24,8 +23,7 @@ const forAvsc = {
 };
 
 const closing: (() => Promise<unknown>)[] = [];
-let page: Page;
-let uncaught: string[];
+let page: ScriptPage;
 let fixture: Fixture;
 
 beforeAll(async () => {
@@ -41,9 +39,8 @@ beforeAll(async () => {
   closing.push(site.close);
   const envoy = await startGrpcWebEnvoy(port, broker.urls, { origins: [site.origin], everyCall: true, tls: true });
   closing.push(envoy.end);
-  const browser = await startBrowser();
-  closing.push(browser.close);
-  ({ page, uncaught } = await openPage(await browser.open(), site.origin));
+  page = await openScriptPage(site.origin);
+  closing.push(page.close);
   fixture = {
     urls: [url],
     brokerUrls: [...broker.urls],
@@ -59,16 +56,21 @@ afterAll(async () => {
   }
 });
 
-/** These cases make many requests. In Firefox, which reports each one to Playwright, they starve one another. */
-const runsAlone = (name: string) => inject("run").browser === "firefox" && /^key-shared|during publishing/.test(name);
-
 for (const { name } of casesFor(portableCases, versionOf(generation))) {
-  test(name, { concurrent: isConcurrent(name) && !runsAlone(name) }, async () => {
-    const failure = await page.evaluate(([name, fixture]) => runContractCase(name, fixture), [name, fixture] as const);
+  test(name, { concurrent: isConcurrent(name) }, async () => {
+    const failure = await page.evaluate(`runContractCase(${JSON.stringify(name)}, ${JSON.stringify(fixture)})`);
     expect(failure).toBe(undefined);
   });
 }
 
 test("the page throws no uncaught errors", () => {
-  expect(uncaught).toEqual([]);
+  expect(page.uncaught).toEqual([]);
+});
+
+test("failed cases and uncaught errors reach the test", async () => {
+  expect(await page.evaluate('runContractCase("none")')).toContain("unknown contract case");
+  await page.evaluate(
+    `document.head.append(Object.assign(document.createElement("script"), { text: "Promise.reject(new Error('planted'))" }))`,
+  );
+  await expect.poll(() => page.uncaught.join()).toContain("planted");
 });
