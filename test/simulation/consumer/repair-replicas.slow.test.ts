@@ -73,7 +73,7 @@ const deletions = ({ losses }: SimulatedCluster) =>
   losses.filter(({ cause, subscription }) => cause === "deletion" && subscription === "workers");
 
 describe("a working subscription", () => {
-  scenario.each([1_500, 3_000, 3_800, 4_600, 5_400, 6_000, 10_000, 20_000, 30_000])(
+  scenario.each([1_500, 3_000, 3_800, 4_600, 5_400, 6_000, 10_000, 20_000, 30_000, 40_000])(
     "survives a busy replica that exits %d ms after the next one starts",
     async (sim, overlapMs) => {
       const { cluster, handled, sent, startReplica, publishFor, attempts } = await startCluster(sim);
@@ -85,7 +85,7 @@ describe("a working subscription", () => {
       await publishFor(5_000);
       await sim.eventually(() => expect(new Set(handled)).toEqual(new Set(sent)), 5_000);
       expect([deletions(cluster), next.app.warnings()]).toEqual([[], []]);
-      expect(attempts()).toBeLessThanOrEqual(overlapMs > 12_000 ? 2 : 0);
+      expect(attempts()).toBeLessThanOrEqual(overlapMs > 30_000 ? 2 : 0);
     },
   );
 
@@ -94,7 +94,7 @@ describe("a working subscription", () => {
     const old = await startReplica({ isStuck: true });
     await publishFor(3_000);
     await startReplica({ adminDelayMs: 4_000 });
-    await publishFor(20_000, () => attempts() > 0);
+    await publishFor(38_000, () => attempts() > 0);
     old.app.kill();
     await publishFor(6_000);
     await sim.eventually(() => expect(new Set(handled)).toEqual(new Set(sent)), 5_000);

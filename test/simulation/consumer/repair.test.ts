@@ -147,7 +147,7 @@ scenario.slow.each(["exclusive", "shared"])(
     await sim.eventually(
       async () => expect(await send("more").then(() => repairs(app))).toMatchObject([{ how: "renewed" }]),
       // A shared consumer that starts later first waits for busy replicas.
-      type === "shared" ? 20_000 : shortWaitMs,
+      type === "shared" ? 38_000 : shortWaitMs,
     );
     const message = expect.stringMatching(
       /billing on \/default\/orders stalled.*may have lost messages; republish .* sent up to 20.*Z/,
