@@ -18,6 +18,8 @@ const maxFailed = { none: 4, few: 14, time: 60 } as const;
 const maxFinding = { none: 20, few: 20, time: 90 } as const;
 /** A refused Ack is retried with a backoff for the 20 s of `close()`: 14 times, each with a renewed token too. */
 const maxRefusedAcks = 30;
+/** The open subscription makes about one other call per second meanwhile. */
+const maxCallsDuringClose = 20;
 /** How far a call may exceed its timeout. */
 const slackMs = 2_000;
 
@@ -52,12 +54,13 @@ export async function evaluateAttempt(
   // The responses that other RPCs get too come from the checks in front of the subscription.
   const isRefusedAck = rpc === "Ack" && row.rpcs.length > 1 && row.recovery !== "time";
   const failureLimit = isRefusedAck ? maxRefusedAcks : maxFailed[row.recovery];
+  const findingLimit = maxFinding[row.recovery] + (isRefusedAck ? maxCallsDuringClose : 0);
   const problems = [
     seen.length === 0 ? `expected response not seen; received ${summary(wire, rpc, anonymous)}` : undefined,
     findResultProblem(row, rpc, attempt, error),
     arrived === undefined ? undefined : findArrivalProblem(row, error, arrived),
     tookMs > limitMs + slackMs ? `the call took ${tookMs} ms` : undefined,
-    failed > failureLimit * calls || finding > maxFinding[row.recovery] * calls
+    failed > failureLimit * calls || finding > findingLimit * calls
       ? `too many calls: ${failed} failed calls and ${finding} lookups or other calls`
       : undefined,
   ].filter((problem) => problem !== undefined);
