@@ -7,6 +7,11 @@ type Dispatch = "reliable" | "non-reliable";
 
 interface KeySharedFixture {
   subscribe(options?: Partial<SubscribeOptions>): Promise<Subscription>;
+  /**
+   * Sends filler messages until each consumer of a non-reliable topic has two, which reveal the dispatch. Until then, an
+   * idle consumer resubscribes after 4 s, and the broker may drop a message meanwhile.
+   */
+  warmUp(consumers: readonly Subscription[]): Promise<void>;
   /** Sends one message per key, sequentially. The text of each is its key and its index. */
   sendAll(keys: readonly string[]): Promise<string[]>;
   /**
@@ -27,6 +32,13 @@ async function keyed(
   return {
     subscribe: (options) =>
       danube.subscribe({ topic: name, subscription: subscription(), type: "key-shared", ...options }),
+    async warmUp(consumers) {
+      const isCold = (consumer: Subscription) => consumer.status().received < 2;
+      for (let i = 0; dispatch === "non-reliable" && consumers.some(isCold); i++) {
+        ok(i < 200, "every consumer to receive messages");
+        await send("", { key: i % 2 === 0 ? `user-${i}` : "bill" });
+      }
+    },
     async sendAll(keys) {
       const texts = keys.map((key, i) => `${key} ${i}`);
       for (const [i, text] of texts.entries()) {
@@ -99,8 +111,9 @@ export const keySharedCases: Case[] = [
       ...(["non-reliable", "reliable"] as const).map((dispatch) => ({
         name: `key-shared, ${dispatch}: delivers the messages of a key to one consumer, in order`,
         async run(context: CaseContext) {
-          const { subscribe, sendAll, publishUntil } = await keyed(context, dispatch);
+          const { subscribe, warmUp, sendAll, publishUntil } = await keyed(context, dispatch);
           const consumers = [await subscribe(), await subscribe(), await subscribe()];
+          await warmUp(consumers);
           const sending = sendAll(repeated(users, 5));
           const texts = repeated(users, 5).map((key, i) => `${key} ${i}`);
           const received = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
@@ -118,9 +131,10 @@ export const keySharedCases: Case[] = [
       ...(["non-reliable", "reliable"] as const).map((dispatch) => ({
         name: `key-shared, ${dispatch}: the "keys" option filters messages by glob pattern`,
         async run(context: CaseContext) {
-          const { subscribe, sendAll, publishUntil } = await keyed(context, dispatch);
+          const { subscribe, warmUp, sendAll, publishUntil } = await keyed(context, dispatch);
           const others = await subscribe({ keys: ["order-?", "bill", "caf??"] });
           const consumers = [await subscribe({ keys: ["user-*"] }), others];
+          await warmUp(consumers);
           // "é" is two bytes in UTF-8.
           const keys = ["user-1", "order-1", "user-22", "order-22", "bill", "bills", "order-é", "café", "order-2"];
           const expected = ["user-1 0", "order-1 1", "user-22 2", "bill 4", "café 7", "order-2 8"];
@@ -138,8 +152,9 @@ export const keySharedCases: Case[] = [
       {
         name: "key-shared: an unfiltered consumer receives the messages that match no key filter",
         async run(context) {
-          const { subscribe, sendAll, publishUntil } = await keyed(context, "non-reliable");
+          const { subscribe, warmUp, sendAll, publishUntil } = await keyed(context, "non-reliable");
           const consumers = [await subscribe({ keys: ["user-*"] }), await subscribe()];
+          await warmUp(consumers);
           const keys = ["order-1", "order-2", ...users];
           const sending = sendAll(keys);
           const texts = keys.map((key, i) => `${key} ${i}`);
