@@ -73,6 +73,22 @@ function start(file: string, settings: Record<string, string> = {}) {
   return program;
 }
 
+test("the service exits cleanly at Ctrl-C if its collector is unreachable", async ({ onTestFinished }) => {
+  const service = start("service.ts", {
+    PORT: String(await freePort()),
+    OTEL_METRICS_EXPORTER: "otlp",
+    OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${await freePort()}`,
+    OTEL_EXPORTER_OTLP_TIMEOUT: "500",
+    OTEL_BSP_SCHEDULE_DELAY: "600000",
+  });
+  onTestFinished(() => void service.child.kill("SIGKILL"));
+  await expect.poll(() => service.output).toContain("waiting for orders");
+  await start("order.ts").ended;
+  service.child.kill("SIGINT");
+  expect(await service.ended, service.output).toEqual([0, null]);
+  expect(service.output).toContain("cannot export telemetry");
+});
+
 test("records a single trace across two services", async () => {
   const [port, metricsPort] = [await freePort(), await freePort()];
   const service = start("service.ts", {
