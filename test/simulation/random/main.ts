@@ -107,6 +107,9 @@ async function findPlanted(name: string): Promise<boolean> {
   const startedAt = cpuMs();
   for (const number of numbers()) {
     const scenario = await generate(number);
+    if (plantedBugs[name]?.needs?.(scenario) === false) {
+      continue;
+    }
     const { violations } = await check(scenario, programs);
     // A violation that also occurs without the planted bug proves nothing.
     if (violations.length > 0 && (await check(scenario)).violations.length === 0) {

@@ -1,11 +1,14 @@
 import { readFile } from "node:fs/promises";
 import { buildPrograms, type Programs } from "../harness/programs.ts";
+import type { Scenario } from "./scenario.ts";
 
 interface PlantedBug {
   /** Relative to `src/`. */
   file: string;
   original: string;
   replacement: string;
+  /** For a bug that few scenarios can reach. The search skips the others. */
+  needs?(scenario: Scenario): boolean;
 }
 
 /** One-line bugs that the random scenarios must find. They show that the invariants can fail. */
@@ -34,6 +37,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     file: "producer/setup/initialize.ts",
     original: "cluster.ownership.markStale(topic);",
     replacement: "",
+    needs: ({ topic, publishers }) =>
+      topic.startsBesideSimilarNames === true && publishers[0]?.lifetime === "per-message",
   },
   "expiring-message-aborts-the-recovery": {
     file: "producer/pipeline/partition-sender.ts",
@@ -79,6 +84,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     file: "cluster/routing/redirects.ts",
     original: "if (!isAssigned) {",
     replacement: "if (false) {",
+    needs: ({ topic, events }) => topic.hasSimilarNames === true && events.some(({ kind }) => kind === "kill-broker"),
   },
   "retries-end-after-five": {
     file: "cluster/errors/recovery.ts",
@@ -94,6 +100,10 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     file: "consumer/partition/leases.ts",
     original: "stream.due = unacked.filter((delivery) => currentTime >= leaseOf(delivery).extendAt).values();",
     replacement: "",
+    needs: ({ cluster, topic, services }) =>
+      cluster.generation !== "0.15" &&
+      topic.dispatch === "reliable" &&
+      services.some(({ slowJobs, slowJobMs }) => slowJobs > 0 && slowJobMs > 30_000),
   },
   "aborted-job-is-acknowledged": {
     file: "consumer/dispatch/run.ts",
@@ -109,6 +119,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     file: "consumer/partition/session.ts",
     original: 'activeStream.end({ kind: "moved", mayBeProbe: !this.options.isNameUnique });',
     replacement: "",
+    needs: ({ cluster, services, events }) =>
+      cluster.brokers > 1 && services.length > 0 && events.some(({ kind }) => kind === "move"),
   },
   "every-fifth-message-is-discarded": {
     file: "consumer/deduplication/duplicate-filter.ts",
