@@ -10,8 +10,17 @@ const folder = new URL("scenarios/", import.meta.url);
 const names = readdirSync(folder).map((file) => basename(file, ".json"));
 const load = (name: string): Scenario => JSON.parse(readFileSync(new URL(`${name}.json`, folder), "utf8"));
 
-test.each(names.filter((name) => !Object.hasOwn(expectedFailures, name)))("the bug %s stays fixed", async (name) => {
+const takeover = "takeover-starts-with-a-newer-message";
+const fixed = names.filter((name) => name !== takeover && !Object.hasOwn(expectedFailures, name));
+
+test.each(fixed)("the bug %s stays fixed", async (name) => {
   expect(describe((await check(load(name))).violations)).toEqual([]);
+});
+
+test("the documented reordering at a takeover still occurs", async () => {
+  const { violations, exceptions } = await check(load(takeover));
+  expect(describe(violations)).toEqual([]);
+  expect([...exceptions.keys()]).toContain(takeover);
 });
 
 for (const name of Object.keys(expectedFailures)) {

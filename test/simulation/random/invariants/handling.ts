@@ -117,18 +117,34 @@ export function* handlingOrderHolds(analysis: Analysis): Iterable<Violation> {
       previousOf.set(`${stored.topic} ${scope}`, first);
       if (previous && overtakes(service, first, previous)) {
         const message = `${first.process.name} started ${send.id} at ${seconds(first.startedAt)}, ahead of ${previous.id}`;
-        const exception = analysis.lacksLeases(service) && !isExclusive(service.spec) && service.processes.length > 1;
-        yield {
-          kind: "handling order",
-          subscription,
-          send,
-          overtaken: sendsById.get(previous.id) as Send,
-          message,
-          exception: exception ? "slow handlers need an exclusive subscription, before 0.17" : undefined,
-        };
+        const overtaken = sendsById.get(previous.id) as Send;
+        let exception: ExceptionName | undefined;
+        if (analysis.lacksLeases(service) && !isExclusive(service.spec) && service.processes.length > 1) {
+          exception = "slow handlers need an exclusive subscription, before 0.17";
+        } else if (
+          takeoverTimes(service, stored.topic).some((at) => overtaken.startedAt <= at && at <= first.startedAt)
+        ) {
+          // Resubscribing at the first message would restore the order, but loses messages on a real broker.
+          exception = "takeover-starts-with-a-newer-message";
+        }
+        yield { kind: "handling order", subscription, send, message, exception };
       }
     }
   }
+}
+
+/** When a partition of an exclusive subscription passed from one replica to another. */
+function takeoverTimes({ spec, processes }: ServiceHistory, partition: string): number[] {
+  const attachments = (isExclusive(spec) ? processes : [])
+    .flatMap((process) =>
+      process.events
+        .filter((event) => event.type === "attached" && event.topic === partition)
+        .map(({ at }) => ({ process, at })),
+    )
+    .sort((a, b) => a.at - b.at);
+  return attachments
+    .filter(({ process }, index) => index > 0 && process !== attachments[index - 1]?.process)
+    .map(({ at }) => at);
 }
 
 export function promisesOrder(analysis: Analysis): boolean {
