@@ -4,6 +4,7 @@ import { allCases as cases, isConcurrent } from "./all-cases.ts";
 import { useBrokers } from "./brokers.ts";
 import { casesFor, runCase } from "./fixture.ts";
 import { nodeInstruments } from "./instruments-node.ts";
+import { shareOf } from "./share.ts";
 
 const { runtime, generation, telemetry } = inject("run");
 const fixture = await useBrokers(inject("run"));
@@ -30,7 +31,7 @@ test("the list of contract cases is complete and has no duplicate names", () => 
 // Overlapping cases hang a real Danube 0.4 for good.
 const mayOverlap = fixture.broker !== "real" || generation !== "0.4";
 
-for (const testCase of casesFor(cases, versionOf(generation))) {
+for (const testCase of casesFor(shareOf(cases, inject("run")), versionOf(generation))) {
   test(testCase.name, { concurrent: mayOverlap && isConcurrent(testCase.name) }, () =>
     runCase(testCase, fixture, instruments),
   );

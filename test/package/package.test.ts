@@ -4,6 +4,7 @@
 import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import process from "node:process";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
@@ -151,8 +152,11 @@ async function fromGit(folder: string): Promise<void> {
   const installations: [name: string, command: string[], runtimes: string[]][] = [
     ["npm", ["npm", "install"], ["node"]],
     ["bun", ["bun", "add"], ["bun"]],
-    ["bun-trusting", ["bun", "add", "--trust"], ["node", "bun"]],
   ];
+  if (process.env["ALL_CELLS"]) {
+    // This repeats the build of npm's installation.
+    installations.push(["bun-trusting", ["bun", "add", "--trust"], ["node", "bun"]]);
+  }
   for (const [name, [installer = "", ...args], runtimes] of installations) {
     const project = join(folder, name);
     mkdirSync(project);

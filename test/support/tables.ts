@@ -1,5 +1,6 @@
 // Builds and samples the cells of a table of tests.
 
+import process from "node:process";
 import { seeded } from "./random.ts";
 
 export type Dimensions<Cell> = { readonly [Name in keyof Cell]: readonly Cell[Name][] };
@@ -9,7 +10,10 @@ export function rowsOf<Row>(table: Record<string, Row>): (Row & { name: string }
 }
 
 export function labelOf(value: unknown): string {
-  return String(typeof value === "object" && value && "name" in value ? value.name : value);
+  if (typeof value !== "object" || !value) {
+    return String(value);
+  }
+  return "name" in value ? String(value.name) : JSON.stringify(value);
 }
 
 export function crossProduct<Cell>(dimensions: Dimensions<Cell>): Cell[] {
@@ -41,4 +45,16 @@ export function cellsCovering<Cell>(cells: readonly Cell[], ...groups: (keyof Ce
     }
   }
   return selected;
+}
+
+/** A sample of the cross product that has every pair of values, or all of it with `ALL_CELLS=1`. */
+export function pairwise<const Cell>(dimensions: Dimensions<Cell>): Cell[] {
+  const names = Object.keys(dimensions) as (keyof Cell)[];
+  const pairs = names.flatMap((name, index) => names.slice(index + 1).map((other) => [name, other]));
+  return sampleOf(crossProduct(dimensions), ...pairs);
+}
+
+/** Like {@link cellsCovering}, but `ALL_CELLS=1` selects all cells. */
+export function sampleOf<Cell>(cells: Cell[], ...groups: (keyof Cell)[][]): Cell[] {
+  return process.env["ALL_CELLS"] ? cells : cellsCovering(cells, ...groups);
 }

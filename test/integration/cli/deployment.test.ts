@@ -1,11 +1,19 @@
 import { describe, expect, test, vi } from "vitest";
 import { run } from "../../support/command.ts";
 import { createFixture, texts } from "../../support/fixture.ts";
+import { crossProduct, sampleOf } from "../../support/tables.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 const topic = "/default/orders";
+const generations = ["0.15", "0.17", "0.19"] as const;
 
-describe.each(["0.15", "0.17", "0.19"] as const)("the deployment recipe on Danube %s", (generation) => {
+describe.each(generations)("the deployment recipe on Danube %s", (generation) => {
+  /** Divides the rows of a table among the versions. */
+  function shareOf<Row>(rows: Row[]): Row[] {
+    const cells = sampleOf(crossProduct({ generation: generations, row: rows }), ["generation"], ["row"]);
+    return cells.filter((cell) => cell.generation === generation).map(({ row }) => row);
+  }
+
   async function start() {
     const fixture = await createFixture({ generation, mode: "cluster" });
     const { broker } = fixture;
@@ -29,20 +37,23 @@ describe.each(["0.15", "0.17", "0.19"] as const)("the deployment recipe on Danub
     return { ...fixture, setPolicy, create, deploy, publish, read };
   }
 
-  test.each(["", "team/", "/team/"])("can be repeated, and can add a subscription (%sbilling)", async (prefix) => {
-    const { broker, deploy, publish, read } = await start();
-    expect(await deploy(`${prefix}billing`)).toEqual({ created: true, connects: 2, stderr: "" });
-    await publish("a", "b");
-    expect(await deploy(`${prefix}billing`)).toEqual({ created: false, connects: 0, stderr: "" });
-    await broker.restart(0);
-    expect(await deploy(`${prefix}billing`)).toMatchObject({ stderr: "" });
-    expect(await deploy(`${prefix}audit`)).toEqual({ created: true, connects: 2, stderr: "" });
-    await publish("c", "d");
-    expect(await read(`${prefix}billing`, 4)).toEqual(["a", "b", "c", "d"]);
-    expect(await read(`${prefix}audit`, 2)).toEqual(["c", "d"]);
-  });
+  test.each(shareOf(["", "team/", "/team/"]))(
+    "can be repeated, and can add a subscription (%sbilling)",
+    async (prefix) => {
+      const { broker, deploy, publish, read } = await start();
+      expect(await deploy(`${prefix}billing`)).toEqual({ created: true, connects: 2, stderr: "" });
+      await publish("a", "b");
+      expect(await deploy(`${prefix}billing`)).toEqual({ created: false, connects: 0, stderr: "" });
+      await broker.restart(0);
+      expect(await deploy(`${prefix}billing`)).toMatchObject({ stderr: "" });
+      expect(await deploy(`${prefix}audit`)).toEqual({ created: true, connects: 2, stderr: "" });
+      await publish("c", "d");
+      expect(await read(`${prefix}billing`, 4)).toEqual(["a", "b", "c", "d"]);
+      expect(await read(`${prefix}audit`, 2)).toEqual(["c", "d"]);
+    },
+  );
 
-  test.each(["billing", "team/billing", "/billing"])(
+  test.each(["billing", ...shareOf(["team/billing", "/billing"])])(
     "does not connect to the key-shared backlog of %s",
     async (name) => {
       const { broker, create, deploy, publish } = await start();
@@ -55,11 +66,13 @@ describe.each(["0.15", "0.17", "0.19"] as const)("the deployment recipe on Danub
     },
   );
 
-  test.each([
-    ["shared", /^$/],
-    ["exclusive", /cannot confirm.*slash/],
-    ["failover", /cannot confirm.*slash/],
-  ])("does not connect to a restarted %s subscription with a slash", async (type, warning) => {
+  test.each(
+    shareOf<[string, RegExp]>([
+      ["shared", /^$/],
+      ["exclusive", /cannot confirm.*slash/],
+      ["failover", /cannot confirm.*slash/],
+    ]),
+  )("does not connect to a restarted %s subscription with a slash", async (type, warning) => {
     const { broker, create, deploy, publish } = await start();
     expect(await deploy("team/billing", "--type", type)).toEqual({ created: true, connects: 2, stderr: "" });
     await publish("a", "b");

@@ -44,5 +44,5 @@ const checks: Record<string, () => Promise<void> | void> = {
 };
 
 for (const [title, check] of Object.entries(checks)) {
-  test(title, check);
+  test.concurrent(title, check);
 }

@@ -30,11 +30,10 @@ const others: Record<Runtime, string[]> = {
 };
 const versions = [...others[runtime], current].sort((a, b) => (isBefore(a, b) ? -1 : 1));
 
-/** Each program runs on the current version, and on one of the others. `ALL_CELLS=1` runs it on all. */
+/** Each program runs on one version of each runtime. `ALL_CELLS=1` runs it on all. */
 function releasedProgramsFor(version: string): string[] {
   const programs = globSync("*/*.ts", { cwd: "test/released" }).sort();
-  const runsAll = version === current || process.env["ALL_CELLS"];
-  return programs.filter((_, index) => runsAll || others[runtime][index % others[runtime].length] === version);
+  return programs.filter((_, index) => process.env["ALL_CELLS"] || versions[index % versions.length] === version);
 }
 
 const cli = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
@@ -60,6 +59,7 @@ test("docs/compatibility.md lists the tested runtime versions", () => {
 describe.each(versions)(`${runtime} %s`, (version) => {
   let executable: string;
   let project: string;
+  const isOldestOrNewest = version === versions[0] || version === versions.at(-1);
 
   beforeAll(async () => {
     executable = version === current ? executableOf(runtime) : await installRuntime(runtime, version);
@@ -228,7 +228,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     await succeeds(start(join("released", file.replace(/\.ts$/, ".js")), {}, ["-A"]));
   });
 
-  if (runtime !== "node") {
+  if (runtime !== "node" && (isOldestOrNewest || process.env["ALL_CELLS"])) {
     test.concurrent("runs the quickstart from a git clone with no other runtime on the PATH", async () => {
       const bin = mkdtempSync(join(folder, "bin-"));
       symlinkSync(executable, join(bin, runtime));
@@ -289,7 +289,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     });
   }
 
-  if (runtime === "deno" && (version === versions[0] || version === versions.at(-1))) {
+  if (runtime === "deno" && isOldestOrNewest) {
     // Deno type-checks the sources of a linked package, with its own TypeScript and Node types and the user's options.
     test('every entry point and the examples in docs/testing.md pass "deno check"', async () => {
       const { name, exports } = readJsrManifest();

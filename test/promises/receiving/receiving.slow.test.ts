@@ -7,9 +7,11 @@ const cells = allCells();
 const distinctCells = cells.filter(({ type }) => type !== "failover");
 const sample = cellsCovering(
   distinctCells,
-  ["disturbance", "dispatch", "type", "path"],
-  ["disturbance", "dispatch", "type", "generation", "token"],
-  ["disturbance", "dispatch", "type", "earlier", "backlog"],
+  ["disturbance", "dispatch", "path"],
+  ["disturbance", "dispatch", "type", "generation"],
+  ["disturbance", "dispatch", "token"],
+  ["disturbance", "dispatch", "earlier", "backlog"],
+  ["dispatch", "type", "path"],
 );
 
 testCells(process.env["ALL_CELLS"] ? cells : sample);

@@ -1,8 +1,9 @@
 import { startBroker } from "@danube-messaging/client/testing";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, inject, test } from "vitest";
 import { versionOf } from "../../../src/testing/versions/generations.ts";
 import { isConcurrent, portableCases } from "../../contract/all-cases.ts";
 import { casesFor, type Fixture } from "../../contract/fixture.ts";
+import { shareOf } from "../../contract/share.ts";
 import { bundle, withEntry } from "../../support/bundle.ts";
 import { freePort, startGrpcWebEnvoy } from "../../support/external-programs.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
@@ -56,7 +57,7 @@ afterAll(async () => {
   }
 });
 
-for (const { name } of casesFor(portableCases, versionOf(generation))) {
+for (const { name } of casesFor(shareOf(portableCases, inject("run")), versionOf(generation))) {
   test(name, { concurrent: isConcurrent(name) }, async () => {
     const failure = await page.evaluate(`runContractCase(${JSON.stringify(name)}, ${JSON.stringify(fixture)})`);
     expect(failure).toBe(undefined);

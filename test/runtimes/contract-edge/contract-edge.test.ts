@@ -3,6 +3,7 @@ import { versionOf } from "../../../src/testing/versions/generations.ts";
 import { isConcurrent, portableCases } from "../../contract/all-cases.ts";
 import { useBrokers } from "../../contract/brokers.ts";
 import { casesFor } from "../../contract/fixture.ts";
+import { shareOf } from "../../contract/share.ts";
 import { type Host, hosts } from "./hosts.ts";
 import type { CaseResult, Order } from "./response.ts";
 import { limitations } from "./unsupported.ts";
@@ -24,7 +25,7 @@ afterEach(async () => {
   expect(await host.problems()).toEqual([]);
 });
 
-for (const { name } of casesFor(portableCases, versionOf(generation))) {
+for (const { name } of casesFor(shareOf(portableCases, inject("run")), versionOf(generation))) {
   const reason = limitations[entry].find(({ cases }) => cases.includes(name));
   test(name, { concurrent: isConcurrent(name) }, async () => {
     const order: Order = { name, world: fixture };

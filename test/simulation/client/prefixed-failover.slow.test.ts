@@ -1,12 +1,12 @@
 import { expect } from "vitest";
+import { crossProduct, sampleOf } from "../../support/tables.ts";
 import { failoverMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import { outages, owner, placement, routes, servedBy, startCluster, testFailover, topic } from "./prefixed-failover.ts";
 
-for (const outage of Object.keys(outages)) {
-  for (const route of Object.keys(routes)) {
-    testFailover(outage, route);
-  }
+const cells = crossProduct({ outage: Object.keys(outages), route: Object.keys(routes) });
+for (const { outage, route } of sampleOf(cells, ["outage"], ["route"])) {
+  testFailover(outage, route);
 }
 
 for (const proxy of [false, true]) {

@@ -1,4 +1,4 @@
 import { testFailover } from "./prefixed-failover.ts";
 
-// The extended suite has every combination.
+// The other combinations are in prefixed-failover.slow.test.ts.
 testFailover("hangs", "with one seed");

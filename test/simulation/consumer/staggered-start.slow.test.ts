@@ -1,5 +1,6 @@
 import { describe, expect } from "vitest";
 import type { Danube, ProducerOptions, SubscribeOptions } from "../../../src/entries/main.ts";
+import { crossProduct, pairwise } from "../../support/tables.ts";
 import { replaceWithEmpty, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
@@ -10,9 +11,8 @@ const topic = "/default/orders";
 const layout = { dispatch: "reliable", partitions: 3 } as const;
 const clusterOptions = { generation: "0.15", brokers: 3, faults: ["lag-is-lost"] } as const;
 const loads = { trickle: { count: 20, pauseMs: 100 }, burst: { count: 400, pauseMs: 0 } };
-const sweep = Array.from({ length: 11 }, (_, step) => 200 * step).flatMap((lateMs) =>
-  (["trickle", "burst"] as const).map((load) => ({ lateMs, load })),
-);
+const timings = { lateMs: Array.from({ length: 11 }, (_, step) => 200 * step), load: ["trickle", "burst"] } as const;
+const sweep = crossProduct(timings);
 
 async function startProducer(sim: Simulation, options: Partial<ProducerOptions> = layout) {
   const danube = sim.spawn({ rttMs: 2 }).connect();
@@ -55,15 +55,13 @@ describe("on a new topic", () => {
   });
 });
 
-describe.each([
-  { produced: layout, create: layout },
-  { produced: layout, create: {} },
-  { produced: {}, create: layout },
-])("after a broker returns empty (producer: $produced, consumer: $create)", ({ produced, create }) => {
-  scenario.each(sweep)("the topic gets its layout back: %j", async (sim, { lateMs, load }) => {
+describe("after a broker returns empty", () => {
+  const rows = pairwise({ ...timings, layoutFrom: ["both", "producer", "consumer"] });
+
+  scenario.each(rows)("the topic gets its layout back: %j", async (sim, { lateMs, load, layoutFrom }) => {
     const { cluster, danube } = await setUp(sim, { generation: "0.15" });
-    const publish = await startProducer(sim, produced);
-    const received = await startConsumer(danube, create);
+    const publish = await startProducer(sim, layoutFrom === "consumer" ? {} : layout);
+    const received = await startConsumer(danube, layoutFrom === "producer" ? {} : layout);
     await publish(loads.trickle);
     const layoutIn = ({ topics }: typeof cluster) =>
       topics()

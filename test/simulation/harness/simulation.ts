@@ -118,9 +118,11 @@ export class Simulation {
   /** Waits until `condition` is truthy, and resolves with the time that it took. */
   async until(condition: () => unknown, timeoutMs = 60_000): Promise<number> {
     const startedAt = this.now();
+    // Created once, because a stack trace costs more than most conditions.
+    const failure = new Error(`still false after ${timeoutMs} ms: ${condition}`);
     await this.eventually(async () => {
       if (!(await condition())) {
-        throw new Error(`still false after ${timeoutMs} ms: ${condition}`);
+        throw failure;
       }
     }, timeoutMs);
     return this.now() - startedAt;

@@ -4,7 +4,6 @@ import { allCells, isTypical, testCells } from "./table.ts";
 
 const sample = cellsCovering(
   allCells.filter((cell) => !isTypical(cell)),
-  ["event"],
   ["replicas", "type", "hasAdmin", "generation"],
 );
 

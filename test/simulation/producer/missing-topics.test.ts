@@ -1,6 +1,7 @@
 import { describe, expect } from "vitest";
 import type { ProducerOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
+import { pairwise } from "../../support/tables.ts";
 import { ownerOf, replaceWithEmpty, setUp } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -55,18 +56,20 @@ const producers = {
   "dead-letter": { partitions: undefined, subscription: "dead-letters", start: startFailingWorker },
 };
 
-describe.each<BrokerOptions>([
-  { generation: "0.15", brokers: 1 },
-  { generation: "0.15", brokers: 3 },
-  { generation: "0.19", brokers: 3 },
-])("on %j", (brokerOptions) => {
-  const rows = ["deletion", "empty broker", "recreation"].flatMap((event) =>
-    (Object.keys(producers) as (keyof typeof producers)[]).flatMap((kind) =>
-      [1, 3].map((replicas) => ({ event, kind, replicas })),
-    ),
-  );
+describe("a topic that goes missing", () => {
+  const rows = pairwise({
+    brokerOptions: [
+      { generation: "0.15", brokers: 1 },
+      { generation: "0.15", brokers: 3 },
+      { generation: "0.19", brokers: 3 },
+    ] as BrokerOptions[],
+    event: ["deletion", "empty broker", "recreation"],
+    kind: Object.keys(producers) as (keyof typeof producers)[],
+    replicas: [1, 3],
+  });
 
-  scenario.slow.each(rows)("every acknowledged message is retained: %j", async (sim, { event, kind, replicas }) => {
+  scenario.slow.each(rows)("retains every acknowledged message: %j", async (sim, row) => {
+    const { brokerOptions, event, kind, replicas } = row;
     const { partitions, subscription, start } = producers[kind];
     let { cluster, admin, danube } = await setUp(sim, brokerOptions);
     const apps = Array.from({ length: replicas }, () => sim.spawn());

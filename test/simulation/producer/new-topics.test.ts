@@ -1,4 +1,5 @@
 import { describe, expect } from "vitest";
+import { pairwise } from "../../support/tables.ts";
 import { failoverMs, ownerOf, setUp, texts, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
@@ -13,9 +14,7 @@ async function durationOf(sim: Simulation, operation: Promise<unknown>): Promise
 }
 
 describe.each(["0.15", "0.19"] as const)("a first deploy on Danube %s", (generation) => {
-  const starts = [undefined, 3].flatMap((partitions) =>
-    [30, 200, 760].flatMap((lateMs) => [0, 1, 2].map((seed) => ({ partitions, lateMs, seed }))),
-  );
+  const starts = pairwise({ partitions: [undefined, 3], lateMs: [30, 200, 760], seed: [0, 1, 2] });
 
   scenario.slow.each(starts)("delivers every message: %j", async (sim, { partitions, lateMs, seed }) => {
     const faults = ["overlapping-creations-assign-twice", "early-producer-opens-second-log"] as const;

@@ -1,6 +1,7 @@
 import { describe, expect } from "vitest";
 import type { DanubeError } from "../../../src/entries/main.ts";
 import { numberedTexts } from "../../support/collect.ts";
+import { pairwise } from "../../support/tables.ts";
 import { ownerOf, setUp, texts } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 
@@ -13,76 +14,79 @@ const clusterOptions = { brokers: 3, loadMs: 1_200, failoverMs: 20_000 };
 const events = ["a new topic", "a restart", "a move", "a hung broker", "a deletion"] as const;
 const callers = ["waits", "times out", "aborts by signal", "ends its request"] as const;
 
-describe.each([
+const producers = [
   { api: "lazyProducer", generation: "0.15", partitions: undefined },
   { api: "lazyProducer", generation: "0.19", partitions: 3 },
   { api: "createProducer", generation: "0.15", partitions: undefined },
   { api: "createProducer", generation: "0.15", partitions: 3 },
-] as const)("$api on Danube $generation, partitions: $partitions", ({ api, generation, partitions }) => {
+] as const;
+const cells = pairwise({ producer: producers, event: events, caller: callers });
+
+describe.each(producers)("$api on Danube $generation, partitions: $partitions", (producer) => {
+  const { api, generation, partitions } = producer;
   const options = { topic, partitions, subscriptions };
   const firstPartition = partitions ? `${topic}-part-0` : topic;
 
-  scenario.each(events.flatMap((event) => callers.map((caller) => [event, caller] as const)))(
-    "a Worker publishes after %s if each caller %s",
-    async (sim, event, caller) => {
-      const { cluster, danube, admin } = await setUp(sim, { ...clusterOptions, generation });
-      const outcomes = new Map<string, string | undefined>();
+  scenario.each(
+    cells.filter((cell) => cell.producer === producer).map(({ event, caller }) => [event, caller] as const),
+  )("a Worker publishes after %s if each caller %s", async (sim, event, caller) => {
+    const { cluster, danube, admin } = await setUp(sim, { ...clusterOptions, generation });
+    const outcomes = new Map<string, string | undefined>();
 
-      function startIsolate() {
-        const worker = sim.startWorker({ rttMs: 20 });
-        const client = worker.connect({ brokers: cluster.urls });
-        const lazy = worker.modules.lazyProducer(client, options);
-        return async (text: string, behavior = caller) => {
-          async function handler() {
-            const signal = behavior === "aborts by signal" ? worker.timeoutSignal(limitMs) : undefined;
-            const timeoutMs = behavior === "times out" ? limitMs : undefined;
-            const { send } =
-              api === "lazyProducer"
-                ? lazy
-                : await client.createProducer({ ...options, signal, createTimeoutMs: timeoutMs });
-            await send(text, { signal, timeoutMs });
-            return "acknowledged";
-          }
-          const responding = worker.request(handler, behavior === "ends its request" ? limitMs : undefined);
-          outcomes.set(text, await responding.catch((error: DanubeError) => error.outcome ?? "not-sent"));
-        };
-      }
-
-      const publish = startIsolate();
-      if (event !== "a new topic") {
-        await publish("before", "waits");
-        await sim.sleep(15_000);
-        const owner = ownerOf(cluster, firstPartition);
-        if (event === "a restart") {
-          await cluster.restart(owner);
-        } else if (event === "a move") {
-          await cluster.moveTopic(firstPartition, (owner + 1) % 3);
-        } else if (event === "a hung broker") {
-          cluster.suspend(owner);
-        } else {
-          await admin.topics.delete(topic);
-          outcomes.clear();
+    function startIsolate() {
+      const worker = sim.startWorker({ rttMs: 20 });
+      const client = worker.connect({ brokers: cluster.urls });
+      const lazy = worker.modules.lazyProducer(client, options);
+      return async (text: string, behavior = caller) => {
+        async function handler() {
+          const signal = behavior === "aborts by signal" ? worker.timeoutSignal(limitMs) : undefined;
+          const timeoutMs = behavior === "times out" ? limitMs : undefined;
+          const { send } =
+            api === "lazyProducer"
+              ? lazy
+              : await client.createProducer({ ...options, signal, createTimeoutMs: timeoutMs });
+          await send(text, { signal, timeoutMs });
+          return "acknowledged";
         }
-      }
+        const responding = worker.request(handler, behavior === "ends its request" ? limitMs : undefined);
+        outcomes.set(text, await responding.catch((error: DanubeError) => error.outcome ?? "not-sent"));
+      };
+    }
 
-      // Another isolate cannot finish what the first request has left undone.
-      await publish("first");
-      await sim.sleep(6_000);
-      await startIsolate()("other isolate");
-      for (const text of numberedTexts(24)) {
-        await publish(text);
-        await sim.sleep(1_000);
+    const publish = startIsolate();
+    if (event !== "a new topic") {
+      await publish("before", "waits");
+      await sim.sleep(15_000);
+      const owner = ownerOf(cluster, firstPartition);
+      if (event === "a restart") {
+        await cluster.restart(owner);
+      } else if (event === "a move") {
+        await cluster.moveTopic(firstPartition, (owner + 1) % 3);
+      } else if (event === "a hung broker") {
+        cluster.suspend(owner);
+      } else {
+        await admin.topics.delete(topic);
+        outcomes.clear();
       }
-      expect([...outcomes.values()].slice(-6)).toEqual(Array(6).fill("acknowledged"));
+    }
 
-      const received: string[] = [];
-      void (await danube.subscribe({ topic, subscription: "billing" })).run(({ text }) => received.push(text()));
-      await sim.sleep(5_000);
-      const textsWith = (outcome: string) => [...outcomes.keys()].filter((text) => outcomes.get(text) === outcome);
-      expect(textsWith("acknowledged").filter((text) => !received.includes(text))).toEqual([]);
-      expect(textsWith("not-sent").filter((text) => received.includes(text))).toEqual([]);
-    },
-  );
+    // Another isolate cannot finish what the first request has left undone.
+    await publish("first");
+    await sim.sleep(6_000);
+    await startIsolate()("other isolate");
+    for (const text of numberedTexts(24)) {
+      await publish(text);
+      await sim.sleep(1_000);
+    }
+    expect([...outcomes.values()].slice(-6)).toEqual(Array(6).fill("acknowledged"));
+
+    const received: string[] = [];
+    void (await danube.subscribe({ topic, subscription: "billing" })).run(({ text }) => received.push(text()));
+    await sim.sleep(5_000);
+    const textsWith = (outcome: string) => [...outcomes.keys()].filter((text) => outcomes.get(text) === outcome);
+    expect(textsWith("acknowledged").filter((text) => !received.includes(text))).toEqual([]);
+    expect(textsWith("not-sent").filter((text) => received.includes(text))).toEqual([]);
+  });
 });
 
 scenario.each(["0.15", "0.19"])("cold requests create a subscription once (Danube %s)", async (sim, generation) => {

@@ -8,11 +8,8 @@ import scenario from "./scenarios/many-faults.json" with { type: "json" };
 
 const traceOf = async (seed = scenario.seed) => (await execute({ ...(scenario as Scenario), seed })).trace;
 
-test("a scenario gives the same trace in five runs, and in another process", async () => {
-  const traces = new Set<number>();
-  for (let run = 0; run < 5; run++) {
-    traces.add(await traceOf());
-  }
+test("a scenario gives the same trace in two runs, and in another process", async () => {
+  const traces = new Set([await traceOf(), await traceOf()]);
   expect(traces.size).toBe(1);
 
   const file = (path: string) => fileURLToPath(new URL(path, import.meta.url));

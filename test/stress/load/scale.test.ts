@@ -1,3 +1,4 @@
+import process from "node:process";
 import { describe, expect } from "vitest";
 import type { Rpc } from "../../../src/entries/testing.ts";
 import { scenario } from "../../simulation/harness/scenario.ts";
@@ -13,7 +14,7 @@ interface Scale {
 
 const scales: Scale[] = [
   { brokers: 10, topics: 100 },
-  { brokers: 100, topics: 1_000 },
+  process.env["ALL_CELLS"] ? { brokers: 100, topics: 1_000 } : { brokers: 40, topics: 400 },
 ];
 
 const rpcs: Rpc[] = ["TopicLookup", "TopicPartitions", "CreateProducer", "SendMessage", "HealthCheck"];

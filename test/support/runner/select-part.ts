@@ -1,4 +1,6 @@
+import { readFileSync } from "node:fs";
 import { beforeAll, inject, type RunnerTask, type RunnerTestCase } from "vitest";
+import { mayHaveTags } from "./tagged-files.ts";
 
 // Divides the tests of a file between two runs. Both apply the same rule, so each test belongs to exactly one.
 
@@ -15,6 +17,14 @@ function isQuick(test: RunnerTestCase, tests: readonly RunnerTestCase[]): boolea
 // biome-ignore lint/correctness/noEmptyPattern: Vitest reads a hook's fixtures from this pattern.
 beforeAll(({}, file) => {
   const tests = testsOf(file);
+  const { name, filepath } = file.file;
+  if (
+    name.startsWith("test/unit/") &&
+    tests.some(({ tags }) => tags?.length) &&
+    !mayHaveTags(readFileSync(filepath, "utf8"))
+  ) {
+    throw new Error("the extended suite would not load this file's tagged tests; see tagged-files.ts");
+  }
   for (const test of tests) {
     if (test.mode === "run" && isQuick(test, tests) !== (inject("run").part === "quick")) {
       test.mode = "skip";

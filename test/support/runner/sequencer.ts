@@ -3,6 +3,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 /** Files that would otherwise keep their stage running after the others have finished. */
 const longFiles = [
   "test/simulation/random/stored.slow.test.ts",
+  "test/simulation/operations/operations.slow.test.ts",
   "test/package/package.test.ts",
   "test/integration/faults/generations.test.ts",
   "test/integration/faults/network.test.ts",

@@ -1,3 +1,4 @@
+import { globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import type { ProvidedContext } from "vitest";
 import type { TestUserConfig } from "vitest/node";
@@ -5,6 +6,7 @@ import { type Runtime, runtimes } from "../../../scripts/runtimes.ts";
 import { type BrokerGeneration, generations } from "../../../src/testing/versions/generations.ts";
 import type { Entry, HostName } from "../../runtimes/contract-edge/hosts.ts";
 import { realBrokers } from "../real-brokers.ts";
+import { mayHaveTags } from "./tagged-files.ts";
 
 /** The parameters of one run of a suite. Its tests read them with `inject("run")`. */
 export interface Parameters {
@@ -20,6 +22,8 @@ export interface Parameters {
   browser?: "chromium" | "firefox" | "webkit";
   /** Which tests of each file run, according to their {@link tags}. Default: all. */
   part?: "quick" | "rest";
+  /** The run has every `count`th contract case, and similar runs have the others. Default: all. */
+  share?: readonly [index: number, count: number];
 }
 
 declare module "vitest" {
@@ -38,8 +42,11 @@ export const tags: NonNullable<TestUserConfig["tags"]> = [
 
 /** One run of a suite, which becomes a vitest project. */
 export interface Run extends ProvidedContext {
-  /** `npm test` runs `"quick"`, and `npm run check` runs `"static"`. Default: `"extended"`. */
-  tier?: "quick" | "static" | "extended";
+  /**
+   * `npm test` runs `"quick"`, and `npm run check` runs `"static"`. CI omits `"exhaustive"`, which repeats other runs
+   * in a further configuration. Default: `"extended"`.
+   */
+  tier?: "quick" | "static" | "extended" | "exhaustive";
   /** The run is skipped unless this command-line option selects it. */
   onlyWith?: keyof Parameters;
   /** Overrides the suite's stage. */
@@ -68,7 +75,7 @@ export interface Suite {
 const cores = Math.min(availableParallelism(), 6);
 
 /** How many test files of each stage run at a time. Most tests spend more time waiting than computing. */
-export const workersByStage: readonly number[] = [3 * cores, cores + 1, 1, 4 * cores, cores];
+export const workersByStage: readonly number[] = [3 * cores, cores + 1, 2, 4 * cores, cores, 1];
 
 const onEachRuntime = (run: Parameters = {}, rest: Omit<Run, "run"> = {}): Run[] =>
   runtimes.map((runtime) => ({ run: { runtime, ...run }, ...rest }));
@@ -84,12 +91,17 @@ const slowFiles = "**/*.slow.test.ts";
 const slowRun = (folder: string): Run => ({ run: {}, label: "slow", include: [`${folder}/${slowFiles}`] });
 
 /** Three runs that together contain each test of a folder once. */
-const dividedRuns = (folder: string): Run[] => [
+const dividedRuns = (folder: string, overrides: { slow?: Partial<Run>; rest?: Partial<Run> }): Run[] => [
   // First, because `npx vitest` must not select a part.
-  slowRun(folder),
+  { ...slowRun(folder), ...overrides.slow },
   { run: { part: "quick" }, tier: "quick", exclude: [slowFiles] },
-  { run: { part: "rest" }, label: "rest", exclude: [slowFiles] },
+  { run: { part: "rest" }, label: "rest", exclude: [slowFiles], ...overrides.rest },
 ];
+
+/** The other unit files have only quick tests, and need not be loaded twice. */
+const taggedUnitFiles = globSync("test/unit/**/*.test.ts")
+  .filter((file) => mayHaveTags(readFileSync(file, "utf8")))
+  .map((file) => file.replaceAll("\\", "/"));
 
 /** On real brokers, `--generation` states which version they are. */
 function onRealBrokers(runs: Run[]): Run[] {
@@ -108,14 +120,15 @@ const tieredRuns = (run: Parameters, tiers: { [runtime in Runtime]?: Run["tier"]
     return { run: { runtime, ...run }, ...(tier ? { tier } : { onlyWith: "generation" }) };
   });
 
-// The runtime affects the transport, not the protocol. The default runs therefore cover every pair of runtime,
-// transport and version (0.15 or 0.19), but not every triple. The other configurations run on Node.
+// The runtime affects the transport, not the protocol. These runs and the proxied ones therefore cover every pair of
+// runtime, transport and version (0.15 or 0.19), but not every triple. The other configurations run on Node.
 const contractRuns: Run[] = [
   ...tieredRuns({ generation: "0.19", brokers: 3 }, { node: "quick", bun: "extended" }),
-  ...tieredRuns({ generation: "0.15", brokers: 3 }, { node: "extended", deno: "extended" }),
-  ...tieredRuns({ generation: "0.19", brokers: 3, transport: "node" }, { deno: "extended" }),
-  ...tieredRuns({ generation: "0.15", brokers: 3, transport: "node" }, { node: "extended", bun: "extended" }),
-  ...tieredRuns({ generation: "0.19", brokers: 3, telemetry: "otel" }, { node: "extended" }),
+  ...tieredRuns({ generation: "0.15", brokers: 3 }, { node: "exhaustive", deno: "extended" }),
+  { run: { runtime: "deno", generation: "0.19", brokers: 3, transport: "node", share: [0, 3] } },
+  { run: { runtime: "bun", generation: "0.15", brokers: 3, transport: "node", share: [1, 3] } },
+  { run: { runtime: "node", generation: "0.15", brokers: 3, transport: "node" }, tier: "exhaustive" },
+  ...tieredRuns({ generation: "0.19", brokers: 1, telemetry: "otel" }, { node: "extended" }),
   ...(["0.17", "0.15"] as const).flatMap((generation) => tieredRuns({ generation, brokers: 1 }, { node: "extended" })),
   ...(["0.7", "0.6", "0.5", "0.4"] as const).flatMap((generation) =>
     tieredRuns({ generation, brokers: 3 }, { node: "extended" }),
@@ -128,18 +141,18 @@ const overGrpcWeb = { ...cluster, transport: "fetch", proxy: "envoy-grpc-web" } 
 const proxiedContractRuns: Run[] = [
   // The built-in HTTP/2 implementation is the same on every runtime, and the contract suite covers their sockets.
   ...onNodeByDefault({ ...cluster, proxy: "envoy" }),
-  ...(["nghttpx", "caddy", "nginx", "haproxy"] as const).flatMap((proxy) =>
-    onNodeByDefault({ generation: "0.15", brokers: 1, proxy }),
+  ...(["nghttpx", "caddy", "nginx", "haproxy"] as const).flatMap((proxy, index) =>
+    onNodeByDefault({ generation: "0.15", brokers: 1, proxy, share: [index % 2, 2] }),
   ),
-  { run: { runtime: "node", ...cluster, transport: "node", proxy: "envoy" } } satisfies Run,
-  ...onEachRuntime(overGrpcWeb),
+  { run: { runtime: "node", ...cluster, transport: "node", proxy: "envoy", share: [2, 3] } } satisfies Run,
+  ...runtimes.map((runtime, index): Run => ({ run: { runtime, ...overGrpcWeb, share: [index, runtimes.length] } })),
 ].map((run) => ({ ...run, include: ["test/contract/*.test.ts"] }));
 
 const edgeRuns: Run[] = [
-  { run: { host: "edge-runtime", entry: "full", ...overGrpcWeb, generation: "0.19" } },
-  { run: { host: "edge-runtime", entry: "small", ...overGrpcWeb } },
-  { run: { host: "workerd", entry: "full", ...overGrpcWeb } },
-  { run: { host: "workerd", entry: "full", ...cluster } },
+  { run: { host: "edge-runtime", entry: "full", ...overGrpcWeb, generation: "0.19", share: [0, 2] } },
+  { run: { host: "edge-runtime", entry: "small", ...overGrpcWeb, share: [1, 2] } },
+  { run: { host: "workerd", entry: "full", ...overGrpcWeb, share: [1, 2] } },
+  { run: { host: "workerd", entry: "full", ...cluster }, tier: "exhaustive" },
   { run: { host: "workerd", entry: "small", ...cluster } },
   { run: { host: "miniflare", entry: "full", generation: "0.19", brokers: 1 } },
 ];
@@ -148,14 +161,22 @@ const edgeHosts: Run[] = (["edge-runtime", "workerd", "miniflare"] as const).map
 }));
 
 const producerPage = "test/package/examples/producer-page.test.ts";
+const storedScenarios = "test/simulation/random/stored.slow.test.ts";
+const browserContract = "test/runtimes/browser/contract.test.ts";
 const webKitTest = "test/runtimes/browser/webkit.test.ts";
+/** These faults concern the protocol, whose code is the same on every runtime. */
+const protocolFaults = ["test/integration/faults/{accounting,generations,load,malformed-responses,ownership}.test.ts"];
 const realSockets = "test/promises/sending/real-sockets.slow.test.ts";
 const fakeTime = ["test/support/fake-time.ts"];
 /** Simulations allocate many short-lived objects. */
 const largeYoungGeneration = ["--min-semi-space-size=64"];
 
 export const suites: Readonly<Record<string, Suite>> = {
-  checks: { stage: 0, test: { include: ["test/package/checks/*.test.ts"] }, runs: [{ run: {}, tier: "static" }] },
+  checks: {
+    stage: 0,
+    test: { include: ["test/package/checks/*.test.ts"], maxConcurrency: 2 },
+    runs: [{ run: {}, tier: "static" }],
+  },
   contract: {
     stage: 0,
     executesOnRuntime: true,
@@ -166,7 +187,7 @@ export const suites: Readonly<Record<string, Suite>> = {
     stage: 0,
     buildsOnDemand: true,
     test: { include: ["test/unit/**/*.test.ts"], setupFiles: fakeTime },
-    runs: dividedRuns("test/unit"),
+    runs: dividedRuns("test/unit", { rest: { include: taggedUnitFiles } }),
   },
   simulation: {
     stage: 0,
@@ -178,7 +199,11 @@ export const suites: Readonly<Record<string, Suite>> = {
       isolate: false,
       execArgv: largeYoungGeneration,
     },
-    runs: dividedRuns("test/simulation"),
+    runs: [
+      ...dividedRuns("test/simulation", { slow: { exclude: [storedScenarios] } }),
+      // This long file uses the core that the browsers leave idle.
+      { run: {}, label: "stored", stage: 2, include: [storedScenarios] },
+    ],
   },
   lifetime: {
     stage: 0,
@@ -245,10 +270,11 @@ export const suites: Readonly<Record<string, Suite>> = {
     stage: 1,
     test: { include: ["test/runtimes/browser/*.test.ts"] },
     runs: [
-      { run: { browser: "chromium" }, exclude: [webKitTest] },
-      // Firefox runs alone, because it needs a whole core to report every request to Playwright.
+      { run: { browser: "chromium" }, exclude: [webKitTest, browserContract] },
+      // The contract's concurrent cases, and Firefox under Playwright, need a core of their own.
+      { run: { browser: "chromium", share: [0, 2] }, label: "contract", stage: 2, include: [browserContract] },
       // In the framework examples, the client runs on the server.
-      { run: { browser: "firefox" }, stage: 2, exclude: [webKitTest, "**/frameworks.test.ts"] },
+      { run: { browser: "firefox", share: [1, 2] }, stage: 2, exclude: [webKitTest, "**/frameworks.test.ts"] },
       { run: { browser: "webkit" }, include: [webKitTest] },
     ],
   },
@@ -270,7 +296,7 @@ export const suites: Readonly<Record<string, Suite>> = {
     runs: onNodeByDefault(),
   },
   conformance: {
-    stage: 2,
+    stage: 5,
     test: { include: ["test/interop/conformance/*.test.ts"], testTimeout: 240_000 },
     runs: [
       ...onEachRuntime({ transport: "socket" }),
@@ -282,7 +308,11 @@ export const suites: Readonly<Record<string, Suite>> = {
     executesOnRuntime: true,
     test: { include: ["test/integration/faults/*.test.ts"], testTimeout: 60_000 },
     runs: [
-      ...onEachRuntime({ transport: "socket" }),
+      { run: { runtime: "node", transport: "socket" } },
+      ...(["deno", "bun"] as const).flatMap((runtime): Run[] => [
+        { run: { runtime, transport: "socket" }, exclude: protocolFaults },
+        { run: { runtime, transport: "socket" }, include: protocolFaults, label: "protocol", tier: "exhaustive" },
+      ]),
       // The other files do not depend on the transport. The contract suite covers this transport on Deno and Bun.
       ...onNodeByDefault({ transport: "node" }).map((run) => ({
         ...run,
@@ -295,8 +325,8 @@ export const suites: Readonly<Record<string, Suite>> = {
     stage: 4,
     executesOnRuntime: true,
     test: { include: ["test/contract/errors/*.test.ts"], maxConcurrency: 16 },
-    runs: [...onNodeByDefault(), { run: { runtime: "node", transport: "node" } }],
+    runs: [...onNodeByDefault(), { run: { runtime: "node", transport: "node" }, tier: "exhaustive" }],
   },
   // Runs alone, because its fault-free phase is only free of faults if no call times out.
-  soak: { stage: 2, test: { include: ["test/stress/soak/*.test.ts"], testTimeout: 330_000 }, runs: singleRun },
+  soak: { stage: 5, test: { include: ["test/stress/soak/*.test.ts"], testTimeout: 330_000 }, runs: singleRun },
 };
