@@ -50,14 +50,15 @@ export const exemptions: readonly Exemption[] = [
   },
   {
     promises: ["every loss has a warning", "the dropped count is true"],
-    // A replaced replica that does not know the dispatch interrupts the stream once.
+    // A replaced replica that does not know the dispatch interrupts the stream once. That can be the new
+    // replica too, if the first one resubscribes.
     manual: nonReliable,
-    appliesTo: ({ disturbance, dispatch, token, generation, earlier }) =>
+    appliesTo: ({ disturbance, dispatch, token, generation, earlier, partitions }, { replicas: [, second] }) =>
       disturbance.name === "standby under traffic" &&
       dispatch === "non-reliable" &&
       token === "only Consume" &&
       generation === "0.15" &&
-      earlier <= 1,
+      (earlier <= 1 || Number(second?.consumer.subscription.status().received) <= Math.max(1, partitions)),
   },
   {
     promises: ["every loss has a warning"],
