@@ -84,9 +84,10 @@ export async function runCase({ run }: Case, fixture: Fixture, instruments: Inst
   const admins: Admin[] = [];
   const readers: Reader[] = [];
   const read = async (topic: string, subscription = "reader") => {
-    const reader = await openReader({ brokers: fixture.urls, transport: fixture.transport, onEvent: () => {} }, topic, {
-      subscription,
-    });
+    // A reader must open within one attempt's timeout. Among similar names, its search for the owner can take as long
+    // as a producer's, so it gets the default of `createTimeoutMs`.
+    const options = { brokers: fixture.urls, transport: fixture.transport, attemptTimeoutMs: 60_000, onEvent() {} };
+    const reader = await openReader(options, topic, { subscription });
     readers.push(reader);
     return reader;
   };
