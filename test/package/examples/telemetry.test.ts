@@ -74,7 +74,12 @@ function start(file: string, settings: Record<string, string> = {}) {
 }
 
 test("the service exits cleanly at Ctrl-C if its collector is unreachable", async ({ onTestFinished }) => {
+  // On the shared brokers, an unacknowledged order would change the counts of the next test.
+  const { urls, close } = await startBrokers();
+  onTestFinished(close);
+  const target = { DANUBE_URL: String(urls[0]) };
   const service = start("service.ts", {
+    ...target,
     PORT: String(await freePort()),
     OTEL_METRICS_EXPORTER: "otlp",
     OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${await freePort()}`,
@@ -83,7 +88,7 @@ test("the service exits cleanly at Ctrl-C if its collector is unreachable", asyn
   });
   onTestFinished(() => void service.child.kill("SIGKILL"));
   await expect.poll(() => service.output).toContain("waiting for orders");
-  await start("order.ts").ended;
+  await start("order.ts", target).ended;
   service.child.kill("SIGINT");
   expect(await service.ended, service.output).toEqual([0, null]);
   expect(service.output).toContain("cannot export telemetry");
