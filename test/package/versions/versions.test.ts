@@ -291,10 +291,11 @@ describe.each(versions)(`${runtime} %s`, (version) => {
 
   if (runtime === "deno" && isOldestOrNewest) {
     // Deno type-checks the sources of a linked package, with its own TypeScript and Node types and the user's options.
-    test('every entry point and the examples in docs/testing.md pass "deno check"', async () => {
+    test('every entry point and the examples in the docs pass "deno check"', async () => {
       const { name, exports } = readJsrManifest();
       const entryPoints = Object.keys(exports).map((path) => posix.join(name, path));
-      const examples = writeDocsTests(project).map((file) => `./${file}`);
+      const webApiExamples = version === versions.at(-1) ? [writeWebApiExample(project)] : [];
+      const examples = [...writeDocsTests(project), ...webApiExamples].map((file) => `./${file}`);
       const imports = [...entryPoints, ...examples].map((specifier) => `import "${specifier}";`);
       writeFileSync(join(project, "everything.ts"), imports.join("\n"));
       await succeeds(exec(["check", "everything.ts"]));
@@ -318,16 +319,6 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     });
   }
 
-  if (runtime === "deno" && version === current) {
-    test('the documented use of a payload with web APIs passes "deno check"', async () => {
-      const block = blocksOf("docs/consuming.md").find(({ code }) => code.includes("new Response(payload)"));
-      const imports = 'import { connect } from "@danube-messaging/client";\nconst danube = connect("localhost");';
-      expect(block).toBeDefined();
-      writeFileSync(join(project, "web-api.ts"), `${imports}\n${block?.code}`);
-      await succeeds(exec(["check", "web-api.ts"]));
-    });
-  }
-
   if (runtime === "bun") {
     test.concurrent("suggests --target=bun if a bundle was built without that flag", async () => {
       await using broker = await startBroker();
@@ -341,6 +332,15 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     });
   }
 });
+
+/** Writes the example that passes a payload to web APIs to `project`. Returns its file name. */
+function writeWebApiExample(project: string): string {
+  const block = blocksOf("docs/consuming.md").find(({ code }) => code.includes("new Response(payload)"));
+  const imports = 'import { connect } from "@danube-messaging/client";\nconst danube = connect("localhost");';
+  expect(block).toBeDefined();
+  writeFileSync(join(project, "web-api.ts"), `${imports}\n${block?.code}`);
+  return "web-api.ts";
+}
 
 /** Writes the examples of docs/testing.md to `project` as Deno tests. Returns their file names. */
 function writeDocsTests(project: string): string[] {

@@ -42,6 +42,7 @@ export interface Programs {
 }
 
 let current: Promise<Programs> | undefined;
+let broker: Promise<Program<BrokerModules>> | undefined;
 
 /** Bundles the unmodified sources, once per test file. */
 export function currentPrograms(): Promise<Programs> {
@@ -69,10 +70,8 @@ export async function buildPrograms(plugins: Plugin[] = []): Promise<Programs> {
         const request = currentRequest();
         return () => request === currentRequest();
       }, waitUntil);`;
-  return {
-    client: await compile("client", client, plugins),
-    broker: await compile("broker", 'export * from "./testing/start.ts";', []),
-  };
+  broker ??= compile("broker", 'export * from "./testing/start.ts";', []);
+  return { broker: await broker, client: await compile("client", client, plugins) };
 }
 
 const requireReal = createRequire(import.meta.url);

@@ -1,10 +1,7 @@
-import process from "node:process";
-import { cellsCovering } from "../../support/tables.ts";
-import { allCells, isTypical, testCells } from "./table.ts";
+import { sampleOf } from "../../support/tables.ts";
+import { allCells, isBasic, isTypical, testCells } from "./table.ts";
 
-const sample = cellsCovering(
-  allCells.filter((cell) => !isTypical(cell)),
-  ["replicas", "type", "hasAdmin", "generation"],
-);
+const atypicalCells = allCells.filter((cell) => !isTypical(cell));
 
-testCells(process.env["ALL_CELLS"] ? allCells : [...allCells.filter(isTypical), ...sample]);
+testCells(allCells.filter((cell) => isTypical(cell) && !isBasic(cell)));
+testCells(sampleOf(atypicalCells, ["replicas", "type", "hasAdmin", "generation"]));

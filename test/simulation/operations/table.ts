@@ -21,6 +21,20 @@ export function isTypical({ replicas, type, hasAdmin, generation }: Cell): boole
   return replicas === 3 && type === "shared" && !hasAdmin && generation === "0.15";
 }
 
+const basicEvents = [
+  "a deploy with a long job",
+  "a deploy by signal",
+  "a role is missing for 5 s",
+  "the token file is renewed late",
+  "dead letters are refused while every order fails",
+  "the database is down",
+];
+
+/** Whether a cell belongs to operations.test.ts. The slow file has the others. */
+export function isBasic(cell: Cell): boolean {
+  return isTypical(cell) && basicEvents.includes(cell.event.name);
+}
+
 export function testCells(cells: Iterable<Cell>): void {
   for (const cell of cells) {
     const { event, replicas, type, hasAdmin, generation } = cell;

@@ -8,17 +8,14 @@ import scenario from "./scenarios/many-faults.json" with { type: "json" };
 
 const traceOf = async (seed = scenario.seed) => (await execute({ ...(scenario as Scenario), seed })).trace;
 
-test("a scenario gives the same trace in two runs, and in another process", async () => {
-  const traces = new Set([await traceOf(), await traceOf()]);
-  expect(traces.size).toBe(1);
+test("the seed alone determines a scenario's trace, also in another process", async () => {
+  const trace = await traceOf();
+  expect(await traceOf(scenario.seed + 1)).not.toBe(trace);
+  expect(await traceOf()).toBe(trace);
 
   const file = (path: string) => fileURLToPath(new URL(path, import.meta.url));
   const { output } = await runOn("node", [file("main.ts"), "--replay", file("scenarios/many-faults.json")]);
-  expect(output).toContain(`trace ${[...traces]}`);
-});
-
-test("another seed gives another trace", async () => {
-  expect(await traceOf(scenario.seed + 1)).not.toBe(await traceOf());
+  expect(output).toContain(`trace ${trace}`);
 });
 
 test.each(Object.keys(plantedBugs))("the bug %s can be planted in the current sources", async (name) => {
