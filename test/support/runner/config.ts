@@ -12,7 +12,7 @@ export function configFor(runs: readonly SelectedRun[], coverage = false): ViteU
     plugins: [buildOnDemand()],
     resolve: { alias: packageAlias(coverage) },
     test: {
-      projects: runs.map((run) => projectOf(run)),
+      projects: runs.map((run) => projectOf(run, coverage)),
       globalSetup: ["test/support/runner/global-setup.ts"],
       sequence: { sequencer: LongFilesFirst },
       // For FILE:LINE filters, and to find the rows of a table.
@@ -22,16 +22,14 @@ export function configFor(runs: readonly SelectedRun[], coverage = false): ViteU
   };
 }
 
-function projectOf({
-  name,
-  suite,
-  run,
-  stage = suite.stage,
-  include,
-  exclude,
-}: SelectedRun): TestProjectInlineConfiguration {
+function projectOf(
+  { name, suite, run, stage = suite.stage, include, exclude }: SelectedRun,
+  coverage: boolean,
+): TestProjectInlineConfiguration {
   const runtime = (suite.executesOnRuntime && run.runtime) || "node";
   const needsHttp2Node = suite.executesOnRuntime && runtime === "node" && run.transport === "node";
+  // Vite must transform the sources for coverage, for the mocks in setup files, and on the shared server.
+  const transformsSources = coverage || suite.test.setupFiles !== undefined || runtime !== "deno";
   return {
     // Node and Bun get the built package from npm. Deno gets the sources from JSR. Projects without Vite options of
     // their own share one server, which transforms each module only once.
@@ -44,8 +42,8 @@ function projectOf({
         ...(suite.buildsOnDemand ? [] : ["test/support/runner/build.ts"]),
         ...(needsHttp2Node ? ["test/support/runner/http2-node.ts"] : []),
       ],
-      // The runtime itself loads the built package, as it does for users.
-      server: { deps: { external: [/\/dist\/src\//] } },
+      // The runtime itself loads the package, as it does for users. That is also faster than Vite's module runner.
+      server: { deps: { external: (transformsSources ? ["dist"] : ["dist", "src", "gen"]).map(modulesIn) } },
       sequence: { groupOrder: stage + 1 },
       maxWorkers: workersByStage[stage] as number,
       // Generous, for slow and busy machines: no passing test waits for them.
@@ -61,6 +59,12 @@ function projectOf({
       env: { ...suite.test.env, ...(run.transport && { DANUBE_TEST_TRANSPORT: run.transport }) },
     },
   };
+}
+
+function modulesIn(folder: string): RegExp {
+  // Vite's module IDs have forward slashes on every platform.
+  const path = fileURLToPath(new URL(`../../../${folder}/`, import.meta.url)).replaceAll("\\", "/");
+  return new RegExp(path.replaceAll(/\W/g, "\\$&"));
 }
 
 /** Both parts load every file, and starting a worker would take longer than most files' tests. */
