@@ -75,7 +75,7 @@ export interface Suite {
 const cores = Math.min(availableParallelism(), 6);
 
 /** How many test files of each stage run at a time. Most tests spend more time waiting than computing. */
-export const workersByStage: readonly number[] = [3 * cores, cores + 1, 2, 4 * cores, cores, 1];
+export const workersByStage: readonly number[] = [3 * cores, cores + 2, 2, 4 * cores, cores, 1];
 
 const onEachRuntime = (run: Parameters = {}, rest: Omit<Run, "run"> = {}): Run[] =>
   runtimes.map((runtime) => ({ run: { runtime, ...run }, ...rest }));
@@ -128,6 +128,9 @@ const contractRuns: Run[] = [
   { run: { runtime: "deno", generation: "0.19", brokers: 3, transport: "node", share: [0, 3] } },
   { run: { runtime: "bun", generation: "0.15", brokers: 3, transport: "node", share: [1, 3] } },
   { run: { runtime: "node", generation: "0.15", brokers: 3, transport: "node" }, tier: "exhaustive" },
+  { run: { runtime: "node", generation: "0.19", brokers: 3, transport: "node" }, onlyWith: "generation" },
+  { run: { runtime: "bun", generation: "0.19", brokers: 3, transport: "node" }, onlyWith: "generation" },
+  { run: { runtime: "deno", generation: "0.15", brokers: 3, transport: "node" }, onlyWith: "generation" },
   ...tieredRuns({ generation: "0.19", brokers: 1, telemetry: "otel" }, { node: "extended" }),
   ...(["0.17", "0.15"] as const).flatMap((generation) => tieredRuns({ generation, brokers: 1 }, { node: "extended" })),
   ...(["0.7", "0.6", "0.5", "0.4"] as const).flatMap((generation) =>
