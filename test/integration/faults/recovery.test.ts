@@ -250,11 +250,12 @@ describe("cleanup after failures", () => {
   test("times out a send if the token function hangs", async () => {
     const broker = await cluster();
     let hang = false;
-    const token = () => (hang ? new Promise<string>(() => {}) : { token: "t", expiresAtMs: Date.now() + 5_100 });
+    const token = () => (hang ? new Promise<string>(() => {}) : { token: "t", expiresAtMs: Date.now() + 100 });
     const { danube } = client(broker, { token, attemptTimeoutMs: 200 });
     const { send } = await danube.createProducer({ topic });
     await send("before");
     hang = true;
+    // Let the token expire, because a send falls back to one that is still valid.
     await new Promise((resolve) => setTimeout(resolve, 150));
     const error = await failure(send("while it hangs", { timeoutMs: 400 }));
     expect(error).toMatchObject({ code: "TIMEOUT", outcome: "not-sent" });
