@@ -50,6 +50,19 @@ function isValid({ state, addedAt, originalProducers }: Entry, options: Resolved
   const hasChanged = state.producers.some(({ current, isRemoved }, i) =>
     current ? mustBeOriginal && current !== originalProducers[i] : isRemoved,
   );
+  const mayHaveMoved = options.create === false && shouldFollowMoves(state);
   // A setup needs every partition, so it would let one lost broker block the sends to the others.
-  return !mayHaveGrown && !hasChanged && state.producers.some(({ current }) => current);
+  return !mayHaveGrown && !hasChanged && !mayHaveMoved && state.producers.some(({ current }) => current);
+}
+
+/**
+ * Partitions often move together, and each would fail a send whose timeout is too short to follow it. One setup follows
+ * them all, unless it would have to wait for an unavailable partition.
+ */
+function shouldFollowMoves({ producers }: TopicProducersState): boolean {
+  return (
+    producers.length > 1 &&
+    producers.some(({ hasMissedMove }) => hasMissedMove) &&
+    producers.every(({ current, hasMissedMove }) => current || hasMissedMove)
+  );
 }

@@ -1,3 +1,4 @@
+import { classifyDisruption } from "../../cluster/errors/disruption.ts";
 import type { WaitUntil } from "../../lib/event-loop.ts";
 import type { TopicProducer } from "../setup/registration.ts";
 
@@ -41,6 +42,7 @@ export class QueueRecovery {
     };
     const shouldStop = () => {
       this.#outlastsQueue = false;
+      this.#topicProducer.state.hasMissedMove = false;
       return this.#isQueueEmpty();
     };
     this.#controller = controller;
@@ -58,10 +60,16 @@ export class QueueRecovery {
    * backoff would otherwise prolong the outage for messages with a short timeout.
    */
   onSettled(): void {
+    if (!this.#controller) {
+      return;
+    }
+    const { state } = this.#topicProducer;
     const isNeedless = this.#isQueueEmpty() && !this.#outlastsQueue;
-    if (this.#controller && (isNeedless || this.#counts.settled > this.#addedAtStart)) {
+    if (isNeedless || this.#counts.settled > this.#addedAtStart) {
       this.#controller.abort();
       this.#controller = undefined;
+    } else if (this.#isQueueEmpty() && !state.current) {
+      state.hasMissedMove ||= classifyDisruption(this.#topicProducer.currentError()) === "move";
     }
   }
 

@@ -38,8 +38,8 @@ function startIsolate(sim: Simulation, urls: string[], api: string, partitions?:
       key,
       timeoutMs,
     });
-  return (timeoutMs?: number) =>
-    Promise.all(["0", "1", "2"].map((key) => outcomeOf(worker.request(() => send(key, timeoutMs)))));
+  return (timeoutMs?: number, keys = ["0", "1", "2"]) =>
+    Promise.all(keys.map((key) => outcomeOf(worker.request(() => send(key, timeoutMs)))));
 }
 
 /** Sends a message to each partition. */
@@ -181,6 +181,48 @@ scenario.slow("a Worker follows a move although its timeout is too short for a r
     await sim.sleep(3_000);
   }
   expect(await publish(1_500)).toEqual(["ok", "ok", "ok"]);
+});
+
+describe("a Worker whose timeout is too short for a registration", () => {
+  async function startDistant(sim: Simulation, api = "createProducer") {
+    const { cluster } = await start(sim, "0.19", 6);
+    const publish = startIsolate(sim, cluster.urls, api, 6, 150);
+    await publish(20_000);
+    async function publishEach(keys: string[]): Promise<string[]> {
+      const outcomes = [];
+      for (const key of keys) {
+        outcomes.push(...(await publish(600, [key])));
+        await sim.sleep(2_000);
+      }
+      return outcomes;
+    }
+    return { cluster, publishEach };
+  }
+
+  scenario.slow.each([
+    ["createProducer", "ok"],
+    ["lazyProducer", "TIMEOUT"],
+  ])("follows the moves of all partitions with one setup of its %s", async (sim, api, duringSetup) => {
+    const { cluster, publishEach } = await startDistant(sim, api);
+    for (let i = 0; i < 6; i++) {
+      await cluster.moveTopic(partitionName(i), (i + 1) % 3);
+    }
+    expect(await publishEach([..."012345"])).toEqual(["TIMEOUT", duringSetup, "ok", "ok", "ok", "ok"]);
+  });
+
+  scenario.slow("repeats no setup for a move while another partition is unavailable", async (sim) => {
+    const { cluster, publishEach } = await startDistant(sim, "lazyProducer");
+    await cluster.moveTopic(partitionName(0), 2);
+    await cluster.kill(1);
+    expect(await publishEach([..."1020"])).toEqual(["TIMEOUT", "TIMEOUT", "ok", "ok"]);
+  });
+
+  scenario.slow("repeats no setup for a move that does not finish", async (sim) => {
+    const { cluster, publishEach } = await startDistant(sim, "lazyProducer");
+    await cluster.moveTopic(partitionName(0), 2);
+    cluster.fault({ rpc: "CreateProducer", code: 14, message: "served by another broker", times: 1_000 });
+    expect(await publishEach([..."0102"])).toEqual(["TIMEOUT", "ok", "TIMEOUT", "ok"]);
+  });
 });
 
 scenario.slow("a Worker notices that its topic was recreated with fewer partitions", async (sim) => {
