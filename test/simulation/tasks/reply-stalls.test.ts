@@ -95,6 +95,19 @@ scenario.slow("a named subscription that is replaced needlessly has no backlog f
   expect(danube.status().subscriptions).toEqual([]);
 });
 
+scenario.slow("a needless replacement delays no request", async (sim) => {
+  const { move } = await start(sim, "0.19");
+  const app = sim.spawn({ rttMs: 150 });
+  const { request } = await app.connect().createRequester({ topic });
+  await move(1);
+  await request("price");
+  await sim.sleep(1_000);
+  await expect(request("ignore", { timeoutMs })).rejects.toThrow("being replaced");
+  for (let i = 0; i < 20; i++) {
+    expect((await request("price", { timeoutMs: 400 })).text()).toBe("3");
+  }
+});
+
 scenario.slow("timeouts alone replace no subscription", async (sim) => {
   const { timeOut, subscriptionName } = await start(sim, "0.15");
   const name = subscriptionName();
