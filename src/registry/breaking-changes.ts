@@ -1,6 +1,7 @@
 import { DanubeError, isDanubeError } from "../errors.ts";
 import { isSameDefinition } from "../schema/definitions.ts";
 import { fingerprintOf } from "../schema/fingerprint.ts";
+import { withoutGeneratorQuirks } from "../schema/json/generator-quirks.ts";
 import { type Comparator, compareVersions, fetchVersions } from "./compare-versions.ts";
 import { describeOverride } from "./errors.ts";
 import type { Definition } from "./registry.ts";
@@ -27,7 +28,8 @@ export async function rejectBreakingChanges(
   if (versions.some(({ type, definition }) => type === next.type && isSameDefinition(definition, next.definition))) {
     return;
   }
-  const comparator = await loadComparator();
+  const exact = await loadComparator();
+  const comparator = next.type === "json_schema" ? ignoringGeneratorQuirks(exact) : exact;
   const fingerprint = await fingerprintOf(next.type, next.definition);
   const match = (await schemas.versions(subject)).find((summary) => summary.fingerprint === fingerprint);
   // Brokers add no version for a known fingerprint, although it ignores some changes, such as an Avro decimal's scale.
@@ -56,4 +58,14 @@ export function findLatest(schemas: Schemas, subject: string): Promise<Registere
 /** A schema without a definition, as from Zod 3, is registered as `{}`, which says nothing about its messages. */
 function isDescriptive({ type, definition }: Definition): boolean {
   return type !== "json_schema" || !isSameDefinition(definition, "{}");
+}
+
+/** The original definitions count too, because a normalized pattern matches no `enum` value. */
+function ignoringGeneratorQuirks(comparator: Comparator): Comparator {
+  return (reader, writer) => {
+    const original = comparator(reader, writer);
+    const normalized =
+      original.length > 0 ? comparator(withoutGeneratorQuirks(reader), withoutGeneratorQuirks(writer)) : original;
+    return normalized.length < original.length ? normalized : original;
+  };
 }

@@ -2,7 +2,6 @@
 // consider only the latest version. These functions find the incompatibilities that they miss.
 
 import { isDanubeError } from "../errors.ts";
-import { withoutGeneratorQuirks } from "../schema/json/generator-quirks.ts";
 import type { Definition } from "./registry.ts";
 import type { Compatibility, RegisteredSchema, Schemas } from "./schemas.ts";
 
@@ -44,12 +43,11 @@ export function compareVersions(
   next: Definition,
   versions: readonly Version[],
   mode: Compatibility,
-  comparator: Comparator,
+  compare: Comparator,
 ): string[] {
   if (mode === "none") {
     return [];
   }
-  const compare = next.type === "json_schema" ? ignoringGeneratorQuirks(comparator) : comparator;
   const incompatibilities: Incompatibility[] = [];
   const add = (version: number, label: string, reasons: readonly string[]) => {
     for (const reason of reasons) {
@@ -77,14 +75,4 @@ export function compareVersions(
     ({ label, reason, versions }) =>
       `${label} version${versions.length > 1 ? "s" : ""} ${versions.join(", ")}: ${reason}`,
   );
-}
-
-/** The original definitions count too, because a normalized pattern matches no `enum` value. */
-function ignoringGeneratorQuirks(comparator: Comparator): Comparator {
-  return (reader, writer) => {
-    const original = comparator(reader, writer);
-    const normalized =
-      original.length > 0 ? comparator(withoutGeneratorQuirks(reader), withoutGeneratorQuirks(writer)) : original;
-    return normalized.length < original.length ? normalized : original;
-  };
 }

@@ -1,4 +1,4 @@
-// Releases of Zod generate different JSON Schemas from the same source. A comparison of two versions removes those
+// Releases of Zod generate different JSON Schemas from the same source. A strict registration removes those
 // differences, so that an upgrade of the library is not taken for a breaking change.
 
 import { isObject } from "../../lib/json.ts";

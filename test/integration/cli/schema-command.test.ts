@@ -277,6 +277,16 @@ describe("check: incompatibilities that brokers miss", () => {
     expect({ code, stderr }).toEqual({ code: 0, stderr: `${header}${warning}\n` });
   });
 
+  test("--strict refuses a tuple that is closed, although an upgrade of Zod looks the same", async () => {
+    const subject = newSubject();
+    const definition = (limits = {}) =>
+      JSON.stringify({ properties: { point: { type: "array", prefixItems: [{ type: "number" }], ...limits } } });
+    await schema(["register", subject, "--type", "json"], definition());
+    const closed = definition({ items: false, minItems: 1 });
+    const { code, stderr } = await schema(["check", subject, "--type", "json", "--strict"], closed);
+    expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining("messages of version 1: point") });
+  });
+
   test("lists the incompatible fields when the broker rejects an Avro schema", async () => {
     const subject = await subjectWith(record("a"));
     const path = await file(record("a", "b"));
