@@ -30,9 +30,10 @@ try {
 }
 
 async function prepare(topic: string, name: string, { partitions }: { partitions: number }): Promise<void> {
-  await admin.topics.create(topic, { dispatch: "reliable", partitions }).catch((error) => {
+  await admin.topics.create(topic, { dispatch: "reliable", partitions }).catch(async (error) => {
     // An operator or a later release has added partitions. The next steps cover them too.
-    if (error.code !== "TOPIC_CONFLICT") throw error;
+    const hasGrown = error.code === "TOPIC_CONFLICT" && (await admin.topics.describe(topic)).partitions.length > 1;
+    if (!hasGrown) throw error;
   });
   // By default, a subscription stalls when a message is delivered six times. Brokers read the policy only when they
   // create or load the subscription, so it comes first.

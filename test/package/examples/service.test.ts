@@ -129,6 +129,15 @@ test("the deployment refuses a required field, and accepts added partitions and 
   });
 });
 
+test("the deployment refuses an existing topic without partitions", async () => {
+  const { broker, start } = await setUp("node");
+  await using admin = connectAdmin({ url: broker.adminUrl, token: "valid-token" });
+  await admin.namespaces.create("store");
+  await admin.topics.create("/store/orders", { dispatch: "reliable" });
+  const { result } = await start("deploy");
+  expect(await result).toEqual({ code: 1, stderr: expect.stringContaining("already exists without partitions") });
+});
+
 test("the publisher rejects large bodies and other methods, and a signal during startup is no failure", async () => {
   const { broker, start } = await setUp("node");
   await (await start("deploy")).result;
