@@ -21,6 +21,8 @@ export interface AttemptListener {
 export interface QueueProgress {
   /** When the queue last advanced, give or take one round trip. */
   advancedAt: number;
+  /** Like `advancedAt`, but ignores the messages that have timed out. */
+  acknowledgedAt: number;
   /** When a message last succeeded after a failed attempt, and that failure. */
   recoveredAt: number;
   recoveredFrom: DanubeError | undefined;

@@ -43,6 +43,11 @@ export function timeoutError(entry: QueueEntry, topic: string, advice: string): 
     progress.advancedAt = now();
   }
   const wait = `it was queued behind earlier messages for ${Math.min(limitMs, Math.round(queuedMs))} ms`;
-  const message = `${problem}: ${wait}${cause ? `, and then: ${cause.message}` : ""}; ${advice}`;
+  // Behind a long queue, no message is in flight for long enough to tell a blocked partition from an overload.
+  const fix =
+    progress.acknowledgedAt < queuedAt
+      ? `none of them was acknowledged, so the partition may be blocked (see docs/known-issues.md); if it is only overloaded: ${advice}`
+      : advice;
+  const message = `${problem}: ${wait}${cause ? `, and then: ${cause.message}` : ""}; ${fix}`;
   return new DanubeError("TIMEOUT", message, { cause, outcome });
 }

@@ -54,6 +54,7 @@ scenario.each([
   const errors = await errorsOf(sim, await danube.createProducer({ topic, sendTimeoutMs: 1_000, ...options }), 60);
   expect(errors[0]?.outcome).toBe("unknown");
   expectBacklog(errors);
+  expect(errors.join()).not.toContain("blocked");
 });
 
 scenario("attributes timeouts to the queue if concurrent sends wait behind each other on a slow link", async (sim) => {
@@ -137,6 +138,19 @@ scenario.each(["partition", "key", "none"])(
     const [, errors] = await Promise.all([errorsOf(sim, producer, 110), errorsOf(sim, producer, 80, 200)]);
     expectOutage(errors.slice(-40), /respon/);
     expect(errors.slice(-40).every(({ cause }) => cause !== undefined)).toBe(true);
+  },
+);
+
+scenario.each(["partition", "key"])(
+  "suspects a partition that blocks behind a backlog (order %s)",
+  async (sim, order) => {
+    const cluster = await sim.startCluster();
+    const producer = await sim.spawn().connect().createProducer({ topic, order, sendTimeoutMs: 5_000 });
+    cluster.fault({ rpc: "SendMessage", delayMs: 4_000 });
+    cluster.fault({ rpc: "SendMessage", delayMs: 100_000, times: 1_000 });
+    for (const { message } of (await errorsOf(sim, producer, 100, 100)).slice(-50)) {
+      expect(message).toContain("the partition may be blocked");
+    }
   },
 );
 
