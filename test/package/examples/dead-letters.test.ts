@@ -1,4 +1,5 @@
 import { connect, json } from "@danube-messaging/client";
+import { avro } from "@danube-messaging/client/avro";
 import { expect, onTestFinished, test } from "vitest";
 import { numberedTexts } from "../../support/collect.ts";
 import { codeWith } from "../../support/doc-blocks.ts";
@@ -125,6 +126,27 @@ test("a letter whose schema version has been deleted is replayed without it", as
     "1 replayed",
   ]);
   expect(broker.messages(topic)).toHaveLength(2);
+});
+
+test("an Avro letter whose schema version has been deleted is kept", async () => {
+  const { broker, danube } = await createFixture();
+  const record = (...names: string[]) => ({
+    type: "record",
+    name: "Order",
+    fields: names.map((name) => ({ name, type: "int" })),
+  });
+  const schema = avro("orders-value", { encoding: "datum", schema: record("quantity", "price") });
+  const { send } = await danube.createProducer({ topic, schema, subscriptions: [{ name: "billing" }] });
+  await send({ quantity: 1, price: 500 });
+  const service = await danube.subscribe({ topic, subscription: "billing", deadLetter });
+  await service.run(() => Promise.reject("declined"), { retries: 0, limit: 1 });
+  await service.close();
+  await danube.schemas.register("orders-value", { type: "avro", definition: record("price", "quantity") });
+  await danube.schemas.delete("orders-value", 1);
+  for (let i = 0; i < 2; i++) {
+    expect((await run(replay, broker.urls, 1)).join()).toContain("version 1 of orders-value has been deleted");
+  }
+  expect(broker.messages(topic)).toHaveLength(1);
 });
 
 test("overlapping runs replay a failing message at most once each", async () => {
