@@ -46,7 +46,7 @@ export function timeoutError(entry: QueueEntry, topic: string, advice: string): 
   // Behind a long queue, no message is in flight for long enough to tell a blocked partition from an overload.
   const fix =
     progress.acknowledgedAt < queuedAt
-      ? `none of them was acknowledged, so the partition may be blocked (see docs/known-issues.md); if it is only overloaded: ${advice}`
+      ? `none of them was acknowledged, so the partition is overloaded or blocked; for an overload: ${advice}`
       : advice;
   const message = `${problem}: ${wait}${cause ? `, and then: ${cause.message}` : ""}; ${fix}`;
   return new DanubeError("TIMEOUT", message, { cause, outcome });

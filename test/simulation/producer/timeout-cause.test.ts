@@ -149,7 +149,7 @@ scenario.each(["partition", "key"])(
     cluster.fault({ rpc: "SendMessage", delayMs: 4_000 });
     cluster.fault({ rpc: "SendMessage", delayMs: 100_000, times: 1_000 });
     for (const { message } of (await errorsOf(sim, producer, 100, 100)).slice(-50)) {
-      expect(message).toContain("the partition may be blocked");
+      expect(message).toContain("the partition is overloaded or blocked");
     }
   },
 );
