@@ -1,4 +1,3 @@
-import { classifyDisruption } from "../../cluster/errors/disruption.ts";
 import type { WaitUntil } from "../../lib/event-loop.ts";
 import type { TopicProducer } from "../setup/registration.ts";
 
@@ -63,13 +62,12 @@ export class QueueRecovery {
     if (!this.#controller) {
       return;
     }
-    const { state } = this.#topicProducer;
     const isNeedless = this.#isQueueEmpty() && !this.#outlastsQueue;
     if (isNeedless || this.#counts.settled > this.#addedAtStart) {
       this.#controller.abort();
       this.#controller = undefined;
-    } else if (this.#isQueueEmpty() && !state.current) {
-      state.hasMissedMove ||= classifyDisruption(this.#topicProducer.currentError()) === "move";
+    } else if (this.#isQueueEmpty() && this.#topicProducer.isFollowingMove()) {
+      this.#topicProducer.state.hasMissedMove = true;
     }
   }
 

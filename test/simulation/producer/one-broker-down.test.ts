@@ -210,6 +210,14 @@ describe("a Worker whose timeout is too short for a registration", () => {
     expect(await publishEach([..."012345"])).toEqual(["TIMEOUT", duringSetup, "ok", "ok", "ok", "ok"]);
   });
 
+  scenario.slow("follows the partitions of a broker that has since stopped with one setup", async (sim) => {
+    const { cluster, publishEach } = await startDistant(sim);
+    await cluster.moveTopic(partitionName(1), 0);
+    await cluster.moveTopic(partitionName(4), 2);
+    await cluster.kill(1);
+    expect(await publishEach([..."141"])).toEqual(["TIMEOUT", "ok", "ok"]);
+  });
+
   scenario.slow("repeats no setup for a move while another partition is unavailable", async (sim) => {
     const { cluster, publishEach } = await startDistant(sim, "lazyProducer");
     await cluster.moveTopic(partitionName(0), 2);
