@@ -2,6 +2,7 @@
 // Danube 0.17 and earlier keep a backlog of only 256 messages per partition, and can skip the rest without a warning.
 // Run it with: node examples/consumer/scheduled.ts
 
+import { isUtf8 } from "node:buffer";
 import process from "node:process";
 import { connect } from "@danube-messaging/client";
 
@@ -17,7 +18,7 @@ try {
 
   let handled = 0;
   for await (const report of reports.messages({ forMs: 5_000 })) {
-    if (report.bytes.length === 0) {
+    if (!isUtf8(report.bytes)) {
       // For a message that can never succeed. After an exception, every later run would start with it again.
       report.nack();
       continue;

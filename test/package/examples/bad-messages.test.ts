@@ -15,7 +15,7 @@ interface Worker {
   subscription: string;
   type?: "exclusive";
   /** Default: bytes that are neither JSON nor UTF-8. */
-  bad?: string;
+  bad?: string | Uint8Array;
   /** The topic that receives the bad message. Unset if the worker can handle it. */
   deadLetter?: string;
   /** Counts all handled messages, for a worker that does not print them. */
@@ -84,7 +84,7 @@ const workers: Record<string, Worker> = {
     topic: "scheduled-reports",
     subscription: "nightly",
     type: "exclusive",
-    bad: "",
+    bad: Uint8Array.of(0, 255),
     deadLetter: "dead-scheduled-reports",
   },
   "consumer/database.ts": {
