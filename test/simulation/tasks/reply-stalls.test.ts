@@ -108,6 +108,18 @@ scenario.slow("a needless replacement delays no request", async (sim) => {
   }
 });
 
+scenario.slow("a needless replacement does not prevent skipping other clients' replies", async (sim) => {
+  const { cluster, move } = await start(sim, "0.15", undefined, []);
+  const { request } = await sim.spawn({ rttMs: 150 }).connect().createRequester({ topic });
+  await move(1);
+  await expect(request("ignore", { timeoutMs })).rejects.toThrow("being replaced");
+  await sim.sleep(5_000);
+  // 45 s of replies, at ten per round trip.
+  await Promise.all(Array.from({ length: 3_000 }, () => cluster.publish(replyTopic, "other")));
+  await sim.sleep(1_500);
+  expect((await request("price", { timeoutMs: 20_000 })).text()).toBe("3");
+});
+
 scenario.slow("timeouts alone replace no subscription", async (sim) => {
   const { timeOut, subscriptionName } = await start(sim, "0.15");
   const name = subscriptionName();
