@@ -115,7 +115,7 @@ export function* handlingOrderHolds(analysis: Analysis): Iterable<Violation> {
       }
       const previous = previousOf.get(`${stored.topic} ${scope}`);
       previousOf.set(`${stored.topic} ${scope}`, first);
-      if (previous && overtakes(service, first, previous)) {
+      if (previous && overtakes(service, first, previous) && !wasSkippedAsExpired(analysis, first, previous)) {
         const message = `${first.process.name} started ${send.id} at ${seconds(first.startedAt)}, ahead of ${previous.id}`;
         const overtaken = sendsById.get(previous.id) as Send;
         let exception: ExceptionName | undefined;
@@ -131,6 +131,12 @@ export function* handlingOrderHolds(analysis: Analysis): Iterable<Violation> {
       }
     }
   }
+}
+
+/** A replica skips an expired message, which its successor may still handle within the allowance for clock skew. */
+function wasSkippedAsExpired({ sendsById }: Analysis, first: Attempt, previous: Attempt): boolean {
+  const { expiresAt = Number.POSITIVE_INFINITY } = sendsById.get(previous.id) as Send;
+  return previous.process !== first.process && expiresAt <= first.startedAt;
 }
 
 /** When a partition of an exclusive subscription passed from one replica to another. */
