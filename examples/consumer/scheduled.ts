@@ -19,7 +19,7 @@ try {
   let handled = 0;
   for await (const report of reports.messages({ forMs: 5_000 })) {
     if (!isUtf8(report.bytes)) {
-      // For a message that can never succeed. After an exception, every later run would start with it again.
+      // Use your own check for a bad message. After an exception, every later run would start with it again.
       report.nack();
       continue;
     }
