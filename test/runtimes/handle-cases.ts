@@ -139,7 +139,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
   async "closes cleanly while the broker is unresponsive"() {
     const danube = await client({ attemptTimeoutMs: 100, sendTimeoutMs: 300 });
     const { send } = await danube.createProducer({ topic: topic() });
-    await send("before");
+    await send("before", { timeoutMs: 60_000 });
     await command("silence");
     try {
       assertEqual("the send", await codeOf(send("into silence")), "TIMEOUT");

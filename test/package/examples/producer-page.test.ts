@@ -171,7 +171,7 @@ function warningOf(line: string): string {
 
 /** Returns the broker's state, and the topic's schema as another client sees it. */
 async function arrived(broker: EmbeddedBroker, time: Time) {
-  const danube = connect({ brokers: broker.urls, onEvent: () => {}, createTimeoutMs: 5_000 });
+  const danube = connect({ brokers: broker.urls, onEvent: () => {} });
   try {
     // Partitions are created in any order.
     const topics = broker.topics().sort((a, b) => (a.topic < b.topic ? -1 : 1));

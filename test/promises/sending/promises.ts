@@ -19,8 +19,7 @@ export interface Guarantee {
 }
 
 /** Long enough for the client to start probing an unresponsive broker. */
-const timeoutMs = 5_000;
-const shortTimeouts: Options = { sendTimeoutMs: timeoutMs, createTimeoutMs: timeoutMs };
+const shortTimeouts: Options = { sendTimeoutMs: 5_000, createTimeoutMs: 5_000 };
 const closeTimeoutMs = 500;
 /** One second to release a consumer, and two to delete a reply subscription. */
 const closeOverrunMs = 3_000;
@@ -48,6 +47,7 @@ export const promises: Guarantee[] = [
     options: shortTimeouts,
     async check(cell) {
       await cell.world.start(outage);
+      const { timeoutMs } = cell.draft.options;
       const setupMs = cell.isFirstCall && cell.isExempt("timeout includes the setup") ? timeoutMs : 0;
       const failure = await within(cell.world, timeoutMs + setupMs, cell.failingCall());
       expectCode(cell, failure, "TIMEOUT");

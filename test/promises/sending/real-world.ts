@@ -10,6 +10,12 @@ export const modules: App["modules"] = { ...client, importNest: () => import("..
 /** Clients of one process share state by topic, such as canceled tasks, so each world has its own names. */
 let worlds = 0;
 
+/**
+ * Replaces the short timeouts of a row, which the simulation checks exactly. They also apply to the setup of a cell,
+ * which can take over ten seconds on a busy machine.
+ */
+const timeoutMs = 30_000;
+
 /** A world with real sockets and timers. A relay causes the outages, because `suspend` does not affect gRPC-Web. */
 export function real(transportOptions: Options, viaProxy = false): RunInWorld {
   return async (extraOptions, script) => {
@@ -21,6 +27,8 @@ export function real(transportOptions: Options, viaProxy = false): RunInWorld {
     const options: client.ConnectOptions = {
       ...transportOptions,
       ...extraOptions,
+      ...(extraOptions.sendTimeoutMs && { sendTimeoutMs: timeoutMs }),
+      ...(extraOptions.createTimeoutMs && { createTimeoutMs: timeoutMs }),
       ...(proxy && { proxy: `http://127.0.0.1:${proxy.port}` }),
       brokers: relay.url,
       mapBrokerUrl: () => relay.url,
@@ -48,7 +56,7 @@ export function real(transportOptions: Options, viaProxy = false): RunInWorld {
         },
         sleep,
         now: () => performance.now(),
-        // Less than the default timeouts, which a call would fall back on.
+        // With `timeoutMs`, less than the default timeouts, which a call would fall back on.
         toleranceMs: 10_000,
       });
     } finally {
