@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { toCanonicalText } from "../../schema/fingerprint.ts";
-import { loadJsonSchemaLibrary } from "../../schema/json/validator.ts";
+import { loadJsonSchemaLibrary } from "../../schema/json/library.ts";
 import { panic } from "../lib/panic.ts";
 import type { Version } from "../versions/features.ts";
 import { createAvroValidator, loadAvroLibrary } from "./avro.ts";

@@ -1,10 +1,8 @@
+import { isDanubeError } from "../../errors.ts";
 import { isObject } from "../../lib/json.ts";
+import type { JsonSchemaLibrary } from "../../schema/json/library.ts";
 import { toJsPattern } from "../../schema/json/patterns.ts";
-import {
-  createJsonSchemaValidator,
-  type JsonSchemaLibrary,
-  type JsonSchemaValidator,
-} from "../../schema/json/validator.ts";
+import { createJsonSchemaValidator, type JsonSchemaValidator } from "../../schema/json/validator.ts";
 import { createValidationBudget } from "../../schema/limits.ts";
 import type { Version } from "../versions/features.ts";
 import { hasSchemaLibraryLimits } from "../versions/schema-limits.ts";
@@ -55,8 +53,8 @@ function createValidator(
   try {
     return createJsonSchemaValidator(library, JSON.stringify(schema));
   } catch (error) {
-    // A `TypeError` reports an unsupported feature.
-    if (mayHaveDanglingReference && !(error instanceof TypeError)) {
+    // A `TypeError` reports an unsupported feature, and a `DanubeError` an unsupported version of the library.
+    if (mayHaveDanglingReference && !(error instanceof TypeError || isDanubeError(error))) {
       throw error;
     }
     // The schema is beyond the client's validator. Real brokers register it, and most topics never validate payloads.
