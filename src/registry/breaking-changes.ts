@@ -1,7 +1,7 @@
 import { DanubeError, isDanubeError } from "../errors.ts";
 import { isSameDefinition } from "../schema/definitions.ts";
 import { fingerprintOf } from "../schema/fingerprint.ts";
-import { withoutGeneratorQuirks } from "../schema/json/generator-quirks.ts";
+import { ignoringGeneratorQuirks } from "../schema/json/generator-quirks.ts";
 import { type Comparator, compareVersions, fetchVersions } from "./compare-versions.ts";
 import { describeOverride } from "./errors.ts";
 import type { Definition } from "./registry.ts";
@@ -58,14 +58,4 @@ export function findLatest(schemas: Schemas, subject: string): Promise<Registere
 /** A schema without a definition, as from Zod 3, is registered as `{}`, which says nothing about its messages. */
 function isDescriptive({ type, definition }: Definition): boolean {
   return type !== "json_schema" || !isSameDefinition(definition, "{}");
-}
-
-/** The original definitions count too, because a normalized pattern matches no `enum` value. */
-function ignoringGeneratorQuirks(comparator: Comparator): Comparator {
-  return (reader, writer) => {
-    const original = comparator(reader, writer);
-    const normalized =
-      original.length > 0 ? comparator(withoutGeneratorQuirks(reader), withoutGeneratorQuirks(writer)) : original;
-    return normalized.length < original.length ? normalized : original;
-  };
 }

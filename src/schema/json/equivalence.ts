@@ -1,6 +1,8 @@
 // Different releases of a library such as Zod generate different but equivalent JSON Schemas. This module normalizes
 // schemas so that they can be compared.
 
+import { withoutGeneratorQuirks } from "./generator-quirks.ts";
+
 type Keywords = Record<string, unknown>;
 
 const annotationKeywords = /^(title|description|default|examples|\$comment)$/;
@@ -13,6 +15,7 @@ const neutralValues: Keywords = {
   $schema: '"https://json-schema.org/draft/2020-12/schema"',
   additionalProperties: "{}",
   items: "{}",
+  prefixItems: "[]",
   properties: "{}",
   propertyNames: '{"type":["string"]}',
   required: "[]",
@@ -20,16 +23,23 @@ const neutralValues: Keywords = {
   minLength: "0",
 };
 
-/** Whether two schemas allow the same values. Returns `false` if equivalence cannot be established. */
+/**
+ * Whether two schemas allow the same values, apart from what differs between releases of Zod. Returns `false` if that
+ * cannot be established.
+ */
 export function areEquivalent(a: string, b: string): boolean {
   try {
     // With `unevaluated*` keywords, even a subschema that allows every value affects the result, so do not normalize.
-    return (
-      !(a + b).includes('"unevaluated') && stringify(normalize(JSON.parse(a))) === stringify(normalize(JSON.parse(b)))
-    );
+    return !(a + b).includes('"unevaluated') && toCanonicalText(a) === toCanonicalText(b);
   } catch {
     return false;
   }
+}
+
+/** Normalizes twice, so that removing the quirks can only make more definitions equal. */
+function toCanonicalText(definition: string): string {
+  const normalizeText = (text: string) => stringify(normalize(JSON.parse(text)));
+  return normalizeText(withoutGeneratorQuirks(normalizeText(definition)));
 }
 
 const stringify = (value: unknown) => JSON.stringify(value);

@@ -1,5 +1,5 @@
-// Releases of Zod generate different JSON Schemas from the same source. A strict registration removes those
-// differences, so that an upgrade of the library is not taken for a breaking change.
+// Releases of Zod generate different JSON Schemas from the same source. Producers and strict registrations remove those
+// differences, so that an update of the library is not taken for a change.
 
 import { isObject } from "../../lib/json.ts";
 import { mapSubschemas } from "./definition.ts";
@@ -7,8 +7,7 @@ import { matches } from "./evolution-schema.ts";
 import type { SchemaNode } from "./standard/constraints.ts";
 import { astralCharacter } from "./standard/portable-pattern.ts";
 
-/** The formats that only describe the application's own pattern. */
-const redundantFormats: readonly unknown[] = ["starts_with", "ends_with", "includes"];
+type Compare = (reader: string, writer: string) => string[];
 
 /**
  * The formats whose pattern depends on Zod's release or options, each with fragments that identify Zod's patterns. Any
@@ -26,7 +25,7 @@ const signatures: Readonly<Record<string, readonly string[]>> = {
   uuid: ["^([0-9a-fA-F]{8}-[0-9a-fA-F]{4}-"],
 };
 /** Zod omits `format` if the string has other checks or options. Only these signatures are distinctive without it. */
-const implicitFormats: readonly string[] = ["date-time", "email"];
+const implicitFormats: readonly string[] = ["date-time", "email", "time"];
 
 /**
  * Values that tell the options of a format apart, such as `offset`. No release has changed which of them it accepts. A
@@ -39,30 +38,48 @@ const variants: Readonly<Record<string, readonly string[]>> = {
   uuid: ["0", "4", "7"].map((version) => `00000000-0000-${version}000-8000-000000000001`),
 };
 
+/** The greatest UUID, as Zod 4.7 and earlier releases write it. It can be part of any pattern, such as a template. */
+const maxUuid = {
+  current: "[fF]{8}-[fF]{4}-[fF]{4}-[fF]{4}-[fF]{12}",
+  earlier: "ffffffff-ffff-ffff-ffff-ffffffffffff",
+};
+
 /** Returns a definition that is only good for comparing it with another result of this function. */
 export function withoutGeneratorQuirks(definition: string): string {
-  return JSON.stringify(normalize(JSON.parse(definition)));
+  const root: unknown = JSON.parse(definition.replaceAll(maxUuid.current, maxUuid.earlier));
+  return JSON.stringify(normalize(root, /draft-0?[467]/.test(String(Object(root).$schema))));
 }
 
-function normalize(schema: unknown): unknown {
+/** Wraps a comparison of definitions. The originals count too, because a normalized pattern matches no `enum` value. */
+export function ignoringGeneratorQuirks(compare: Compare): Compare {
+  return (reader, writer) => {
+    const original = compare(reader, writer);
+    const normalized =
+      original.length > 0 ? compare(withoutGeneratorQuirks(reader), withoutGeneratorQuirks(writer)) : original;
+    return normalized.length < original.length ? normalized : original;
+  };
+}
+
+function normalize(schema: unknown, assertsFormats: boolean): unknown {
   if (!isObject(schema)) {
     return schema;
   }
   const node: SchemaNode = {};
   for (const [keyword, value] of Object.entries(schema)) {
-    node[keyword] = mapSubschemas(keyword, value, normalize);
+    node[keyword] = mapSubschemas(keyword, value, (subschema) => normalize(subschema, assertsFormats));
   }
-  normalizeFormat(node);
+  normalizePattern(node);
+  // Releases disagree about which of a string's checks names its format.
+  if (!assertsFormats && [node, node["allOf"]].flat().some((part) => Object(part).pattern !== undefined)) {
+    delete node["format"];
+  }
   normalizeMinLength(node);
   normalizeTuple(node);
   return node;
 }
 
 /** Replaces the pattern of a format with labels: one for the format, and one for each variant that it rejects. */
-function normalizeFormat(node: SchemaNode): void {
-  if (redundantFormats.includes(node["format"])) {
-    delete node["format"];
-  }
+function normalizePattern(node: SchemaNode): void {
   const { pattern, format: declared, allOf = [] } = node;
   if (typeof pattern !== "string" || !Array.isArray(allOf)) {
     return;
@@ -95,6 +112,6 @@ function normalizeMinLength(node: SchemaNode): void {
 function normalizeTuple(node: SchemaNode): void {
   const { prefixItems } = node;
   if (Array.isArray(prefixItems) && !["items", "minItems", "maxItems"].some((keyword) => keyword in node)) {
-    Object.assign(node, { items: false, minItems: prefixItems.length });
+    Object.assign(node, { items: false, minItems: prefixItems.length, maxItems: prefixItems.length });
   }
 }

@@ -12,6 +12,12 @@ const length = 30_000;
 const numbers = Array.from({ length }, (_, i) => i);
 const record = (valueAt: (i: number) => unknown) => Object.fromEntries(numbers.map((i) => [`k${i}`, valueAt(i)]));
 
+function requireDate({ value, issues }: z.core.ParsePayload): void {
+  if (!(value instanceof Date)) {
+    issues.push({ code: "custom", input: value });
+  }
+}
+
 describe("a large value", () => {
   test.for([
     ["a minimum length", z.array(z.number()).min(length), numbers],
@@ -22,7 +28,8 @@ describe("a large value", () => {
       "a date that only another union branch declares",
       z.union([
         z.object({ kind: z.literal("a"), at: z.date() }),
-        z.object({ at: z.any().refine((at) => at instanceof Date, { abort: true }), numbers: z.array(z.number()) }),
+        // Of a branch that fails only a `refine`, Zod 4.7 reports the issues instead of those of the whole union.
+        z.object({ at: z.any().check(requireDate), numbers: z.array(z.number()) }),
       ]),
       { at: new Date(0), numbers },
     ],

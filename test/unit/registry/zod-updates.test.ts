@@ -1,0 +1,121 @@
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { z } from "zod";
+import { z as zod44 } from "zod-4.4";
+import { z as zod46 } from "zod-4.6";
+import { connect, json, registerSchema, type Schema } from "../../../src/entries/main.ts";
+import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
+
+type Zod = typeof z;
+
+let broker: EmbeddedBroker;
+beforeAll(async () => {
+  broker = await startBroker({ generation: "0.15" });
+});
+afterAll(() => broker.close());
+
+/** The constructs whose JSON Schema has changed between releases. */
+const fieldsOf = (zod: Zod) => ({
+  id: zod.uuid(),
+  parent: zod.uuid().nullable(),
+  lowercaseId: zod.uuid().lowercase(),
+  user: zod.templateLiteral(["user_", zod.uuid()]),
+  counts: zod.record(zod.uuid(), zod.number()),
+  email: zod.email(),
+  workEmail: zod.email().endsWith(".com"),
+  link: zod.url().startsWith("https://"),
+  code: zod.string().startsWith("a").includes("b"),
+  name: zod.string().min(3),
+  at: zod.iso.datetime({ offset: true }),
+  localAt: zod.iso.datetime({ local: true }),
+  ulid: zod.ulid(),
+  token: zod.base64url(),
+  address: zod.ipv6(),
+  position: zod.tuple([zod.number(), zod.iso.time()]),
+});
+
+/** Starts a producer, and resolves with its warnings and the number of versions of its subject. */
+async function start(schema: Schema<never, unknown>) {
+  const warnings: string[] = [];
+  await using danube = connect({
+    brokers: broker.urls,
+    onEvent: (event) => event.type === "warning" && warnings.push(`${event.code}: ${event.message}`),
+  });
+  await danube.createProducer({ topic: `/default/${schema.subject}`, schema });
+  return { warnings, versions: (await danube.schemas.versions(schema.subject as string)).length };
+}
+
+describe.each([
+  ["4.4", zod44 as unknown as Zod],
+  ["4.6", zod46 as unknown as Zod],
+])("after an update from Zod %s", (_, earlier) => {
+  async function update(fields: z.ZodRawShape, register?: "evolve") {
+    const subject = crypto.randomUUID();
+    await start(json(subject, { schema: earlier.object(fieldsOf(earlier)) }));
+    return json(subject, { schema: z.object({ ...fieldsOf(z), ...fields }), register });
+  }
+
+  test.each([undefined, "evolve"] as const)("a producer with register: %s keeps its version", async (register) => {
+    expect(await start(await update({}, register))).toEqual({ warnings: [], versions: 1 });
+  });
+
+  test('"evolve" adds an optional field without a warning', async () => {
+    const schema = await update({ note: z.string().optional() }, "evolve");
+    expect(await start(schema)).toEqual({ warnings: [], versions: 2 });
+  });
+
+  test("the warning about an unregistered field does not blame the update", async () => {
+    const { warnings } = await start(await update({ note: z.string().optional() }));
+    expect(warnings).toEqual([expect.stringMatching(/^SCHEMA_DIFFERS: .*can read these messages$/)]);
+  });
+
+  test('"evolve" reports a narrower format, and nothing else', async () => {
+    const { warnings } = await start(await update({ id: z.uuidv7() }, "evolve"));
+    expect(warnings).toEqual([expect.stringMatching(/^SCHEMA_BREAKS: .*: messages of version 1: id: [^;]*$/)]);
+  });
+
+  test("strict registration passes without a warning", async () => {
+    const warnings: unknown[] = [];
+    await using danube = connect({
+      brokers: broker.urls,
+      onEvent: (event) => event.type === "warning" && warnings.push(event),
+    });
+    await registerSchema(danube, await update({}), { strict: true });
+    expect(warnings).toEqual([]);
+  });
+
+  test("the results of z.toJSONSchema() are compatible", () => {
+    const [before, after] = [earlier, z].map((zod) => json("s", { schema: zod.toJSONSchema(zod.uuid()) }));
+    expect(after?.compare?.(after.definition as string, before?.definition as string)).toEqual([]);
+  });
+});
+
+test("an empty tuple of Zod 4.6 is the same as today's", () => {
+  const { definition = "" } = json("s", { schema: zod46.tuple([]) });
+  expect(json("s", { schema: z.tuple([]) }).isSame?.(definition)).toBe(true);
+});
+
+test("a time of Zod 4.2, which has a format, is the same as today's", () => {
+  const { definition = "", isSame } = json("s", { schema: z.iso.time() });
+  expect(isSame?.(JSON.stringify({ ...JSON.parse(definition), format: "time" }))).toBe(true);
+});
+
+test.each<[string, z.ZodType, z.ZodType]>([
+  ["a UUID's version", z.uuid(), z.uuidv4()],
+  ["a time's precision", z.iso.time(), z.iso.time({ precision: 3 })],
+  ["a timestamp's offset", z.iso.datetime(), z.iso.datetime({ offset: true })],
+  ["a prefix", z.string().startsWith("a"), z.string().startsWith("b")],
+  ["a format without a pattern", z.string(), z.url()],
+])("an edit of %s is another version", (_, before, after) => {
+  expect(json("s", { schema: after }).isSame?.(json("s", { schema: before }).definition as string)).toBe(false);
+});
+
+test("a format beside a pattern counts in a draft that asserts it", () => {
+  const jsonSchema = { $schema: "http://json-schema.org/draft-07/schema#", pattern: "^h" };
+  const { isSame } = json("s", { schema: z.string(), jsonSchema: { ...jsonSchema, format: "uri" } });
+  expect(isSame?.(JSON.stringify(jsonSchema))).toBe(false);
+});
+
+test("the warnings of a hand-written schema still report a tuple that gets a length", () => {
+  const { compare, definition = "" } = json("s", { schema: { prefixItems: [true], items: false, minItems: 1 } });
+  expect(compare?.(definition, '{"prefixItems":[true]}')).not.toEqual([]);
+});
