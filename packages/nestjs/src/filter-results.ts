@@ -1,17 +1,24 @@
 import type { MessageHandler } from "@nestjs/microservices";
-import { RpcProxy } from "@nestjs/microservices/context/rpc-proxy.js";
 import { concatMap, forkJoin, isObservable, merge, type Observable, of, take } from "rxjs";
 
-/** Nest added this private method with its own fix, and does not export its version. */
-const nestUnwrapsResults = "transformToObservable" in RpcProxy.prototype;
+/** Nest added a private method with its own fix, and does not export its version. */
+export async function needsUnwrapping(): Promise<boolean> {
+  try {
+    const { RpcProxy } = await import("@nestjs/microservices/context/rpc-proxy.js");
+    return !("transformToObservable" in RpcProxy.prototype);
+  } catch {
+    // The file is private too. In doubt, prefer a needless subscription to acknowledging a failed event.
+    return true;
+  }
+}
 
 /**
  * Behind an interceptor, Nest 11 and early versions of 12 emit the `throwError(…)` of an async filter as a value, so a
  * failed event would be acknowledged. Only subscribing reveals the error. That also runs an observable that a handler
- * emits, such as an HTTP request, so it is done only where Nest requires it.
+ * emits, such as an HTTP request, so call this function only if {@link needsUnwrapping}.
  */
 export function unwrapFilterResults(result: Observable<unknown>, handler: MessageHandler): Observable<unknown> {
-  return nestUnwrapsResults ? result : result.pipe(concatMap((value) => unwrap(value, handler)));
+  return result.pipe(concatMap((value) => unwrap(value, handler)));
 }
 
 function unwrap(value: unknown, handler?: MessageHandler): Observable<unknown> {

@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@danube-messaging/client";
@@ -51,6 +51,15 @@ async function runCommonJsApp(folder: string): Promise<unknown> {
   return report;
 }
 
+/** Renames `rpc-proxy.js` in the installed Nest, as a later release may. */
+function moveRpcProxy(folder: string): void {
+  const nest = join(folder, "node_modules/@nestjs/microservices");
+  renameSync(join(nest, "context/rpc-proxy.js"), join(nest, "context/moved.js"));
+  for (const file of globSync(join(nest, "**/*.js"))) {
+    writeFileSync(file, readFileSync(file, "utf8").replaceAll("/rpc-proxy.js", "/moved.js"));
+  }
+}
+
 test("a CommonJS application works on NestJS 11", { timeout: 300_000 }, async () => {
   const folder = mkdtempSync(join(tmpdir(), "danube-nestjs-11-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
@@ -83,6 +92,10 @@ test("the example and a CommonJS application work on NestJS 12", { timeout: 300_
   addCommonJsApp(folder);
   await runOrThrow("npm", ["run", "build"], folder);
   expect(await runCommonJsApp(folder)).toMatchObject({ loggedRefunds: 4, innerSubscriptions: 0 });
+
+  // Without Nest's private file, the transport loads, and still dead-letters every failed event.
+  moveRpcProxy(folder);
+  expect(await runCommonJsApp(folder)).toMatchObject({ innerSubscriptions: 1 });
 
   const first = startProgram(["dist/readme.js"], {}, folder);
   await first.prints("ordered 1");
