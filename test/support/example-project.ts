@@ -14,8 +14,13 @@ export async function runOrThrow(command: string, args: string[], cwd = "."): Pr
   expect(code, output).toBe(0);
 }
 
-/** Pins the indirect dependencies of projects without a lockfile. Advance the date when you update a direct one. */
-export const pinnedInstall: readonly string[] = ["install", "--prefer-offline", "--before", "2027-01-02"];
+/**
+ * Pins the indirect dependencies of projects without a lockfile, except in `npm run latest`. Advance the date when you
+ * update a direct one.
+ */
+export const pinnedInstall: readonly string[] = process.env["LATEST"]
+  ? ["install"]
+  : ["install", "--prefer-offline", "--before", "2027-01-05"];
 
 /** Copies a standalone example to a temporary directory, installs the packed `packages`, and returns the directory. */
 export async function install(example: string, packages: string[]): Promise<string> {
