@@ -282,3 +282,8 @@ test.each<[string, () => StandardSchema]>([
 ])("a CSV column keeps its declared type with %s", (_, create) => {
   expect(jsonSchemaColumnTypes(schemaOf(create).definition as string)("field")).toEqual(["boolean"]);
 });
+
+test("names the member of a Valibot union that JSON cannot represent", () => {
+  const { encode } = schemaOf(valibot(v.union([v.object({ total: v.number() }), v.object({ id: v.string() })])));
+  expect(() => encode({ field: { total: Number.NaN } })).toThrow("#/field/total: JSON cannot represent NaN");
+});

@@ -84,7 +84,10 @@ describe.each([
   test("limits the steps of a recursive schema, and of no other", () => {
     const value = [[[[]]]];
     expect(() => validatorOf({ items: { $ref: "#" } })(value, new Budget(3, "steps"))).toThrow(LimitError);
-    const shared = { oneOf: [{ $ref: "#/$defs/a" }], items: { $ref: "#/$defs/a" }, $defs: { a: {} } };
+    const shared = {
+      oneOf: [{ $ref: "#/$defs/a" }, { $ref: "#/$defs/b" }],
+      $defs: { a: {}, b: { not: { $ref: "#/$defs/a" } } },
+    };
     expect(validatorOf(shared)(value, new Budget(0, "steps"))).toBeUndefined();
   });
 
@@ -119,7 +122,7 @@ describe.each<[string, object]>([
   });
 
   test("lets the embedded broker register a schema, and fails only the validation of payloads", () => {
-    const check = compileJsonSchema(library, { $ref: "#/$defs/a", $defs: { a: text } }, "0.15.1");
+    const check = compileJsonSchema(library, { $ref: "#a", $defs: { a: { $anchor: "a" } } }, "0.15.1");
     expect(String(thrown(() => check("a")))).toContain("npm install @cfworker/json-schema@5");
   });
 });
