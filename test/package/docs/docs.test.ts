@@ -2,11 +2,12 @@
 // documented options. pages.test.ts runs the examples.
 
 import { existsSync, globSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, posix } from "node:path";
+import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { stage } from "../../../scripts/pack.ts";
-import { type RunResult, run } from "../../../scripts/run.ts";
+import { pack } from "../../../scripts/pack.ts";
+import { type RunResult, run, runOrThrow } from "../../../scripts/run.ts";
 import { type Block, blocksOf, hasSection, pages, proseOf } from "../../support/doc-blocks.ts";
+import { folderWith } from "../../support/folder.ts";
 
 /** Inside the package, so that the blocks can import it by name. */
 const folder = ".test-results/docs";
@@ -29,17 +30,15 @@ async function compile(blocks: readonly Block[]): Promise<void> {
   }
 }
 
-function links(): void {
-  const brokenLinks = pages().flatMap((page) =>
+/** Returns the links to a missing file or heading. */
+function brokenLinks(pages: readonly string[]): string[] {
+  return pages.flatMap((page) =>
     [...proseOf(page).matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g)].flatMap(([link, path = "", anchor]) => {
       const target = path === "" ? page : join(dirname(page), path);
       const exists = existsSync(target) && (anchor === undefined || hasSection(`${target}#${anchor}`));
       return exists ? [] : [`${page}: ${link}`];
     }),
   );
-  if (brokenLinks.length > 0) {
-    throw new Error(`broken links:\n${brokenLinks.join("\n")}`);
-  }
 }
 
 /** Checks that the `danube` commands in shell blocks use only existing options. */
@@ -72,16 +71,15 @@ rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
 const blocks = pages().flatMap((page) => blocksOf(page));
 
-test("the docs contain no broken links", links);
+test("the docs contain no broken links", () => expect(brokenLinks(pages())).toEqual([]));
 
-test("the package contains every page and example that its README and guides link to", () => {
-  using staged = stage();
-  const isForContributors = /^(CONTRIBUTING|docs\/contributing)/;
-  const targets = globSync(["README.md", "docs/*.md", "examples/{.,*}/README.md"]).flatMap((page) =>
-    [...proseOf(page).matchAll(/\]\((?!\w+:)([^)#\s]+)/g)].map(([, path = ""]) => posix.join(dirname(page), path)),
-  );
-  expect(targets).toContain("examples/outbox/relay.ts");
-  expect(targets.filter((path) => !isForContributors.test(path) && !existsSync(join(staged.path, path)))).toEqual([]);
+test("the packed package contains no broken links", async () => {
+  const cwd = folderWith({});
+  await runOrThrow("tar", ["-xf", await pack(cwd)], { cwd });
+  const packedPages = globSync(join(cwd, "package/**/*.md"));
+  const manual = globSync(["README.md", "docs/*.md", "examples/{.,*}/README.md"]);
+  expect(packedPages).toEqual(expect.arrayContaining(manual.map((page) => join(cwd, "package", page))));
+  expect(brokenLinks(packedPages)).toEqual([]);
 });
 
 test("every TypeScript block in the docs compiles", async () => {
