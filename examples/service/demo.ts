@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { DatabaseSync } from "node:sqlite";
+import { fileURLToPath } from "node:url";
 import { startBroker } from "@danube-messaging/client/testing";
 import { subscription, topic } from "./config.ts";
 
@@ -44,7 +45,7 @@ assert.equal(invoices.length, orderCount);
 
 /** Resolves when the program has printed that it is ready. */
 async function start(file: string, port = "0"): Promise<ChildProcess> {
-  const child = spawn(process.execPath, [join(import.meta.dirname, file)], {
+  const child = spawn(process.execPath, [fileURLToPath(new URL(file, import.meta.url))], {
     env: { ...env, PORT: port },
     stdio: ["ignore", "pipe", "inherit"],
   });
