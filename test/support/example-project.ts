@@ -14,13 +14,12 @@ export async function runOrThrow(command: string, args: string[], cwd = "."): Pr
   expect(code, output).toBe(0);
 }
 
-/**
- * Pins the indirect dependencies of projects without a lockfile, except in `npm run latest`. Advance the date when you
- * update a direct one.
- */
+/** Advance this date when you update a direct dependency. */
+export const pinnedDate = "2027-01-05";
+/** Pins the indirect dependencies of projects without a lockfile, except in `npm run latest`. */
 export const pinnedInstall: readonly string[] = process.env["LATEST"]
   ? ["install"]
-  : ["install", "--prefer-offline", "--before", "2027-01-05"];
+  : ["install", "--prefer-offline", "--before", pinnedDate];
 
 /** Copies a standalone example to a temporary directory, installs the packed `packages`, and returns the directory. */
 export async function install(example: string, packages: string[]): Promise<string> {

@@ -46,19 +46,26 @@ export function createClone(folder: string): string {
   return clone;
 }
 
-/** Creates a Deno project next to the clone, with the `deno.json` of docs/install.md and the programs of `npmProject`. */
+/** Creates a Deno project as docs/install.md does, with the programs of `npmProject`. */
 export function createDenoProject(folder: string, npmProject: string, version: string): string {
   const project = join(folder, `deno-${version}`);
   mkdirSync(project);
   for (const file of globSync(["*.mjs", "released/*/*.js"], { cwd: npmProject })) {
     cpSync(join(npmProject, file), join(project, file));
   }
-  const [, text = ""] = /```json\n(.*?)```/s.exec(readFileSync("docs/install.md", "utf8")) ?? [];
-  const config = JSON.parse(isBefore(version, "2.3.6") ? text.replace('"links"', '"patch"') : text);
-  // Pinned, whereas the manual allows any release of Zod 4.
-  config.imports.zod = `npm:zod@${devDependencies.zod}`;
-  writeFileSync(join(project, "deno.json"), JSON.stringify(config));
+  for (const file of globSync(["deno.json", "{src,gen}/**/*.ts", "data/*"])) {
+    cpSync(file, join(project, "third_party/danube-client", file));
+  }
+  writeFileSync(join(project, "deno.json"), denoConfig(version));
   return project;
+}
+
+/** The `deno.json` of docs/install.md, for a version of Deno. */
+export function denoConfig(version: string): string {
+  const [, text = ""] = /```json\n(.*?)```/s.exec(readFileSync("docs/install.md", "utf8")) ?? [];
+  // Pinned, whereas the manual allows any release of Zod 4.
+  const pinned = text.replace(/npm:zod@\d+/, `npm:zod@${devDependencies.zod}`);
+  return isBefore(version, "2.3.6") ? pinned.replace('"links"', '"patch"') : pinned;
 }
 
 export function isBefore(version: string, other: string): boolean {

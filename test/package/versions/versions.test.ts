@@ -48,7 +48,6 @@ let npmProject: string;
 
 beforeAll(async () => {
   npmProject = await createNpmProject(folder);
-  createClone(folder);
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 

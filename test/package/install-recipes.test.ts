@@ -1,0 +1,150 @@
+// Follows the commands of docs/install.md and UPGRADING.md, from the clone to a frozen install on another machine.
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { readManifest } from "../../scripts/checks/manifests.ts";
+import { pack } from "../../scripts/pack.ts";
+import { executableOf, type Runtime } from "../../scripts/runtimes.ts";
+import { codeWith } from "../support/doc-blocks.ts";
+import { serveJsr } from "./install-recipes/jsr.ts";
+import { createMachine, type Machine } from "./install-recipes/machine.ts";
+import { exampleCopy, gitRecipe, recipeFor } from "./install-recipes/manual.ts";
+import { createOrigin, lockedVersion, type Revision } from "./install-recipes/origin.ts";
+import { serve } from "./installation.ts";
+import { installProgram, installRuntime } from "./versions/install.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "danube-recipes-"));
+const origin = await createOrigin(join(folder, "origin"));
+const [npmRegistry, jsr] = [await serve(await pack(folder)), await serveJsr()];
+const registries = { npm_config_registry: npmRegistry.url, BUN_CONFIG_REGISTRY: npmRegistry.url, JSR_URL: jsr.url };
+
+afterAll(() => {
+  npmRegistry.close();
+  jsr.close();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+type Installer = "deno" | "bun" | "npm";
+const installers: [Installer, version: string][] = [
+  ["deno", lockedVersion("deno")],
+  ["bun", lockedVersion("bun")],
+  ["npm", "12.2.3"],
+];
+if (process.env["ALL_CELLS"]) {
+  installers.push(["deno", "2.0.0"], ["deno", "2.4.4"], ["deno", "2.6.0"], ["bun", "1.2.0"]);
+  installers.push(["npm", "10.9.4"], ["npm", "11.19.1"]);
+}
+
+const tarball = `../danube-client/danube-messaging-client-${readManifest().version}.tgz`;
+/** How earlier manuals installed the client, after they had created the project. */
+const besideTheClone: Record<Runtime, string> = {
+  deno: "sed -i.old -e s,./third_party/,../, -e /exclude/d deno.json",
+  bun: `(cd ../danube-client && bun run build && bun pm pack --ignore-scripts)\nbun add ${tarball}`,
+  node: `(cd ../danube-client && npm pack)\nnpm install ${tarball}`,
+};
+
+test("the README has the recipe for Node", () => {
+  const [create, copy] = ["npm init", "npm pack"].map((marker) => codeWith("docs/install.md", marker, "sh").trim());
+  expect(codeWith("README.md", "npm pack", "sh").trim()).toBe(`${create}\n${copy}`);
+});
+
+describe.concurrent.each(installers)("%s %s", (installer, version) => {
+  const runtime = installer === "npm" ? "node" : installer;
+  const recipe = () => recipeFor(runtime, version);
+  const start = { deno: "deno run --allow-net", bun: "bun --no-install", node: "node" }[runtime];
+  let bin: string;
+
+  beforeAll(async () => {
+    bin = await binOf(installer, version);
+    expect(await createMachine(folder, bin).sh(".", `${installer} --version`)).toContain(version);
+  }, 600_000);
+
+  /** Clones the first commit, and creates a project that does not have the client yet. */
+  async function createLaptop(): Promise<Machine> {
+    const laptop = createMachine(folder, bin);
+    await laptop.sh(".", `git clone --quiet ${origin.url} danube-client`);
+    await laptop.sh("danube-client", `git reset --quiet --hard ${origin.commits.first}\n${recipe().create}`);
+    // `bun init` and GitHub's template for Node ignore tarballs.
+    await laptop.sh("shop", "git init --quiet && printf 'node_modules\\n*.tgz\\n' > .gitignore");
+    await laptop.sh("shop", `cp "${resolve("test/package/main.mjs")}" .`);
+    return laptop;
+  }
+
+  /** Publishes a message, and returns the revision of the client that did it. The registries' client has none. */
+  async function publish(machine: Machine, env = {}): Promise<Revision | undefined> {
+    const output = await machine.sh("shop", `${start} main.mjs`, env);
+    expect(output).toContain("hello");
+    return /^revision (\w+)$/m.exec(output)?.[1] as Revision | undefined;
+  }
+
+  /** Commits the project, and installs it on `server` while the clone of the client is unavailable. */
+  async function deploy(laptop: Machine, server: Machine, env = {}): Promise<Revision | undefined> {
+    await laptop.sh("shop", "git add --all && git commit --quiet --message shop && mv ../danube-client ../hidden");
+    await server.sh(".", `if [ -d shop ]; then git -C shop pull; else git clone "${laptop.home}/shop"; fi`);
+    await server.sh("shop", recipe().frozenInstall, env);
+    const revision = await publish(server, env);
+    expect(await server.sh("shop", "git status --short"), "files that the installation changed").toBe("");
+    await laptop.sh(".", "mv hidden danube-client");
+    return revision;
+  }
+
+  test("a project installs without the clone, upgrades, and switches to the registry", async () => {
+    const [laptop, server] = [await createLaptop(), createMachine(folder, bin)];
+    await laptop.sh("shop", recipe().copy);
+    expect(await publish(laptop)).toBe("first");
+    expect(await deploy(laptop, server)).toBe("first");
+
+    // The server keeps its caches and its installation, and the package keeps its version.
+    await laptop.sh("shop", `git -C ../danube-client pull\n${recipe().upgrade}`);
+    expect(await publish(laptop)).toBe("second");
+    expect(await deploy(laptop, server)).toBe("second");
+
+    await laptop.sh("shop", recipe().switchToRegistry, registries);
+    expect(await publish(laptop, registries)).toBeUndefined();
+    expect(await deploy(laptop, createMachine(folder, bin), registries)).toBeUndefined();
+  });
+
+  test("a project that refers to the clone works, and an upgrade gives it a copy", async () => {
+    const laptop = await createLaptop();
+    await laptop.sh("shop", besideTheClone[runtime]);
+    expect(await publish(laptop)).toBe("first");
+
+    const editConfig = runtime === "deno" ? "mv deno.json.old deno.json" : "";
+    await laptop.sh("shop", `git -C ../danube-client pull\n${editConfig}\n${recipe().upgrade}`);
+    expect(await publish(laptop)).toBe("second");
+    expect(await deploy(laptop, createMachine(folder, bin))).toBe("second");
+  });
+
+  if (installer === "npm") {
+    test("a project installs a commit from git, and upgrades", async () => {
+      const laptop = await createLaptop();
+      await laptop.sh("shop", gitRecipe(origin.url, origin.commits.first));
+      expect(await publish(laptop)).toBe("first");
+      await laptop.sh("shop", gitRecipe(origin.url, origin.commits.second));
+      expect(await publish(laptop)).toBe("second");
+      expect(await deploy(laptop, createMachine(folder, bin))).toBe("second");
+    });
+  }
+
+  if (installer === "deno" && version === lockedVersion("deno")) {
+    test("copied examples pass deno check, and deno fmt leaves the client alone", async () => {
+      const laptop = await createLaptop();
+      const copies = ["service", "outbox"].map((name) => exampleCopy().replace("service", name));
+      await laptop.sh("shop", [recipe().copy, ...copies, "deno check service/*.ts outbox/*.ts"].join("\n"));
+      await laptop.sh("shop", "git add --all && deno fmt && git diff --exit-code --stat third_party");
+    });
+  }
+});
+
+/** Returns a folder that contains this version of the installer. */
+async function binOf(installer: Installer, version: string): Promise<string> {
+  if (installer === "npm") {
+    return join(await installProgram("npm", version), "node_modules/.bin");
+  }
+  const isLocked = version === lockedVersion(installer);
+  const executable = isLocked ? executableOf(installer) : await installRuntime(installer, version);
+  // Bun's executable is called bun.exe on every platform.
+  return installer === "bun" ? join(executable, "../../../.bin") : dirname(executable);
+}
