@@ -24,22 +24,19 @@ const neutralValues: Keywords = {
 };
 
 /**
- * Whether two schemas allow the same values, apart from what differs between releases of Zod. Returns `false` if that
- * cannot be established.
+ * Whether two schemas allow the same values. Returns `false` if that cannot be established. With `isZod`, what differs
+ * between releases of Zod does not count.
  */
-export function areEquivalent(a: string, b: string): boolean {
+export function areEquivalent(a: string, b: string, isZod: boolean): boolean {
+  const normalizeText = (text: string) => stringify(normalize(JSON.parse(text)));
+  // Normalizes twice, so that removing the quirks can only make more definitions equal.
+  const toCanonicalText = (text: string) => normalizeText(isZod ? withoutGeneratorQuirks(normalizeText(text)) : text);
   try {
     // With `unevaluated*` keywords, even a subschema that allows every value affects the result, so do not normalize.
     return !(a + b).includes('"unevaluated') && toCanonicalText(a) === toCanonicalText(b);
   } catch {
     return false;
   }
-}
-
-/** Normalizes twice, so that removing the quirks can only make more definitions equal. */
-function toCanonicalText(definition: string): string {
-  const normalizeText = (text: string) => stringify(normalize(JSON.parse(text)));
-  return normalizeText(withoutGeneratorQuirks(normalizeText(definition)));
 }
 
 const stringify = (value: unknown) => JSON.stringify(value);

@@ -24,8 +24,14 @@ const signatures: Readonly<Record<string, readonly string[]>> = {
   ulid: ["[0-9A-HJKMNP-TV-Za-hjkmnp-tv-z]"],
   uuid: ["^([0-9a-fA-F]{8}-[0-9a-fA-F]{4}-"],
 };
-/** Zod omits `format` if the string has other checks or options. Only these signatures are distinctive without it. */
-const implicitFormats: readonly string[] = ["date-time", "email", "time"];
+/**
+ * Zod omits `format` if the string has other checks or options. These patterns must then also start like Zod's, because
+ * an application's pattern or template can contain a signature.
+ */
+const implicitFormats: Readonly<Record<string, readonly string[]>> = {
+  "date-time": ["^(?:(?:\\d\\d[2468][048]|"],
+  email: ["^(?!\\.)(?!.*\\.\\.)([A-Za-z0-9_'+", "^(?:[A-Za-z0-9_'+"],
+};
 
 /**
  * Values that tell the options of a format apart, such as `offset`. No release has changed which of them it accepts. A
@@ -87,8 +93,9 @@ function normalizePattern(node: SchemaNode): void {
   // A pattern that accepts any text leaves the rule to `format`, and does not show which variants were sent.
   const isVague = /^\^?\.[*+]\$?$/.test(pattern);
   const hasSignature = (name: string) => signatures[name]?.some((fragment) => pattern.includes(fragment));
+  const isImplied = (name: string) => implicitFormats[name]?.some((start) => pattern.startsWith(start));
   const format =
-    implicitFormats.find(hasSignature) ??
+    Object.keys(implicitFormats).find((name) => isImplied(name) && hasSignature(name)) ??
     Object.keys(signatures).find((name) => name === declared && (isVague || hasSignature(name)));
   const known = variants[format ?? ""];
   if (format === undefined || known?.every((value) => !matches(pattern, value))) {

@@ -1,3 +1,5 @@
+import { toStandardJsonSchema } from "@valibot/to-json-schema";
+import * as v from "valibot";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { z } from "zod";
 import { z as zod44 } from "zod-4.4";
@@ -94,19 +96,31 @@ test("an empty tuple of Zod 4.6 is the same as today's", () => {
   expect(json("s", { schema: z.tuple([]) }).isSame?.(definition)).toBe(true);
 });
 
-test("a time of Zod 4.2, which has a format, is the same as today's", () => {
-  const { definition = "", isSame } = json("s", { schema: z.iso.time() });
-  expect(isSame?.(JSON.stringify({ ...JSON.parse(definition), format: "time" }))).toBe(true);
-});
-
 test.each<[string, z.ZodType, z.ZodType]>([
   ["a UUID's version", z.uuid(), z.uuidv4()],
   ["a time's precision", z.iso.time(), z.iso.time({ precision: 3 })],
   ["a timestamp's offset", z.iso.datetime(), z.iso.datetime({ offset: true })],
   ["a prefix", z.string().startsWith("a"), z.string().startsWith("b")],
+  [
+    "a duration",
+    z.string().regex(/^\d{2,3}:[0-5]\d:[0-5]\d\.\d{3}$/),
+    z.string().regex(/^\d\d:[0-5]\d:[0-5]\d\.\d{3}$/),
+  ],
+  [
+    "a template with an email",
+    z.templateLiteral([z.enum(["", "to:"]), z.email()]),
+    z.templateLiteral([z.enum(["", "cc:"]), z.email()]),
+  ],
   ["a format without a pattern", z.string(), z.url()],
 ])("an edit of %s is another version", (_, before, after) => {
   expect(json("s", { schema: after }).isSame?.(json("s", { schema: before }).definition as string)).toBe(false);
+});
+
+test("a format beside a pattern counts for another library", () => {
+  const [date, time] = [v.isoDate(), v.isoTimestamp()].map((format) =>
+    json("s", { schema: toStandardJsonSchema(v.pipe(v.string(), v.startsWith("20"), format)) }),
+  );
+  expect(time?.isSame?.(date?.definition as string)).toBe(false);
 });
 
 test("a format beside a pattern counts in a draft that asserts it", () => {

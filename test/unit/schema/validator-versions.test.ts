@@ -39,6 +39,7 @@ const verdicts: [name: string, schema: object, valid: unknown, invalid: unknown]
   ["an example with a reference", { ...text, links: [{ $ref: "elsewhere.json" }] }, "a", 1],
   ["escaped and unescaped names", { allOf: [{ $ref: "#/$defs/100%" }, { $ref: "#/$defs/ä%20~1" }], $defs: { "100%": text, "ä /": { maxLength: 1 } } }, "a", 1],
   ["a reference to a dynamic anchor", { items: { $ref: "#a" }, $defs: { a: { $dynamicAnchor: "a", ...text } } }, ["a"], [1]],
+  ["a repeated anchor", { items: { $ref: "#a" }, $defs: { a: { $anchor: "a", ...text }, b: { $anchor: "a", title: "b", ...text } } }, ["a"], [1]],
   ["equal copies of an ID", { items: { $ref: "a" }, $defs: { a: { $id: "a", ...text }, b: { $id: "a", ...text } } }, ["a"], [1]],
   ["a legacy ID without a draft", { id: "http://x/order", items: { $ref: "line" }, definitions: { a: { id: "http://x/line", ...text } } }, ["a"], [1]],
   ["a pointer below a legacy ID", { items: { id: "line", items: { $ref: "#/definitions/a" }, definitions: { a: text } } }, [["a"]], [[1]]],
