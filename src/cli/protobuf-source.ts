@@ -1,6 +1,12 @@
 import { create, fromJson, type JsonObject, toBinary } from "@bufbuild/protobuf";
 import { base64Encode } from "@bufbuild/protobuf/wire";
-import { type FileDescriptorProto, FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
+import {
+  type DescriptorProto,
+  type EnumDescriptorProto,
+  type FileDescriptorProto,
+  FileDescriptorProtoSchema,
+  FileDescriptorSetSchema,
+} from "@bufbuild/protobuf/wkt";
 import protobufjs from "protobufjs";
 
 /**
@@ -39,10 +45,7 @@ export function parseProto(
       syntax: "editions",
       edition: "EDITION_2023",
       dependency: imports,
-      // proto2 enums are closed.
-      options: {
-        features: { enumType: /^\s*(?:syntax\s*=\s*["']proto3|edition\b)/m.test(source) ? "OPEN" : "CLOSED" },
-      },
+      options: { features: { enumType: isProto2(source) ? "CLOSED" : "OPEN" } },
       ...convertNestedTypes(
         { nestedArray: packageOf(root).nestedArray.filter((nested) => packageOf(isolatedRoot).get(nested.name)) },
         "messageType",
@@ -55,17 +58,39 @@ export function parseProto(
   return files.map((file) => fromJson(FileDescriptorProtoSchema, file()));
 }
 
+export function isProto2(source: string): boolean {
+  return !/^\s*(?:syntax\s*=\s*["']proto3|edition\b)/m.test(source);
+}
+
 function throwImportNotFound(file: string): never {
   throw new TypeError(
     `imported file ${file} is not in the registry; register the schema with --include FOLDER, or register the output of protoc --include_imports --descriptor_set_out`,
   );
 }
 
-/** Bundles a file and its imports as a base64 descriptor set. */
-export function bundleProto(text: string, read: (name: string) => string | undefined): string {
-  return base64Encode(
-    toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file: parseProto(text, read) })),
-  );
+/**
+ * Bundles a file and its imports as a base64 descriptor set. The set that is registered omits reserved numbers, because
+ * it must equal the one that earlier releases registered for the same files.
+ */
+export function bundleProto(
+  text: string,
+  read: (name: string) => string | undefined,
+  hasReserved: boolean = false,
+): string {
+  const file = parseProto(text, read);
+  for (const { messageType, enumType } of hasReserved ? [] : file) {
+    removeReserved(messageType, enumType);
+  }
+  return base64Encode(toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file })));
+}
+
+function removeReserved(messages: DescriptorProto[], enums: EnumDescriptorProto[]): void {
+  for (const declaration of [...messages, ...enums]) {
+    declaration.reservedRange = [];
+  }
+  for (const { nestedType, enumType } of messages) {
+    removeReserved(nestedType, enumType);
+  }
 }
 
 function convertNestedTypes(
@@ -89,6 +114,7 @@ function convertMessage(type: protobufjs.Type): JsonObject {
   const maps = fields.filter((field) => field instanceof protobufjs.MapField);
   return {
     name: type.name,
+    reservedRange: reservedRangesOf(type).map(([start, last]) => ({ start, end: last + 1 })),
     // Extension fields are listed in the scope that declares them.
     field: fields.map((field) => ({
       ...convertField(field),
@@ -149,9 +175,15 @@ function entryName({ name }: { name: string }): string {
   return `${protobufjs.util.ucFirst(protobufjs.util.camelCase(name))}Entry`;
 }
 
-function convertEnum({ name, values }: protobufjs.Enum): JsonObject {
+function reservedRangesOf({ reserved = [] }: protobufjs.Type | protobufjs.Enum): [first: number, last: number][] {
+  return reserved.filter((entry) => typeof entry !== "string") as [number, number][];
+}
+
+function convertEnum(node: protobufjs.Enum): JsonObject {
+  const { name, values } = node;
   return {
     name,
+    reservedRange: reservedRangesOf(node).map(([start, end]) => ({ start, end })),
     options: { allowAlias: true },
     value: Object.entries(values).map(([value, number]) => ({ name: value, number })),
   };

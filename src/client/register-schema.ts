@@ -3,9 +3,11 @@ import { checkBoolean, checkFunction, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import { findLatest, rejectBreakingChanges } from "../registry/breaking-changes.ts";
-import type { Comparator } from "../registry/compare-versions.ts";
+import { needsDefinition } from "../registry/check.ts";
 import { checkType, emptyDefinitions } from "../registry/resolve.ts";
-import type { Registration } from "../registry/schemas.ts";
+import type { RegisteredSchema, Registration } from "../registry/schemas.ts";
+import { warnThrough } from "../registry/warnings.ts";
+import { type Comparator, cautiousComparators, withCautiousForm } from "../schema/definitions.ts";
 import { checkRegistryProperties, checkSchema, type Schema } from "../schema/schema.ts";
 import type { Danube } from "./danube.ts";
 
@@ -13,7 +15,8 @@ import type { Danube } from "./danube.ts";
 export interface RegisterSchemaOptions {
   /**
    * Whether to reject the breaking changes that brokers miss, such as a new required field, like
-   * `danube schema check --strict`. A definition that is already registered passes, so that you can roll back.
+   * `danube schema check --strict`. A definition that is already registered passes, so that you can roll back. A
+   * change that cannot be checked passes with the warning `SCHEMA_IGNORED`.
    * Default: `false`.
    */
   strict?: boolean | undefined;
@@ -25,7 +28,8 @@ export interface RegisterSchemaOptions {
  * affect this call. A schema without a definition only creates a missing subject.
  *
  * Rejects with `SCHEMA_INCOMPATIBLE` if the definition violates the subject's compatibility mode, and then registers
- * nothing. Rejects with a `TypeError` if an argument is invalid.
+ * nothing. With `strict`, rejects with `SCHEMA_MISMATCH` if the registry would ignore an edit that `"datum"` producers
+ * need. Rejects with a `TypeError` if an argument is invalid.
  *
  * @example
  * ```ts
@@ -51,28 +55,47 @@ export async function registerSchema(
   }
   if (definition === undefined) {
     const latest = await findLatest(schemas, subject);
-    if (latest) {
-      checkType(schema, latest);
-      return makeSerializable({
-        schemaId: latest.schemaId,
-        version: latest.version,
-        isNewVersion: false,
-        fingerprint: latest.fingerprint,
-      });
+    const registration = latest
+      ? toRegistration(schema, latest)
+      : await schemas.register(subject, { type, definition: emptyDefinitions[type] });
+    if (strict && needsDefinition(type) && latest?.compatibility !== "none") {
+      const fix =
+        'give it one: use Zod 4.2 or later (not zod/mini), wrap a Valibot schema in toStandardJsonSchema(), or pass "jsonSchema" beside "schema"';
+      const problem = `strict registration checks nothing, because the schema of ${subject} has no definition`;
+      warnThrough(schemas, "SCHEMA_IGNORED", `${problem}; ${type === "json_schema" ? fix : 'set its "definition"'}`);
     }
-  } else if (strict) {
-    await rejectBreakingChanges(schemas, subject, { type, definition }, () => comparatorOf(schema));
+    return registration;
   }
-  return schemas.register(subject, { type, definition: definition ?? emptyDefinitions[type] });
+  const { exact = false, isSame } = schema;
+  const candidate = {
+    type,
+    definition,
+    exact,
+    isSame: isSame?.bind(schema),
+    loadComparator: () => comparatorOf(schema),
+  };
+  const warning = strict ? await rejectBreakingChanges(schemas, subject, candidate) : undefined;
+  const registration = await schemas.register(subject, { type, definition });
+  if (warning) {
+    warnThrough(schemas, "SCHEMA_IGNORED", warning);
+  }
+  return registration;
+}
+
+function toRegistration(schema: Schema<never, unknown>, latest: RegisteredSchema): Registration {
+  checkType(schema, latest);
+  const { schemaId, version, fingerprint } = latest;
+  return makeSerializable({ schemaId, version, isNewVersion: false, fingerprint });
 }
 
 /** Uses the schema's own comparison, so that this module imports no optional package. */
 function comparatorOf(schema: Schema<never, unknown>): Comparator {
-  return (reader, writer) => {
+  const compare: Comparator = (reader, writer) => {
     const reasons = syncResult(schema.compare?.(reader, writer));
     if (!reasons) {
       throw new Error("this schema cannot compare its definitions, so use `danube schema register --strict`");
     }
     return reasons;
   };
+  return withCautiousForm(compare, schema.compare && cautiousComparators.get(schema.compare));
 }

@@ -1,48 +1,96 @@
+// The check of a strict registration. It refuses what breaks, and reports what it cannot decide.
+
 import { DanubeError, isDanubeError } from "../errors.ts";
-import { isSameDefinition } from "../schema/definitions.ts";
+import { type Comparator, cautiousComparators, isSameDefinition } from "../schema/definitions.ts";
 import { fingerprintOf } from "../schema/fingerprint.ts";
 import { ignoringGeneratorQuirks } from "../schema/json/generator-quirks.ts";
-import { type Comparator, compareVersions, fetchVersions } from "./compare-versions.ts";
+import type { Schema } from "../schema/schema.ts";
+import { compareVersions, fetchVersions } from "./compare-versions.ts";
+import { matchesDefinition } from "./definition-match.ts";
 import { describeOverride } from "./errors.ts";
 import type { Definition } from "./registry.ts";
 import type { RegisteredSchema, Schemas } from "./schemas.ts";
 
+/** A definition that is about to be registered. */
+export interface Candidate extends Definition, Pick<Schema<never, unknown>, "isSame"> {
+  /** A form of the definition with details that the registered one lacks. Default: `definition`. */
+  readonly comparable?: string | undefined;
+  /** Whether producers need their exact definition to be registered. `undefined` if that is unknown. */
+  readonly exact?: boolean | undefined;
+  /** Called only if there is something to compare, because it may need an optional package. */
+  loadComparator(): Comparator | Promise<Comparator>;
+}
+
 /**
- * Rejects with `SCHEMA_INCOMPATIBLE` if a definition would break the compatibility mode of its subject. Writes nothing.
- *
- * @param loadComparator Called only if there is something to compare, because it may need an optional package.
+ * Rejects with `SCHEMA_INCOMPATIBLE` if a definition would break the compatibility mode of its subject, and with
+ * `SCHEMA_MISMATCH` if its producers could not start. Resolves with a warning if it cannot tell. Writes nothing.
  */
 export async function rejectBreakingChanges(
   schemas: Schemas,
   subject: string,
-  next: Definition,
-  loadComparator: () => Comparator | Promise<Comparator>,
-): Promise<void> {
+  next: Candidate,
+): Promise<string | undefined> {
   const latest = await findLatest(schemas, subject);
-  if (!latest || latest.compatibility === "none") {
-    return;
+  if (!latest) {
+    return undefined;
   }
-  const mode = latest.compatibility;
+  const doubts = latest.compatibility === "none" ? [] : await compareWithHistory(schemas, latest, next);
+  if (next.exact !== false && (await isIgnoredEdit(next, latest))) {
+    const problem = `brokers add no version for how the definition differs from version ${latest.version} of ${subject}, so its "datum" producers cannot start`;
+    const fix = `to add a version, also change the "doc" of the record`;
+    if (next.exact) {
+      throw new DanubeError("SCHEMA_MISMATCH", `${problem}; ${fix}`);
+    }
+    return `${problem}; ${fix}`;
+  }
+  const fix = "test the new schema on stored messages before you deploy its consumers, or add a field instead";
+  return doubts.length > 0
+    ? `strict registration cannot tell whether this change of ${subject} is safe (${doubts.join("; ")}); ${fix}`
+    : undefined;
+}
+
+/** Rejects if a change is breaking, and lists those that may be. */
+async function compareWithHistory(schemas: Schemas, latest: RegisteredSchema, next: Candidate): Promise<string[]> {
+  const { subject, compatibility: mode } = latest;
   const versions = await fetchVersions(schemas, latest);
   // A rollback deploys a registered definition.
   if (versions.some(({ type, definition }) => type === next.type && isSameDefinition(definition, next.definition))) {
-    return;
+    return [];
   }
-  const exact = await loadComparator();
-  const comparator = next.type === "json_schema" ? ignoringGeneratorQuirks(exact) : exact;
+  const comparator = await next.loadComparator();
   const fingerprint = await fingerprintOf(next.type, next.definition);
   const match = (await schemas.versions(subject)).find((summary) => summary.fingerprint === fingerprint);
-  // Brokers add no version for a known fingerprint, although it ignores some changes, such as an Avro decimal's scale.
-  // Otherwise, a version that the latest one has already broken with must not block every later change.
-  const isRelevant = (version: RegisteredSchema) =>
-    match
-      ? version.version === match.version
-      : version === latest || compareVersions(latest, [version], mode, comparator).length === 0;
-  const reasons = compareVersions(next, versions.filter(isDescriptive).filter(isRelevant), mode, comparator);
+
+  function findProblems(compare: Comparator): string[] {
+    // Brokers add no version for a known fingerprint, although it ignores some changes, such as an Avro decimal's scale.
+    // Otherwise, a version that the latest one has already broken with must not block every later change.
+    const isRelevant = (version: RegisteredSchema) =>
+      match
+        ? version.version === match.version
+        : version === latest || compareVersions(latest, [version], mode, compare).length === 0;
+    const compared = { type: next.type, definition: next.comparable ?? next.definition };
+    return compareVersions(compared, versions.filter(isDescriptive).filter(isRelevant), mode, compare);
+  }
+
+  const reasons = findProblems(next.type === "json_schema" ? ignoringGeneratorQuirks(comparator) : comparator);
   if (reasons.length > 0) {
     const problem = `the definition was not registered, because it is not ${mode === "full" ? "fully" : mode} compatible with ${subject}`;
     throw new DanubeError("SCHEMA_INCOMPATIBLE", `${problem} (${reasons.join("; ")}); ${describeOverride(subject)}`);
   }
+  const cautious = cautiousComparators.get(comparator);
+  return [
+    ...(isDescriptive(latest) ? [] : [`version ${latest.version} does not describe its messages`]),
+    ...(cautious ? findProblems(cautious) : []),
+  ];
+}
+
+/** Whether brokers take an Avro definition for the latest version, although producers do not. */
+async function isIgnoredEdit(next: Candidate, latest: RegisteredSchema): Promise<boolean> {
+  return (
+    next.type === "avro" &&
+    (await fingerprintOf("avro", next.definition)) === latest.fingerprint &&
+    !(await matchesDefinition(next, latest))
+  );
 }
 
 /** Resolves with `undefined` if the subject does not exist. */

@@ -1,16 +1,19 @@
 import { checkBoolean, checkOneOf, checkOptions, checkString } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
-import { schemaTypes } from "../schema/schema.ts";
+import { type SchemaType, schemaTypes } from "../schema/schema.ts";
 import type { CheckOptions, Compatibility, DefinitionOptions, RegisterOptions, ValidationOptions } from "./schemas.ts";
 
 // Argument validation for registry calls, done before any I/O.
+
+export function needsDefinition(type: SchemaType): boolean {
+  return type === "avro" || type === "json_schema" || type === "protobuf";
+}
 
 function checkDefinition(options: DefinitionOptions, extraKeys: readonly string[]): void {
   checkOptions("the options", options, ["type", "definition", ...extraKeys]);
   checkOneOf("type", options.type, schemaTypes);
   const { type, definition } = options;
-  const needsDefinition = type === "avro" || type === "json_schema" || type === "protobuf";
-  if (needsDefinition && (definition === undefined || definition === "")) {
+  if (needsDefinition(type) && (definition === undefined || definition === "")) {
     throw optionError("definition", `is required for type "${type}"`);
   }
   if (definition !== undefined && (typeof definition !== "object" || definition === null)) {

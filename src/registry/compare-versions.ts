@@ -2,11 +2,9 @@
 // consider only the latest version. These functions find the incompatibilities that they miss.
 
 import { isDanubeError } from "../errors.ts";
+import type { Comparator } from "../schema/definitions.ts";
 import type { Definition } from "./registry.ts";
 import type { Compatibility, RegisteredSchema, Schemas } from "./schemas.ts";
-
-/** Lists the reasons why `reader` cannot read data written with `writer`. Throws if it cannot compare them. */
-export type Comparator = (reader: string, writer: string) => string[];
 
 type Version = Definition & { readonly version: number };
 

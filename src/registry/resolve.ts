@@ -5,9 +5,10 @@ import { withDetails } from "../lib/error-details.ts";
 import { singleFlight } from "../lib/single-flight.ts";
 import { now } from "../lib/time.ts";
 import { type Sweeper, sleep } from "../lib/timers.ts";
-import { isSameDefinition, legacyDefinitions } from "../schema/definitions.ts";
+import { legacyDefinitions } from "../schema/definitions.ts";
 import { fingerprintOf } from "../schema/fingerprint.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
+import { isSame, matchesDefinition } from "./definition-match.ts";
 import { describeBreakingChanges, describeDifference } from "./evolution-warnings.ts";
 import type { Registry } from "./registry.ts";
 import type { RegisteredSchema, Registration } from "./schemas.ts";
@@ -259,7 +260,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     signal: AbortSignal,
   ): Promise<boolean> {
     return candidate === latest
-      ? (await isSame(schema, latest.definition)) || differsOnlyInDocs(schema, latest)
+      ? matchesDefinition(schema, latest)
       : (await findEquivalent(schema, [candidate], signal)) !== undefined;
   }
 
@@ -322,23 +323,6 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
 
 /** Definitions that accept any value. They are registered for a new subject if the schema has no definition. */
 export const emptyDefinitions: Partial<Record<SchemaType, string>> = { json_schema: "{}" };
-
-async function isSame(schema: NamedSchema, registered: string): Promise<boolean> {
-  // The promise of an async function would otherwise match every definition.
-  return (await schema.isSame?.(registered)) || isSameDefinition(registered, schema.definition ?? "");
-}
-
-/** Brokers add no version for an edited `doc` of an Avro field. Their fingerprints also ignore units and the like. */
-async function differsOnlyInDocs(
-  { type, definition = "" }: NamedSchema,
-  registered: RegisteredSchema,
-): Promise<boolean> {
-  return (
-    type === "avro" &&
-    isSameDefinition(definition, registered.definition, "doc") &&
-    (await fingerprintOf("avro", definition)) === registered.fingerprint
-  );
-}
 
 export function checkType({ subject, type = "bytes" }: Schema<never, unknown>, registered: RegisteredSchema): void {
   if (registered.type !== type) {

@@ -36,16 +36,28 @@ function extractRawDefinition(parsed: unknown): string | undefined {
  */
 export const legacyDefinitions: WeakMap<object, string> = /* @__PURE__ */ new WeakMap();
 
-/** Whether two definitions are equal. For JSON, whitespace, member order and `ignoredKey` are ignored. */
-export function isSameDefinition(a: string, b: string, ignoredKey?: string): boolean {
-  return a === b || canonicalize(a, ignoredKey) === canonicalize(b, ignoredKey);
+/** Lists the reasons why `reader` cannot read data written with `writer`. Throws if it cannot compare them. */
+export type Comparator = (reader: string, writer: string) => string[];
+
+/** For a `compare` function, the form that also lists the changes that may be harmless. Strict registration warns of them. */
+export const cautiousComparators: WeakMap<object, Comparator> = /* @__PURE__ */ new WeakMap();
+
+export function withCautiousForm<Compare extends object>(compare: Compare, cautious: Comparator | undefined): Compare {
+  if (cautious) {
+    cautiousComparators.set(compare, cautious);
+  }
+  return compare;
 }
 
-function canonicalize(definition: string, ignoredKey: string | undefined): string {
+/** Whether two definitions are equal. For JSON, whitespace and member order are ignored. */
+export function isSameDefinition(a: string, b: string): boolean {
+  return a === b || canonicalize(a) === canonicalize(b);
+}
+
+function canonicalize(definition: string): string {
   const parsed = tryParseJson(definition);
-  const replacer = (key: string, value: unknown) => (key === ignoredKey ? undefined : value);
   try {
-    return parsed === undefined ? definition : JSON.stringify(sortKeys(parsed), replacer);
+    return parsed === undefined ? definition : JSON.stringify(sortKeys(parsed));
   } catch {
     // The nesting overflowed the stack.
     return definition;

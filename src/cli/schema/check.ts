@@ -37,7 +37,8 @@ do not compare Protobuf schemas. This command reports incompatibilities that bro
       const { compatibility, strict } = values;
       const candidate = await readDefinition(file, values.type, values.include);
       const { compatible, errors, warnings } = await withRegistry(values, async (schemas) => {
-        const { compatible, errors } = await schemas.check(subject, { ...candidate, compatibility });
+        const { type, definition } = candidate;
+        const { compatible, errors } = await schemas.check(subject, { type, definition, compatibility });
         return compatible
           ? { compatible, errors, warnings: await findIncompatibilities(schemas, subject, candidate, compatibility) }
           : {
@@ -84,7 +85,8 @@ async function findIncompatibilities(
     return [];
   }
   const latest = await schemas.latest(subject);
-  return compare(candidate, await fetchVersions(schemas, latest), mode ?? latest.compatibility);
+  const { type, definition, comparable = definition } = candidate;
+  return compare({ type, definition: comparable }, await fetchVersions(schemas, latest), mode ?? latest.compatibility);
 }
 
 /** Adds the reasons for an Avro incompatibility to a registration error. Returns other errors unchanged. */

@@ -19,6 +19,8 @@ export const typeOption = {
 export interface SchemaInput {
   readonly type: SchemaType;
   readonly definition: string;
+  /** A form of the definition with details that the registered one lacks. Default: `definition`. */
+  readonly comparable?: string | undefined;
 }
 
 /** Schema types by file extension. `.json` is omitted, because such a file is not necessarily a JSON Schema. */
@@ -40,5 +42,7 @@ export async function readDefinition(
     }
     return { type, definition: "" };
   }
-  return { type, definition: await bundleIncludes(type, await readDefinitionText(file ?? "-"), file ?? "-", include) };
+  const text = await readDefinitionText(file ?? "-");
+  const bundle = (isForComparison: boolean) => bundleIncludes(type, text, file ?? "-", include, isForComparison);
+  return { type, definition: await bundle(false), comparable: type === "protobuf" ? await bundle(true) : undefined };
 }

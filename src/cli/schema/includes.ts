@@ -13,12 +13,16 @@ export const includeOption = {
   help: "additional directory to search for files that the definition references; may be repeated",
 } as const;
 
-/** Bundles a definition with the local files that it references. Returns it unchanged if there are none. */
+/**
+ * Bundles a definition with the local files that it references. Returns it unchanged if there are none. With
+ * `isForComparison`, the result has details that a registered definition lacks.
+ */
 export async function bundleIncludes(
   type: string,
   text: string,
   file: string,
   include: readonly string[] = [],
+  isForComparison: boolean = false,
 ): Promise<string> {
   const folders = [...(file === "-" ? [] : [dirname(file)]), ...include];
   const find = (name: string) => folders.map((folder) => join(folder, name)).find(existsSync);
@@ -32,7 +36,7 @@ export async function bundleIncludes(
       "resolving Protobuf imports requires",
       () => import("../protobuf-source.ts"),
     );
-    return bundleProto(text, (name) => find(name) && readText(find(name) as string));
+    return bundleProto(text, (name) => find(name) && readText(find(name) as string), isForComparison);
   }
   let schema: unknown;
   try {

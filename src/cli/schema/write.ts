@@ -5,6 +5,7 @@ import { maxVersion } from "../../schema/schema.ts";
 import { type Command, defineCommand, type WithSummary } from "../command.ts";
 import { confirmAction, confirmOptions } from "../confirm.ts";
 import { print, printError, toJson } from "../output.ts";
+import { toSingleLine } from "../table.ts";
 import { parseChoice, parseInteger } from "../usage.ts";
 import { explainRegistrationError, modes } from "./check.ts";
 import { readDefinition, typeOption } from "./definition.ts";
@@ -35,20 +36,20 @@ in a deployment.
     async run(values, [subject = "", file]) {
       const input = await readDefinition(file, values.type, values.include);
       const options = {
-        ...input,
+        type: input.type,
+        definition: input.definition,
         description: values.description,
         createdBy: values["created-by"],
         tags: values.tag,
       };
-      const { schemaId, version, isNewVersion, fingerprint, isDeleted } = await withRegistry(
+      const { schemaId, version, isNewVersion, fingerprint, isDeleted, warning } = await withRegistry(
         values,
         async (schemas) => {
-          if (values.strict) {
-            await rejectBreakingChanges(schemas, subject, input, () => loadComparator(input.type));
-          }
+          const candidate = { ...input, loadComparator: () => loadComparator(input.type) };
+          const warning = values.strict ? await rejectBreakingChanges(schemas, subject, candidate) : undefined;
           try {
             const registration = await schemas.register(subject, options);
-            return { ...registration, isDeleted: !(await hasVersion(schemas, subject, registration.version)) };
+            return { ...registration, warning, isDeleted: !(await hasVersion(schemas, subject, registration.version)) };
           } catch (error) {
             throw await explainRegistrationError(error, schemas, subject, input);
           }
@@ -59,6 +60,9 @@ in a deployment.
           ? toJson({ subject, schemaId, version, isNewVersion, fingerprint })
           : `${subject}: version ${version} (${isNewVersion ? "new" : "already registered"}), schema id ${schemaId}`,
       );
+      if (warning) {
+        printError(`danube: SCHEMA_IGNORED: ${toSingleLine(warning)}`);
+      }
       if (isDeleted) {
         printError(
           `danube: version ${version} was deleted and cannot be restored; change the definition to register a new version (editing a description in the definition is enough)`,

@@ -33,6 +33,14 @@ const maxIncompatibilities = 50;
 
 /** Lists the incompatibilities between a reader's and a writer's JSON Schema, each prefixed with its path. */
 export function findJsonIncompatibilities(reader: string, writer: string): string[] {
+  return [...new Set(compareDefinitions(reader, writer).map(([path, message]) => prefixWithPath(path, message)))];
+}
+
+export function findIncompatiblePaths(reader: string, writer: string): string[] {
+  return [...new Set(compareDefinitions(reader, writer).map(([path]) => path))];
+}
+
+function compareDefinitions(reader: string, writer: string): Incompatibility[] {
   const ids = new Map<unknown, number>();
   const idOf = (schema: unknown) => ids.get(schema) ?? ids.set(schema, ids.size).size - 1;
   const compared = new Map<string, Incompatibility[]>();
@@ -56,7 +64,7 @@ export function findJsonIncompatibilities(reader: string, writer: string): strin
   };
 
   const incompatibilities = compare(parseDefinition(reader), [parseDefinition(writer)]);
-  return [...new Set(incompatibilities.map(([path, message]) => prefixWithPath(path.replace(/^\./, ""), message)))];
+  return incompatibilities.map(([path, message]) => [path.replace(/^\./, ""), message]);
 }
 
 /**

@@ -2,12 +2,11 @@
 // differences, so that an update of the library is not taken for a change.
 
 import { isObject } from "../../lib/json.ts";
+import type { Comparator } from "../definitions.ts";
 import { mapSubschemas } from "./definition.ts";
 import { matches } from "./evolution-schema.ts";
 import type { SchemaNode } from "./standard/constraints.ts";
 import { astralCharacter } from "./standard/portable-pattern.ts";
-
-type Compare = (reader: string, writer: string) => string[];
 
 /**
  * The formats whose pattern depends on Zod's release or options, each with fragments that identify Zod's patterns. Any
@@ -57,7 +56,7 @@ export function withoutGeneratorQuirks(definition: string): string {
 }
 
 /** Wraps a comparison of definitions. The originals count too, because a normalized pattern matches no `enum` value. */
-export function ignoringGeneratorQuirks(compare: Compare): Compare {
+export function ignoringGeneratorQuirks(compare: Comparator): Comparator {
   return (reader, writer) => {
     const original = compare(reader, writer);
     const normalized =

@@ -1,36 +1,19 @@
-import { fromBinary } from "@bufbuild/protobuf";
-import { base64Decode } from "@bufbuild/protobuf/wire";
-import {
-  type DescriptorProto,
-  FeatureSet_MessageEncoding as Encoding,
-  type FieldDescriptorProto,
-  type FileDescriptorProto,
-  FileDescriptorSetSchema,
-  FieldDescriptorProto_Label as Label,
-  FeatureSet_FieldPresence as Presence,
-  FieldDescriptorProto_Type as Type,
-} from "@bufbuild/protobuf/wkt";
+import { type Comparator, withCautiousForm } from "../definitions.ts";
+import type { ProtobufField, ProtobufMessage, ProtobufMessages } from "./message-types.ts";
+import { compareEnums, findMoves } from "./numbering.ts";
+import { holdsEveryValue } from "./scalar-evolution.ts";
 
-export interface ProtobufField {
-  readonly name: string;
-  /** A scalar type, or the full name of a message or enum. For a map, the value type. */
-  readonly type: string;
-  readonly kind: "scalar" | "enum" | "message" | "group";
-  /** The key type of a map. */
-  readonly key?: string | undefined;
-  readonly oneof: unknown;
-  readonly isRepeated: boolean;
-  readonly isRequired: boolean;
+interface Findings {
+  readonly breaks: string[];
+  /** The changes that may be harmless. */
+  readonly doubts: string[];
 }
 
-/** Message types, keyed by full name. `name` is relative to the package, and `fields` is keyed by field number. */
-export type ProtobufMessages = Map<string, { name: string; fields: Map<number, ProtobufField> }>;
+/** The full names of a reader's and a writer's message type, separated by a space. */
+type Pair = string;
 
-/** Groups of wire-compatible types. */
-const compatibleTypeGroups = [/^(u?int\d+|bool|enum)$/, /^sint/, /^(string|bytes)$/, /fixed32$/, /fixed64$/];
-const isWireCompatible = (a = "", b = "") =>
-  a === b || compatibleTypeGroups.some((types) => types.test(a) && types.test(b));
-const wireTypeOf = ({ kind, type }: ProtobufField) => (kind === "scalar" ? type : kind);
+/** Descriptor sets include these types, which change with the version of the code generator. */
+const isWellKnown = (pair: Pair) => pair.startsWith(".google.protobuf.");
 const shortName = ({ type }: ProtobufField) => type.slice(type.lastIndexOf(".") + 1);
 
 function describeField(field: ProtobufField): string {
@@ -42,30 +25,55 @@ function describeField(field: ProtobufField): string {
 function entryFields(field: ProtobufField, messages: ProtobufMessages): (ProtobufField | undefined)[] {
   if (field.key) {
     const value = { ...field, key: undefined, isRepeated: false };
-    return [{ ...value, type: field.key, kind: "scalar" }, value];
+    return [{ ...value, type: field.key, kind: "scalar", enum: undefined }, value];
   }
   const entry = field.isRepeated && field.kind === "message" ? messages.get(field.type)?.fields : undefined;
   return [entry?.get(1), entry?.get(2)];
 }
 
-/** Lists the incompatibilities between a reader's and a writer's Protobuf message types. */
-export function findProtobufIncompatibilities(
-  readerMessages: ProtobufMessages,
-  writerMessages: ProtobufMessages,
-): string[] {
-  const pairs = new Set<string>();
-  for (const [writerName, { name }] of writerMessages) {
+/**
+ * Creates the comparison of Protobuf definitions.
+ *
+ * @param root The full name of the published message, if it is known.
+ */
+export function createProtobufComparator(parse: (definition: string) => ProtobufMessages, root?: string): Comparator {
+  const compare = (reader: string, writer: string) => compareDefinitions(parse(reader), parse(writer), root);
+  return withCautiousForm(
+    (reader, writer) => compare(reader, writer).breaks,
+    (reader, writer) => Object.values(compare(reader, writer)).flat(),
+  );
+}
+
+function pairByName(readerMessages: ProtobufMessages, writerMessages: ProtobufMessages): Pair[] {
+  return [...writerMessages].flatMap(([writerName, { name }]) => {
     // The package name is not on the wire, and may have changed.
     const readerName = readerMessages.has(writerName)
       ? writerName
       : [...readerMessages].find(([fullName, message]) => message.name === name && !writerMessages.has(fullName))?.[0];
-    if (readerName) {
-      pairs.add(`${readerName} ${writerName}`);
-    }
+    return readerName ? [`${readerName} ${writerName}`] : [];
+  });
+}
+
+/**
+ * Types are compared in every message, because one subject can carry several events, and an `Any` can hold any. Names
+ * are binding only in the messages that the published one contains.
+ */
+function compareDefinitions(
+  readerMessages: ProtobufMessages,
+  writerMessages: ProtobufMessages,
+  root: string | undefined,
+): Findings {
+  const namedPairs = pairByName(readerMessages, writerMessages);
+  if (namedPairs.length === 0) {
+    const formatNames = (messages: ProtobufMessages) => [...messages.values()].map(({ name }) => name).join(" or ");
+    return {
+      breaks: [`written as ${formatNames(writerMessages)}, read as ${formatNames(readerMessages)}`],
+      doubts: [],
+    };
   }
-  const formatNames = (messages: ProtobufMessages) => [...messages.values()].map(({ name }) => name).join(" or ");
-  const incompatibilities =
-    pairs.size === 0 ? [`written as ${formatNames(writerMessages)}, read as ${formatNames(readerMessages)}`] : [];
+  const rootPair = namedPairs.find((pair) => pair.split(" ").some((name) => name === root));
+  const pairs = new Set(rootPair ? [rootPair] : namedPairs.filter((pair) => !isWellKnown(pair)));
+  const findings: Findings = { breaks: [], doubts: [] };
 
   /**
    * Compares a map with a list of messages. On the wire, a map entry has the key as field 1 and the value as field 2.
@@ -93,96 +101,92 @@ export function findProtobufIncompatibilities(
         return false;
       }
     }
+    const keyOf = ({ key = "" }: ProtobufField) => ({ kind: "scalar", type: key }) as const;
     // A singular field can be read as a repeated one.
     return (
-      isWireCompatible(wireTypeOf(readerField), wireTypeOf(writerField)) &&
-      isWireCompatible(readerField.key, writerField.key) &&
+      holdsEveryValue(readerField, writerField) &&
+      holdsEveryValue(keyOf(readerField), keyOf(writerField)) &&
       (readerField.isRepeated || !writerField.isRepeated)
     );
   }
 
-  // The loop also visits the pairs that `isCompatible` adds for nested messages.
-  for (const pair of pairs) {
+  function comparePair(pair: Pair, isPublished: boolean): void {
     const [readerName = "", writerName = ""] = pair.split(" ");
-    const { name, fields } = writerMessages.get(writerName) ?? {};
-    const readerFields = [...(readerMessages.get(readerName)?.fields ?? [])];
-    for (const [number, readerField] of readerFields) {
-      const writerField = fields?.get(number);
-      const add = (message: string) => incompatibilities.push(`${name}, field ${number}: ${message}`);
-      if (writerField && !isCompatible(readerField, writerField)) {
-        const [writerType, readerType] =
-          describeField(writerField) === describeField(readerField)
-            ? [writerField.type, readerField.type]
-            : [describeField(writerField), describeField(readerField)];
-        add(`written as ${writerType}, read as ${readerType} (${readerField.name})`);
+    const reader = readerMessages.get(readerName) as ProtobufMessage;
+    const writer = writerMessages.get(writerName) as ProtobufMessage;
+    const moves = findMoves(reader, writer);
+    for (const [number, field] of reader.fields) {
+      const written = writer.fields.get(number);
+      const report = (kind: keyof Findings, problems: readonly string[]) =>
+        findings[kind].push(...problems.map((problem) => `${writer.name}, field ${number}: ${problem}`));
+      if (written && !isCompatible(field, written)) {
+        report("breaks", [describeTypeChange(field, written)]);
       }
-      // A changed name usually means that the field number was reused.
-      if (writerField && writerField.name !== readerField.name) {
-        add(`written as "${writerField.name}", read as "${readerField.name}"`);
+      const values = field.enum && written?.enum && compareEnums(field.enum, written.enum);
+      const renumbered = [
+        ...moves
+          .filter(({ to }) => to === number)
+          .map(({ name, from }) => `"${name}" was field ${from}, which is not reserved`),
+        ...(values?.breaks ?? []),
+      ];
+      if (isPublished) {
+        // A changed name usually means that the field number was reused.
+        const isRenamed = written && written.name !== field.name;
+        report("breaks", isRenamed ? [`written as "${written.name}", read as "${field.name}"`] : renumbered);
+        report("doubts", values?.renames ?? []);
+      } else if (!isWellKnown(pair)) {
+        report("doubts", renumbered);
       }
-      if (readerField.isRequired && !writerField?.isRequired) {
-        add(`required by the reader, but may be missing (${readerField.name})`);
-      }
-      const canCoexist = (otherField?: ProtobufField) =>
-        writerField && otherField && (otherField.oneof === undefined || otherField.oneof !== writerField.oneof);
-      const [conflictingNumber] =
-        readerFields.find(
-          ([otherNumber, { oneof }]) =>
-            otherNumber < number &&
-            oneof !== undefined &&
-            oneof === readerField.oneof &&
-            canCoexist(fields?.get(otherNumber)),
-        ) ?? [];
-      if (conflictingNumber) {
-        add(`may be set together with field ${conflictingNumber}, but the reader's oneof keeps only one of them`);
-      }
+      report("breaks", comparePresence(number, field, reader, writer));
     }
   }
-  return incompatibilities;
+
+  // Each loop also visits the pairs that `isCompatible` adds for nested messages.
+  for (const pair of pairs) {
+    comparePair(pair, true);
+  }
+  const published = new Set(pairs);
+  for (const pair of namedPairs) {
+    pairs.add(pair);
+  }
+  for (const pair of pairs) {
+    if (!published.has(pair)) {
+      comparePair(pair, false);
+    }
+  }
+  return findings;
 }
 
-export const isDescriptorSet = (definition: string): boolean => /^[\w+/\s]+=*\s*$/.test(definition);
-
-/** Parses a base64 FileDescriptorSet, which `protobuf()` registers by default. */
-export function parseDescriptorSet(definition: string): ProtobufMessages {
-  const messages: ProtobufMessages = new Map();
-  function add(file: FileDescriptorProto, prefix: string, message: DescriptorProto): void {
-    const name = prefix + message.name;
-    const fields = new Map(message.field.map((field) => [field.number, toProtobufField(file, message, field)]));
-    messages.set(`${file.package && "."}${file.package}.${name}`, { name, fields });
-    for (const nested of message.nestedType.filter(({ options }) => !options?.mapEntry)) {
-      add(file, `${name}.`, nested);
-    }
-  }
-  for (const file of fromBinary(FileDescriptorSetSchema, base64Decode(definition)).file) {
-    for (const message of file.messageType) {
-      add(file, "", message);
-    }
-  }
-  return messages;
+function describeTypeChange(readerField: ProtobufField, writerField: ProtobufField): string {
+  const [writerType, readerType] =
+    describeField(writerField) === describeField(readerField)
+      ? [writerField.type, readerField.type]
+      : [describeField(writerField), describeField(readerField)];
+  return `written as ${writerType}, read as ${readerType} (${readerField.name})`;
 }
 
-function toProtobufField(
-  file: FileDescriptorProto,
-  { nestedType }: DescriptorProto,
-  field: FieldDescriptorProto,
-): ProtobufField {
-  const [key, value = field] =
-    nestedType.find(({ name, options }) => options?.mapEntry && field.typeName.endsWith(`.${name}`))?.field ?? [];
-  const typeNameOf = ({ type }: FieldDescriptorProto) =>
-    String(Object.entries(Type).find(([, typeNumber]) => typeNumber === type)?.[0]).toLowerCase();
-  const { messageEncoding, fieldPresence } = field.options?.features ?? {};
-  const isDelimited =
-    !key &&
-    value.type === Type.MESSAGE &&
-    (messageEncoding || file.options?.features?.messageEncoding) === Encoding.DELIMITED;
-  return {
-    name: field.name,
-    type: value.typeName || typeNameOf(value),
-    kind: isDelimited ? "group" : value.typeName ? (typeNameOf(value) as ProtobufField["kind"]) : "scalar",
-    key: key && typeNameOf(key),
-    oneof: Object.hasOwn(field, "oneofIndex") ? field.oneofIndex : undefined,
-    isRepeated: field.label === Label.REPEATED && !key,
-    isRequired: field.label === Label.REQUIRED || fieldPresence === Presence.LEGACY_REQUIRED,
-  };
+/** Finds a field that the reader requires, or that its `oneof` drops. */
+function comparePresence(
+  number: number,
+  field: ProtobufField,
+  reader: ProtobufMessage,
+  writer: ProtobufMessage,
+): string[] {
+  const written = writer.fields.get(number);
+  const problems =
+    field.isRequired && !written?.isRequired ? [`required by the reader, but may be missing (${field.name})`] : [];
+  const canCoexist = (other?: ProtobufField) =>
+    written && other && (other.oneof === undefined || other.oneof !== written.oneof);
+  const [conflictingNumber] =
+    [...reader.fields].find(
+      ([otherNumber, { oneof }]) =>
+        otherNumber < number &&
+        oneof !== undefined &&
+        oneof === field.oneof &&
+        canCoexist(writer.fields.get(otherNumber)),
+    ) ?? [];
+  if (conflictingNumber) {
+    problems.push(`may be set together with field ${conflictingNumber}, but the reader's oneof keeps only one of them`);
+  }
+  return problems;
 }

@@ -312,6 +312,30 @@ test.each(oneOfEach)("register --strict with $format, $name: $kind", (change) =>
   }),
 );
 
+test.each([
+  ["a lossy promotion", record("a").replace("long", "double"), "cannot tell"],
+  ["an edit that brokers ignore", record("a").replace('"long"', '{"type":"long","unit":"ms"}'), "cannot start"],
+])("register --strict warns of %s", async (_, definition, warning) => {
+  const result = await schema(["register", await subjectWith(record("a")), "--type", "avro", "--strict"], definition);
+  expect(result).toMatchObject({ code: 0, stderr: expect.stringMatching(`^danube: SCHEMA_IGNORED: .*${warning}`) });
+});
+
+test("--strict sees the reserved numbers of a file with imports, although they are not registered", async () => {
+  const subject = newSubject();
+  await writeFile(join(folder, "money.proto"), 'syntax = "proto3"; message Money {}');
+  const withFields = (command: string, fields: string) =>
+    schema(
+      [command, subject, "--type", "protobuf", "--include", folder, "--strict"],
+      `syntax = "proto3"; import "money.proto"; message Order { message Line { ${fields} } }`,
+    );
+  await withFields("register", "float total = 1;");
+  expect(await withFields("register", "Money total = 2;")).toMatchObject({ code: 1 });
+  for (const command of ["check", "register"]) {
+    expect(await withFields(command, "reserved 1; Money total = 2;")).toMatchObject({ code: 0, stderr: "" });
+  }
+  expect((await withFields("register", "Money total = 2;")).stdout).toContain("version 2 (already registered)");
+});
+
 describe("delete", () => {
   test("requires --yes to delete a version in non-interactive mode", async () => {
     const subject = await subjectWith(record("a"), record("b"));

@@ -1,6 +1,7 @@
-import { type Comparator, compareVersions } from "../../../registry/compare-versions.ts";
+import { compareVersions } from "../../../registry/compare-versions.ts";
 import type { Definition } from "../../../registry/registry.ts";
 import type { Compatibility } from "../../../registry/schemas.ts";
+import type { Comparator } from "../../../schema/definitions.ts";
 import type { SchemaType } from "../../../schema/schema.ts";
 import { withPackage } from "../../optional-package.ts";
 
@@ -11,10 +12,8 @@ const comparatorLoaders: { readonly [type in SchemaType]?: () => Promise<Compara
   protobuf: () =>
     withPackage("protobufjs", purpose, async () => (await import("./protobuf.ts")).protobufIncompatibilities),
   avro: () =>
-    withPackage(
-      "avsc",
-      purpose,
-      async () => (await import("../../../schema/avro/evolution.ts")).findAvroIncompatibilities,
+    withPackage("avsc", purpose, async () =>
+      (await import("../../../schema/avro/evolution.ts")).createAvroComparator(),
     ),
 };
 

@@ -1,16 +1,17 @@
 import protobufjs from "protobufjs";
+import type { Comparator } from "../../../schema/definitions.ts";
+import { createProtobufComparator } from "../../../schema/protobuf/evolution.ts";
 import {
-  findProtobufIncompatibilities,
   isDescriptorSet,
+  type ProtobufEnum,
   type ProtobufField,
   type ProtobufMessages,
   parseDescriptorSet,
-} from "../../../schema/protobuf/evolution.ts";
+} from "../../../schema/protobuf/message-types.ts";
+import { isProto2 } from "../../protobuf-source.ts";
 
 /** Lists the incompatibilities between two descriptor sets or .proto files. Imported files are not needed. */
-export function protobufIncompatibilities(reader: string, writer: string): string[] {
-  return findProtobufIncompatibilities(parseMessages(reader), parseMessages(writer));
-}
+export const protobufIncompatibilities: Comparator = createProtobufComparator(parseMessages);
 
 function parseMessages(definition: string): ProtobufMessages {
   const messages = isDescriptorSet(definition) ? parseDescriptorSet(definition) : parseSourceMessages(definition);
@@ -22,11 +23,16 @@ function parseMessages(definition: string): ProtobufMessages {
 
 function parseSourceMessages(text: string): ProtobufMessages {
   const messages: ProtobufMessages = new Map();
+  const hasClosedEnums = isProto2(text);
   function visit(prefix: string, { nestedArray }: protobufjs.NamespaceBase): void {
     for (const node of nestedArray) {
       if (node instanceof protobufjs.Type) {
-        const fields = new Map(node.fieldsArray.map((field) => [field.id, convertField(node, field)]));
-        messages.set(node.fullName, { name: prefix + node.name, fields });
+        messages.set(node.fullName, {
+          name: prefix + node.name,
+          fields: new Map(node.fieldsArray.map((field) => [field.id, convertField(node, field, hasClosedEnums)])),
+          numbers: new Map(node.fieldsArray.map(({ name, id }) => [name, id])),
+          isReserved: (number) => node.isReservedId(number),
+        });
         visit(`${prefix}${node.name}.`, node);
       } else if (node instanceof protobufjs.Namespace) {
         visit(prefix, node);
@@ -48,7 +54,15 @@ function featureOf(node: protobufjs.ReflectionObject | null, name: string): unkn
   );
 }
 
-function convertField(message: protobufjs.Type, field: protobufjs.Field): ProtobufField {
+function convertEnum(node: protobufjs.Enum, hasClosedEnums: boolean): ProtobufEnum {
+  return {
+    numbers: new Map(Object.entries(node.values)),
+    isReserved: (number) => node.isReservedId(number),
+    isClosed: hasClosedEnums || featureOf(node, "enum_type") === "CLOSED",
+  };
+}
+
+function convertField(message: protobufjs.Type, field: protobufjs.Field, hasClosedEnums: boolean): ProtobufField {
   const { name, type, repeated: isRepeated, rule, partOf } = field as typeof field & { rule?: string };
   const resolved = message.lookup(type, [protobufjs.Type, protobufjs.Enum]);
   const key = field instanceof protobufjs.MapField ? field.keyType : undefined;
@@ -64,6 +78,7 @@ function convertField(message: protobufjs.Type, field: protobufjs.Field): Protob
           : isGroup
             ? "group"
             : "message",
+    enum: resolved instanceof protobufjs.Enum ? convertEnum(resolved, hasClosedEnums) : undefined,
     key,
     oneof: partOf?.name,
     isRepeated,

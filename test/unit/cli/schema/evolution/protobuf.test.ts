@@ -60,7 +60,7 @@ test.each<[string, string, string, string[]]>([
   [
     "a definition with options and comments",
     message('string a = 1 [(x) = { b: "}" }, deprecated = true]; // ; }', "\n/* } */ bool c = 2;"),
-    message("int32 c = 2;"),
+    message("bool c = 2;"),
     [],
   ],
   ["a renamed message", message(), "message Other {}", ["written as Other, read as Order"]],
@@ -97,6 +97,9 @@ const edition = (text: string, options = "") =>
   `edition = "2023"; ${options} message Order { ${text} } message Line {}`;
 const sameNamedMessages = (type: string) =>
   `${message(`${type} a = 1;`)} message A { message S { string x = 1; } } message B { message S { int32 x = 1; } } message C { enum S { Z = 0; } }`;
+
+const states = (values: string) => `${message("State a = 1;")} enum State { A = 0; ${values} }`;
+const closedStates = (values: string) => `message Order { optional State a = 1; } enum State { A = 0; ${values} }`;
 
 const entries = (key: string, value: string) =>
   message(`message Entry { ${key} key = 1; ${value} value = 2; } repeated Entry a = 1;`);
@@ -137,6 +140,36 @@ test.each<[string, string, string, boolean]>([
     false,
   ],
   ["a map becomes a list of its values", message("repeated int32 a = 1;"), message("map<string, int32> a = 1;"), false],
+  ["an int64 becomes an int32", message("int32 a = 1;"), message("int64 a = 1;"), false],
+  ["an int32 becomes a uint32", message("uint32 a = 1;"), message("int32 a = 1;"), false],
+  ["a uint32 becomes an int32", message("int32 a = 1;"), message("uint32 a = 1;"), false],
+  ["a sint32 becomes a sint64", message("sint64 a = 1;"), message("sint32 a = 1;"), true],
+  ["a map's key becomes narrower", message("map<int32, bool> a = 1;"), message("map<int64, bool> a = 1;"), false],
+  ["a string becomes bytes", message("bytes a = 1;"), message("string a = 1;"), true],
+  ["bytes become a string", message("string a = 1;"), message("bytes a = 1;"), false],
+  ["an enum becomes a uint32", message("uint32 a = 1;"), states("B = 1;"), true],
+  ["an enum with a negative value becomes a uint32", message("uint32 a = 1;"), states("B = -1;"), false],
+  ["an enum with three values becomes a bool", message("bool a = 1;"), states("B = 1; C = 2;"), false],
+  ["a bool becomes a closed enum", closedStates("B = 1;"), message("bool a = 1;"), true],
+  ["a bool becomes a closed enum without 1", closedStates("B = 2;"), message("bool a = 1;"), false],
+  ["an int32 becomes a closed enum", closedStates("B = 1;"), message("int32 a = 1;"), false],
+  ["an open enum loses a value", states(""), states("B = 1;"), true],
+  ["a closed enum loses a value", closedStates(""), closedStates("B = 1;"), false],
+  ["an enum value moves", states("B = 2;"), states("B = 1;"), false],
+  ["an enum value moves from the end of a reserved range", states("reserved 1 to 2; B = 3;"), states("B = 2;"), true],
+  [
+    "a field moves from the end of a reserved range",
+    message("reserved 1 to 2; bool a = 4;"),
+    message("bool a = 2;"),
+    true,
+  ],
+  ["a field moves from after a reserved range", message("reserved 1 to 2; bool a = 4;"), message("bool a = 3;"), false],
+  [
+    "an old reader has a field that the writer has retired",
+    message("bool a = 1;"),
+    message("reserved 1; bool a = 2;"),
+    true,
+  ],
   ["a singular field becomes repeated", message("repeated string a = 1;"), message("string a = 1;"), true],
   [
     "a field becomes LEGACY_REQUIRED",
@@ -157,7 +190,7 @@ test.each<[string, string, string, boolean]>([
     false,
   ],
 ])("checks Protobuf compatibility when %s", (_, reader, writer, isCompatible) => {
-  const described = (text: string) => bundleProto(text, () => undefined);
+  const described = (text: string) => bundleProto(text, () => undefined, true);
   expect(protobufIncompatibilities(reader, writer).length === 0).toBe(isCompatible);
   expect(protobufIncompatibilities(described(reader), described(writer))).toEqual(
     protobufIncompatibilities(reader, writer),

@@ -1,0 +1,48 @@
+// Builds the `compare` and `isSame` of a JSON schema, which depend on where its definition comes from.
+
+import { type Comparator, legacyDefinitions, withCautiousForm } from "../definitions.ts";
+import { areEquivalent } from "./equivalence.ts";
+import { findJsonIncompatibilities } from "./evolution.ts";
+import { ignoringGeneratorQuirks } from "./generator-quirks.ts";
+import { findUndescribedChanges } from "./undescribed-rules.ts";
+
+interface Origin {
+  readonly definition: string | undefined;
+  /** The library's own JSON Schema, which earlier releases registered. */
+  readonly uncorrected: string | undefined;
+  readonly isZod: boolean;
+}
+
+export function createComparator({
+  definition,
+  uncorrected,
+  isZod,
+  isStandard,
+}: Origin & { isStandard: boolean }): Comparator {
+  // The corrections are not incompatible with a version that lacks them.
+  const toLegacy = (text: string) => (text === definition ? (uncorrected ?? text) : text);
+  const compare: Comparator = (reader, writer) => {
+    const found = findJsonIncompatibilities(reader, writer);
+    const legacy =
+      found.length > 0 && uncorrected !== undefined
+        ? findJsonIncompatibilities(toLegacy(reader), toLegacy(writer))
+        : found;
+    return legacy.length < found.length ? legacy : found;
+  };
+  // Only a library applies rules beyond the definition.
+  const cautious: Comparator | undefined = isStandard
+    ? (reader, writer) => findUndescribedChanges(reader, writer, isZod)
+    : undefined;
+  return withCautiousForm(isZod ? ignoringGeneratorQuirks(compare) : compare, cautious);
+}
+
+export function createEquivalenceCheck({
+  definition,
+  uncorrected = definition,
+  isZod,
+}: Origin & { definition: string }): (registered: string) => boolean {
+  const isSame = (registered: string) =>
+    areEquivalent(definition, registered, isZod) || areEquivalent(uncorrected, registered, isZod);
+  legacyDefinitions.set(isSame, uncorrected);
+  return isSame;
+}
