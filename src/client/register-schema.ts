@@ -59,10 +59,7 @@ export async function registerSchema(
       ? toRegistration(schema, latest)
       : await schemas.register(subject, { type, definition: emptyDefinitions[type] });
     if (strict && needsDefinition(type) && latest?.compatibility !== "none") {
-      const fix =
-        'give it one: use Zod 4.2 or later (not zod/mini), wrap a Valibot schema in toStandardJsonSchema(), or pass "jsonSchema" beside "schema"';
-      const problem = `strict registration checks nothing, because the schema of ${subject} has no definition`;
-      warnThrough(schemas, "SCHEMA_IGNORED", `${problem}; ${type === "json_schema" ? fix : 'set its "definition"'}`);
+      warnThrough(schemas, "SCHEMA_IGNORED", describeMissingDefinition(schema, latest));
     }
     return registration;
   }
@@ -80,6 +77,15 @@ export async function registerSchema(
     warnThrough(schemas, "SCHEMA_IGNORED", warning);
   }
   return registration;
+}
+
+function describeMissingDefinition({ subject, type }: Schema<never, unknown>, latest?: RegisteredSchema): string {
+  const effect = latest ? `cannot compare it with version ${latest.version}` : "will check none of its changes";
+  const fix =
+    type === "json_schema"
+      ? 'use Zod 4.2 or later (not zod/mini), wrap a Valibot schema in toStandardJsonSchema(), or pass "jsonSchema" beside "schema"'
+      : 'set its "definition"';
+  return `the schema of ${subject} has no definition, so strict registration ${effect}; ${fix}`;
 }
 
 function toRegistration(schema: Schema<never, unknown>, latest: RegisteredSchema): Registration {

@@ -163,7 +163,7 @@ describe("a schema without a definition", () => {
     const [first, second] = [crypto.randomUUID(), crypto.randomUUID()];
     await registerSchema(danube, json(second, { schema }));
     expect(warnings).toEqual([]);
-    for (const subject of [first, second]) {
+    for (const subject of [first, first, second]) {
       expect(await deploy(json(subject, { schema }))).toEqual(oneWarning(`${subject} has no definition`));
     }
     expect(await deploy(zod(z.int())(first))).toEqual(oneWarning("version 1 does not describe"));
