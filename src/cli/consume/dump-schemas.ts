@@ -1,4 +1,3 @@
-import type { ReceivedMessage } from "../../consumer/dispatch/received-message.ts";
 import type { Message } from "../../consumer/message.ts";
 import type { Compatibility, RegisteredSchema, Schemas } from "../../registry/schemas.ts";
 import { describeError } from "../describe-error.ts";
@@ -27,7 +26,7 @@ export function createSchemaLookup(
   // A registry that is reset reuses its IDs, so the command must be restarted afterwards.
   const cache = new Map<string, DumpedSchema | undefined>();
   return async (message) => {
-    const { schemaId, schemaVersion = 1 } = (message as ReceivedMessage<unknown>).schemaTag;
+    const { schemaId, version: schemaVersion } = message.schema ?? {};
     const key = `${schemaId}, version ${schemaVersion}`;
     if (schemaId === undefined || cache.has(key)) {
       return cache.get(key);

@@ -1,3 +1,4 @@
+import { makeSerializable } from "../../lib/bigint-json.ts";
 import { copyBytes, toBase64 } from "../../lib/bytes.ts";
 import { checkInteger, checkOptions, checkString } from "../../lib/check.ts";
 import { parseJson } from "../../lib/json.ts";
@@ -87,9 +88,9 @@ export class ReceivedMessage<T> implements Message<T> {
     }
   }
 
-  /** The schema ID and version, which the CLI preserves when it copies a message. */
-  get schemaTag(): Pick<Delivery["message"], "schemaId" | "schemaVersion"> {
-    return this.#inFlight.delivery.message;
+  get schema(): Message["schema"] {
+    const { schemaId, schemaVersion: version = 1 } = this.#inFlight.delivery.message;
+    return schemaId === undefined ? undefined : makeSerializable({ schemaId, version });
   }
 
   get text(): () => string {

@@ -4,7 +4,9 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { join } from "node:path";
 import process from "node:process";
 import { DatabaseSync } from "node:sqlite";
+import { connect } from "@danube-messaging/client";
 import { connectAdmin } from "@danube-messaging/client/admin";
+import { avro } from "@danube-messaging/client/avro";
 import { type BrokerOptions, startBroker } from "@danube-messaging/client/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { type Runtime, runtimes } from "../../../scripts/runtimes.ts";
@@ -108,6 +110,55 @@ test("the replay recovers every order of a bad release, whose log shows no crede
   using database = new DatabaseSync(env.DATABASE_FILE);
   expect(database.prepare("SELECT * FROM invoices").all()).toHaveLength(count);
   expect(database.prepare("SELECT * FROM dead_letters").all()).toEqual([]);
+});
+
+test("a dead letter keeps its key, attributes, reason and schema version, and is replayed with them", async () => {
+  const { broker, env, start, release } = await setUp("node");
+  const fields = ["id", "customer", "total", "tax"].map((name, i) => ({ name, type: i < 2 ? "string" : "double" }));
+  const record = JSON.stringify({ type: "record", name: "Order", fields });
+  const options = `{ schema: ${record}, encoding: "datum", register: false }`;
+  release(
+    "config.ts",
+    'json("store-orders-value", { schema: Order, register: false })',
+    `avro("store-orders-value", ${options})`,
+  );
+  release("config.ts", "import { z }", 'import { avro } from "@danube-messaging/client/avro"; $&');
+  await (await start("deploy")).result;
+  await using danube = connect({ brokers: broker.urls, token: "valid-token" });
+  const schema = avro("store-orders-value", { schema: record, encoding: "datum" });
+  const { send } = await danube.createProducer({ topic: "/store/orders", schema });
+  await send({ id: "o-1", customer: "ada", total: 100, tax: 19 }, { key: "ada", attributes: { tenant: "north" } });
+  const rollBack = release("billing.ts", "await saveInvoice(", 'throw new RangeError("no rate"); $&');
+  await start("consumer");
+  await broker.acknowledged("/store/orders", "billing", timeoutMs);
+  using database = new DatabaseSync(env.DATABASE_FILE, { timeout: 5_000 });
+  const details = { reason: "RangeError: no rate", schema_version: 1, failed_at: expect.stringMatching(/^20\d\d-/) };
+  expect(database.prepare("SELECT * FROM dead_letter_details").all()).toMatchObject([details]);
+
+  rollBack();
+  release(
+    "config.ts",
+    record,
+    record.replace('"total"', '"swapped"').replace('"tax"', '"total"').replace('"swapped"', '"tax"'),
+  );
+  release("billing.ts", "{ id, payload }", "{ id, key, attributes, payload }");
+  release("billing.ts", "`, payload", " ` + key + attributes.tenant, payload");
+  await (await start("deploy")).result;
+  expect(await (await start("replay")).result).toEqual({ code: 0, stderr: "" });
+  expect(database.prepare("SELECT * FROM invoices").all()).toMatchObject([
+    { key: expect.stringMatching(/ adanorth$/), total: 100 },
+  ]);
+  expect(database.prepare("SELECT * FROM dead_letter_details").all()).toEqual([]);
+});
+
+test("the released tables open with all their rows, and the released statement can still add a letter", async () => {
+  const { env, start } = await setUp("node");
+  cpSync("test/released/13e83896/stored/service.db", env.DATABASE_FILE);
+  expect(await (await start("replay")).result).toEqual({ code: 0, stderr: "" });
+  using database = new DatabaseSync(env.DATABASE_FILE);
+  const invoices = database.prepare("SELECT order_id FROM invoices").all();
+  expect(invoices.map(({ order_id }) => order_id)).toEqual(["billed", "first", "second"]);
+  expect(database.prepare("INSERT OR REPLACE INTO dead_letters VALUES (?, ?, ?)").run("s", "id", "").changes).toBe(1);
 });
 
 test("the deployment refuses a required field, and accepts added partitions and a rollback", async () => {
