@@ -8,6 +8,7 @@ import { connect } from "@danube-messaging/client";
 import { brokers, Order, token } from "./config.ts";
 import { logError, runService } from "./lifecycle.ts";
 import { readStatus, saveOrder } from "./outbox.ts";
+import { isBadData } from "./postgres.ts";
 import { relay } from "./relay.ts";
 
 const { PORT = 8080 } = process.env;
@@ -18,6 +19,8 @@ const danube = connect({ brokers, token });
 void runService(danube, async (stopping) => {
   const server = createServer(async (request, response) => {
     const { status, body } = await respond(request).catch((error): Reply => {
+      // Repeating the request cannot help if the database rejects the order itself, as for a NUL character.
+      if (isBadData(error)) return { status: 400 };
       logError("the database failed", error);
       return { status: 503 };
     });

@@ -132,11 +132,20 @@ describe.concurrent.each(installers)("%s %s", (installer, version) => {
     test("copied examples pass deno check, and deno fmt leaves the client alone", async () => {
       const laptop = await createLaptop();
       const copies = ["service", "outbox"].map((name) => exampleCopy().replace("service", name));
-      await laptop.sh("shop", [recipe().copy, ...copies, "deno check service/*.ts outbox/*.ts"].join("\n"));
+      await laptop.sh(
+        "shop",
+        [recipe().copy, ...copies, addOutboxPackages(), "deno check service/*.ts outbox/*.ts"].join("\n"),
+      );
       await laptop.sh("shop", "git add --all && deno fmt && git diff --exit-code --stat third_party");
     });
   }
 });
+
+/** The command of the outbox's README for Deno, with pinned versions. */
+function addOutboxPackages(): string {
+  const names = codeWith("examples/outbox/README.md", "npm install", "sh").trim().split(" ").slice(2);
+  return `deno add --npm ${names.map((name) => `${name}@${lockedVersion(name)}`).join(" ")}`;
+}
 
 /** Returns a folder that contains this version of the installer. */
 async function binOf(installer: Installer, version: string): Promise<string> {

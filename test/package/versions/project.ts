@@ -9,6 +9,9 @@ import { pinnedInstall } from "../../support/example-project.ts";
 const packages = ["zod", "avsc", "@cfworker/json-schema"];
 const { devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 
+/** The released outbox needs `node:sqlite`, so the `examples` suite runs it. */
+const isReleasedProgram = (file: string) => !/\.test\.ts$|outbox$/.test(file);
+
 /**
  * Creates a user's project with the packed package, `programs/`, and the released programs. Those are type-checked
  * against the package's declarations, and compiled for the runtimes that do not strip types.
@@ -16,7 +19,7 @@ const { devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 export async function createNpmProject(folder: string): Promise<string> {
   const project = join(folder, "npm");
   cpSync("test/package/versions/programs", project, { recursive: true });
-  cpSync("test/released", join(project, "released"), { recursive: true, filter: (file) => !file.endsWith(".test.ts") });
+  cpSync("test/released", join(project, "released"), { recursive: true, filter: isReleasedProgram });
   writeFileSync(join(project, "package.json"), JSON.stringify({ private: true, type: "module" }));
   const versions = packages.map((name) => `${name}@${devDependencies[name]}`);
   await runOrThrow("npm", [...pinnedInstall, await pack(folder), ...versions], { cwd: project });

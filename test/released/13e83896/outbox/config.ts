@@ -1,0 +1,29 @@
+// The settings that the deployment job, the publisher and the consumer share.
+
+import { readFile } from "node:fs/promises";
+import process from "node:process";
+import { json, type Schema, type TokenSource } from "@danube-messaging/client";
+import { z } from "zod";
+
+const { DANUBE_URL = "http://127.0.0.1:6650", DANUBE_ADMIN_URL, DANUBE_TOKEN_FILE } = process.env;
+
+export const brokers: string = DANUBE_URL;
+export const adminUrl: string | undefined = DANUBE_ADMIN_URL;
+/** The client calls this again when a broker rejects the token, so a renewed file needs no restart. */
+export const token: TokenSource | undefined = DANUBE_TOKEN_FILE ? () => readFile(DANUBE_TOKEN_FILE, "utf8") : undefined;
+
+export const namespace = "store";
+export const topic = "/store/orders";
+export const subscription = "billing";
+/** Only that subscription may send receipts here, because one receipt removes the order from the outbox. */
+export const receiptTopic = "/store/billing-receipts";
+export const receiptSubscription = "outbox";
+
+export type Order = { id: string; customer: string; total: number };
+export const Order: z.ZodType<Order, Order> = z.object({
+  id: z.string().regex(/^[\w-]{1,64}$/),
+  customer: z.string().min(1),
+  total: z.number(),
+});
+/** Only the deployment job registers it, so that no replica can bypass its check. */
+export const schema: Schema<Order> = json("store-orders-value", { schema: Order, register: false });

@@ -1,0 +1,43 @@
+// Creates the schema, topics and subscriptions. Run it as one job before each deployment, with an administrator's token.
+
+import { connect, registerSchema } from "@danube-messaging/client";
+import { connectAdmin } from "@danube-messaging/client/admin";
+import {
+  adminUrl,
+  brokers,
+  namespace,
+  receiptSubscription,
+  receiptTopic,
+  schema,
+  subscription,
+  token,
+  topic,
+} from "./config.ts";
+
+const danube = connect({ brokers, token });
+const admin = connectAdmin({ url: adminUrl ?? brokers, token });
+try {
+  // Fails the deployment if the new release could not read the orders of an earlier one.
+  await registerSchema(danube, schema, { strict: true });
+  await admin.namespaces.create(namespace);
+  // One working partition of each topic is enough. The counts have no common factor, so that keys reach every pair.
+  await prepare(topic, subscription, { partitions: 7 });
+  await prepare(receiptTopic, receiptSubscription, { partitions: 6 });
+  console.log(`${topic} is ready`);
+} finally {
+  await danube.close();
+  await admin.close();
+}
+
+async function prepare(topic: string, name: string, { partitions }: { partitions: number }): Promise<void> {
+  await admin.topics.create(topic, { dispatch: "reliable", partitions }).catch(async (error) => {
+    // An operator or a later release has added partitions. The next steps cover them too.
+    const hasGrown = error.code === "TOPIC_CONFLICT" && (await admin.topics.describe(topic)).partitions.length > 1;
+    if (!hasGrown) throw error;
+  });
+  // By default, a subscription stalls when a message is delivered six times. Brokers read the policy only when they
+  // create or load the subscription, so it comes first.
+  await admin.subscriptions.setFailurePolicy(topic, name, { ackTimeoutMs: 600_000, maxRedeliveryCount: 1_000_000 });
+  // A producer creates the missing subscriptions, without disturbing running consumers.
+  await danube.createProducer({ topic, admin, subscriptions: [{ name }] });
+}
