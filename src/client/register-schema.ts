@@ -63,12 +63,13 @@ export async function registerSchema(
     }
     return registration;
   }
-  const { exact = false, isSame } = schema;
+  // With "evolve", a producer uses whichever version the registry returns for its definition.
+  const exact = schema.exact === true && schema.register !== "evolve";
   const candidate = {
     type,
     definition,
     exact,
-    isSame: isSame?.bind(schema),
+    isSame: schema.isSame?.bind(schema),
     loadComparator: () => comparatorOf(schema),
   };
   const warning = strict ? await rejectBreakingChanges(schemas, subject, candidate) : undefined;

@@ -57,30 +57,27 @@ async function compareWithHistory(schemas: Schemas, latest: RegisteredSchema, ne
   if (versions.some(({ type, definition }) => type === next.type && isSameDefinition(definition, next.definition))) {
     return [];
   }
-  const comparator = await next.loadComparator();
+  const loaded = await next.loadComparator();
+  const comparator = next.type === "json_schema" ? ignoringGeneratorQuirks(loaded) : loaded;
   const fingerprint = await fingerprintOf(next.type, next.definition);
   const match = (await schemas.versions(subject)).find((summary) => summary.fingerprint === fingerprint);
-
-  function findProblems(compare: Comparator): string[] {
-    // Brokers add no version for a known fingerprint, although it ignores some changes, such as an Avro decimal's scale.
-    // Otherwise, a version that the latest one has already broken with must not block every later change.
-    const isRelevant = (version: RegisteredSchema) =>
-      match
-        ? version.version === match.version
-        : version === latest || compareVersions(latest, [version], mode, compare).length === 0;
-    const compared = { type: next.type, definition: next.comparable ?? next.definition };
-    return compareVersions(compared, versions.filter(isDescriptive).filter(isRelevant), mode, compare);
-  }
-
-  const reasons = findProblems(next.type === "json_schema" ? ignoringGeneratorQuirks(comparator) : comparator);
+  // Brokers add no version for a known fingerprint, although it ignores some changes, such as an Avro decimal's scale.
+  const relevant = versions.filter(isDescriptive).filter(({ version }) => !match || version === match.version);
+  // A version that the latest one has already broken with must not block every later change.
+  const isBinding = (version: RegisteredSchema) =>
+    match || version === latest || compareVersions(latest, [version], mode, comparator).length === 0;
+  const compared = { type: next.type, definition: next.comparable ?? next.definition };
+  const reasons = compareVersions(compared, relevant.filter(isBinding), mode, comparator);
   if (reasons.length > 0) {
     const problem = `the definition was not registered, because it is not ${mode === "full" ? "fully" : mode} compatible with ${subject}`;
     throw new DanubeError("SCHEMA_INCOMPATIBLE", `${problem} (${reasons.join("; ")}); ${describeOverride(subject)}`);
   }
-  const cautious = cautiousComparators.get(comparator);
+  // A break with any other version is a doubt too, unless the latest one already has it.
+  const cautious = cautiousComparators.get(loaded) ?? comparator;
+  const comparable = relevant.filter(({ type }) => type === next.type);
   return [
     ...(isDescriptive(latest) ? [] : [`version ${latest.version} does not describe its messages`]),
-    ...(cautious ? findProblems(cautious) : []),
+    ...compareVersions(compared, comparable, mode, cautious, isDescriptive(latest) ? latest : undefined),
   ];
 }
 

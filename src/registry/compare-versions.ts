@@ -32,19 +32,29 @@ export async function fetchVersions(
   }
 }
 
+/** A reason starts with its path or field, unless it concerns the whole message. */
+const placeOf = (reason: string) => reason.split(": ")[0];
+
 /**
  * Lists the incompatibilities between `next` and the earlier `versions`. In backward mode, `next` must be able to read
  * messages written with each earlier version. In forward mode, each earlier version must be able to read messages
- * written with `next`. Full mode requires both.
+ * written with `next`. Full mode requires both. The places where `baseline` is already incompatible are left out.
  */
 export function compareVersions(
   next: Definition,
   versions: readonly Version[],
   mode: Compatibility,
   compare: Comparator,
+  baseline?: Definition,
 ): string[] {
   if (mode === "none") {
     return [];
+  }
+  /** `compareWith` compares a definition with one version, in one direction. */
+  function findNew(compareWith: (definition: string) => string[]): string[] {
+    const reasons = compareWith(next.definition);
+    const known = reasons.length > 0 && baseline?.type === next.type ? compareWith(baseline.definition) : [];
+    return reasons.filter((reason) => !known.some((other) => placeOf(other) === placeOf(reason)));
   }
   const incompatibilities: Incompatibility[] = [];
   const add = (version: number, label: string, reasons: readonly string[]) => {
@@ -63,8 +73,8 @@ export function compareVersions(
       continue;
     }
     try {
-      add(version, "messages of", mode === "forward" ? [] : compare(next.definition, definition));
-      add(version, "consumers with", mode === "backward" ? [] : compare(definition, next.definition));
+      add(version, "messages of", mode === "forward" ? [] : findNew((text) => compare(text, definition)));
+      add(version, "consumers with", mode === "backward" ? [] : findNew((text) => compare(definition, text)));
     } catch (error) {
       add(version, "not compared with", [(error as Error).message]);
     }

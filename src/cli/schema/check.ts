@@ -86,7 +86,14 @@ async function findIncompatibilities(
   }
   const latest = await schemas.latest(subject);
   const { type, definition, comparable = definition } = candidate;
-  return compare({ type, definition: comparable }, await fetchVersions(schemas, latest), mode ?? latest.compatibility);
+  // Brokers accept every Protobuf change, so an old break of one field would fail each later check.
+  const baseline = type === "protobuf" ? latest : undefined;
+  return compare(
+    { type, definition: comparable },
+    await fetchVersions(schemas, latest),
+    mode ?? latest.compatibility,
+    baseline,
+  );
 }
 
 /** Adds the reasons for an Avro incompatibility to a registration error. Returns other errors unchanged. */

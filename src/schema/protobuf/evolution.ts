@@ -13,7 +13,7 @@ interface Findings {
 type Pair = string;
 
 /** Descriptor sets include these types, which change with the version of the code generator. */
-const isWellKnown = (pair: Pair) => pair.startsWith(".google.protobuf.");
+const isWellKnown = (nameOrPair: string) => nameOrPair.startsWith(".google.protobuf.");
 const shortName = ({ type }: ProtobufField) => type.slice(type.lastIndexOf(".") + 1);
 
 function describeField(field: ProtobufField): string {
@@ -71,8 +71,39 @@ function compareDefinitions(
       doubts: [],
     };
   }
-  const rootPair = namedPairs.find((pair) => pair.split(" ").some((name) => name === root));
-  const pairs = new Set(rootPair ? [rootPair] : namedPairs.filter((pair) => !isWellKnown(pair)));
+  const hasRoot = (pair: Pair) => pair.split(" ").some((name) => name === root);
+  const published = namedPairs.filter(namedPairs.some(hasRoot) ? hasRoot : (pair) => !isWellKnown(pair));
+  const { breaks, doubts, pairs } = comparePairs(readerMessages, writerMessages, published, namedPairs);
+
+  // A message that is gone may have been renamed to one that is new.
+  function unpaired(messages: ProtobufMessages, side: number): string[] {
+    const paired = new Set(pairs.map((pair) => pair.split(" ")[side]));
+    const names = [...messages.keys()].filter((name) => !paired.has(name));
+    // The parts of a renamed message are compared through its fields.
+    const fieldsOf = (name: string) => [...(messages.get(name)?.fields.values() ?? [])];
+    const parts = new Set(names.flatMap((name) => fieldsOf(name).flatMap(({ type }) => (type === name ? [] : type))));
+    return names.filter((name) => name === root || !parts.has(name));
+  }
+  const gone = unpaired(writerMessages, 1);
+  const renames = unpaired(readerMessages, 0)
+    .flatMap((added) => gone.map((name) => `${added} ${name}`))
+    .filter((pair) => (root === undefined ? !isWellKnown(pair) : hasRoot(pair)));
+  const isReadable = (pair: Pair) => comparePairs(readerMessages, writerMessages, [pair], []).breaks.length === 0;
+  if (renames[0] && !renames.some(isReadable)) {
+    const [added, name] = renames[0].split(" ").map((fullName) => fullName.slice(1));
+    doubts.push(`${name}: the message is gone, and if ${added} replaces it, that cannot read it`);
+  }
+  return { breaks, doubts };
+}
+
+/** Also returns all pairs that it has compared, which include those that fields lead to. */
+function comparePairs(
+  readerMessages: ProtobufMessages,
+  writerMessages: ProtobufMessages,
+  publishedPairs: readonly Pair[],
+  otherPairs: readonly Pair[],
+): Findings & { pairs: Pair[] } {
+  const pairs = new Set(publishedPairs);
   const findings: Findings = { breaks: [], doubts: [] };
 
   /**
@@ -134,6 +165,7 @@ function compareDefinitions(
         const isRenamed = written && written.name !== field.name;
         report("breaks", isRenamed ? [`written as "${written.name}", read as "${field.name}"`] : renumbered);
         report("doubts", values?.renames ?? []);
+        report("doubts", written && mayMeanOtherwise(field, written) ? [describeTypeChange(field, written)] : []);
       } else if (!isWellKnown(pair)) {
         report("doubts", renumbered);
       }
@@ -146,7 +178,7 @@ function compareDefinitions(
     comparePair(pair, true);
   }
   const published = new Set(pairs);
-  for (const pair of namedPairs) {
+  for (const pair of otherPairs) {
     pairs.add(pair);
   }
   for (const pair of pairs) {
@@ -154,7 +186,15 @@ function compareDefinitions(
       comparePair(pair, false);
     }
   }
-  return findings;
+  return { ...findings, pairs: [...pairs] };
+}
+
+/** Whether a type that holds the same numbers may give them another meaning, as a `Duration` does to a `Timestamp`. */
+function mayMeanOtherwise(reader: ProtobufField, writer: ProtobufField): boolean {
+  const areWellKnown = isWellKnown(reader.type) && isWellKnown(writer.type);
+  return (
+    (areWellKnown && shortName(reader) !== shortName(writer)) || (reader.kind === "enum" && writer.type === "bool")
+  );
 }
 
 function describeTypeChange(readerField: ProtobufField, writerField: ProtobufField): string {

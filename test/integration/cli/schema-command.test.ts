@@ -336,6 +336,17 @@ test("--strict sees the reserved numbers of a file with imports, although they a
   expect((await withFields("register", "Money total = 2;")).stdout).toContain("version 2 (already registered)");
 });
 
+test("check --strict passes a Protobuf file whose history has a break, unless it adds one", async () => {
+  const subject = newSubject();
+  const source = (fields: string) => `syntax = "proto3"; message Order { ${fields} }`;
+  for (const fields of ["int64 a = 1; bool b = 2;", "int32 a = 1;"]) {
+    await danube.schemas.register(subject, { type: "protobuf", definition: source(fields) });
+  }
+  const check = async (fields: string) =>
+    (await schema(["check", subject, "--type", "protobuf", "--strict"], source(fields))).code;
+  expect([await check("int32 a = 1;"), await check("int32 a = 1; string b = 2;")]).toEqual([0, 1]);
+});
+
 describe("delete", () => {
   test("requires --yes to delete a version in non-interactive mode", async () => {
     const subject = await subjectWith(record("a"), record("b"));

@@ -27,6 +27,7 @@ export async function compare(
   next: Definition,
   versions: readonly (Definition & { readonly version: number })[],
   mode: Compatibility,
+  baseline?: Definition,
 ): Promise<string[]> {
   if (mode === "none") {
     return [];
@@ -38,5 +39,5 @@ export async function compare(
   } catch (error) {
     return [(error as Error).message];
   }
-  return compareVersions(next, versions, mode, comparator);
+  return compareVersions(next, versions, mode, comparator, baseline);
 }

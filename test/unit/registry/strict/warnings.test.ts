@@ -58,12 +58,12 @@ const record =
   (subject) =>
     avro(subject, { schema: { type: "record", name: "Order", doc, fields: [{ name: "due", type }] }, encoding });
 const proto =
-  (source: string): Release =>
+  (source: string, name = "Order"): Release =>
   (subject) => {
     const file = parseProto(`syntax = "proto3"; ${source}`);
     return protobuf(
       subject,
-      createFileRegistry(create(FileDescriptorSetSchema, { file })).getMessage("Order") as DescMessage,
+      createFileRegistry(create(FileDescriptorSetSchema, { file })).getMessage(name) as DescMessage,
     );
   };
 const states = (values: string) => proto(`message Order { State due = 1; } enum State { NONE = 0; ${values} }`);
@@ -82,6 +82,7 @@ test.each<[string, Release, Release]>([
   ["a long becomes a double", record("long"), record("double")],
   ["a string becomes bytes in JSON", record("string", "json"), record("bytes", "json")],
   ["an enum value is renamed", states("PAID = 1;"), states("SETTLED = 1;")],
+  ["a bool becomes an enum", proto("message Order { bool due = 1; }"), states("NO = 1; YES = 2;")],
   ["a field of another message moves", search("int32 due = 1;"), search("int32 due = 2;")],
 ])("warns once if %s, and not for the repeated deployment or the rollback", async (_, before, after) => {
   expect(await deployAll(before, after, after, before)).toEqual(["", oneWarning("(due|PAID)"), "", ""]);
@@ -141,6 +142,43 @@ test("is silent if the code generator's own types change", async () => {
   expect(await deployAll(generated(1), generated(2))).toEqual(["", ""]);
   const [before = "", after = ""] = [1, 2].map((number) => generated(number)("s").definition);
   expect(protobufIncompatibilities(after, before)).toEqual([]);
+});
+
+test("warns if the published message is renamed and changed, but not if it is only renamed", async () => {
+  const before = proto("message Placed { Line line = 1; int64 due = 2; } message Line {} message Search {}", "Placed");
+  const renamed = (type: string) =>
+    proto(`message Order { Item line = 1; ${type} due = 2; } message Item {} message Search {}`);
+  expect(await deployAll(before, renamed("int32"))).toEqual(["", oneWarning("Placed: the message is gone")]);
+  expect(await deployAll(before, renamed("int64"))).toEqual(["", ""]);
+});
+
+test("warns if a Timestamp becomes a Duration", async () => {
+  const wellKnown =
+    (type: string): Release =>
+    (subject) => {
+      const imported = `syntax = "proto3"; package google.protobuf; message ${type} { int64 seconds = 1; } message Any {}`;
+      const file = parseProto(
+        `import "a.proto"; message Order { optional google.protobuf.${type} due = 1; }`,
+        () => imported,
+      );
+      return protobuf(
+        subject,
+        createFileRegistry(create(FileDescriptorSetSchema, { file })).getMessage("Order") as DescMessage,
+      );
+    };
+  expect(await deployAll(wellKnown("Timestamp"), wellKnown("Duration"))).toEqual(["", oneWarning("due")]);
+});
+
+test("warns once of a new break with a version that the latest one has already broken with", async () => {
+  const subject = crypto.randomUUID();
+  const release = (fields: string) => proto(`message Order { ${fields} }`)(subject);
+  await registerSchema(danube, release("int64 cents = 1; string email = 2;"));
+  await registerSchema(danube, release("int32 cents = 1;"));
+  const results: string[] = [];
+  for (const fields of ["bool a = 3;", "string coupon = 2;", "string coupon = 2; bool b = 4;"]) {
+    results.push(await deploy(release(`int32 cents = 1; ${fields}`)));
+  }
+  expect(results).toEqual(["", oneWarning("version 1: Order, field 2: [^;]*coupon"), ""]);
 });
 
 test("does not repeat a warning for later changes, but compares with older versions", async () => {
@@ -209,8 +247,9 @@ describe("an Avro edit that keeps the fingerprint", () => {
     },
   );
 
-  test("passes for another encoding, and for a schema with its own isSame", async () => {
+  test("passes for another encoding, with evolve, and for a schema with its own isSame", async () => {
     const tolerant: Release = (subject) => ({ ...record(cents)(subject), isSame: () => true });
-    expect(await deployAll(record(plain), record(cents, "container"), tolerant)).toEqual(["", "", ""]);
+    const evolving: Release = (subject) => ({ ...record(cents)(subject), register: "evolve" });
+    expect(await deployAll(record(plain), record(cents, "container"), tolerant, evolving)).toEqual(["", "", "", ""]);
   });
 });
