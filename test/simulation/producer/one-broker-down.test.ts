@@ -105,6 +105,17 @@ scenario.slow.each([1, 2])("a function starts while broker %i is down, beside si
   expect(await sendToAll(send)).toEqual([0, 1, 2].map((i) => (i === broker ? "TIMEOUT" : "ok")));
 });
 
+scenario.slow("a function starts while a partition has no owner", async (sim) => {
+  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3 });
+  await cluster.createTopic(topic, { dispatch: "non-reliable", partitions: 3 });
+  await cluster.unloadTopic(partitionName(1));
+  const { send } = app.modules.lazyProducer(danube, options);
+  expect(await sendToAll(send)).toEqual(["ok", "TIMEOUT", "ok"]);
+  await cluster.moveTopic(partitionName(1), 2);
+  await send("order", { key: "1", timeoutMs: 60_000 });
+  expect(cluster.messages(partitionName(1))).toHaveLength(1);
+});
+
 scenario.slow("a function waits if the broker of its only partition is down", async (sim) => {
   const { cluster, app, danube } = await start(sim, "0.15", 1);
   await cluster.kill(0);
