@@ -20,7 +20,7 @@ const scalars: readonly unknown[] = [
   "", "a", "abc", "ABC", " ab ", "abcdef", "😀😀", "12", "YQ==", "ada@example.com", "https://example.com", "https", "ftp://x.org",
   "::1", "2026-03-01", "2026-03-01T10:00:00Z", "2026-03-01T10:00:00.000Z", "2026-03-01T10:00:00+01:00",
   "00000000-0000-4000-8000-000000000001", "00000000-0000-7000-8000-000000000001", "00000000-0000-0000-0000-000000000001",
-  "eyJhbGciOiJIUzI1NiJ9.e30.c2ln", 0, 1, -3, 12, 12.5, 0.001, 5e9, true, null, new Date(0), 12n, [1, 1], [1, 2], { k: 1 },
+  "eyJhbGciOiJIUzI1NiJ9.e30.c2ln", 0, 1, -3, 12, 12.5, 0.001, 5e9, true, null, new Date(0), 12n, [], [1, 1], [1, 2], { k: 1 },
 ];
 
 const schemaOf = (library: Library, node: Node) => json("s", { schema: toSchema(library, node), validate: true });
