@@ -146,6 +146,16 @@ export interface SchemaBeforeRegistry<T, Decoded = T> {
 
 const optionNames = ["version", "register"] as const satisfies (keyof SchemaOptions)[];
 
+/** Shows the `example` of a call to someone who has passed the definition in place of the subject. */
+export function checkSubjectIsFirst(subject: unknown, example: string): void {
+  if (typeof subject !== "string") {
+    throw optionError(
+      "subject",
+      `must be a string that names the schema, as in ${example}; received ${describe(subject)}`,
+    );
+  }
+}
+
 /** Validates the arguments common to all built-in schemas. `extraOptionNames` lists the schema's other options. */
 export function checkSchemaArguments(
   subject: unknown,

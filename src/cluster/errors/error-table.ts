@@ -147,7 +147,7 @@ const commonRules: readonly ErrorRule[] = [
   // Another client created the topic concurrently.
   { calls: createCalls, status: AlreadyExists, code: "UNAVAILABLE", action: "locate" },
   { calls: createCalls, status: FailedPrecondition, text: /dispatch strategy does not match/i, code: "DISPATCH_MISMATCH" },
-  { calls: createCalls, status: FailedPrecondition, text: /uses schema subject/i, code: "SCHEMA_MISMATCH" },
+  { calls: createCalls, status: FailedPrecondition, text: /uses schema subject/i, code: "SCHEMA_MISMATCH", hint: "a topic has one subject, so make its schema a union of the event types, or use another topic" },
   // The client has already resolved the subject, but the subject may not have reached every broker yet.
   { calls: createCalls, status: FailedPrecondition, text: /failed to assign schema|schema \S+ not found in registry/i, code: "SCHEMA_NOT_FOUND", action: "retry-limited" },
   // A producer limit is reported as RESOURCE_EXHAUSTED, or as PERMISSION_DENIED if the broker detects it late.
@@ -224,7 +224,7 @@ function classifierFromRules<C extends string>(table: readonly ErrorRule<C>[]): 
     const outcome =
       call === "SendMessage" ? (rule.outcome ?? (reason.kind === "status" ? "rejected" : "unknown")) : undefined;
     const hint = rule.code === "NAMESPACE_NOT_FOUND" ? namespaceHint(call, topic) : rule.hint;
-    const detail = [reason.message, hint].filter(Boolean).join("; ");
+    const detail = hint ? [reason.message.replace(/\.$/, ""), hint].filter(Boolean).join("; ") : reason.message;
     const error = new DanubeError(rule.code, `${call} for ${topic}: ${detail}`, {
       cause: reason,
       outcome,
