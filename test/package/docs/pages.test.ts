@@ -3,8 +3,8 @@
 
 import { expect, test } from "vitest";
 import { runtimes } from "../../../scripts/runtimes.ts";
-import { startBroker } from "../../../src/entries/testing.ts";
 import { type Block, blocksOf, pages } from "../../support/doc-blocks.ts";
+import { startReaderBroker } from "./reader-broker.ts";
 import { expectReadmeToWork, readme, readmeSubject, readmeTopic } from "./readme.ts";
 import { isRunnable, runnableBlocksOf, runPage } from "./run-page.ts";
 
@@ -35,26 +35,35 @@ test("only examples that run below use the README's topic and subject", () => {
   expect(blocks.filter((block) => !isRunnable(block)).map(({ name }) => name)).toEqual([]);
 });
 
+// This covers the examples that do not run here, or start their own broker.
+test("no example turns off the warning about a reliable topic without a subscription", () => {
+  const blocks = pages().flatMap((page) => blocksOf(page, ["ts", "js"]));
+  expect(blocks.filter(({ code }) => /subscriptions: \[\s*\]/.test(code)).map(({ name }) => name)).toEqual([]);
+});
+
 for (const runtime of runtimes) {
   test.concurrent(`the README's programs run on ${runtime}`, async () => {
-    await using broker = await startBroker({ generation: "0.19" });
+    await using broker = await startReaderBroker();
     await runPage(broker, readme, runtime);
+    await broker.expectNothingLost();
   });
 }
 
 for (const page of pages().filter((page) => page !== readme && runnableBlocksOf(page).length > 0)) {
   test.concurrent(`${page} runs after the README, whose programs then still work`, async () => {
-    await using broker = await startBroker({ generation: "0.19" });
+    await using broker = await startReaderBroker();
     await runPage(broker, readme);
     await runPage(broker, page);
     await expectReadmeToWork(broker);
+    await broker.expectNothingLost();
   });
 
   if (uses.some((use) => use.page === page && isOfReadme(use.name))) {
     test.concurrent(`${page} runs before the README`, async () => {
-      await using broker = await startBroker({ generation: "0.19" });
+      await using broker = await startReaderBroker();
       await runPage(broker, page);
       await expectReadmeToWork(broker);
+      await broker.expectNothingLost();
     });
   }
 }

@@ -12,6 +12,7 @@ import { commandOf, type Runtime, runOn } from "../../../scripts/runtimes.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 import { recipesPage } from "../../support/doc-blocks.ts";
 import { freePort, startProgram } from "../../support/external-programs.ts";
+import { startReaderBroker } from "./reader-broker.ts";
 import { expectReadmeToWork, readme } from "./readme.ts";
 import { runPage } from "./run-page.ts";
 
@@ -127,7 +128,7 @@ const recipes: Record<string, Recipe> = {
 
 for (const [name, recipe] of Object.entries(recipes)) {
   test(`the ${name} recipe publishes each POST body with one producer, on the README's broker`, async () => {
-    await using broker = await startBroker({ generation: "0.19" });
+    await using broker = await startReaderBroker();
     await runPage(broker, readme);
     const producersBefore = broker.calls("CreateProducer");
     expect(await recipe(copyRecipe(name), broker.urls[0] as string)).toEqual([405, 202, 202, 413]);
@@ -135,6 +136,7 @@ for (const [name, recipe] of Object.entries(recipes)) {
     await expectReadmeToWork(broker);
 
     expect(producers).toBe(1);
+    await broker.expectNothingLost();
     expect(broker.messages(topic).map(({ payload }) => [...payload])).toEqual(bodies);
     // The recipes share their topic, so all must create it with this layout.
     expect(broker.topics()).toContainEqual(expect.objectContaining({ topic, dispatch: "reliable" }));
