@@ -1,7 +1,11 @@
-import { build, type Plugin } from "esbuild";
+import type { Plugin } from "esbuild";
+import { compileBundle } from "./compile-bundle.ts";
+
+const globalNames = ["console", "Date", "crypto"] as const;
+type ExampleGlobals = Partial<Record<(typeof globalNames)[number], unknown>>;
 
 /** Runs a program with the given modules and globals. */
-export type CompiledExample = (imports: Record<string, unknown>, globals: Record<string, unknown>) => void;
+export type CompiledExample = (imports: Record<string, unknown>, globals: ExampleGlobals) => void;
 
 /** Bundles an example, unmodified, except for the imports that match `injected`. */
 export async function compileExample(file: string, injected: RegExp): Promise<CompiledExample> {
@@ -14,14 +18,9 @@ export async function compileExample(file: string, injected: RegExp): Promise<Co
       }));
     },
   };
-  const { outputFiles } = await build({
-    entryPoints: [file],
-    bundle: true,
-    write: false,
-    format: "esm",
-    plugins: [injectImports],
-  });
-  const body = `return (async () => { ${outputFiles[0]?.text} })()`;
-  return (imports, globals) =>
-    void new Function("imports", ...Object.keys(globals), body)(imports, ...Object.values(globals));
+  // The function allows top-level `await`.
+  const wrapper = { banner: { js: "return (async () => {" }, footer: { js: "})();" } };
+  const options = { entryPoints: [file], format: "esm" as const, plugins: [injectImports], ...wrapper };
+  const evaluate = await compileBundle("example", options, ["imports", ...globalNames]);
+  return (imports, globals) => void evaluate(imports, ...globalNames.map((name) => globals[name] ?? globalThis[name]));
 }

@@ -1,10 +1,9 @@
 import { createRequire } from "node:module";
 import type * as net from "node:net";
 import { fileURLToPath } from "node:url";
-import { compileFunction } from "node:vm";
 import type { DescFile } from "@bufbuild/protobuf";
 import type * as codegen from "@bufbuild/protobuf/codegenv2";
-import { build, type Plugin } from "esbuild";
+import type { BuildOptions, Plugin } from "esbuild";
 import type * as nest from "../../../packages/nestjs/src/index.ts";
 import type * as admin from "../../../src/entries/admin.ts";
 import type * as avro from "../../../src/entries/avro.ts";
@@ -12,6 +11,7 @@ import type * as main from "../../../src/entries/main.ts";
 import type * as testing from "../../../src/entries/testing.ts";
 import type * as start from "../../../src/testing/start.ts";
 import type { ConnectTransport } from "../../../src/transport/connect/adapter.ts";
+import { compileBundle } from "./compile-bundle.ts";
 import { type Globals, globalNames } from "./globals.ts";
 
 /** The exports of the package, as one process has loaded them. */
@@ -90,10 +90,8 @@ const sharedCodegen: typeof codegen = {
 };
 
 async function compile<T>(name: string, contents: string, plugins: Plugin[]): Promise<Program<T>> {
-  const { outputFiles } = await build({
+  const options: BuildOptions = {
     stdin: { contents, resolveDir: fileURLToPath(new URL("../../../src", import.meta.url)) },
-    bundle: true,
-    write: false,
     platform: "node",
     format: "cjs",
     // Loading a module from disk would take real time.
@@ -112,10 +110,8 @@ async function compile<T>(name: string, contents: string, plugins: Plugin[]): Pr
       "rxjs",
     ],
     plugins,
-  });
-  const evaluate = compileFunction(outputFiles[0]?.text ?? "", ["module", "require", ...globalNames], {
-    filename: `simulated-${name}.js`,
-  });
+  };
+  const evaluate = await compileBundle(name, options, ["module", "require", ...globalNames]);
   return (globals, net) => {
     const module = { exports: {} };
     const replaced: Record<string, unknown> = {

@@ -1,3 +1,4 @@
+import { toSourceStack } from "../harness/compile-bundle.ts";
 import type { Programs } from "../harness/programs.ts";
 import { type Execution, execute } from "./execute.ts";
 import { expectedFailures } from "./expected-failures.ts";
@@ -32,7 +33,10 @@ export async function check(scenario: Scenario, programs?: Programs): Promise<Re
     messages: error ? 0 : countMessages(history),
   };
   if (error) {
-    result.violations.push({ kind: `uncaught: ${error.message.slice(0, 40)}`, message: String(error.stack) });
+    result.violations.push({
+      kind: `uncaught: ${error.message.slice(0, 40)}`,
+      message: toSourceStack(String(error.stack)),
+    });
     return result;
   }
   const { analysis, violations, inForce } = checkInvariants(history);

@@ -1,15 +1,28 @@
 import { fileURLToPath } from "node:url";
-import type { TestProjectInlineConfiguration, ViteUserConfig } from "vitest/config";
+import type { Plugin, TestProjectInlineConfiguration, ViteUserConfig } from "vitest/config";
 import { buildOnDemand } from "./build.ts";
 import { runtimePool } from "./pool.ts";
 import type { SelectedRun } from "./select.ts";
 import { LongFilesFirst } from "./sequencer.ts";
 import { type Suite, tags, workersByStage } from "./suites.ts";
 
+/**
+ * The simulation runs its bundles as they are. Coverage would apply their offsets to Vite's transformed code, unless that
+ * transformation fails. `test/package/source-maps.test.ts` checks the result.
+ */
+const untransformedBundles: Plugin = {
+  name: "untransformed-bundles",
+  load(id) {
+    if (id.includes("/.test-results/bundles-")) {
+      throw new Error(`${id} is not a module`);
+    }
+  },
+};
+
 /** The vitest configuration for these runs. With `coverage`, every test imports the sources. */
 export function configFor(runs: readonly SelectedRun[], coverage = false): ViteUserConfig {
   return {
-    plugins: [buildOnDemand()],
+    plugins: [buildOnDemand(), untransformedBundles],
     resolve: { alias: packageAlias(coverage) },
     test: {
       projects: runs.map((run) => projectOf(run, coverage)),
@@ -17,7 +30,12 @@ export function configFor(runs: readonly SelectedRun[], coverage = false): ViteU
       sequence: { sequencer: LongFilesFirst },
       // For FILE:LINE filters, and to find the rows of a table.
       includeTaskLocation: true,
-      coverage: { include: ["src/**/*.ts"], reporter: ["text-summary", "html"] },
+      coverage: {
+        // The simulation's bundles count towards the sources that their source maps name.
+        include: ["src/**/*.ts", ".test-results/bundles-*/*.js"],
+        excludeAfterRemap: true,
+        reporter: ["text-summary", "html"],
+      },
     },
   };
 }
