@@ -25,6 +25,8 @@ const rules: readonly ErrorRule<string>[] = [
   { calls: ["DeleteRole"], status: FailedPrecondition, code: "PERMISSION_DENIED" },
   // No other broker is available to take over the topics.
   { status: FailedPrecondition, code: "UNAVAILABLE", action: "retry-limited" },
+  // Brokers pass on the failure of their metadata store, as during a leader election.
+  { calls: ["SetSubscriptionFailurePolicy"], status: InvalidArgument, text: /^unknown error occurred/i, code: "UNAVAILABLE", action: "retry-limited" },
   // Arguments are validated before sending, so INVALID_ARGUMENT means that this broker does not support the value.
   { status: InvalidArgument, code: "UNSUPPORTED" },
   // Writes fail while the brokers elect a leader.

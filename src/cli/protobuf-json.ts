@@ -14,7 +14,7 @@ import {
 import { base64Decode } from "@bufbuild/protobuf/wire";
 import * as wellKnown from "@bufbuild/protobuf/wkt";
 import { isStackOverflow } from "../schema/limits.ts";
-import { isDescriptorSet } from "../schema/protobuf/message-types.ts";
+import { isDescriptorSet } from "../schema/protobuf/definition-form.ts";
 import { withPackage } from "./optional-package.ts";
 import { jsonTypeOf, withExactIntegers } from "./protobuf-numbers.ts";
 import { UsageError } from "./usage.ts";

@@ -7,6 +7,7 @@ import { now } from "../lib/time.ts";
 import { type Sweeper, sleep } from "../lib/timers.ts";
 import { legacyDefinitions } from "../schema/definitions.ts";
 import { fingerprintOf } from "../schema/fingerprint.ts";
+import { isDescriptorSet } from "../schema/protobuf/definition-form.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
 import { isSame, matchesDefinition } from "./definition-match.ts";
 import { describeBreakingChanges, describeDifference } from "./evolution-warnings.ts";
@@ -282,7 +283,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     latest: RegisteredSchema,
     signal: AbortSignal,
   ): Promise<ListedVersion> {
-    const { subject } = schema;
+    const { subject, type, definition = "" } = schema;
     const match = await findMatchingVersion(schema, latest, signal);
     if (match) {
       return match;
@@ -292,7 +293,11 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     if (schema.exact) {
       throw withDetails(new DanubeError("SCHEMA_MISMATCH", message), details);
     }
-    events.warn("SCHEMA_DIFFERS", message, details);
+    // Generated code never equals the `.proto` file that the CLI has registered, so that difference says nothing.
+    const isOtherForm = type === "protobuf" && isDescriptorSet(definition) !== isDescriptorSet(latest.definition);
+    if (!isOtherForm) {
+      events.warn("SCHEMA_DIFFERS", message, details);
+    }
     return latest;
   }
 

@@ -51,13 +51,13 @@ function isValid({ state, addedAt, originalProducers }: Entry, options: Resolved
     current ? mustBeOriginal && current !== originalProducers[i] : isRemoved,
   );
   const mayHaveMoved = options.create === false && shouldFollowMoves(state);
-  // A setup needs every partition, so it would let one lost broker block the sends to the others.
+  // One lost broker would delay a new setup, or block it unless `create` is false, and so the sends to the other brokers.
   return !mayHaveGrown && !hasChanged && !mayHaveMoved && state.producers.some(({ current }) => current);
 }
 
 /**
  * Partitions often move together, and each would fail a send whose timeout is too short to follow it. One setup follows
- * them all, unless it would have to wait for an unavailable partition.
+ * them all. It is not worthwhile while a partition is unavailable for another reason, because it would try that one too.
  */
 function shouldFollowMoves({ producers }: TopicProducersState): boolean {
   return (

@@ -97,9 +97,10 @@ export function createScopedProducer<T>(
     return new Promise((resolve, reject) => {
       function forward(target: Producer<T>): void {
         const expiry = ttlMs ? expiryOptions(sendOptions, remainingMs(ttlMs), cluster.events) : undefined;
-        const timeouts = { timeoutMs: Math.max(1, remainingMs(timeoutMs)), ...expiry };
-        const forwarded = { ...sendOptions, ...timeouts, ...withEncodedPayload(captured.bytes) };
-        target.send(captured.payload, forwarded).then(resolve, reject);
+        const restMs = Math.max(1, remainingMs(timeoutMs));
+        const forwarded = { ...sendOptions, timeoutMs: restMs, ...expiry, ...withEncodedPayload(captured.bytes) };
+        const onError = (error: unknown) => reject(withWholeTimeout(error, restMs, timeoutMs));
+        target.send(captured.payload, forwarded).then(resolve, onError);
         remove();
       }
 
@@ -172,6 +173,15 @@ export function createScopedProducer<T>(
   }
 
   return { send, ready, flush, close };
+}
+
+/** The producer knows only the rest of a buffered message's timeout, but its error should quote the caller's. */
+function withWholeTimeout(error: unknown, restMs: number, timeoutMs: number): unknown {
+  const quote = `acknowledged within ${restMs} ms`;
+  if (!isDanubeError(error) || !error.message.includes(quote)) {
+    return error;
+  }
+  return new DanubeError(error.code, error.message.replace(quote, `acknowledged within ${timeoutMs} ms`), error);
 }
 
 /** Returns the options that make a message expire in `ms`. A deadline in the past cannot be expressed as `ttlMs`. */

@@ -39,16 +39,11 @@ export class QueueRecovery {
         this.#controller = undefined;
       }
     };
-    const shouldStop = () => {
-      this.#outlastsQueue = false;
-      this.#topicProducer.state.hasMissedMove = false;
-      return this.#isQueueEmpty();
-    };
     this.#controller = controller;
     this.#addedAtStart = this.#counts.added;
     // A queue that has had a response is a long-lived one, such as that of a Durable Object.
     this.#outlastsQueue = this.#waitUntil !== undefined && this.#counts.responses === 0;
-    const registration = this.#topicProducer.tryGet(controller.signal, shouldStop).then(onEnd, onEnd);
+    const registration = this.#topicProducer.tryGet(controller.signal, () => this.#onRetry()).then(onEnd, onEnd);
     if (this.#outlastsQueue) {
       this.#waitUntil?.(registration);
     }
@@ -69,6 +64,13 @@ export class QueueRecovery {
     } else if (this.#isQueueEmpty() && this.#topicProducer.isFollowingMove()) {
       this.#topicProducer.state.hasMissedMove = true;
     }
+  }
+
+  /** After a failure, the registration continues only for queued messages. Returns whether to stop. */
+  #onRetry(): boolean {
+    this.#outlastsQueue = false;
+    this.#topicProducer.state.hasMissedMove = false;
+    return this.#isQueueEmpty();
   }
 
   #isQueueEmpty(): boolean {

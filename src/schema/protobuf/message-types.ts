@@ -49,8 +49,6 @@ export interface ProtobufMessage extends Numbering {
 /** Message types, keyed by full name. */
 export type ProtobufMessages = Map<string, ProtobufMessage>;
 
-export const isDescriptorSet = (definition: string): boolean => /^[\w+/\s]+=*\s*$/.test(definition);
-
 /** Parses a base64 FileDescriptorSet, which `protobuf()` registers by default. */
 export function parseDescriptorSet(definition: string): ProtobufMessages {
   const enums = new Map<string, ProtobufEnum>();

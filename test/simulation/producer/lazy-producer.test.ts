@@ -190,6 +190,17 @@ describe("a send that waits for the creation", () => {
   });
 });
 
+scenario("a message that times out after the creation quotes its whole timeout", async (sim) => {
+  const { cluster, lazy } = await start(sim);
+  cluster.fault({ rpc: "SendMessage", delayMs: 5_000 });
+  expect(await rejection(lazy().send("late", { timeoutMs: 2_000 }))).toMatchObject({
+    code: "TIMEOUT",
+    outcome: "unknown",
+    retryable: true,
+    message: `message to ${topic} was not acknowledged within 2000 ms: no response from the broker`,
+  });
+});
+
 describe("without a broker", () => {
   scenario("a send names the cause, and leaves nothing that keeps the process alive", async (sim) => {
     const { cluster, app, danube, lazy, stored } = await start(sim);

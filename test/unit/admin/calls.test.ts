@@ -66,6 +66,17 @@ describe("an admin call", () => {
     broker.fault({ rpc: "CreateNamespace", code: 5, message: "Unable to create the namespace n due to no leader" });
     await expect(admin.namespaces.create("n")).rejects.toMatchObject({ code: "UNAVAILABLE", retryable: true });
   });
+
+  test.each([
+    ["Unknown error occurred: raft propose failed: leader unknown (election in progress?)", "set"],
+    ["invalid poison_policy value", "UNSUPPORTED"],
+  ])("setFailurePolicy() retries only an election: %s", async (message, outcome) => {
+    const { broker, admin } = await start();
+    await broker.createTopic("/default/t");
+    broker.fault({ rpc: "SetSubscriptionFailurePolicy", code: 3, message, times: 1 });
+    const result = admin.subscriptions.setFailurePolicy("/default/t", "billing", { ackTimeoutMs: 1_000 });
+    expect(await result.then(() => "set").catch(({ code }) => code)).toBe(outcome);
+  });
 });
 
 describe("permissions", () => {

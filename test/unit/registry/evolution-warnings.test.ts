@@ -1,5 +1,8 @@
+import { TimestampSchema } from "@bufbuild/protobuf/wkt";
 import { expect, test } from "vitest";
+import { MsgIDSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { json } from "../../../src/entries/main.ts";
+import { protobuf } from "../../../src/entries/protobuf.ts";
 import { createFixture } from "../../support/fixture.ts";
 
 const schemaFor = (type: string) => ({ type: "object", properties: { a: { type: "array", items: { type } } } });
@@ -23,3 +26,17 @@ test.each([
     ).toMatch(warning);
   },
 );
+
+const source = 'syntax = "proto3"; message MsgID { uint64 producer_id = 1; }';
+
+test.each([
+  ["source text", "a descriptor set", source, {}, []],
+  ["a descriptor set", "source text", protobuf("s", MsgIDSchema).definition, { source }, []],
+  ["source text", "other source text", source, { source: source.replace("= 1", "= 2") }, ["SCHEMA_DIFFERS"]],
+  ["a descriptor set", "another descriptor set", protobuf("s", TimestampSchema).definition, {}, ["SCHEMA_DIFFERS"]],
+])("a Protobuf subject has %s, and its producer %s", async (_, __, definition = "", options, expected) => {
+  const { danube } = await createFixture();
+  await danube.schemas.register("s", { type: "protobuf", definition });
+  await danube.createProducer({ topic: "/default/t", schema: protobuf("s", MsgIDSchema, options) });
+  expect(danube.status().warnings.map(({ code }) => code)).toEqual(expected);
+});

@@ -1,8 +1,8 @@
 import protobufjs from "protobufjs";
 import type { Comparator } from "../../../schema/definitions.ts";
+import { isDescriptorSet } from "../../../schema/protobuf/definition-form.ts";
 import { createProtobufComparator } from "../../../schema/protobuf/evolution.ts";
 import {
-  isDescriptorSet,
   type ProtobufEnum,
   type ProtobufField,
   type ProtobufMessages,
