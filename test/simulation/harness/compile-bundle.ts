@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";
-import { SourceMap } from "node:module";
+import { SourceMap, type SourceOrigin } from "node:module";
 import { join, relative, resolve } from "node:path";
 import process from "node:process";
 import { pathToFileURL } from "node:url";
@@ -36,9 +36,8 @@ export async function compileBundle(
 export function toSourceStack(stack: string): string {
   return stack.replaceAll(/(file:\S+):(\d+):(\d+)/g, (position, url, line, column) => {
     const sourceMap = sourceMapsByUrl.get(url);
-    const origin = sourceMap ? new SourceMap(JSON.parse(sourceMap)).findOrigin(Number(line), Number(column)) : {};
-    return "fileName" in origin
-      ? `${relative(".", resolve(folder, String(origin.fileName)))}:${origin.lineNumber}:${origin.columnNumber}`
-      : position;
+    const origin = sourceMap && new SourceMap(JSON.parse(sourceMap)).findOrigin(Number(line), Number(column));
+    const { fileName, lineNumber, columnNumber }: Partial<SourceOrigin> = origin || {};
+    return fileName ? `${relative(".", resolve(folder, fileName))}:${lineNumber}:${columnNumber}` : position;
   });
 }
