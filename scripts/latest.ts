@@ -15,7 +15,7 @@ type Versions = Record<string, string>;
 const ownTools =
   /^(@biomejs\/|@bufbuild\/|@grpc\/|@microsoft\/|@nats-io\/|@vitest\/|(esbuild|fast-check|flatted|knip|playwright-core|rollup|tinyexec|vitest)$)/;
 
-const applications = ["examples/nestjs", "examples/nextjs"];
+const applications = ["examples/nestjs", "examples/nextjs", "examples/telemetry"];
 
 /** The arguments of `npm test`: the tests of schemas and private APIs, the manual's programs, and the examples. */
 const testRuns = [

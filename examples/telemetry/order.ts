@@ -1,5 +1,5 @@
 // Publishes an order, which starts a trace.
-// Run it with: node examples/telemetry/order.ts "tea and cups"
+// Run it with: node order.ts "tea and cups"
 
 import process from "node:process";
 import { connect } from "@danube-messaging/client";

@@ -4,17 +4,11 @@ import { connect } from "@danube-messaging/client";
 import { openTelemetry } from "@danube-messaging/client/otel";
 import { startBroker } from "@danube-messaging/client/testing";
 import * as api from "@opentelemetry/api";
-import { NodeSDK } from "@opentelemetry/sdk-node";
-import { InMemorySpanExporter, SimpleSpanProcessor } from "@opentelemetry/sdk-trace";
+import { InMemorySpanExporter } from "@opentelemetry/sdk-trace";
+import { registerSdk } from "../support/otel-sdk.ts";
 
 const exporter = new InMemorySpanExporter();
-const sdk = new NodeSDK({
-  autoDetectResources: false,
-  spanProcessors: [new SimpleSpanProcessor({ exporter })],
-  metricReaders: [],
-  logRecordProcessors: [],
-});
-sdk.start();
+registerSdk(exporter);
 
 const topic = "/default/in-context";
 const broker = await startBroker();
@@ -46,4 +40,3 @@ const isOutside = api.trace.getActiveSpan() === undefined;
 console.log(
   isOutside && expected.length === 8 && String(found) === String(expected) ? "in context" : { wanted: expected, found },
 );
-await sdk.shutdown();

@@ -25,10 +25,20 @@ export const pinnedInstall: readonly string[] = process.env["LATEST"]
 export async function install(example: string, packages: string[]): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), `danube-${example}-`));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
+  await installInto(folder, example, packages);
+  return folder;
+}
+
+/** Like {@link install}, for a directory that several tests share. */
+export async function installInto(folder: string, example: string, packages: string[]): Promise<void> {
   cpSync(`examples/${example}`, folder, { recursive: true, filter: (path) => !/node_modules|\.next/.test(path) });
   const tarballs = await Promise.all(packages.map((source) => pack(folder, source)));
   await runOrThrow("npm", [...pinnedInstall, ...tarballs], folder);
-  return folder;
+}
+
+/** Returns the arguments with which Node runs a file as PM2 does, which catches its rejection and keeps it alive. */
+export function supervised(file: string): string[] {
+  return ["--eval", "setInterval(() => {}, 1_000); import(process.argv[1]).catch(() => {});", file];
 }
 
 export interface RunningProgram {

@@ -19,7 +19,7 @@ interface Worker {
   /** The topic that receives the bad message. Unset if the worker can handle it. */
   deadLetter?: string;
   /** Counts all handled messages, for a worker that does not print them. */
-  count?(output: string, countIn: (topic: string) => number): number;
+  count?(output: string): number;
 }
 
 const good = Array.from({ length: 12 }, (_, i) => JSON.stringify({ id: `good-${i}`, total: i, question: "why" }));
@@ -100,13 +100,6 @@ const workers: Record<string, Worker> = {
     subscription: "workers",
     deadLetter: "dead-agent-jobs",
   },
-  "telemetry/service.ts": {
-    args: example("telemetry/service"),
-    topic: "traced-orders",
-    subscription: "billing",
-    type: "exclusive",
-    count: (_, countIn) => countIn("traced-invoices"),
-  },
 };
 
 test.each(Object.entries(workers))("%s gets past a bad message", async (_, worker) => {
@@ -122,12 +115,11 @@ test.each(Object.entries(workers))("%s gets past a bad message", async (_, worke
     DANUBE_URL: broker.urls[0],
     PORT: "0",
     STEP_MS: "0",
-    OTEL_SDK_DISABLED: "true",
   });
   await broker.acknowledged(topic, subscription, 30_000);
   const countIn = (name: string) => broker.messages(`/default/${name}`).length;
   if (count) {
-    await expect.poll(() => count(program.output, countIn)).toBe(good.length + 1);
+    await expect.poll(() => count(program.output)).toBe(good.length + 1);
   } else {
     await expect.poll(() => countMatches(program.output, /good-\d+/g)).toBe(good.length);
   }
@@ -184,24 +176,4 @@ test("consumer/database.ts dead-letters a row that violates a constraint, and st
   await program.kill("SIGTERM");
   expect(database.prepare("SELECT text FROM events").all()).toMatchObject([{ text: "a" }, { text: "b" }]);
   expect(broker.messages("/default/dead-inserts")).toMatchObject([{ text: "bad" }]);
-});
-
-test("telemetry/service.ts gives an order that it handles twice the same invoice ID", async () => {
-  const { broker, danube } = await createFixture();
-  const topic = "/default/traced-orders";
-  const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "billing", type: "exclusive" }] });
-  for (let start = 0; start < 2; start++) {
-    await send("tea", { deduplicationId: "o-1" });
-    const service = startProgram(example("telemetry/service"), {
-      DANUBE_URL: broker.urls[0],
-      PORT: "0",
-      OTEL_SDK_DISABLED: "true",
-    });
-    await broker.acknowledged(topic, "billing", 30_000);
-    await service.kill("SIGTERM");
-  }
-  const ids = broker
-    .messages("/default/traced-invoices")
-    .map(({ attributes }) => attributes["x-application-deduplication-id"]);
-  expect(ids).toEqual(Array(2).fill(expect.stringMatching(/ invoice-o-1$/)));
 });

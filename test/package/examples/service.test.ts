@@ -10,7 +10,7 @@ import { avro } from "@danube-messaging/client/avro";
 import { type BrokerOptions, startBroker } from "@danube-messaging/client/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { type Runtime, runtimes } from "../../../scripts/runtimes.ts";
-import { startProgram } from "../../support/example-project.ts";
+import { startProgram, supervised } from "../../support/example-project.ts";
 import { freePort } from "../../support/external-programs.ts";
 
 const timeoutMs = 60_000;
@@ -226,23 +226,16 @@ test("the publisher stays ready while one broker of three is down", async () => 
   expect(new Set(statuses)).toEqual(new Set([202]));
 });
 
-// PM2 catches the rejection of a module, and keeps its process alive.
-const supervisor = `setInterval(() => {}, 1_000); import(process.argv[1]).catch(() => {});`;
-
-test.for([
-  "service/consumer",
-  "service/publisher",
-  "consumer/worker",
-  "consumer/database",
-  "agent/worker",
-  "telemetry/service",
-])("%s exits after a failure under a process manager", async (name) => {
-  await using broker = await startBroker({ tokens: ["valid-token"] });
-  const env = { DANUBE_URL: broker.urls[0], DATABASE_FILE: ":memory:", PORT: "0", OTEL_SDK_DISABLED: "true" };
-  const program = startProgram(["--eval", supervisor, `./examples/${name}.ts`, ":memory:"], env);
-  expect(await program.ended).toEqual([1, null]);
-  expect(program.output).toContain("UNAUTHENTICATED");
-});
+test.for(["service/consumer", "service/publisher", "consumer/worker", "consumer/database", "agent/worker"])(
+  "%s exits after a failure under a process manager",
+  async (name) => {
+    await using broker = await startBroker({ tokens: ["valid-token"] });
+    const env = { DANUBE_URL: broker.urls[0], DATABASE_FILE: ":memory:", PORT: "0" };
+    const program = startProgram([...supervised(`./examples/${name}.ts`), ":memory:"], env);
+    expect(await program.ended).toEqual([1, null]);
+    expect(program.output).toContain("UNAUTHENTICATED");
+  },
+);
 
 test("the demo counts all invoices, without a warning", async () => {
   const demo = startProgram(["examples/service/demo.ts"], { PORT: String(await freePort()) });

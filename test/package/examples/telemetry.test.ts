@@ -1,10 +1,16 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import process from "node:process";
 import { json } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { startBroker } from "../../../src/entries/testing.ts";
+import { installInto, runOrThrow, startProgram, supervised } from "../../support/example-project.ts";
 import { freePort } from "../../support/external-programs.ts";
+import { createFixture } from "../../support/fixture.ts";
 import { realBrokers } from "../../support/real-brokers.ts";
 import { type Brokers, startBrokers } from "./brokers.ts";
 
@@ -38,8 +44,10 @@ const receiver = createServer(async (request, response) => {
 
 let brokers: Brokers;
 let endpoint: string;
+const folder = mkdtempSync(join(tmpdir(), "danube-telemetry-"));
 
 beforeAll(async () => {
+  await installInto(folder, "telemetry", ["."]);
   brokers = await startBrokers();
   const port = await freePort();
   receiver.listen(port, "127.0.0.1");
@@ -50,6 +58,7 @@ beforeAll(async () => {
 afterAll(async () => {
   receiver.close();
   await brokers.close();
+  rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
 });
 
 function start(file: string, settings: Record<string, string> = {}) {
@@ -63,7 +72,7 @@ function start(file: string, settings: Record<string, string> = {}) {
     OTEL_LOGS_EXPORTER: "none",
     ...settings,
   };
-  const child = spawn(process.execPath, [`examples/telemetry/${file}`], { env });
+  const child = spawn(process.execPath, [file], { cwd: folder, env });
   const program = { output: "", child, ended: once(child, "close") };
   for (const stream of [child.stdout, child.stderr]) {
     stream.on("data", (chunk) => {
@@ -72,6 +81,45 @@ function start(file: string, settings: Record<string, string> = {}) {
   }
   return program;
 }
+
+test("the example compiles", async () => {
+  const options = [
+    "--ignoreConfig",
+    "--noEmit",
+    "--strict",
+    "--skipLibCheck",
+    "--types",
+    "node",
+    "--module",
+    "nodenext",
+  ];
+  await runOrThrow("tsc", [...options, "service.ts", "order.ts"], folder);
+});
+
+const withoutSdk = { PORT: "0", OTEL_SDK_DISABLED: "true" };
+
+test("the service exits after a failure under a process manager", async () => {
+  await using broker = await startBroker({ tokens: ["valid-token"] });
+  const service = startProgram(supervised("./service.ts"), { DANUBE_URL: broker.urls[0], ...withoutSdk }, folder);
+  expect(await service.ended).toEqual([1, null]);
+  expect(service.output).toContain("UNAUTHENTICATED");
+});
+
+test("the service handles a binary order, and gives an order that it handles twice the same invoice ID", async () => {
+  const { broker, danube } = await createFixture();
+  const topic = "/default/traced-orders";
+  const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "billing", type: "exclusive" }] });
+  for (const order of [Uint8Array.of(0, 255), "tea"]) {
+    await send(order, { deduplicationId: "o-1" });
+    const service = startProgram(["service.ts"], { DANUBE_URL: broker.urls[0], ...withoutSdk }, folder);
+    await broker.acknowledged(topic, "billing", 30_000);
+    await service.kill("SIGTERM");
+  }
+  const ids = broker
+    .messages("/default/traced-invoices")
+    .map(({ attributes }) => attributes["x-application-deduplication-id"]);
+  expect(ids).toEqual(Array(2).fill(expect.stringMatching(/ invoice-o-1$/)));
+});
 
 test("the service exits cleanly at Ctrl-C if its collector is unreachable", async ({ onTestFinished }) => {
   // On the shared brokers, an unacknowledged order would change the counts of the next test.

@@ -1,7 +1,7 @@
 import * as api from "@opentelemetry/api";
 import { PrometheusExporter, PrometheusSerializer } from "@opentelemetry/exporter-prometheus";
-import { NodeSDK } from "@opentelemetry/sdk-node";
-import { InMemorySpanExporter, type ReadableSpan, SimpleSpanProcessor } from "@opentelemetry/sdk-trace";
+import { InMemorySpanExporter, type ReadableSpan } from "@opentelemetry/sdk-trace";
+import { registerSdk } from "../../support/otel-sdk.ts";
 
 interface PlainSpan {
   own: string;
@@ -27,12 +27,7 @@ interface Sdk {
 export function startSdk(): Sdk {
   const spans = new InMemorySpanExporter();
   const prometheus = new PrometheusExporter({ preventServerStart: true });
-  const sdk = new NodeSDK({
-    autoDetectResources: false,
-    spanProcessors: [new SimpleSpanProcessor({ exporter: spans })],
-    metricReaders: [prometheus],
-  });
-  sdk.start();
+  registerSdk(spans, [prometheus]);
 
   async function exported(): Promise<string> {
     const { resourceMetrics } = await prometheus.collect();
