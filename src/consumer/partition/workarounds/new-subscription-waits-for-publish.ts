@@ -9,7 +9,10 @@ import { mayBeBlocked } from "../../../protocol/subscription-probe.ts";
 import type { SessionView, Suspicion } from "../interfaces.ts";
 import type { Workaround } from "./workaround.ts";
 
-/** The shortest interval between checks. It is randomized, because concurrent checks of replicas are inconclusive. */
+/**
+ * The shortest interval between checks. It is randomized, because concurrent checks of replicas are inconclusive.
+ * admin/blocked-topics.ts recognizes a blocked subscription by these checks, so it must watch for longer.
+ */
 const pollMs = 750;
 
 /**
@@ -76,6 +79,7 @@ function blockedSuspicion({ topicName, subscription }: SessionView["options"]): 
   const idleHint = "on an idle topic, the next publish unblocks it";
   const command = shellCommand("danube subscriptions unsubscribe", [topicName, subscription]);
   const fix = `if publishing is stalled too, close its other consumers and run \`${command}\`, which deletes its backlog`;
-  const fallback = `if the broker refuses, run \`${shellCommand("danube topics unload", [topicName])}\``;
+  const fallback =
+    'if the broker refuses, restart it (see "Unblock a partition" in docs/recovery.md); do not unload the topic, which can leave this and other topics without an owner';
   return { code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${idleHint}; ${fix}; ${fallback}` };
 }
