@@ -44,6 +44,11 @@ export function registerConsumerService(
   );
   router.rpc(nack, (request, context) =>
     intercept("Nack", context, async () => {
+      const topic = broker.loadedTopics.get(request.msgId?.topicName ?? "");
+      // Real brokers need the topic's lock to find out that a subscription is missing.
+      if (topic?.lock.isHeldExclusively() && !topic.subscriptions.has(request.subscriptionName)) {
+        await topic.lock.waitForExclusiveRelease();
+      }
       const target = findMessage(request, "negatively acknowledging message");
       const command = () => target.subscription.nack(target.offset, Number(request.delayMs ?? 0n), request.reason);
       await queueCommand(target, clusterContext, command, () => untilAborted(context.signal));

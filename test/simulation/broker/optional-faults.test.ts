@@ -30,8 +30,10 @@ test("blocked-subscription-locks-topic: a waiting Nack delays other subscription
     const waiting = nack(1_500);
     await sleep(200);
     const health = neighbor.health();
+    const missing = failure(consumers.nack({ subscriptionName: "missing", msgId: { topicName: topic } }));
 
-    expect(await Promise.race([health, sleep(700).then(() => "delayed")])).toBe("delayed");
+    expect(await Promise.race([health, missing, sleep(700).then(() => "delayed")])).toBe("delayed");
+    expect(await missing).toContain("Subscription not found");
     expect(await waiting).not.toBe("no failure");
     expect(await health).toBe("OK");
   }));
