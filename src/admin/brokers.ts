@@ -3,6 +3,7 @@ import { DanubeError } from "../errors.ts";
 import { checkBoolean, checkNonEmptyString, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import type { AdminBrokers, TopicSummary, UnloadResult } from "./admin.ts";
+import { checkNotBlocked } from "./blocked-topics.ts";
 import type { AdminCalls } from "./calls.ts";
 import { hasErrorCode } from "./errors.ts";
 import { listTopics, namespaceOf, toTopicSummary } from "./find-topics.ts";
@@ -101,6 +102,10 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
       }
       checkBoolean("dryRun", dryRun);
       await checkBroker(broker);
+      if (!dryRun) {
+        await checkNotBlocked(calls, await listServedTopics(broker, namespaces));
+      }
+      // List the topics again, because the broker may have been assigned a non-reliable one during the check.
       const servedTopics = dryRun ? [] : await listServedTopics(broker, namespaces);
       const confused = await listConfused(broker, servedTopics);
       const { topics, failed } = servedTopics.some(({ dispatch }) => dispatch !== "reliable")

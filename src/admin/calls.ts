@@ -10,7 +10,7 @@ import {
 import { BrokerAdmin, type BrokerInfo, EmptySchema } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { createCredentials, toTokenProvider } from "../cluster/auth/credentials.ts";
 import { isTokenFailure } from "../cluster/auth/token-failure.ts";
-import { createBrokerClient } from "../cluster/connections/broker-client.ts";
+import { type BrokerClient, createBrokerClient } from "../cluster/connections/broker-client.ts";
 import { directTarget } from "../cluster/connections/connection-pool.ts";
 import { createAddressResolver } from "../cluster/routing/address-resolver.ts";
 import { closedError, type DanubeError } from "../errors.ts";
@@ -28,6 +28,14 @@ import { adminAddressOf } from "./admin-address.ts";
 import { classifyAdminError, hasErrorCode } from "./errors.ts";
 import { findLegacyAdminUrl } from "./legacy-port.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
+
+/** Reaches a broker's client port with the admin client's settings. Calls reject with a `CallFailure`. */
+export interface ClientApi {
+  readonly brokers: BrokerClient;
+  readonly attemptTimeoutMs: number;
+  /** Aborts when the admin client closes. */
+  readonly closed: AbortSignal;
+}
 
 /** Sends requests to the admin API. Calls reject with a `DanubeError`. */
 export interface AdminCalls {
@@ -47,8 +55,9 @@ export interface AdminCalls {
   ): Promise<MessageShape<O>>;
   /** Returns a function that makes unary calls with the client's `RpcMethod` descriptors. */
   createInvoker(resource: string, url?: string, signal?: AbortSignal): RpcInvoker;
-  /** Resolves a broker's advertised admin address to the URL to connect to. */
-  resolveUrl(adminAddress: string): Promise<string>;
+  /** Resolves an address that a broker advertises to the URL to connect to. */
+  resolveUrl(address: string): Promise<string>;
+  readonly clientApi: ClientApi;
   close(): Promise<void>;
 }
 
@@ -166,9 +175,9 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     );
   }
 
-  /** Resolves an admin address that the broker at `sourceUrl` has advertised. */
-  function resolve(adminAddress: string, sourceUrl: string): string {
-    const advertised = { connectUrl: adminAddress, brokerUrl: "", proxy: false };
+  /** Resolves an address that the broker at `sourceUrl` has advertised. */
+  function resolve(address: string, sourceUrl: string): string {
+    const advertised = { connectUrl: address, brokerUrl: "", proxy: false };
     return addresses.targetOf(advertised, "redirect", directTarget(sourceUrl)).url;
   }
 
@@ -201,10 +210,11 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     createInvoker,
     call: (method, request, resource, url, signal) =>
       createInvoker(resource, url, signal)(toRpcMethod(method), create(method.input, request)),
-    async resolveUrl(adminAddress) {
+    clientApi: { brokers, attemptTimeoutMs: timeoutMs, closed: closing.signal },
+    async resolveUrl(address) {
       const sourceUrl = await getAdminUrl();
       try {
-        return resolve(adminAddress, sourceUrl);
+        return resolve(address, sourceUrl);
       } catch (reason) {
         throw classifyAdminError("ListBrokers", reason, "the cluster").error;
       }

@@ -7,6 +7,7 @@ import {
 import type { Cluster } from "../cluster/cluster.ts";
 import { onAbort } from "../lib/abort.ts";
 import { now } from "../lib/time.ts";
+import { waitFor } from "../lib/timeout.ts";
 import { sleep } from "../lib/timers.ts";
 import { CallFailure, isStatusFailure } from "../transport/call-failure.ts";
 import { isHttpFailure } from "../transport/grpc/status.ts";
@@ -31,6 +32,10 @@ export const noSubscription = "danube-js: no subscription";
 const noOffset = 2n ** 64n - 1n;
 /** The wait for the subscription, apart from the network. It is short, because a waiting Nack locks its topic. */
 const minWaitMs = 200;
+/** The wait for a topic's lock, before and after a lookup. Both must fit into the time for which a probe holds it. */
+const lockWaitMs = 50;
+/** Calls also wait for a subscription that is only saturated, but not for this long. */
+const stuckAfterMs = 5_000;
 
 /** Whether the probe has proved that the subscription is there. */
 export function isLoaded(state: SubscriptionState): boolean {
@@ -91,6 +96,41 @@ export async function probeSubscription(
   return state === "unknown" && record === "none" ? "absent" : state;
 }
 
+/**
+ * Whether a call is waiting for a full queue of the topic, which locks it on Danube 0.15 and earlier. Has no side effect.
+ * Rejects with `CallFailure`.
+ */
+export async function isTopicLocked(cluster: Brokers, call: DispatcherCall): Promise<boolean> {
+  // Never canceled, because a slow broker with many topics would get a flood of resets.
+  const response = sendNack(cluster, call, noSubscription, cluster.attemptTimeoutMs);
+  if (!(await waitFor(response, lockWaitMs))) {
+    // If a later lookup overtakes the Nack, neither the network nor a slow broker has caused its delay.
+    await lookUp(cluster, call);
+    if (!(await waitFor(response, lockWaitMs))) {
+      return true;
+    }
+  }
+  await response;
+  return false;
+}
+
+/**
+ * Whether the subscription's queue takes no command for seconds, although the broker responds. Unlike the result
+ * `"blocked"`, this holds while other calls wait too, but it locks the topic meanwhile. Rejects with `CallFailure`.
+ */
+export async function isQueueStuck(cluster: Brokers, call: DispatcherCall, subscription: string): Promise<boolean> {
+  try {
+    await sendNack(cluster, call, subscription, stuckAfterMs);
+    return false;
+  } catch (reason) {
+    if (!isTimeout(reason)) {
+      throw reason;
+    }
+    await lookUp(cluster, call);
+    return true;
+  }
+}
+
 /** `"listed"` may be a subscription that has acknowledged nothing, or only a failure policy, which retains nothing. */
 async function findRecord(
   { brokers }: Brokers,
@@ -149,23 +189,29 @@ async function sendNack(
 }
 
 /** Resolves once a later lookup has overtaken the Nack, which shows that the network is not the cause of its delay. */
-async function overtake(
-  { brokers, attemptTimeoutMs: timeoutMs }: Brokers,
-  { target, topic, signal }: DispatcherCall,
-): Promise<{ roundTripMs: number }> {
-  const waitMs = Math.min(minWaitMs, timeoutMs / 2);
+async function overtake(cluster: Brokers, call: DispatcherCall): Promise<{ roundTripMs: number }> {
+  const { signal } = call;
+  const waitMs = Math.min(minWaitMs, cluster.attemptTimeoutMs / 2);
   await sleep(waitMs, signal);
   const startedAt = now();
-  await brokers.unary(target, topicLookup, { topic }, { timeoutMs, signal }).catch((reason) => {
-    if (!isStatusFailure(reason) || reason.status !== Code.NotFound) {
-      throw reason;
-    }
-  });
+  await lookUp(cluster, call);
   const roundTripMs = now() - startedAt;
   // After a network delay, both responses arrive at about the same time, in either order.
   await sleep(waitMs / 2, signal);
   signal.throwIfAborted();
   return { roundTripMs };
+}
+
+/** Makes a round trip to the broker that needs no lock of the topic. */
+async function lookUp(
+  { brokers, attemptTimeoutMs: timeoutMs }: Brokers,
+  { target, topic, signal }: DispatcherCall,
+): Promise<void> {
+  await brokers.unary(target, topicLookup, { topic }, { timeoutMs, signal }).catch((reason) => {
+    if (!isStatusFailure(reason) || reason.status !== Code.NotFound) {
+      throw reason;
+    }
+  });
 }
 
 /**
