@@ -105,6 +105,59 @@ scenario.slow.each([1, 2])("a function starts while broker %i is down, beside si
   expect(await sendToAll(send)).toEqual([0, 1, 2].map((i) => (i === broker ? "TIMEOUT" : "ok")));
 });
 
+scenario.slow("a Worker's producer reports the dispatch although its first partition is down", async (sim) => {
+  const { cluster } = await start(sim, "0.15");
+  await cluster.kill(0);
+  const worker = sim.startWorker();
+  const danube = worker.connect({ brokers: cluster.urls });
+  expect(await worker.request(() => danube.createProducer(options))).toMatchObject({ dispatch: "reliable" });
+});
+
+scenario.slow("a function that may create its topic needs every partition, and the right count", async (sim) => {
+  const { cluster, app, danube } = await start(sim, "0.15");
+  const sendWith = (partitions: number) =>
+    outcomeOf(app.modules.lazyProducer(danube, { ...options, create: undefined, partitions }).send("a", { key: "0" }));
+  expect(await sendWith(2)).toBe("TOPIC_CONFLICT");
+  await cluster.kill(1);
+  expect(await sendWith(3)).toBe("TIMEOUT");
+});
+
+scenario.slow("a function whose owners are all down starts when the first one returns", async (sim) => {
+  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 5, failoverMs });
+  await cluster.createTopic(topic, { partitions: 2 });
+  for (const i of [0, 1]) {
+    await cluster.moveTopic(partitionName(i), 3 + i);
+  }
+  await sim.sleep(2_000);
+  await Promise.all([cluster.kill(3), cluster.kill(4)]);
+  const sent = outcomeOf(app.modules.lazyProducer(danube, options).send("order", { key: "0", timeoutMs: 20_000 }));
+  await sim.sleep(2_000);
+  await cluster.restart(3);
+  expect(await sent).toBe("ok");
+});
+
+scenario.slow("a Worker keeps its producer through an outage, although the topic was once missing", async (sim) => {
+  const { cluster, admin } = await start(sim, "0.19");
+  const worker = sim.startWorker();
+  const { send } = worker.modules.lazyProducer(worker.connect({ brokers: cluster.urls }), {
+    ...options,
+    partitions: 3,
+  });
+  await worker.request(async () => {
+    await sendToAll(send);
+    await admin.topics.delete(topic);
+    expect(await sendToAll(send)).toEqual(Array(3).fill("TOPIC_NOT_FOUND"));
+    await cluster.createTopic(topic, { partitions: 3 });
+    expect(await sendToAll(send)).toEqual(["ok", "ok", "ok"]);
+  });
+  const lost = ownerOf(cluster, partitionName(1));
+  await cluster.kill(lost);
+  expect(await worker.request(() => outcomeOf(send("order", { key: "1" })))).toBe("TIMEOUT");
+  const registrations = cluster.calls("CreateProducer");
+  expect(await worker.request(() => outcomeOf(send("order", { key: "0" })))).toBe("ok");
+  expect(cluster.calls("CreateProducer")).toBe(registrations);
+});
+
 scenario.slow("a function starts while a partition has no owner", async (sim) => {
   const { cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3 });
   await cluster.createTopic(topic, { dispatch: "non-reliable", partitions: 3 });

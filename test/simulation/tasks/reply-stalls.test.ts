@@ -108,6 +108,17 @@ scenario.slow("a needless replacement delays no request", async (sim) => {
   }
 });
 
+scenario.slow("a request that is sent during a needless replacement gets its reply from the old one", async (sim) => {
+  const { cluster, move } = await start(sim, "0.19");
+  const { request } = await sim.spawn({ rttMs: 150 }).connect().createRequester({ topic });
+  await move(1);
+  cluster.fault({ rpc: "Subscribe", delayMs: 1_000, times: 1 });
+  await expect(request("ignore", { timeoutMs })).rejects.toThrow("being replaced");
+  // These keep the reply in the old subscription until the new one is open.
+  await Promise.all(Array.from({ length: 200 }, () => cluster.publish(replyTopic, "other")));
+  expect((await request("price", { timeoutMs: 10_000 })).text()).toBe("3");
+});
+
 scenario.slow("a needless replacement does not prevent skipping other clients' replies", async (sim) => {
   const { cluster, move } = await start(sim, "0.15", undefined, []);
   const { request } = await sim.spawn({ rttMs: 150 }).connect().createRequester({ topic });
@@ -127,6 +138,21 @@ scenario.slow("timeouts alone replace no subscription", async (sim) => {
     await timeOut();
   }
   expect(subscriptionName()).toBe(name);
+});
+
+scenario.slow("replies from before a freeze do not prove that the subscription has survived it", async (sim) => {
+  const { cluster, burst } = await start(sim, "0.15");
+  const app = sim.spawn({ downMbit: 1 });
+  const requester = await app.connect().createRequester({ topic });
+  app.pause();
+  // The link needs seconds for its redeliveries, so they still arrive after the process has resumed.
+  await cluster.publish(replyTopic, new Uint8Array(100_000));
+  await sim.sleep(240_000);
+  app.resume();
+  await sim.sleep(10_000);
+  expect(await burst("timeoutMs", requester)).toBe(10);
+  await burst("timeoutMs", requester);
+  expect(await burst("timeoutMs", requester)).toBe(0);
 });
 
 scenario.slow("a subscription that has survived a freeze is kept", async (sim) => {
