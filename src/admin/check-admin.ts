@@ -5,6 +5,9 @@ import type { Admin } from "./admin.ts";
 /** Validates the `admin` option of `createProducer` and `subscribe`. */
 export function checkAdmin(name: string, admin: unknown): void {
   if (typeof (admin as Partial<Admin> | null)?.subscriptions?.unsubscribe !== "function") {
-    throw optionError(name, `must be a client returned by connectAdmin(); received ${describe(admin)}`);
+    throw optionError(
+      name,
+      `must be a client returned by connectAdmin() of the /admin entry point; received ${describe(admin)}`,
+    );
   }
 }
