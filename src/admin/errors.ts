@@ -7,6 +7,9 @@ import { FailedPrecondition, Internal, InvalidArgument, NotFound, Unimplemented 
 // Error classification rules for the admin API. Brokers report most failures with the status NOT_FOUND, and describe
 // the actual failure only in the error message.
 
+/** Brokers pass on the failure of their metadata store, as during a leader election. */
+export const metadataStoreFailure = /^unknown error occurred/i;
+
 // biome-ignore format: one table row per line
 const rules: readonly ErrorRule<string>[] = [
   { status: Unimplemented, text: /not available in/i, code: "UNSUPPORTED" },
@@ -25,8 +28,7 @@ const rules: readonly ErrorRule<string>[] = [
   { calls: ["DeleteRole"], status: FailedPrecondition, code: "PERMISSION_DENIED" },
   // No other broker is available to take over the topics.
   { status: FailedPrecondition, code: "UNAVAILABLE", action: "retry-limited" },
-  // Brokers pass on the failure of their metadata store, as during a leader election.
-  { calls: ["SetSubscriptionFailurePolicy"], status: InvalidArgument, text: /^unknown error occurred/i, code: "UNAVAILABLE", action: "retry-limited" },
+  { calls: ["SetSubscriptionFailurePolicy"], status: InvalidArgument, text: metadataStoreFailure, code: "UNAVAILABLE", action: "retry-limited" },
   // Arguments are validated before sending, so INVALID_ARGUMENT means that this broker does not support the value.
   { status: InvalidArgument, code: "UNSUPPORTED" },
   // Writes fail while the brokers elect a leader.

@@ -77,6 +77,15 @@ describe("an admin call", () => {
     const result = admin.subscriptions.setFailurePolicy("/default/t", "billing", { ackTimeoutMs: 1_000 });
     expect(await result.then(() => "set").catch(({ code }) => code)).toBe(outcome);
   });
+
+  test("setFailurePolicy() rejects with a retryable error if the election does not end", { tags: "slow" }, async () => {
+    const { broker, admin } = await start();
+    await broker.createTopic("/default/t");
+    const message = "Unknown error occurred: no leader";
+    broker.fault({ rpc: "SetSubscriptionFailurePolicy", code: 3, message, times: Number.POSITIVE_INFINITY });
+    const result = admin.subscriptions.setFailurePolicy("/default/t", "billing", { ackTimeoutMs: 1_000 });
+    await expect(result).rejects.toMatchObject({ code: "UNAVAILABLE", retryable: true });
+  });
 });
 
 describe("permissions", () => {
