@@ -39,7 +39,7 @@ function entryFields(field: ProtobufField, messages: ProtobufMessages): (Protobu
 export function createProtobufComparator(parse: (definition: string) => ProtobufMessages, root?: string): Comparator {
   const compare = (reader: string, writer: string) => compareDefinitions(parse(reader), parse(writer), root);
   return withCautiousForm(
-    (reader, writer) => compare(reader, writer).breaks,
+    (reader: string, writer: string) => compare(reader, writer).breaks,
     (reader, writer) => Object.values(compare(reader, writer)).flat(),
   );
 }

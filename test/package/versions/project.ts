@@ -66,8 +66,10 @@ export function createDenoProject(folder: string, npmProject: string, version: s
 /** The `deno.json` of docs/install.md, for a version of Deno. */
 export function denoConfig(version: string): string {
   const [, text = ""] = /```json\n(.*?)```/s.exec(readFileSync("docs/install.md", "utf8")) ?? [];
-  // Pinned, whereas the manual allows any release of Zod 4.
-  const pinned = text.replace(/npm:zod@\d+/, `npm:zod@${devDependencies.zod}`);
+  // Pinned, whereas the manual allows any release of Zod 4. By default, Deno refuses a release on its first day.
+  const pinned = text
+    .replace(/npm:zod@\d+/, `npm:zod@${devDependencies.zod}`)
+    .replace("{", '{\n  "minimumDependencyAge": 0,');
   return isBefore(version, "2.3.6") ? pinned.replace('"links"', '"patch"') : pinned;
 }
 
