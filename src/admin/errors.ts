@@ -8,7 +8,7 @@ import { FailedPrecondition, Internal, InvalidArgument, NotFound, Unimplemented 
 // the actual failure only in the error message.
 
 /** Brokers pass on the failure of their metadata store, as during a leader election. */
-export const metadataStoreFailure = /^unknown error occurred/i;
+export const metadataStoreFailure: RegExp = /^unknown error occurred/i;
 
 // biome-ignore format: one table row per line
 const rules: readonly ErrorRule<string>[] = [
