@@ -1,7 +1,7 @@
 import { toSourceStack } from "../harness/compile-bundle.ts";
 import type { Programs } from "../harness/programs.ts";
 import { type Execution, execute } from "./execute.ts";
-import { expectedFailures } from "./expected-failures.ts";
+import { expectedFailures } from "./expected-failures/index.ts";
 import { type History, isAcknowledged } from "./history.ts";
 import type { Violation } from "./invariants/analysis.ts";
 import { checkInvariants } from "./invariants/index.ts";

@@ -63,7 +63,7 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
     }
     case "drop-link": {
       const { application, record } = pick([...stage.actors], event.process);
-      record.wasLinkDropped = true;
+      record.linkDroppedAt = sim.now();
       return application.link.drop();
     }
     case "token-outage":

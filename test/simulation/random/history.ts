@@ -32,6 +32,10 @@ export interface History {
   readonly growths: { partition: string; from: number; to: number }[];
   /** The partitions that a broker has served without being assigned them, and when that was first seen. */
   readonly wrongOwners: Map<string, { broker: number; at: number }>;
+  /** The script's partitions that two brokers have served at once. */
+  readonly splitPartitions: Set<string>;
+  /** When the brokers received Subscribe calls. Recorded only if such a call can drop a message: see `monitor.ts`. */
+  readonly subscribeCalls: number[];
   /** When each moving partition left its broker. */
   readonly unloads: { partition: string; at: number }[];
   /** When the applications had been set up. The times of the scenario's events count from here. */
@@ -56,8 +60,8 @@ export interface ProcessRecord {
   /** When the process was killed or began to shut down. */
   stoppedAt: number | undefined;
   readonly pauses: { from: number; to: number }[];
-  /** Whether the network has silently dropped its connections. An idle one stays in use until a call reveals that. */
-  wasLinkDropped?: boolean;
+  /** When the network last dropped its connections silently. An idle one stays in use until a call reveals that. */
+  linkDroppedAt?: number;
   /** When its link first hung. */
   linkHungAt?: number;
   /** One sample per second, from `runningAt` to `stoppedAt`, except while the process is paused. */

@@ -1,7 +1,8 @@
-import { topic } from "./messages.ts";
+import { scriptTopic, topic } from "./messages.ts";
 import type { Actor, Stage } from "./stage.ts";
 
 export const sampleMs = 1_000;
+export const callSampleMs = 10;
 
 /** Samples the health of every process, like a readiness probe, and the stalls that broker bugs are causing. */
 export async function monitor(stage: Stage): Promise<never> {
@@ -9,6 +10,7 @@ export async function monitor(stage: Stage): Promise<never> {
     await stage.sim.sleep(sampleMs);
     sampleBugStalls(stage);
     sampleOwners(stage);
+    sampleSplitPartitions(stage);
     for (const actor of stage.actors) {
       const { record, application, danube } = actor;
       if (record.runningAt !== undefined && record.stoppedAt === undefined && application.state === "running") {
@@ -16,6 +18,24 @@ export async function monitor(stage: Stage): Promise<never> {
         record.samples.push({ at: stage.sim.now(), isCutOff: isCutOff(stage, actor), missed, ...danube.health() });
       }
     }
+  }
+}
+
+/**
+ * Records when the brokers receive Subscribe calls. From Danube 0.17, such a call disconnects its consumer until the next
+ * stream opens. That takes only a round trip, so the samples are frequent, and limited to the scenarios that need them.
+ */
+export async function monitorSubscribeCalls({ sim, cluster, history, scenario }: Stage): Promise<void> {
+  const isNeeded =
+    scenario.topic.dispatch === "non-reliable" &&
+    scenario.cluster.generation !== "0.15" &&
+    scenario.services.some(({ type }) => type === "key-shared");
+  for (let previous = 0; isNeeded; await sim.sleep(callSampleMs)) {
+    const count = cluster.calls("Subscribe");
+    if (count > previous) {
+      history.subscribeCalls.push(sim.now());
+    }
+    previous = count;
   }
 }
 
@@ -43,6 +63,14 @@ function sampleOwners({ sim, cluster, history, scenario }: Stage): void {
     const broker = servedBy.find((index) => index !== owner);
     if (broker !== undefined && !history.wrongOwners.has(partition)) {
       history.wrongOwners.set(partition, { broker, at: sim.now() });
+    }
+  }
+}
+
+export function sampleSplitPartitions({ cluster, history }: Stage): void {
+  for (const { topic: partition, servedBy } of cluster.topics()) {
+    if (partition.startsWith(scriptTopic) && servedBy.length > 1) {
+      history.splitPartitions.add(partition);
     }
   }
 }

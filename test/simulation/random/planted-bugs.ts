@@ -154,13 +154,17 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
 };
 
-/** Builds the programs with one planted bug. Rejects if the line that it replaces no longer exists. */
+/** Builds the programs with one of the planted bugs. */
 export function plant(name: string): Promise<Programs> {
   const bug = plantedBugs[name];
   if (!bug) {
     throw new RangeError(`unknown bug ${name}; expected one of ${Object.keys(plantedBugs).join(", ")}`);
   }
-  const { file, original, replacement } = bug;
+  return buildWithBug(name, bug);
+}
+
+/** Builds the programs with a one-line bug. Rejects if the line that it replaces no longer exists. */
+export function buildWithBug(name: string, { file, original, replacement }: PlantedBug): Promise<Programs> {
   let isPlanted = false;
   return buildPrograms([
     {

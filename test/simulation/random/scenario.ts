@@ -156,6 +156,11 @@ export const links: Readonly<Record<LinkName, LinkShape>> = {
   mobile: { rttMs: 300, upMbit: 1, downMbit: 1 },
 };
 
+/** An upper bound on the round-trip time of an idle link. */
+export function roundTripMs(link: LinkName): number {
+  return links[link].rttMs ?? 1;
+}
+
 export function isFault({ kind }: ScenarioEvent): boolean {
   return kind !== "deploy" && kind !== "grow";
 }

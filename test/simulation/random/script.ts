@@ -2,6 +2,7 @@ import type { DanubeError, LazyProducer, Producer, ProducerOptions } from "../..
 import { move } from "./events.ts";
 import { isAcknowledged, type ScriptRun, type ScriptSend } from "./history.ts";
 import { idIn, listedSubscriptions, payloadOf, scriptTopic } from "./messages.ts";
+import { sampleSplitPartitions } from "./monitor.ts";
 import type { ScriptDisruption, ScriptSpec } from "./scenario.ts";
 import type { Actor, Stage } from "./stage.ts";
 
@@ -31,6 +32,8 @@ export class Script {
       this.#runInSequence(),
       sim.sleep(replicaAfterMs).then(() => new ScriptProcess(this.#stage, this.#spec, "script-replica").run(null)),
     ]);
+    // The runs can end between two periodic samples.
+    sampleSplitPartitions(this.#stage);
     const hasTwoOwners = cluster
       .topics()
       .some(({ topic, servedBy }) => topic.startsWith(scriptTopic) && servedBy.length > 1);

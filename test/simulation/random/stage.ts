@@ -90,6 +90,8 @@ export class Stage {
       bugStalls: [],
       growths: [],
       wrongOwners: new Map(),
+      splitPartitions: new Set(),
+      subscribeCalls: [],
       unloads: [],
       startedAt: 0,
       eventsEndedAt: 0,

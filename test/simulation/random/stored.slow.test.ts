@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { expect, test } from "vitest";
 import { check, describe } from "./check.ts";
-import { expectedFailures } from "./expected-failures.ts";
+import { expectedFailures } from "./expected-failures/index.ts";
 import { plant } from "./planted-bugs.ts";
 import type { Scenario, ServiceSpec } from "./scenario.ts";
 
@@ -27,7 +27,7 @@ for (const name of Object.keys(expectedFailures)) {
   test(`the expected failure ${name} still occurs`, async () => {
     const result = await check(load(name));
     expect(describe(result.violations)).toEqual([]);
-    expect([...result.expectedFailures.keys()], "if the bug is fixed, remove it from expected-failures.ts").toContain(
+    expect([...result.expectedFailures.keys()], "if the bug is fixed, remove it from expected-failures/").toContain(
       name,
     );
   });

@@ -73,12 +73,12 @@ function hasPublished({ sends }: ScriptRun, time: number): boolean {
 
 /** Whether a fault kept this very process from a broker before `time`. */
 function wasCutOff(
-  { events, wasLinkDropped, linkHungAt = Number.POSITIVE_INFINITY }: ProcessRecord,
+  { events, linkDroppedAt, linkHungAt = Number.POSITIVE_INFINITY }: ProcessRecord,
   time: number,
 ): boolean {
   const outage = /cannot reach broker|did not respond|upstream|token/;
   return (
-    wasLinkDropped ||
+    linkDroppedAt !== undefined ||
     linkHungAt < time ||
     events
       .filter(({ at }) => at < time)

@@ -59,7 +59,7 @@ function revealedDroppedConnection({ spec, error, process, startedAt, settledAt 
   return (
     spec.resend === "never" &&
     error?.outcome === "unknown" &&
-    process.wasLinkDropped === true &&
+    process.linkDroppedAt !== undefined &&
     process.events.some(({ type, at }) => type === "disconnected" && at >= startedAt && at <= settledAt)
   );
 }
