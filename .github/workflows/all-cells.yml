@@ -1,4 +1,4 @@
-# Runs every combination that CI only samples.
+# Runs every combination that CI only samples, and explores new random scenarios.
 name: All cells
 
 on:
@@ -28,3 +28,24 @@ jobs:
       - run: |
           . .ci/programs
           ALL_CELLS=1 npm run test:all -- --shard ${{ matrix.shard }}/${{ strategy.job-total }}
+
+  simulate:
+    strategy:
+      fail-fast: false
+      matrix:
+        options:
+          # Starts at a random scenario, so that each week explores new ones. The log has the number of each failure.
+          - --minutes 30
+          # Starts at a fixed scenario, so that a miss means that a check has become weaker.
+          - --plant all --from 1 --minutes 5
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 20
+      - run: npm ci
+      - run: npm run simulate -- ${{ matrix.options }}
