@@ -145,6 +145,28 @@ export const ownershipFailures: Readonly<Record<string, Matcher>> = {
   },
 
   /**
+   * Two creations overlap behind a proxy that spreads lookups, and the lookups of each creator name only one of the two
+   * owners. Each creates the subscriptions on its own, and neither can warn. See "Two owners" in docs/known-issues.md.
+   */
+  "proxy-shows-each-creator-one-owner": (violation, { scenario, history }) => {
+    const partition = splitPartitionOf(violation, history);
+    /** The only owner that a run has found, provided that it has subscribed there. */
+    const soleOwnerOf = ({ process: { events } }: ScriptRun) => {
+      const found = events.filter((event) => event.type === "owner-found").filter(({ topic }) => topic === partition);
+      const hasSubscribed = events.some(
+        (event) =>
+          event.type === "attached" && event.topic === partition && event.subscription === violation.subscription,
+      );
+      return hasSubscribed && new Set(found.map(({ brokerUrl }) => brokerUrl)).size === 1 ? [found[0]?.brokerUrl] : [];
+    };
+    return (
+      partition !== undefined &&
+      scenario.cluster.proxy === true &&
+      new Set(creatorsOf(partition, history).flatMap(soleOwnerOf)).size > 1
+    );
+  },
+
+  /**
    * A proxy that rejects `*` and spreads lookups at random can miss the owner of a similar name in every poll of a slow
    * client. The client warns, and finds the owner in its next attempt, which can be too late for a short timeout. See
    * "Other gateways" in docs/proxies.md.
