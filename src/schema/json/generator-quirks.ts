@@ -6,7 +6,7 @@ import type { Comparator } from "../definitions.ts";
 import { mapSubschemas } from "./definition.ts";
 import { matches } from "./evolution-schema.ts";
 import type { SchemaNode } from "./standard/constraints.ts";
-import { astralCharacter } from "./standard/portable-pattern.ts";
+import { astralCharacter, withCanonicalClasses } from "./standard/portable-pattern.ts";
 
 /**
  * The formats whose pattern depends on Zod's release or options, each with fragments that identify Zod's patterns. Any
@@ -74,6 +74,9 @@ function normalize(schema: unknown, assertsFormats: boolean): unknown {
     node[keyword] = mapSubschemas(keyword, value, (subschema) => normalize(subschema, assertsFormats));
   }
   normalizePattern(node);
+  if (typeof node["pattern"] === "string") {
+    node["pattern"] = withCanonicalClasses(node["pattern"]);
+  }
   // Releases disagree about which of a string's checks names its format.
   if (!assertsFormats && [node, node["allOf"]].flat().some((part) => Object(part).pattern !== undefined)) {
     delete node["format"];

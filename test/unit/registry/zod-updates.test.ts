@@ -27,6 +27,9 @@ const fieldsOf = (zod: Zod) => ({
   link: zod.url().startsWith("https://"),
   code: zod.string().startsWith("a").includes("b"),
   name: zod.string().min(3),
+  currency: zod.string().regex(/^[a-z]{3}$/i),
+  slug: zod.string().regex(/^id-\w[a-f0-9_-]+$/i),
+  lines: zod.string().regex(/^a.b$/ims),
   at: zod.iso.datetime({ offset: true }),
   localAt: zod.iso.datetime({ local: true }),
   ulid: zod.ulid(),
@@ -91,6 +94,19 @@ describe.each([
   });
 });
 
+test("a pattern that ignores case keeps its other flags", () => {
+  const { definition = "" } = json("s", { schema: z.string().regex(/^a.b$/ims) });
+  expect("first\nA\nb").toMatch(new RegExp(JSON.parse(definition).pattern, "u"));
+});
+
+test("a pattern that Zod has spelled out is the same as today's", () => {
+  const schema = z.object({ slug: z.string().regex(/^id-\w[a-f0-9_-]+$/i), price: z.number().multipleOf(0.01) });
+  const { definition = "", isSame } = json("s", { schema });
+  const registered = JSON.parse(definition);
+  registered.properties.slug.pattern = "^[iI][dD]-\\w[a-fA-F0-9_-]+$";
+  expect(isSame?.(JSON.stringify(registered))).toBe(true);
+});
+
 test("an empty tuple of Zod 4.6 is the same as today's", () => {
   const { definition = "" } = json("s", { schema: zod46.tuple([]) });
   expect(json("s", { schema: z.tuple([]) }).isSame?.(definition)).toBe(true);
@@ -111,6 +127,7 @@ test.each<[string, z.ZodType, z.ZodType]>([
     z.templateLiteral([z.enum(["", "to:"]), z.email()]),
     z.templateLiteral([z.enum(["", "cc:"]), z.email()]),
   ],
+  ["a class", z.string().regex(/^[a-f]$/i), z.string().regex(/^[a-f]$/)],
   ["a format without a pattern", z.string(), z.url()],
 ])("an edit of %s is another version", (_, before, after) => {
   expect(json("s", { schema: after }).isSame?.(json("s", { schema: before }).definition as string)).toBe(false);

@@ -123,7 +123,9 @@ function correctPatterns({ _zod: { def } }: ZodSchema, node: SchemaNode): void {
   const checks: CheckDefinition[] = [def, ...(def.checks ?? []).map((check) => check._zod.def)];
   const toPortable = (source: string) => {
     const { format = "", pattern = { source, flags: "" } } =
-      checks.find((check) => check.pattern?.source === source) ?? {};
+      checks.find((check) => check.pattern?.source === source) ??
+      checks.find((check) => check.pattern && isSpelledOut(check.pattern, source)) ??
+      {};
     return parsedFormats.includes(format) ? undefined : toPortablePattern(pattern);
   };
   if (typeof node["pattern"] === "string") {
@@ -132,6 +134,12 @@ function correctPatterns({ _zod: { def } }: ZodSchema, node: SchemaNode): void {
   if (Array.isArray(node["allOf"])) {
     node["allOf"] = node["allOf"].map((part) => ({ ...part, pattern: part.pattern && toPortable(part.pattern) }));
   }
+}
+
+/** Zod 4.7 and later write a pattern that ignores case with both cases of each letter, and drop its other flags. */
+function isSpelledOut(pattern: RegExp, source: string): boolean {
+  const { flags } = pattern;
+  return flags.includes("i") && toPortablePattern({ source, flags }) === toPortablePattern(pattern);
 }
 
 /** A rewritten key pattern could match more keys, and so constrain more values. */
