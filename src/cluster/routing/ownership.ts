@@ -49,7 +49,10 @@ export interface Ownership {
   latest(topic: string): Owner | undefined;
   /** Records an owner that no broker has confirmed. `owner()` still performs a lookup for the topic. */
   assume(owner: Owner): void;
-  /** Records that the broker accepted a previously unassigned topic. Returns the owner to use from now on. */
+  /**
+   * Records that the broker accepted a call for the topic, and returns the owner to use from now on. If the topic was
+   * unassigned, `owner()` still performs a lookup for it.
+   */
   confirm(owner: Owner): Owner;
   /** Evicts an owner from the cache. If a later lookup has found the same broker, only marks it as stale. */
   invalidate(owner: Owner, cause: DanubeError): void;
@@ -188,7 +191,15 @@ export function createOwnership(
     confirm(owner) {
       const confirmed = owner.assigned ? owner : { ...owner, assigned: true };
       const cached = topics.get(owner.topic)?.owner;
-      return !cached || isSameOwner(cached, confirmed) ? cacheOwner(confirmed) : confirmed;
+      if (cached && !isSameOwner(cached, confirmed)) {
+        return confirmed;
+      }
+      const result = cacheOwner(confirmed);
+      if (!owner.assigned) {
+        // No lookup has named this broker, so a proxy may pass the next call to another one.
+        getOrCreateEntry(owner.topic).foundAt = neverFound;
+      }
+      return result;
     },
     invalidate(owner, cause) {
       const entry = topics.get(owner.topic);
