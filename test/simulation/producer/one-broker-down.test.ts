@@ -169,6 +169,15 @@ scenario.slow("a function starts while a partition has no owner", async (sim) =>
   expect(cluster.messages(partitionName(1))).toHaveLength(1);
 });
 
+scenario("a function that starts during a move is ready once it has ended", async (sim) => {
+  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3 });
+  await cluster.createTopic(topic, { dispatch: "non-reliable", partitions: 3 });
+  await cluster.unloadTopic(partitionName(1));
+  const { send, ready } = app.modules.lazyProducer(danube, options);
+  await Promise.all([ready(), sim.sleep(500).then(() => cluster.moveTopic(partitionName(1), 2))]);
+  expect(await outcomeOf(send("order", { key: "1", timeoutMs: 800 }))).toBe("ok");
+});
+
 scenario.slow("a function waits if the broker of its only partition is down", async (sim) => {
   const { cluster, app, danube } = await start(sim, "0.15", 1);
   await cluster.kill(0);
