@@ -63,7 +63,8 @@ async function findBlockedOn(calls: AdminCalls, owner: BrokerInfo, topics: reado
 
 /** Danube 0.9 and earlier have no Nack, and on 0.17 or later, a waiting one does not lock its topic. */
 async function canWatch(api: ClientApi, call: DispatcherCall): Promise<boolean> {
-  const options = { timeoutMs: api.attemptTimeoutMs, signal: call.signal };
+  // An operator may have a route only to the admin port.
+  const options = { timeoutMs: Math.min(api.attemptTimeoutMs, watchMs), signal: call.signal };
   return (
     !(await supportsExtendVisibility(api.brokers, call.target, options)) &&
     (await probeSubscription(api, call, noSubscription, "loaded")) !== "unsupported"

@@ -174,6 +174,12 @@ describe("healthy topics", () => {
     await sim.eventually(() => expect(ownerOf(fixture.cluster, partition)).not.toBe(1), 1_000);
   });
 
+  scenario("a client port that does not respond adds no further delay", async (sim) => {
+    const { cluster, admin } = await start(sim, "0.17");
+    cluster.fault({ rpc: "ExtendVisibility", delayMs: 60_000, times: always });
+    expect(await timeOf(sim, admin.topics.unload(topic))).toBeLessThan(healthyMs);
+  });
+
   scenario("rejected unloads take no place in the queue of another topic", async (sim) => {
     const fixture = await startBlocked(sim);
     for (let attempt = 0; attempt < 3; attempt++) {
