@@ -24,7 +24,7 @@ export interface TestContext extends HandlerContext {
 // biome-ignore format: a list of words
 const messageMembers = [
   "id", "topic", "partition", "offset", "key", "attributes", "producer", "publishedAt", "attempt", "deadLetter", "checkpoint",
-  "payload", "bytes", "text", "json", "ack", "nack", "reply", "outcome", "nackOptions", "replies",
+  "payload", "bytes", "schema", "text", "json", "ack", "nack", "reply", "outcome", "nackOptions", "replies",
 ] as const satisfies (keyof TestMessage)[];
 
 /**

@@ -21,6 +21,11 @@ test("uses the message bytes as the default payload", () => {
   expect(message.id).not.toBe(createTestMessage().id);
 });
 
+test("accepts a schema", () => {
+  const schema = { schemaId: 1n, version: 2 };
+  expect(createTestMessage({ schema }).schema).toEqual(schema);
+});
+
 test("records replies, checkpoints, and only the first call to ack() or nack()", async () => {
   const handler: Handler<{ total: number }> = async ({ payload, reply, ack, nack }, { checkpoint, signal }) => {
     signal.throwIfAborted();
