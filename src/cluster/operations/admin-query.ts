@@ -73,6 +73,7 @@ export function queryOwner<T>(
     topic,
     signal,
     onRetry,
+    needsLookup: true,
     async call({ assigned, target }) {
       if (!assigned) {
         throw new CallFailure("refused", `no broker currently serves ${topic}`);

@@ -13,6 +13,8 @@ export interface OwnerCall<T> extends Pick<RecoveryOptions, "wait"> {
   signal: AbortSignal;
   /** Whether the call waits until a new topic has settled; see routing/new-topics.ts. */
   needsSettledOwner?: boolean | undefined;
+  /** Whether consecutive requests must reach the same broker; see `Ownership.requireLookup`. */
+  needsLookup?: boolean;
   /** Sends the call to the currently known owner. */
   call(owner: Owner): Promise<T>;
   /** Classifies a failure. `owner` is `undefined` if the lookup failed. */
@@ -24,12 +26,15 @@ export interface OwnerCall<T> extends Pick<RecoveryOptions, "wait"> {
 /** Calls the topic's owner and retries transient failures, following the topic if it moves. */
 export function retryOnOwner<T>(
   cluster: Cluster,
-  { topic, signal, needsSettledOwner, call, classify, onRetry, wait }: OwnerCall<T>,
+  { topic, signal, needsSettledOwner, needsLookup, call, classify, onRetry, wait }: OwnerCall<T>,
 ): Promise<T> {
   const { ownership, backoff, events } = cluster;
   let owner: Owner | undefined;
   const attempt = async () => {
     owner = undefined;
+    if (needsLookup) {
+      ownership.requireLookup(topic);
+    }
     owner = await (needsSettledOwner ? findSettledOwner(cluster, topic, signal) : ownership.owner(topic, signal));
     return call(owner);
   };

@@ -49,11 +49,13 @@ export interface Ownership {
   latest(topic: string): Owner | undefined;
   /** Records an owner that no broker has confirmed. `owner()` still performs a lookup for the topic. */
   assume(owner: Owner): void;
-  /**
-   * Records that the broker accepted a call for the topic, and returns the owner to use from now on. If the topic was
-   * unassigned, `owner()` still performs a lookup for it.
-   */
+  /** Records that the broker accepted a previously unassigned topic. Returns the owner to use from now on. */
   confirm(owner: Owner): Owner;
+  /**
+   * Makes `owner()` perform a lookup if none has named the cached owner. The target of such an owner is a seed, which
+   * may be a proxy that passes each call to another broker.
+   */
+  requireLookup(topic: string): void;
   /** Evicts an owner from the cache. If a later lookup has found the same broker, only marks it as stale. */
   invalidate(owner: Owner, cause: DanubeError): void;
   /**
@@ -75,6 +77,8 @@ interface OwnerEntry extends TopicHistory {
   foundAt: number;
   /** Whether the owner must claim the topic again before it is used. */
   isStale: boolean;
+  /** Whether the latest lookup found an owner. If not, the cached one is a seed that has accepted a producer. */
+  wasAssigned: boolean;
   /** Number of evictions. The result of a lookup that started before an eviction is not cached. */
   evictions: number;
   /** Number of producers and consumers that use the entry. */
@@ -107,6 +111,7 @@ export function createOwnership(
       hadOwner: false,
       foundAt: neverFound,
       isStale: false,
+      wasAssigned: true,
       evictions: 0,
       refCount: 0,
     };
@@ -137,7 +142,11 @@ export function createOwnership(
     const owner = await lookup(topic, signal, topics.get(topic));
     signal.throwIfAborted();
     // An unassigned topic is not cached: the next call creates it and repeats the lookup.
-    return owner.assigned && topics.get(topic)?.evictions === evictionsBefore ? cacheOwner(owner) : owner;
+    if (!owner.assigned || topics.get(topic)?.evictions !== evictionsBefore) {
+      return owner;
+    }
+    getOrCreateEntry(topic).wasAssigned = true;
+    return cacheOwner(owner);
   }
 
   function cacheOwner(owner: Owner): Owner {
@@ -194,12 +203,14 @@ export function createOwnership(
       if (cached && !isSameOwner(cached, confirmed)) {
         return confirmed;
       }
-      const result = cacheOwner(confirmed);
-      if (!owner.assigned) {
-        // No lookup has named this broker, so a proxy may pass the next call to another one.
-        getOrCreateEntry(owner.topic).foundAt = neverFound;
+      getOrCreateEntry(owner.topic).wasAssigned &&= owner.assigned;
+      return cacheOwner(confirmed);
+    },
+    requireLookup(topic) {
+      const entry = topics.get(topic);
+      if (entry && !entry.wasAssigned) {
+        entry.foundAt = neverFound;
       }
-      return result;
     },
     invalidate(owner, cause) {
       const entry = topics.get(owner.topic);

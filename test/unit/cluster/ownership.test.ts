@@ -146,26 +146,29 @@ describe("invalidate()", () => {
 });
 
 describe("confirm()", () => {
-  test("records the confirmed broker as the owner of an unassigned topic", async () => {
+  test("caches the confirmed broker as the owner of an unassigned topic", async () => {
     const { ownership, resolveOwner, events, lookups } = setUp();
     const found = await resolveOwner(ownerAt("http://seed", { assigned: false }));
     const confirmed = ownership.confirm(found);
     expect(confirmed).toEqual({ ...found, assigned: true });
-    expect(ownership.latest(topic)).toBe(confirmed);
+    expect(await ownership.owner(topic)).toBe(confirmed);
     expect(lookups).toHaveLength(1);
     expect(events.map(({ type }) => type)).toEqual(["owner-found"]);
     ownership.invalidate(confirmed, cause);
     expect(ownership.status()).toEqual([]);
   });
 
-  test("does not replace the lookup of a topic that was unassigned", async () => {
+  test("requireLookup() forces one lookup of a topic that was unassigned", async () => {
     const { ownership, resolveOwner, lookups } = setUp();
-    ownership.confirm(await resolveOwner(ownerAt("http://proxy", { assigned: false })));
-    const owner = ownership.owner(topic);
-    await settled();
-    expect(lookups).toHaveLength(2);
-    lookups[1]?.respond(ownerAt("http://a"));
-    expect(await owner).toMatchObject({ target: { url: "http://a" } });
+    ownership.confirm(ownership.confirm(await resolveOwner(ownerAt("http://proxy", { assigned: false }))));
+    for (let i = 0; i < 2; i++) {
+      ownership.requireLookup(topic);
+      const owner = ownership.owner(topic);
+      await settled();
+      expect(lookups).toHaveLength(2);
+      lookups[1]?.respond(ownerAt("http://a"));
+      expect(await owner).toMatchObject({ target: { url: "http://a" } });
+    }
   });
 
   test("returns the same object for an owner that is already cached", async () => {
