@@ -188,6 +188,7 @@ describe("an invalid or failing producer cache", () => {
       ...[42, {}, [], true, new Uint8Array(3)],
       ...otherStore.written,
       changed((value) => value.splice(2, 1, 7)),
+      changed((value) => value.splice(2, 1, -1)),
       changed((value) => value.splice(3, 1, "sometimes")),
       changed((value) => value.splice(4, 1, [])),
       changed((value) => value.splice(4, 1, null)),
@@ -281,7 +282,9 @@ describe("an invalid or failing producer cache", () => {
   });
 
   test("rejects an invalid store or cache option", () => {
-    expect(() => cacheIn({} as CacheStore)).toThrow(TypeError);
+    for (const store of [{}, { put() {} }, new Map()]) {
+      expect(() => cacheIn(store as CacheStore)).toThrow(TypeError);
+    }
     expect(() => connect({ brokers: "http://b", cache: {} as never })).toThrow(/"cache" must be/);
   });
 });

@@ -129,6 +129,10 @@ describe("protocol version detection", () => {
     const grown = { topic, name: "second", partitions: 4, grow: true };
     expect(await code(danube.createProducer(grown))).toBe("UNSUPPORTED");
     expect(broker.topics()).toHaveLength(2);
+    // After a failed lookup, a partition may seem to be missing.
+    broker.fault({ rpc: "TopicLookup", code: 5, times: 1 });
+    await using other = connect({ brokers: broker.urls, ...fastBackoff });
+    await other.createProducer({ topic, name: "same", partitions: 2, grow: true });
     await danube.createProducer({ ...grown, dispatch: "reliable" });
     expect(broker.topics().map(({ dispatch }) => dispatch)).toEqual(["reliable", "reliable", "reliable", "reliable"]);
   });

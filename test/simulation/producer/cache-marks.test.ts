@@ -111,3 +111,14 @@ scenario("a running producer does not pass its outdated partition count to new c
   await send("click");
   expect((await createProducer()).partitions).toBe(5);
 });
+
+scenario("a running producer passes the new owner of a non-partitioned topic to new clients", async (sim) => {
+  const { app, cluster, cache, invoke } = await start(sim);
+  const { send } = await app.connect({ cache }).createProducer({ topic });
+  await sim.sleep(61_000);
+  await cluster.moveTopic(topic, 0);
+  await send("click");
+  const lookups = cluster.calls("TopicLookup");
+  expect(await invoke()).toEqual(["sent"]);
+  expect(cluster.calls("TopicLookup")).toBe(lookups);
+});

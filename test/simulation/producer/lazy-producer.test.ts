@@ -201,6 +201,15 @@ scenario("a message that times out after the creation quotes its whole timeout",
   });
 });
 
+scenario("a first message rejects if its route throws a value that is not an error", async (sim) => {
+  const { cluster, lazy } = await start(sim);
+  await cluster.createTopic("/default/clicks", { partitions: 2 });
+  const route = () => {
+    throw "no route";
+  };
+  expect(await rejection(lazy({ topic: "/default/clicks", route }).send("first"))).toBe("no route");
+});
+
 describe("without a broker", () => {
   scenario("a send names the cause, and leaves nothing that keeps the process alive", async (sim) => {
     const { cluster, app, danube, lazy, stored } = await start(sim);
@@ -219,6 +228,16 @@ describe("without a broker", () => {
     await send("kept");
     expect(stored()).toEqual(["kept"]);
     await sim.sleep(100);
+    expect(app.handles().referenced).toBe(0);
+  });
+
+  scenario("ready() leaves no timer after close()", async (sim) => {
+    const { cluster, app, lazy } = await start(sim);
+    await cluster.kill(0);
+    const { ready, close } = lazy();
+    const readying = ready();
+    await sim.sleep(1_000);
+    await Promise.all([close(), readying]);
     expect(app.handles().referenced).toBe(0);
   });
 

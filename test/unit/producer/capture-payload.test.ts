@@ -23,6 +23,7 @@ test.each([
   ["a toJSON that is not enumerable", Object.defineProperty({ secret: 1 }, "toJSON", { value: () => "hidden" })],
   ["a subclass of Date", new Day(0)],
   ["a subclass of Array", Sum.of(1, 2)],
+  ["null", null],
 ])("a copy serializes like its original with %s", (_, value) => {
   const { payload } = capturePayload(unprepared, { value }, false, () => {});
   expect(JSON.stringify(payload)).toBe(JSON.stringify({ value }));
@@ -33,6 +34,11 @@ test.each([class extends Date {}, Day])("copies a subclass of Date (%#)", (Subcl
   const { payload } = capturePayload(unprepared, date, false, () => {});
   date.setTime(1);
   expect(payload.getTime()).toBe(0);
+});
+
+test("counts the text of a payload towards the queue limit", () => {
+  const { size } = capturePayload(unprepared, { note: "x".repeat(1_000) }, false, () => {});
+  expect(size).toBeGreaterThanOrEqual(1_000);
 });
 
 test("copies an array of another realm", () => {

@@ -34,6 +34,18 @@ describe("createProducer", () => {
     expect(vi.getTimerCount()).toBeLessThanOrEqual(clientListeners);
   });
 
+  test.each([
+    ["exclusive", "shared", "an exclusive producer"],
+    ["shared", "exclusive", "other producers"],
+  ] as const)("names the conflict of an existing %s producer with a new %s one", async (first, second, conflict) => {
+    const { create } = setUp();
+    await create({ access: first });
+    await expect(create({ access: second })).rejects.toMatchObject({
+      code: "EXCLUSIVE_PRODUCER",
+      message: `${topic} already has ${conflict} in this client`,
+    });
+  });
+
   test("rejects if the signal aborts or the client closes", async () => {
     const { create, danube } = setUp({ createProducer: hanging });
     const controller = new AbortController();

@@ -199,6 +199,12 @@ describe("readdress", () => {
     expect(new TextDecoder().decode(payloadOf(movedMessage))).toBe("12345");
     expect([...movedMessage.request.subarray(5)]).toEqual([...referenceEncode(movedMessage)]);
   });
+
+  test("keeps a payload that its codec cannot decode", () => {
+    const encodeOnly = { encode: () => Uint8Array.of(1) };
+    const original = encodeMessage(fields({ payloadLength: 1 }), encodeOnly.encode(), encodeOnly as never, address);
+    expect([...payloadOf(readdress(original, moved, defaultSchema))]).toEqual([1]);
+  });
 });
 
 describe("SendMessage requests", () => {

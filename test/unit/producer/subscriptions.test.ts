@@ -239,6 +239,16 @@ test("rejects subscriptions on a non-reliable topic with DISPATCH_MISMATCH", asy
   expect(danube.status().producers).toEqual([]);
 });
 
+test("does not blame subscriptions for another conflict", async () => {
+  const broker = await start();
+  await broker.createTopic(topic, { partitions: 2 });
+  const created = client(broker).danube.createProducer({ topic, partitions: 1, subscriptions: [{ name: "billing" }] });
+  await expect(created).rejects.toMatchObject({
+    code: "TOPIC_CONFLICT",
+    message: expect.not.stringContaining("non-reliable"),
+  });
+});
+
 test.each([
   [{ subscriptions: "billing" }, /an array/],
   [{ subscriptions: [{ name: "" }] }, /subscriptions\[0\]\.name/],
