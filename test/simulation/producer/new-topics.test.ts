@@ -44,6 +44,17 @@ describe.each(["0.15", "0.19"] as const)("a first deploy on Danube %s", (generat
 });
 
 describe("the wait for a new topic", () => {
+  scenario("also applies if another client creates it just before the producer's request arrives", async (sim) => {
+    const { cluster, danube } = await setUp(sim, { brokers: 3 });
+    await danube.createProducer({ topic: "/default/first" });
+    cluster.fault({ rpc: "CreateProducer", delayMs: 1_000 });
+    const duration = durationOf(sim, danube.createProducer({ topic, dispatch: "reliable" }));
+    await sim.sleep(100);
+    await cluster.createTopic(topic);
+    await cluster.moveTopic(topic, 0);
+    expect(await duration).toBeGreaterThanOrEqual(1_800);
+  });
+
   scenario.each(["createProducer", "subscribe"])("does not count against the timeout of %s", async (sim, call) => {
     const { danube } = await setUp(sim, { brokers: 3, loadMs: 900 });
     const options = { topic, createTimeoutMs: 500 };

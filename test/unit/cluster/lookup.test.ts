@@ -1,5 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { NewTopics } from "../../../src/cluster/routing/new-topics.ts";
 import { CallFailure } from "../../../src/entries/main.ts";
 import { trackPromise } from "../../support/outcomes.ts";
 import { connectTo, type FakeBroker, type FoundTopic, notFound, redirectTo } from "./lookup-script.ts";
@@ -283,4 +284,10 @@ test("follows a redirect from TLS to plaintext only with allowInsecure", async (
     );
   expect(await lookup(false).failure()).toMatchObject({ kind: "garbled" });
   expect((await lookup(true).find()).target.url).toBe(c);
+});
+
+test("a topic that was not found has to settle once it appears", async () => {
+  const newTopics = new NewTopics();
+  await lookupAmong({ [a]: respondWith(notFound) }, { newTopics }).find();
+  expect(newTopics.isUnsettled(topic)).toBe(true);
 });
