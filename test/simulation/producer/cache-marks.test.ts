@@ -122,3 +122,10 @@ scenario("a running producer passes the new owner of a non-partitioned topic to 
   expect(await invoke()).toEqual(["sent"]);
   expect(cluster.calls("TopicLookup")).toBe(lookups);
 });
+
+scenario("a new client uses a partition count that another has just discovered", async (sim) => {
+  const { app, cluster, cache } = await start(sim, { partitions: 2 });
+  const registrations = cluster.calls("CreateProducer");
+  expect((await app.connect({ cache }).createProducer({ topic })).partitions).toBe(2);
+  expect(cluster.calls("CreateProducer")).toBe(registrations);
+});

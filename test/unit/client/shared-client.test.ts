@@ -198,6 +198,14 @@ test("emits a warning only once across multiple requests", async () => {
   expect(danube.status().warnings).toHaveLength(1);
 });
 
+test("rejects an aborted createProducer() even if the producer is cached", async () => {
+  const { danube } = keep(await start());
+  await danube.createProducer({ topic });
+  await expect(danube.createProducer({ topic, signal: AbortSignal.abort() })).rejects.toMatchObject({
+    code: "CANCELED",
+  });
+});
+
 test("rejects a second exclusive producer within one request", async () => {
   const broker = await start();
   const { danube } = keep(broker);

@@ -377,3 +377,13 @@ describe("slow brokers and topic names with a common prefix", () => {
     expect(result.value).toMatchObject({ target: { url: b }, isAuthoritative: true });
   });
 });
+
+test("gives up on a chain of redirects that never repeats a broker", async () => {
+  const urls = Array.from({ length: 40 }, (_, i) => `http://hop-${i}:1`);
+  const chain = urls.map((url, i) => [
+    url,
+    respondWith(i + 1 < urls.length ? redirectTo(urls[i + 1] as string) : connectTo(url)),
+  ]);
+  const { failure } = lookupAmong(Object.fromEntries(chain), { seeds: urls.slice(0, 1) });
+  expect(await failure()).toMatchObject({ message: expect.stringContaining("redirect") });
+});
