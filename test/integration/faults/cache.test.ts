@@ -283,7 +283,7 @@ describe("an invalid or failing producer cache", () => {
 
   test("rejects an invalid store or cache option", () => {
     for (const store of [{}, { put() {} }, new Map()]) {
-      expect(() => cacheIn(store as CacheStore)).toThrow(TypeError);
+      expect(() => cacheIn(store as never)).toThrow(TypeError);
     }
     expect(() => connect({ brokers: "http://b", cache: {} as never })).toThrow(/"cache" must be/);
   });

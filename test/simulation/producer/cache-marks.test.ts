@@ -125,7 +125,10 @@ scenario("a running producer passes the new owner of a non-partitioned topic to 
 
 scenario("a new client uses a partition count that another has just discovered", async (sim) => {
   const { app, cluster, cache } = await start(sim, { partitions: 2 });
+  const createProducer = () => app.connect({ cache }).createProducer({ topic });
+  await createProducer();
+  await sim.sleep(1_000);
   const registrations = cluster.calls("CreateProducer");
-  expect((await app.connect({ cache }).createProducer({ topic })).partitions).toBe(2);
+  expect((await createProducer()).partitions).toBe(2);
   expect(cluster.calls("CreateProducer")).toBe(registrations);
 });
