@@ -29,6 +29,7 @@ const fieldsOf = (zod: Zod) => ({
   name: zod.string().min(3),
   currency: zod.string().regex(/^[a-z]{3}$/i),
   slug: zod.string().regex(/^id-\w[a-f0-9_-]+$/i),
+  row: zod.string().regex(/^ord-\d+\t\s\.$/i),
   lines: zod.string().regex(/^a.b$/ims),
   at: zod.iso.datetime({ offset: true }),
   localAt: zod.iso.datetime({ local: true }),
@@ -99,12 +100,9 @@ test("a pattern that ignores case keeps its other flags", () => {
   expect("first\nA\nb").toMatch(new RegExp(JSON.parse(definition).pattern, "u"));
 });
 
-test("a pattern that Zod has spelled out is the same as today's", () => {
-  const schema = z.object({ slug: z.string().regex(/^id-\w[a-f0-9_-]+$/i), price: z.number().multipleOf(0.01) });
-  const { definition = "", isSame } = json("s", { schema });
-  const registered = JSON.parse(definition);
-  registered.properties.slug.pattern = "^[iI][dD]-\\w[a-fA-F0-9_-]+$";
-  expect(isSame?.(JSON.stringify(registered))).toBe(true);
+test("a pattern that Zod has spelled out correctly is registered unchanged", () => {
+  const { definition = "" } = json("s", { schema: z.string().regex(/^id-\d[a-f]$/i) });
+  expect(JSON.parse(definition).pattern).toBe("^[iI][dD]-\\d[a-fA-F]$");
 });
 
 test("an empty tuple of Zod 4.6 is the same as today's", () => {

@@ -124,7 +124,7 @@ function correctPatterns({ _zod: { def } }: ZodSchema, node: SchemaNode): void {
   const toPortable = (source: string) => {
     const { format = "", pattern = { source, flags: "" } } =
       checks.find((check) => check.pattern?.source === source) ??
-      checks.find((check) => check.pattern && isSpelledOut(check.pattern, source)) ??
+      checks.find((check) => check.pattern && hasLostFlags(check.pattern, source)) ??
       {};
     return parsedFormats.includes(format) ? undefined : toPortablePattern(pattern);
   };
@@ -136,10 +136,10 @@ function correctPatterns({ _zod: { def } }: ZodSchema, node: SchemaNode): void {
   }
 }
 
-/** Zod 4.7 and later write a pattern that ignores case with both cases of each letter, and drop its other flags. */
-function isSpelledOut(pattern: RegExp, source: string): boolean {
+/** Zod 4.7 and later write a pattern that ignores case with both cases of each letter, but drop the flags `m` and `s`. */
+function hasLostFlags(pattern: RegExp, source: string): boolean {
   const { flags } = pattern;
-  return flags.includes("i") && toPortablePattern({ source, flags }) === toPortablePattern(pattern);
+  return /i.*[ms]/.test(flags) && toPortablePattern({ source, flags }) === toPortablePattern(pattern);
 }
 
 /** A rewritten key pattern could match more keys, and so constrain more values. */
