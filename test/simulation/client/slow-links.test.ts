@@ -217,6 +217,8 @@ describe("failures during a transfer", () => {
     const { cluster, app, create } = await setUp(sim, slow, transports[transport], broker);
     const [healthy, hung] = await Promise.all([create(), create({ topic: "/default/hung" })]);
     await subscriber({ over: connectGrpc(sim, cluster.urls[0]), topic: "/default/hung", subscription: "s" });
+    // Otherwise the longest wait varies between 2.1 and 2.9 s with the round trips of the setup.
+    await sim.sleep(1_000);
     // The topic hangs after a few dozen messages.
     sendAll(hung, 40, 1).catch(() => {});
     sendAll(hung, 40, 32 * KiB).catch(() => {});
