@@ -38,3 +38,8 @@ export function writeUint32(bytes: Uint8Array, offset: number, value: number): v
 export function copyBytes(bytes: Uint8Array): Uint8Array {
   return Uint8Array.prototype.slice.call(bytes);
 }
+
+/** Formats each byte as two lowercase hexadecimal digits, after `prefix`. */
+export function toHex(bytes: Uint8Array, prefix: string = ""): string {
+  return Array.from(bytes, (byte) => prefix + byte.toString(16).padStart(2, "0")).join("");
+}

@@ -1,3 +1,4 @@
+import { toHex } from "./bytes.ts";
 import { controlCharacters } from "./safe-text.ts";
 
 /**
@@ -21,10 +22,8 @@ function quoteWord(word: string): string {
     return "NAME";
   }
   // Messages contain no control characters, so `$'…'` spells out their bytes.
-  const toBytes = (text: string) =>
-    [...new TextEncoder().encode(text)].map((byte) => byte.toString(16).padStart(2, "0"));
   const escaped = word
     .replaceAll("'", "'\\''")
-    .replace(controlCharacters, (run) => `'$'\\x${toBytes(run).join("\\x")}''`);
+    .replace(controlCharacters, (run) => `'$'${toHex(new TextEncoder().encode(run), "\\x")}''`);
   return `'${escaped}'`;
 }

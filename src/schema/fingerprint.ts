@@ -1,3 +1,4 @@
+import { toHex } from "../lib/bytes.ts";
 import { normalizeAvro } from "./avro/canonical-form.ts";
 import { readExact, writeExact } from "./exact-json.ts";
 import type { SchemaType } from "./schema.ts";
@@ -15,7 +16,7 @@ export async function fingerprintOf(type: SchemaType, definition: string): Promi
   try {
     const text = new TextEncoder().encode(toCanonicalText(type, definition));
     const digest = subtle && new Uint8Array(await subtle.digest("SHA-256", text));
-    return digest && `sha256:${Array.from(digest, (byte) => byte.toString(16).padStart(2, "0")).join("")}`;
+    return digest && `sha256:${toHex(digest)}`;
   } catch {
     return undefined;
   }
