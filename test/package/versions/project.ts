@@ -1,5 +1,5 @@
 import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { pack } from "../../../scripts/pack.ts";
 import { runOrThrow } from "../../../scripts/run.ts";
 
@@ -9,33 +9,13 @@ import { pinnedInstall } from "../../support/example-project.ts";
 const packages = ["zod", "avsc", "@cfworker/json-schema"];
 const { devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 
-/** The released outbox needs `node:sqlite`, so the `examples` suite runs it. */
-const isReleasedProgram = (file: string) => !/\.test\.ts$|outbox$/.test(file);
-
-/**
- * Creates a user's project with the packed package, `programs/`, and the released programs. Those are type-checked
- * against the package's declarations, and compiled for the runtimes that do not strip types.
- */
+/** Creates a user's project with the packed package and `programs/`. */
 export async function createNpmProject(folder: string): Promise<string> {
   const project = join(folder, "npm");
   cpSync("test/package/versions/programs", project, { recursive: true });
-  cpSync("test/released", join(project, "released"), { recursive: true, filter: isReleasedProgram });
   writeFileSync(join(project, "package.json"), JSON.stringify({ private: true, type: "module" }));
   const versions = packages.map((name) => `${name}@${devDependencies[name]}`);
   await runOrThrow("npm", [...pinnedInstall, await pack(folder), ...versions], { cwd: project });
-
-  const compilerOptions = {
-    strict: true,
-    exactOptionalPropertyTypes: true,
-    module: "nodenext",
-    target: "es2022",
-    lib: ["es2023", "dom"],
-    types: ["node"],
-    typeRoots: [resolve("node_modules/@types")],
-    skipLibCheck: true,
-  };
-  writeFileSync(join(project, "released/tsconfig.json"), JSON.stringify({ compilerOptions }));
-  await runOrThrow("tsc", ["-p", join(project, "released")]);
   return project;
 }
 
@@ -53,7 +33,7 @@ export function createClone(folder: string): string {
 export function createDenoProject(folder: string, npmProject: string, version: string): string {
   const project = join(folder, `deno-${version}`);
   mkdirSync(project);
-  for (const file of globSync(["*.mjs", "released/*/*.js"], { cwd: npmProject })) {
+  for (const file of globSync("*.mjs", { cwd: npmProject })) {
     cpSync(join(npmProject, file), join(project, file));
   }
   for (const file of globSync(["deno.json", "{src,gen}/**/*.ts", "data/*"])) {

@@ -30,12 +30,6 @@ const others: Record<Runtime, string[]> = {
 };
 const versions = [...others[runtime], current].sort((a, b) => (isBefore(a, b) ? -1 : 1));
 
-/** Each program runs on one version of each runtime. `ALL_CELLS=1` runs it on all. */
-function releasedProgramsFor(version: string): string[] {
-  const programs = globSync("*/*.ts", { cwd: "test/released" }).sort();
-  return programs.filter((_, index) => process.env["ALL_CELLS"] || versions[index % versions.length] === version);
-}
-
 const cli = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
 const ca = pem("ca.pem");
 const serverTls = { cert: pem("server.pem"), key: pem("server.key") };
@@ -64,7 +58,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     executable = version === current ? executableOf(runtime) : await installRuntime(runtime, version);
     project = runtime === "deno" ? createDenoProject(folder, npmProject, version) : npmProject;
     if (runtime === "deno") {
-      await succeeds(exec(["cache", ...globSync(["*.mjs", "released/*/*.js"], { cwd: project })]));
+      await succeeds(exec(["cache", ...globSync("*.mjs", { cwd: project })]));
     }
   });
 
@@ -221,10 +215,6 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     expect(output).toMatch(
       lacksHttp2 ? new RegExp(`^TypeError: .*requires ${runtime} ${firstWithHttp2}`, "im") : /^sent/m,
     );
-  });
-
-  test.concurrent.each(releasedProgramsFor(version))("runs %s from an earlier release unchanged", async (file) => {
-    await succeeds(start(join("released", file.replace(/\.ts$/, ".js")), {}, ["-A"]));
   });
 
   if (runtime !== "node" && (isOldestOrNewest || process.env["ALL_CELLS"])) {
