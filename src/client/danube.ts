@@ -193,7 +193,7 @@ export interface Health {
   reasons: string[];
 }
 
-/** A snapshot of a client's state. `JSON.stringify` serializes its bigints as strings. */
+/** A snapshot of a client's state. */
 export interface DanubeStatus {
   /** Lifecycle state. Changes to `"closing"` as soon as `close()` is called. */
   state: "open" | "closing" | "closed";
@@ -210,8 +210,8 @@ export interface DanubeStatus {
   producers: ProducerStatus[];
   /** Status of each open subscription. */
   subscriptions: SubscriptionStatus[];
-  /** Producers and subscriptions that are stalled or may have lost messages. Omitted if there are none. */
-  stalls?: Stall[];
+  /** Producers and subscriptions that are stalled or may have lost messages. */
+  stalls: Stall[];
   /** Cumulative counters since the client was created. */
   counters: {
     /** Number of lookups to find a topic's broker. A single lookup may involve several broker calls. */
@@ -229,9 +229,9 @@ export interface DanubeStatus {
     /** Number of times a topic became available again after a failure (`recovered` events). */
     recoveries: number;
     /** Number of messages acknowledged by brokers. */
-    messagesAcknowledged: bigint;
+    messagesAcknowledged: number;
     /** Number of messages that failed after being queued. */
-    messagesFailed: bigint;
+    messagesFailed: number;
   };
   /** The distinct warnings emitted so far, oldest first. At most 100 are listed per code. */
   warnings: WarningEvent[];

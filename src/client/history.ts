@@ -1,5 +1,4 @@
 import type { EventLog } from "../events.ts";
-import { makeSerializable } from "../lib/bigint-json.ts";
 import type { DanubeStatus } from "./danube.ts";
 
 /** Returns the fields of `status()` that are derived from the event log. */
@@ -10,7 +9,7 @@ export function historyOf({
   recent,
 }: EventLog): Pick<DanubeStatus, "counters" | "warnings" | "events"> {
   return {
-    counters: makeSerializable({
+    counters: {
       lookups: tally.lookups,
       transports: tally.transports,
       disconnected: count("disconnected"),
@@ -18,9 +17,9 @@ export function historyOf({
       ownersLost: count("owner-lost"),
       retries: count("retrying"),
       recoveries: count("recovered"),
-      messagesAcknowledged: BigInt(tally.acknowledged),
-      messagesFailed: BigInt(tally.failed),
-    }),
+      messagesAcknowledged: tally.acknowledged,
+      messagesFailed: tally.failed,
+    },
     warnings: warnings(),
     events: recent(),
   };

@@ -35,7 +35,7 @@ export class ClientMetrics implements MetricSource {
   }
 
   read(): Measurement[] {
-    const { counters, stalls = [] } = this.#status();
+    const { counters, stalls } = this.#status();
     const { retries, recoveries } = counters;
     const current = stalls.map(({ code, topic, subscription }): Measurement => {
       const destination = destinationAttributes({ topic, subscription: subscription && this.#labelOf(subscription) });

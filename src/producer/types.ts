@@ -20,8 +20,6 @@ export interface Producer<T = Payload> {
    * If the topic's broker is unavailable, the message stays queued until a broker serves the topic again. Retries may
    * create duplicates. See {@link ProducerOptions.resend}.
    *
-   * `JSON.stringify` accepts the ID, but not a copy such as `{ ...id }`, whose `sequence` is a plain bigint.
-   *
    * Rejects with a `TypeError` if an argument is invalid. Other failures reject with a {@link DanubeError}. Its
    * `outcome` property indicates whether the broker may have received the message. Common codes are:
    *
@@ -114,9 +112,9 @@ export interface ProducerStatus {
   /** Encoded size of the queued and in-flight messages, in bytes. */
   queuedBytes: number;
   /** Number of messages acknowledged by the broker. */
-  acknowledged: bigint;
+  acknowledged: number;
   /** Number of messages that failed after being queued. */
-  failed: bigint;
+  failed: number;
   /**
    * The topics or partitions whose broker is currently unavailable. The client keeps looking for a broker as long as
    * messages are queued.

@@ -1,6 +1,5 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
-import { makeSerializable } from "../../lib/bigint-json.ts";
 import { copyOptions } from "../../lib/copy-options.ts";
 import { nextTurn } from "../../lib/event-loop.ts";
 import { now } from "../../lib/time.ts";
@@ -161,15 +160,15 @@ export function createScopedProducer<T>(
   }
 
   function status(): ProducerStatus {
-    return makeSerializable({
+    return {
       topic,
       name,
       queuedMessages: limit.messages(),
       queuedBytes: limit.bytes(),
-      acknowledged: 0n,
-      failed: BigInt(failed),
+      acknowledged: 0,
+      failed,
       recovering: creation?.recovering() ?? [],
-    });
+    };
   }
 
   return { send, ready, flush, close };
