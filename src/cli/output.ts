@@ -1,4 +1,5 @@
 import process from "node:process";
+import { stringifyWithBigints } from "../lib/json.ts";
 import { escapeControlCharacters, redactSecrets } from "../lib/safe-text.ts";
 
 // Sanitizes all CLI output except payloads, because names and errors come from brokers, files and other clients.
@@ -20,7 +21,7 @@ export function printError(text: string): void {
 
 /** Pretty-prints JSON. Bigints become strings, because JSON parsers round large numbers. */
 export function toJson(value: unknown): string {
-  return JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? String(inner) : inner), 2);
+  return stringifyWithBigints(value, 2) as string;
 }
 
 /** Writes a document to standard output. Control characters are escaped only on a terminal. */

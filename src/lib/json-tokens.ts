@@ -66,15 +66,39 @@ export class JsonTokens {
   }
 }
 
-/** Replaces the numbers in valid JSON. A number is kept if `replace` returns `undefined`. */
-export function replaceNumbers(json: string, replace: (number: string) => string | undefined): string {
+/**
+ * Undoes the rounding of `JSON.parse`. Each number whose source text `select` accepts is replaced, in place, with the
+ * result of `convert` for that text. A reviver cannot do this, because Node 20 does not pass it the source text.
+ *
+ * @param parsed The result of parsing `json`.
+ */
+export function restoreNumbers(
+  parsed: unknown,
+  json: string,
+  select: (number: string) => boolean,
+  convert: (number: string) => unknown,
+): unknown {
+  // The two values have the same shape, and differ only where the second has the text of a number.
+  function merge(rounded: unknown, exact: unknown): unknown {
+    if (typeof rounded === "object" && rounded !== null) {
+      const members = rounded as Record<string, unknown>;
+      for (const key of Array.isArray(rounded) ? rounded.keys() : Object.keys(rounded)) {
+        members[key] = merge(members[key], (exact as typeof members)[key]);
+      }
+    }
+    return typeof rounded === "number" && typeof exact === "string" ? convert(exact) : rounded;
+  }
+  const quoted = quoteNumbers(json, select);
+  return quoted.length > json.length ? merge(parsed, JSON.parse(quoted)) : parsed;
+}
+
+function quoteNumbers(json: string, select: (number: string) => boolean): string {
   const tokens = new JsonTokens(json);
   let result = "";
   let copied = 0;
   for (let first = tokens.next(); first !== ""; first = tokens.next()) {
-    const replacement = first === "-" || (first >= "0" && first <= "9") ? replace(tokens.text) : undefined;
-    if (replacement !== undefined) {
-      result += json.slice(copied, tokens.from) + replacement;
+    if ((first === "-" || (first >= "0" && first <= "9")) && select(tokens.text)) {
+      result += `${json.slice(copied, tokens.from)}"${tokens.text}"`;
       copied = tokens.to;
     }
   }

@@ -1,4 +1,4 @@
-import { replaceNumbers } from "../lib/json-tokens.ts";
+import { restoreNumbers } from "../lib/json-tokens.ts";
 
 // Parses JSON while preserving the source text of numbers, such as 1.0 and 9007199254740993. Serializes the result in
 // the same format as brokers.
@@ -8,8 +8,7 @@ const numberPrefix = "\uffff";
 
 /** Parses JSON, representing numbers with {@link rawNumber}. Throws for invalid JSON. */
 export function readExact(text: string): unknown {
-  JSON.parse(text);
-  return JSON.parse(replaceNumbers(text, (number) => `"${rawNumber(number)}"`));
+  return restoreNumbers(JSON.parse(text), text, () => true, rawNumber);
 }
 
 /** Represents a number by its source text. */

@@ -1,4 +1,5 @@
-import { bigintToString, createJsonPrototype } from "../../lib/bigint-json.ts";
+import { createJsonPrototype } from "../../lib/bigint-json.ts";
+import { bigintToString } from "../../lib/json.ts";
 import { toBase64 } from "../../lib/bytes.ts";
 import { isBytes } from "../../lib/cross-realm.ts";
 

@@ -1,4 +1,5 @@
 import { isObject } from "../../lib/json.ts";
+import { resolvePointer } from "../../lib/json-pointer.ts";
 import { isCount, type Json, type JsonObject, toCanonicalJson } from "./json.ts";
 
 // The validator library does not check that a schema is itself valid, so this module implements a subset of the JSON
@@ -158,9 +159,7 @@ function followPointer(reference: string, document: Json): Json | undefined {
   if (!reference.startsWith("#/")) {
     return reference === "#" ? document : undefined;
   }
-  return decodeURIComponent(reference.slice(2))
-    .split("/")
-    .reduce<Json | undefined>((node, key) => Object(node)[key.replaceAll("~1", "/").replaceAll("~0", "~")], document);
+  return resolvePointer(document, decodeURIComponent(reference.slice(1))) as Json | undefined;
 }
 
 function keywordsOf(schema: JsonObject, draft: number): [string, Json][] {

@@ -3,6 +3,7 @@ import type { HandlerContext } from "../../consumer/subscription.ts";
 import { utf8 } from "../../lib/bytes.ts";
 import { checkOptions } from "../../lib/check.ts";
 import { isBytes } from "../../lib/cross-realm.ts";
+import { stringifyWithBigints } from "../../lib/json.ts";
 
 /** A message created by {@link createTestMessage}. It records the handler's `ack()`, `nack()` and `reply()` calls. */
 export interface TestMessage<T = Uint8Array> extends Message<T> {
@@ -120,6 +121,5 @@ function encode(payload: unknown): Uint8Array {
   if (typeof payload === "string") {
     return utf8.encode(payload);
   }
-  const json = JSON.stringify(payload, (_, value) => (typeof value === "bigint" ? String(value) : value));
-  return utf8.encode(json ?? "");
+  return utf8.encode(stringifyWithBigints(payload) ?? "");
 }
