@@ -31,10 +31,10 @@ function extractRawDefinition(parsed: unknown): string | undefined {
 }
 
 /**
- * For an `isSame` function, the equivalent definition that earlier releases registered. A client that may not read
- * definitions finds that version by its fingerprint.
+ * For an `isSame` function, the JSON Schema as its library generates it, without this client's corrections. Teams
+ * register that form by hand, and a client that may not read definitions finds the version by its fingerprint.
  */
-export const legacyDefinitions: WeakMap<object, string> = /* @__PURE__ */ new WeakMap();
+export const uncorrectedDefinitions: WeakMap<object, string> = /* @__PURE__ */ new WeakMap();
 
 /** Lists the reasons why `reader` cannot read data written with `writer`. Throws if it cannot compare them. */
 export type Comparator = (reader: string, writer: string) => string[];

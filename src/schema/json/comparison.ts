@@ -1,6 +1,6 @@
 // Builds the `compare` and `isSame` of a JSON schema, which depend on where its definition comes from.
 
-import { type Comparator, legacyDefinitions, withCautiousForm } from "../definitions.ts";
+import { type Comparator, uncorrectedDefinitions, withCautiousForm } from "../definitions.ts";
 import { areEquivalent } from "./equivalence.ts";
 import { findJsonIncompatibilities } from "./evolution.ts";
 import { ignoringGeneratorQuirks } from "./generator-quirks.ts";
@@ -8,7 +8,7 @@ import { findUndescribedChanges } from "./undescribed-rules.ts";
 
 interface Origin {
   readonly definition: string | undefined;
-  /** The library's own JSON Schema, which earlier releases registered. */
+  /** The library's own JSON Schema, which may have been registered by hand. */
   readonly uncorrected: string | undefined;
   readonly isZod: boolean;
 }
@@ -20,14 +20,14 @@ export function createComparator({
   isStandard,
 }: Origin & { isStandard: boolean }): Comparator {
   // The corrections are not incompatible with a version that lacks them.
-  const toLegacy = (text: string) => (text === definition ? (uncorrected ?? text) : text);
+  const toUncorrected = (text: string) => (text === definition ? (uncorrected ?? text) : text);
   const compare: Comparator = (reader, writer) => {
     const found = findJsonIncompatibilities(reader, writer);
-    const legacy =
+    const foundUncorrected =
       found.length > 0 && uncorrected !== undefined
-        ? findJsonIncompatibilities(toLegacy(reader), toLegacy(writer))
+        ? findJsonIncompatibilities(toUncorrected(reader), toUncorrected(writer))
         : found;
-    return legacy.length < found.length ? legacy : found;
+    return foundUncorrected.length < found.length ? foundUncorrected : found;
   };
   // Only a library applies rules beyond the definition.
   const cautious: Comparator | undefined = isStandard
@@ -43,6 +43,6 @@ export function createEquivalenceCheck({
 }: Origin & { definition: string }): (registered: string) => boolean {
   const isSame = (registered: string) =>
     areEquivalent(definition, registered, isZod) || areEquivalent(uncorrected, registered, isZod);
-  legacyDefinitions.set(isSame, uncorrected);
+  uncorrectedDefinitions.set(isSame, uncorrected);
   return isSame;
 }

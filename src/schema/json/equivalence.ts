@@ -64,7 +64,7 @@ function normalize(schema: unknown): unknown {
     }
   }
   if (/^(email|ipv6|cidrv6)$/.test(String(keywords["format"]))) {
-    // Zod changes its email pattern between releases, and earlier releases of this client registered the others.
+    // Zod changes its email pattern between releases, and a definition registered by hand has Zod's own IP patterns.
     delete keywords["pattern"];
   }
   const branches = keywords["anyOf"] as Keywords[] | undefined;

@@ -1,7 +1,7 @@
 import { createJsonPrototype } from "../../lib/bigint-json.ts";
-import { bigintToString } from "../../lib/json.ts";
 import { toBase64 } from "../../lib/bytes.ts";
 import { isBytes } from "../../lib/cross-realm.ts";
+import { bigintToString } from "../../lib/json.ts";
 
 const jsonPrototype = createJsonPrototype((value) => (isBytes(value) ? toBase64(value) : bigintToString(value)));
 
