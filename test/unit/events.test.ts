@@ -71,11 +71,11 @@ describe("incidents", () => {
     for (const pauseMs of [0, 29_000, 29_000, 30_000, 1]) {
       pass(pauseMs);
       log.warn("MESSAGES_DROPPED", "dropping");
-      log.warn("FROM_IGNORED", "advice");
+      log.warn("BROKER_ADDRESS", "advice");
     }
     expect(warn.mock.calls).toEqual([
       ["danube: MESSAGES_DROPPED: dropping"],
-      ["danube: FROM_IGNORED: advice"],
+      ["danube: BROKER_ADDRESS: advice"],
       ["danube: MESSAGES_DROPPED: dropping"],
     ]);
   });

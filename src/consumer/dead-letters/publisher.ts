@@ -41,10 +41,6 @@ export function createDeadLetterPublisher<T>(
     return deadLetter && { publish: (message, _, error) => deadLetter(message, error) };
   }
   const topic = deadLetter;
-  if (topic.includes(sourceTopic) || sourceTopic.includes(topic)) {
-    const message = `topic names ${sourceTopic} and ${topic} overlap, so a cluster may confuse them during lookup; use a dead-letter topic name that neither contains nor is part of the source name, such as /default/dead-orders`;
-    events.warn("DEAD_LETTER_NAME", message);
-  }
   let prepared: Promise<void> | undefined;
   // A recreated topic may also lack its subscription.
   const producers = new ProducerPool(["TOPIC_CONFLICT"], () => (prepared = undefined));

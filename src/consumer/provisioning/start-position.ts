@@ -44,8 +44,7 @@ export async function setStartPosition(
       );
     }
     if (!isNew) {
-      const problem = `"from" was ignored: subscription ${subscription} on ${topic} already exists and keeps its cursor`;
-      return events.warn("FROM_IGNORED", `${problem}; use admin.subscriptions.seek() to move the cursor`, details);
+      return;
     }
     forgetSubscription(topic, subscription);
     const offset = await seek(query, name, subscription, from);

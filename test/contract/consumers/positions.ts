@@ -20,18 +20,13 @@ export const positionCases: Case[] = withRequiredFeatures(
         const first = await connect().subscribe(options);
         const before = await take(first, 5);
         await first.close();
-        const danube = connect();
-        const all = [...before, ...(await take(await danube.subscribe(options), 25))];
+        const all = [...before, ...(await take(await connect().subscribe(options), 25))];
         for (const partition of [0, 1]) {
           equal(
             all.filter((message) => message.partition === partition).map(({ offset }) => offset),
             [...Array(15).keys()],
           );
         }
-        equal(
-          danube.status().warnings.some(({ code }) => code === "FROM_IGNORED"),
-          true,
-        );
       },
     },
     {

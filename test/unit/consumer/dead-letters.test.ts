@@ -281,10 +281,10 @@ test("does not dead-letter a message that another consumer has taken over", asyn
   expect(calls).toEqual([]);
 });
 
-test("warns if the dead-letter topic name starts with the source topic name", async () => {
+test("accepts a dead-letter topic name that starts with the source topic name without a warning", async () => {
   const { danube, events } = await start();
   await danube.subscribe({ topic, subscription: "billing", deadLetter: `${topic}-dead` });
-  expect(codesOf(events)).toEqual(["DEAD_LETTER_NAME"]);
+  expect(codesOf(events)).toEqual([]);
 });
 
 test.each([1, null, "", "orders", topic])("rejects %j as the deadLetter option", async (deadLetter) => {

@@ -28,7 +28,6 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { time
       const orders = await danube.subscribe({ ...late, type });
       await broker.publish(topic, "message 600");
       expect(await texts(orders, 601)).toEqual(numberedTexts(601));
-      expect(warningsOf(danube)).not.toContain("FROM_IGNORED");
     },
   );
 
@@ -41,7 +40,7 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { time
       await first.close();
       await broker.moveTopic(topic, ((broker.topics()[0]?.owner as number) + 1) % 3);
       expect(await texts(await danube.subscribe({ ...late, subscription }), 2)).toEqual(numberedTexts(2, 2));
-      expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([1, ["FROM_IGNORED"]]);
+      expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([1, []]);
     },
   );
 
@@ -84,7 +83,7 @@ test.each(["0.17", "0.19"] as const)("seeks only on newly created subscriptions 
   // After a restart, a subscription with a backlog looks the same.
   await admin.subscriptions.setFailurePolicy(topic, "late", {});
   await danube.subscribe(late);
-  expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([2, ["FROM_IGNORED", "FROM_IGNORED"]]);
+  expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([2, []]);
 });
 
 test.each(["beginning", new Date()] as const)("keeps the backlog after a restart (from: %s)", async (from) => {
