@@ -140,9 +140,10 @@ export class DanubeError extends Error {
     Object.defineProperty(this, brand, { value: true });
   }
 
-  static {
-    // Keep toJSON out of the class type, so that applications can mock errors and subclasses can define their own.
-    Object.defineProperty(DanubeError.prototype, "toJSON", { value: errorToJson, writable: true, configurable: true });
+  /** Returns the error's properties for `JSON.stringify`, including its message and a summary of its cause. */
+  toJSON(): object {
+    const { name, code, message, cause } = this;
+    return Object.assign({ name, code, message }, this, cause !== undefined && { cause: summarizeCause(cause) });
   }
 
   /** Makes `instanceof` recognize errors from other copies of this package. */
@@ -155,12 +156,6 @@ export class DanubeError extends Error {
     // biome-ignore-end lint/complexity/noThisInStatic: `this` is the right operand of instanceof
     return isDanubeError(value);
   }
-}
-
-/** Implements `toJSON`, adding the non-enumerable message and a summary of the cause. */
-function errorToJson(this: DanubeError): object {
-  const { name, code, message, cause } = this;
-  return Object.assign({ name, code, message }, this, cause !== undefined && { cause: summarizeCause(cause) });
 }
 
 /** Summarizes a cause for JSON. Omits third-party error messages, which may contain secrets from a token function. */

@@ -4,11 +4,11 @@ import { splitAddresses } from "../cluster/routing/brokers-option.ts";
 import { checkBoolean, checkFunction, checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import { tlsOptionNames } from "../transport/dial/check-tls.ts";
-import type { TlsOptions, TlsSource } from "../transport/transport-options.ts";
+import type { TlsSource } from "../transport/transport-options.ts";
 import { withDefaultAdminPort } from "./legacy-port.ts";
 
 /** Options for {@link connectAdmin}. Only `url` is required. */
-export interface AdminOptions<Tls extends TlsSource = TlsOptions> {
+export interface AdminOptions {
   /**
    * The broker URL, such as `"http://host:6650"`, `"https://host:6650"` or `"host:6650"`. A URL without a scheme uses
    * HTTPS if `tls` is set, and HTTP otherwise. To list several brokers of a cluster, separate the URLs with commas. The
@@ -19,7 +19,7 @@ export interface AdminOptions<Tls extends TlsSource = TlsOptions> {
    */
   url: string;
   /** TLS settings. See the `tls` option of `connect`. */
-  tls?: Tls | undefined;
+  tls?: TlsSource | undefined;
   /** URL of an HTTP proxy for all connections. See the `proxy` option of `connect`. */
   proxy?: string | undefined;
   /** The JWT to send with every request, or a function that returns the JWT. See the `token` option of `connect`. */
@@ -48,9 +48,9 @@ export interface ResolvedAdminOptions {
   timeoutMs: number;
 }
 
-export function resolveAdminOptions(optionsOrUrl: AdminOptions<TlsSource> | string): ResolvedAdminOptions {
+export function resolveAdminOptions(optionsOrUrl: AdminOptions | string): ResolvedAdminOptions {
   const rawOptions = typeof optionsOrUrl === "string" ? { url: optionsOrUrl } : optionsOrUrl;
-  const options: AdminOptions<TlsSource> = rawOptions ?? {};
+  const options: AdminOptions = rawOptions ?? {};
   const { tls, proxy, token, allowInsecure = false, mapBrokerUrl, timeoutMs = 10_000 } = options;
   const settings = { tls, proxy, token, allowInsecure, mapBrokerUrl, timeoutMs };
   checkOptions("the options of connectAdmin()", rawOptions, ["url", ...Object.keys(settings)]);

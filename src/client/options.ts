@@ -20,15 +20,12 @@ import { syncResult } from "../lib/user-callbacks.ts";
 import type { ProducerCache } from "../producer/cache/snapshot.ts";
 import { tlsOptionNames } from "../transport/dial/check-tls.ts";
 import { type TransportFactory, type TransportName, transportNames } from "../transport/select-transport.ts";
-import type { TlsOptions, TlsSource } from "../transport/transport-options.ts";
+import type { TlsSource } from "../transport/transport-options.ts";
 import { type Generation, generations } from "../wire/generation.ts";
 import type { Telemetry, TelemetryOptions } from "./telemetry.ts";
 
-/**
- * Options for {@link connect}. Only `brokers` is required. By default, this type allows only static `tls` values. Use
- * `ConnectOptions<TlsSource>` if `tls` is a function or contains functions.
- */
-export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
+/** Options for {@link connect}. Only `brokers` is required. */
+export interface ConnectOptions {
   /**
    * Addresses of the bootstrap brokers, as an array or a comma-separated string. Each address has the form
    * `"http://host:6650"`, `"https://host:6650"` or `"host:6650"`. An address without a scheme uses HTTPS if `tls` is
@@ -53,7 +50,7 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
    *
    * The client offers `h2` via ALPN, and uses HTTP/2 even if the server selects no protocol, as some proxies do.
    */
-  tls?: Tls | undefined;
+  tls?: TlsSource | undefined;
   /**
    * URL of an HTTP CONNECT proxy for all connections. Use the form `"http://host:port"` or
    * `"http://user:password@host:port"`. Credentials must be percent-encoded.
@@ -193,7 +190,7 @@ export interface ResolvedOptions extends ClusterOptions {
 export const brokerMessageLimit = 4_194_304;
 
 /** The argument of `connect`. */
-export type ConnectArgument = (ConnectOptions<TlsSource> & TelemetryOptions) | string | readonly string[];
+export type ConnectArgument = (ConnectOptions & TelemetryOptions) | string | readonly string[];
 
 export function resolveOptions(argument: ConnectArgument): ResolvedOptions {
   if (classOf(argument) === "URL") {
@@ -201,7 +198,7 @@ export function resolveOptions(argument: ConnectArgument): ResolvedOptions {
   }
   const options = (
     typeof argument === "object" && !Array.isArray(argument) ? argument : { brokers: argument }
-  ) as ConnectOptions<TlsSource> & TelemetryOptions;
+  ) as ConnectOptions & TelemetryOptions;
   const {
     brokers,
     tls,

@@ -11,7 +11,6 @@ import { captureRequest } from "../client/workers/current-request.ts";
 import { connectShared } from "../client/workers/shared-client.ts";
 import { waitUntil } from "../client/workers/wait-until.ts";
 import { workerdTransports } from "../transport/tables/workerd.ts";
-import type { TlsSource } from "../transport/transport-options.ts";
 
 export * from "./public.ts";
 
@@ -41,7 +40,7 @@ export * from "./public.ts";
  * };
  * ```
  */
-export function connect(options: ConnectOptions<TlsSource> | string | readonly string[]): Danube {
+export function connect(options: ConnectOptions | string | readonly string[]): Danube {
   return connectShared(
     options,
     publishOnlyBuild(workerdTransports, "@danube-messaging/client/edge/full"),

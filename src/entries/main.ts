@@ -13,7 +13,6 @@ import type { ConnectOptions } from "../client/options.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
 import { isWorkerd } from "../lib/runtime-version.ts";
 import { nodeTransports } from "../transport/tables/node.ts";
-import type { TlsSource } from "../transport/transport-options.ts";
 
 export * from "./public.ts";
 
@@ -31,7 +30,7 @@ export * from "./public.ts";
  * await danube.close();
  * ```
  */
-export function connect(options: (ConnectOptions<TlsSource> & TelemetryOptions) | string | readonly string[]): Danube {
+export function connect(options: (ConnectOptions & TelemetryOptions) | string | readonly string[]): Danube {
   const loadRepairs = () => import("../consumer/repair/repaired-consumer.ts");
   return connectOnHost(options, fullBuild(nodeTransports, { loadRepairs, warnsOfUnsubscribedTopics: !isWorkerd }));
 }

@@ -16,7 +16,6 @@ export type {
   NewTopicOptions,
   PublishOptions,
   Rpc,
-  SuspendableBroker,
   TopicRetention,
   TopicState,
   WebOptions,

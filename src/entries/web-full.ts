@@ -10,7 +10,6 @@ import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
 import { fullWebTransports } from "../transport/tables/web-full.ts";
-import type { TlsSource } from "../transport/transport-options.ts";
 
 export * from "./public.ts";
 
@@ -29,6 +28,6 @@ export * from "./public.ts";
  * await chat.run((message) => console.log(message.text()));
  * ```
  */
-export function connect(options: (ConnectOptions<TlsSource> & TelemetryOptions) | string | readonly string[]): Danube {
+export function connect(options: (ConnectOptions & TelemetryOptions) | string | readonly string[]): Danube {
   return connectOnHost(options, fullBuild(fullWebTransports));
 }

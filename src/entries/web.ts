@@ -10,7 +10,6 @@ import { connectOnHost } from "../client/connect-on-host.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
 import { webTransports } from "../transport/tables/web.ts";
-import type { TlsSource } from "../transport/transport-options.ts";
 
 export * from "./public.ts";
 
@@ -34,6 +33,6 @@ export * from "./public.ts";
  * button.onclick = () => send("clicked", { attributes: { page: location.pathname } });
  * ```
  */
-export function connect(options: ConnectOptions<TlsSource> | string | readonly string[]): Danube {
+export function connect(options: ConnectOptions | string | readonly string[]): Danube {
   return connectOnHost(options, publishOnlyBuild(webTransports, "@danube-messaging/client/web/full"));
 }

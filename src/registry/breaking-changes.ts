@@ -1,7 +1,7 @@
 // The check of a strict registration. It refuses what breaks, and reports what it cannot decide.
 
 import { DanubeError, isDanubeError } from "../errors.ts";
-import { type Comparator, cautiousComparators, isSameDefinition } from "../schema/definitions.ts";
+import { type Comparator, isSameDefinition } from "../schema/definitions.ts";
 import { fingerprintOf } from "../schema/fingerprint.ts";
 import { ignoringGeneratorQuirks } from "../schema/json/generator-quirks.ts";
 import type { Schema } from "../schema/schema.ts";
@@ -73,7 +73,7 @@ async function compareWithHistory(schemas: Schemas, latest: RegisteredSchema, ne
     throw new DanubeError("SCHEMA_INCOMPATIBLE", `${problem} (${reasons.join("; ")}); ${describeOverride(subject)}`);
   }
   // A break with any other version is a doubt too, unless the latest one already has it.
-  const cautious = cautiousComparators.get(loaded) ?? comparator;
+  const cautious = loaded.cautious ?? comparator;
   const comparable = relevant.filter(({ type }) => type === next.type);
   return [
     ...(isDescriptive(latest) ? [] : [`version ${latest.version} does not describe its messages`]),

@@ -37,16 +37,10 @@ function extractRawDefinition(parsed: unknown): string | undefined {
 export const uncorrectedDefinitions: WeakMap<object, string> = /* @__PURE__ */ new WeakMap();
 
 /** Lists the reasons why `reader` cannot read data written with `writer`. Throws if it cannot compare them. */
-export type Comparator = (reader: string, writer: string) => string[];
-
-/** For a `compare` function, the form that also lists the changes that may be harmless. Strict registration warns of them. */
-export const cautiousComparators: WeakMap<object, Comparator> = /* @__PURE__ */ new WeakMap();
-
-export function withCautiousForm<Compare extends object>(compare: Compare, cautious: Comparator | undefined): Compare {
-  if (cautious) {
-    cautiousComparators.set(compare, cautious);
-  }
-  return compare;
+export interface Comparator {
+  (reader: string, writer: string): string[];
+  /** The form that also lists the changes that may be harmless. Strict registration warns of them. */
+  readonly cautious?: Comparator | undefined;
 }
 
 /** Whether two definitions are equal. For JSON, whitespace and member order are ignored. */

@@ -116,8 +116,6 @@ export interface Schema<T, Decoded = T> {
    * @ignore
    */
   readonly beforeRegistry?: SchemaBeforeRegistry<T, Decoded> | undefined;
-  /** @deprecated This property has no effect. */
-  readonly registry?: unknown;
   /**
    * For internal use. Returns a copy of the schema whose `encode` and `decode` functions report warnings.
    *

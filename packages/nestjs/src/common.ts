@@ -1,6 +1,6 @@
-import type { ConnectOptions, TelemetryOptions, TlsSource } from "@danube-messaging/client";
+import type { ConnectOptions, TelemetryOptions } from "@danube-messaging/client";
 
-export interface CommonOptions extends ConnectOptions<TlsSource>, TelemetryOptions {
+export interface CommonOptions extends ConnectOptions, TelemetryOptions {
   /** The Danube namespace used to map patterns to topics. Ignored for full topic names. Default: `"default"`. */
   namespace?: string | undefined;
 }

@@ -56,9 +56,9 @@ export async function findSettledOwner(
   topic: string,
   signal: AbortSignal,
 ): Promise<Owner> {
-  for (let isRecheck = false; ; isRecheck = true) {
+  for (;;) {
     const startedAt = now();
-    const owner = await ownership.owner(topic, signal, isRecheck);
+    const owner = await ownership.owner(topic, signal);
     if (!owner.assigned || !newTopics.mayChangeOwner(topic)) {
       return owner;
     }

@@ -41,10 +41,8 @@ export interface Ownership {
    *
    * A cached owner is used for only one second. A former owner that serves a topic with the same name prefix would
    * accept a new producer and reclaim the lost topic (see redirects.ts).
-   *
-   * @param isRecheck Whether this is the second look at a new topic, which the counters treat as part of the first.
    */
-  owner(topic: string, signal?: AbortSignal, isRecheck?: boolean): Promise<Owner>;
+  owner(topic: string, signal?: AbortSignal): Promise<Owner>;
   /** Returns the owner that was found last, however long ago. */
   latest(topic: string): Owner | undefined;
   /** Records an owner that no broker has confirmed. `owner()` still performs a lookup for the topic. */
@@ -134,10 +132,8 @@ export function createOwnership(
     return isValid;
   }
 
-  async function find(topic: string, signal: AbortSignal, isRecheck: boolean): Promise<Owner> {
-    if (!isRecheck) {
-      events.tally.lookups++;
-    }
+  async function find(topic: string, signal: AbortSignal): Promise<Owner> {
+    events.tally.lookups++;
     const evictionsBefore = topics.get(topic)?.evictions;
     const owner = await lookup(topic, signal, topics.get(topic));
     signal.throwIfAborted();
@@ -181,7 +177,7 @@ export function createOwnership(
   }
 
   return {
-    async owner(topic, signal, isRecheck = false) {
+    async owner(topic, signal) {
       const entry = recentEntry(topic);
       if (entry?.owner) {
         const { owner, isStale } = entry;
@@ -189,7 +185,7 @@ export function createOwnership(
           return owner;
         }
       }
-      return shareLookup(topic, (sharedSignal) => find(topic, sharedSignal, isRecheck), signal);
+      return shareLookup(topic, (sharedSignal) => find(topic, sharedSignal), signal);
     },
     latest: (topic) => topics.get(topic)?.owner,
     assume(owner) {

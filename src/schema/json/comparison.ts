@@ -1,6 +1,6 @@
 // Builds the `compare` and `isSame` of a JSON schema, which depend on where its definition comes from.
 
-import { type Comparator, uncorrectedDefinitions, withCautiousForm } from "../definitions.ts";
+import { type Comparator, uncorrectedDefinitions } from "../definitions.ts";
 import { areEquivalent } from "./equivalence.ts";
 import { findJsonIncompatibilities } from "./evolution.ts";
 import { ignoringGeneratorQuirks } from "./generator-quirks.ts";
@@ -33,7 +33,7 @@ export function createComparator({
   const cautious: Comparator | undefined = isStandard
     ? (reader, writer) => findUndescribedChanges(reader, writer, isZod)
     : undefined;
-  return withCautiousForm(isZod ? ignoringGeneratorQuirks(compare) : compare, cautious);
+  return Object.assign(isZod ? ignoringGeneratorQuirks(compare) : compare, { cautious });
 }
 
 export function createEquivalenceCheck({

@@ -1,4 +1,4 @@
-import { type Comparator, withCautiousForm } from "../definitions.ts";
+import type { Comparator } from "../definitions.ts";
 import type { ProtobufField, ProtobufMessage, ProtobufMessages } from "./message-types.ts";
 import { compareEnums, findMoves } from "./numbering.ts";
 import { holdsEveryValue } from "./scalar-evolution.ts";
@@ -37,11 +37,10 @@ function entryFields(field: ProtobufField, messages: ProtobufMessages): (Protobu
  * @param root The full name of the published message, if it is known.
  */
 export function createProtobufComparator(parse: (definition: string) => ProtobufMessages, root?: string): Comparator {
-  const compare = (reader: string, writer: string) => compareDefinitions(parse(reader), parse(writer), root);
-  return withCautiousForm(
-    (reader: string, writer: string) => compare(reader, writer).breaks,
-    (reader, writer) => Object.values(compare(reader, writer)).flat(),
-  );
+  const changes = (reader: string, writer: string) => compareDefinitions(parse(reader), parse(writer), root);
+  const compare: Comparator = (reader, writer) => changes(reader, writer).breaks;
+  const cautious: Comparator = (reader, writer) => Object.values(changes(reader, writer)).flat();
+  return Object.assign(compare, { cautious });
 }
 
 function pairByName(readerMessages: ProtobufMessages, writerMessages: ProtobufMessages): Pair[] {

@@ -25,7 +25,7 @@ async function serve(tls: ServerTls, previousPort?: number): Promise<EmbeddedBro
 }
 
 /** Creates a client that records its warning codes. */
-function client(options: ConnectOptions<TlsSource>): Danube & { warnings: string[] } {
+function client(options: ConnectOptions): Danube & { warnings: string[] } {
   const warnings: string[] = [];
   const onEvent = (event: DanubeEvent) => void (event.type === "warning" && warnings.push(event.code));
   const danube = connect({ backoff: { maxMs: 200 }, onEvent, ...options });

@@ -4,7 +4,6 @@ import {
   connect,
   type Danube,
   type TlsOptions,
-  type TlsSource,
   type TransportFactory,
 } from "@danube-messaging/client";
 
@@ -25,7 +24,7 @@ export function reads(options: ConnectOptions): Danube {
 export function functions(brokers: string): void {
   connect({ brokers, tls: { ca: () => read("ca.pem"), serverName: "broker" } });
   connect({ brokers, tls: async () => ({ ca: await read("ca.pem") }) });
-  const typedOptions: ConnectOptions<TlsSource> = { brokers, tls: { ca: () => read("ca.pem") } };
+  const typedOptions: ConnectOptions = { brokers, tls: { ca: () => read("ca.pem") } };
   connect(typedOptions);
   // @ts-expect-error: code that reads ConnectOptions does not expect a function
   const values: ConnectOptions = typedOptions;

@@ -1,5 +1,5 @@
 import process from "node:process";
-import type { BrokerOptions, SuspendableBroker } from "../../../src/entries/testing.ts";
+import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
 import type { BugStall, MessageLoss } from "../../../src/testing/state/fault-effects.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { Clock, epochMs } from "./clock.ts";
@@ -26,7 +26,7 @@ interface ConsumedMessage {
 }
 
 /** Embedded brokers, and what their emulated bugs have done. */
-export interface SimulatedCluster extends SuspendableBroker {
+export interface SimulatedCluster extends EmbeddedBroker {
   /** Each loss so far, and the virtual time at which it occurred. */
   readonly losses: readonly (MessageLoss & { readonly at: number })[];
   /** Each time that a subscription was done with a message: see `ClusterObserver.onConsumed`. */

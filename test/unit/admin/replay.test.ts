@@ -65,18 +65,16 @@ test("replays each dead letter to its own partition, and reports every partition
   expect(parts.flatMap(textsOf)).not.toContain("no origin");
 });
 
-test("without ReadPayload, replays a policy's dead-letter topic only if no other topic uses it", async () => {
+test("without ReadPayload, rejects with PERMISSION_DENIED and replays nothing", async () => {
   const { broker, admin, textsOf, warnings } = await start();
-  await Promise.all([orders, refunds].map((topic) => broker.createTopic(topic)));
-  const policy = { poisonPolicy: "dead-letter", deadLetterTopic } as const;
-  await admin.subscriptions.setFailurePolicy(orders, "billing", policy);
+  await broker.createTopic(orders);
+  await admin.subscriptions.setFailurePolicy(orders, "billing", { poisonPolicy: "dead-letter", deadLetterTopic });
   await broker.publish(deadLetterTopic, "order", { attributes: origin(orders) });
   broker.fault({ rpc: "PeekMessages", ...denied });
-  const replay = () => admin.subscriptions.replayDeadLetters(orders, "billing");
-  await replay();
-  await admin.subscriptions.setFailurePolicy(refunds, "billing", policy);
-  await expect(replay()).rejects.toMatchObject(failure("PERMISSION_DENIED", /refunds also uses/));
-  expect([textsOf(orders), warnings()]).toEqual([["order"], [expect.stringContaining("grant ReadPayload")]]);
+  await expect(admin.subscriptions.replayDeadLetters(orders, "billing")).rejects.toMatchObject(
+    failure("PERMISSION_DENIED", /replayed 0 dead letters/),
+  );
+  expect([textsOf(orders), warnings()]).toEqual([[], []]);
 });
 
 test("without Produce, has the broker replay a dead letter with a checkpoint, and warns", async () => {
