@@ -55,7 +55,7 @@ export const avroCases: Case[] = [
       const schema = avro<object>(subject(), { schema: row, encoding: "container" });
       const { send } = await danube.createProducer({ topic: topic(), schema, dispatch: "reliable" });
       equal(await failure(send({ id: "x", note: "" })), "SCHEMA_REJECTED not-sent");
-      equal(danube.status().counters.messagesAcknowledged, 0n);
+      equal(danube.status().counters.messagesAcknowledged, 0);
     },
   },
   {

@@ -138,15 +138,16 @@ export const lifecycleCases: Case[] = [
       const producer = await danube.createProducer({ topic: name, name: "watched" });
       await producer.send("x");
       const status = danube.status();
-      equal(status.counters.messagesAcknowledged, 1n);
+      equal(status.counters.messagesAcknowledged, 1);
+      equal(status.stalls, []);
       equal(status.producers, [
         {
           topic: name,
           name: "watched",
           queuedMessages: 0,
           queuedBytes: 0,
-          acknowledged: 1n,
-          failed: 0n,
+          acknowledged: 1,
+          failed: 0,
           recovering: [],
         },
       ]);
@@ -164,7 +165,7 @@ export const lifecycleCases: Case[] = [
         events,
       );
       await producer.close();
-      equal(danube.status().counters.messagesAcknowledged, 1n, "after close");
+      equal(danube.status().counters.messagesAcknowledged, 1, "after close");
       equal(danube.status().producers, []);
     },
   },
@@ -176,9 +177,9 @@ export const lifecycleCases: Case[] = [
       const { send } = await danube.createProducer({ topic: topic(), partitions: 1, name: "p" });
       const id = await send("x");
       const { session } = id;
-      equal(jsonRoundTrip(id), { topic: topic(), partition: 0, producer: "p", session, sequence: "1" });
+      equal(jsonRoundTrip({ ...id }), { topic: topic(), partition: 0, producer: "p", session, sequence: 1 });
       const { counters, producers } = jsonRoundTrip<DanubeStatus>(danube.status());
-      equal([counters.messagesAcknowledged, producers[0]?.acknowledged] as unknown[], ["1", "1"]);
+      equal([counters.messagesAcknowledged, producers[0]?.acknowledged], [1, 1]);
       equal(jsonRoundTrip<unknown[]>(events).length, events.length);
       const error = await rejection(send("x", { signal: AbortSignal.abort(new Error("enough")) }));
       const { code, message, outcome, cause } = jsonRoundTrip<DanubeError>(error);

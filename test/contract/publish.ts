@@ -61,7 +61,7 @@ export const publishCases: Case[] = [
       const b = await first.send("b");
       equal(a.topic, name);
       equal(a.producer, "ids");
-      equal([a.sequence, b.sequence], [1n, 2n]);
+      equal([a.sequence, b.sequence], [1, 2]);
       equal(a.session, b.session);
       ok(a.session.length >= 16, "a session ID long enough to be unique");
       const second = await danube.createProducer({ topic: name, name: "ids" });
@@ -98,7 +98,7 @@ export const publishCases: Case[] = [
       const ids = await Promise.all(texts.map((text) => send(text, { timeoutMs: queuedSendTimeoutMs })));
       equal(
         ids.map(({ sequence }) => sequence),
-        texts.map((_, i) => BigInt(i + 1)),
+        texts.map((_, i) => i + 1),
         "ids",
       );
       equal(

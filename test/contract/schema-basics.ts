@@ -20,7 +20,7 @@ export const schemaBasicCases: Case[] = [
       const readers = await readPartitions(topic("topic_test"), partitions);
       const id = await send("Hello Danube", { attributes: { source: "readme" }, key: "user-1" });
       await close();
-      equal([id.topic, id.partition, id.producer, id.sequence], [topic("topic_test"), 2, "producer_test", 1n]);
+      equal([id.topic, id.partition, id.producer, id.sequence], [topic("topic_test"), 2, "producer_test", 1]);
       const [message] = (await readers[2]?.take(1)) ?? [];
       equal([message?.text, message?.producer], ["Hello Danube", "producer_test-2"]);
       equal(message?.attributes["source"], "readme");
@@ -95,7 +95,7 @@ export const schemaBasicCases: Case[] = [
       ok((await rejection(jsons.send(undefined))) instanceof TypeError, "a TypeError for a non-JSON value");
       await jsons.send({ id: 1 });
       equal(textsOf(await reader.take(1)), ['{"id":1}']);
-      equal(danube.status().counters.messagesAcknowledged, 1n);
+      equal(danube.status().counters.messagesAcknowledged, 1);
     },
   },
   {

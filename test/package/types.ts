@@ -29,7 +29,7 @@ export class Orders {
     this.producer = await connect(options).createProducer({ topic: "/default/orders", schema });
   }
 
-  async send(order: Order, options: SendOptions): Promise<bigint | undefined> {
+  async send(order: Order, options: SendOptions): Promise<number | undefined> {
     // @ts-expect-error: id must be a number
     await this.producer?.send({ id: "1" });
     return (await this.producer?.send(order, options))?.sequence;

@@ -106,6 +106,17 @@ describe.each(generations)("the deployment recipe on Danube %s", (generation) =>
     await publish("a", "b");
     expect(await Promise.all(names.map((name) => read(name, 2)))).toEqual(Array(2).fill(["a", "b"]));
   });
+
+  test("recognizes a policy-only name with a slash through an admin client of another package copy", async () => {
+    const { broker, danube, setPolicy, publish, read } = await start();
+    vi.resetModules();
+    const { connectAdmin } = await import("../../../src/entries/admin.ts");
+    await using admin = connectAdmin(broker.adminUrl);
+    await setPolicy("team/billing");
+    await danube.createProducer({ topic, admin, subscriptions: [{ name: "team/billing" }] });
+    await publish("a", "b");
+    expect(await read("team/billing", 2)).toEqual(["a", "b"]);
+  });
 });
 
 test("TLS flags are accepted with an http:// admin URL, which still gets no token on a remote host", async () => {

@@ -103,7 +103,7 @@ describe("the producer cache", () => {
     await publish(store, options);
     await broker.moveTopic(topic, ((broker.topics()[0]?.owner ?? 0) + 1) % 3);
     const { status } = await publish(store, options);
-    expect(status.counters).toMatchObject({ ownersLost: 1, messagesAcknowledged: 1n });
+    expect(status.counters).toMatchObject({ ownersLost: 1, messagesAcknowledged: 1 });
     expect(written).toHaveLength(2);
     const before = callCounts(broker);
     await publish(store, options);
@@ -116,7 +116,7 @@ describe("the producer cache", () => {
     const options = { brokers: broker.urls };
     await publish(store, options);
     await broker.kill(broker.topics()[0]?.owner ?? 0);
-    expect((await publish(store, options)).status.counters.messagesAcknowledged).toBe(1n);
+    expect((await publish(store, options)).status.counters.messagesAcknowledged).toBe(1);
   });
 
   describe("cache entries written by version 0.1.0", () => {
@@ -202,7 +202,7 @@ describe("an invalid or failing producer cache", () => {
     for (const corruptValue of corruptValues) {
       const before = broker.calls("TopicLookup");
       const { status, events } = await publish({ get: () => corruptValue as string, put() {} }, options);
-      expect(status.counters.messagesAcknowledged).toBe(1n);
+      expect(status.counters.messagesAcknowledged).toBe(1);
       expect(events.filter(({ type }) => type === "warning")).toEqual([]);
       expect(broker.calls("TopicLookup"), String(corruptValue).slice(0, 200)).toBe(before + 1);
     }
@@ -224,7 +224,7 @@ describe("an invalid or failing producer cache", () => {
       const value = JSON.parse(validEntry);
       value[4][0].splice(index, length, ...replacements);
       const { status } = await publish({ get: () => JSON.stringify(value), put() {} }, options);
-      expect(status.counters).toMatchObject({ messagesAcknowledged: 1n, ownersLost: 1 });
+      expect(status.counters).toMatchObject({ messagesAcknowledged: 1, ownersLost: 1 });
     }
     expect(broker.messages(topic)).toHaveLength(3);
   });
@@ -239,7 +239,7 @@ describe("an invalid or failing producer cache", () => {
     value[4][0].splice(0, 2, "", evil.urls[0]);
     const corruptStore = { get: () => JSON.stringify(value), put() {} };
     expect((await publish(corruptStore, options)).status.counters).toMatchObject({
-      messagesAcknowledged: 1n,
+      messagesAcknowledged: 1,
       ownersLost: 0,
     });
     expect(evil.calls("SendMessage")).toBe(0);
@@ -262,7 +262,7 @@ describe("an invalid or failing producer cache", () => {
     value[4][0].splice(0, 2, "", evil.urls[0]);
     const corruptStore = { get: () => JSON.stringify(value), put() {} };
     expect(values.size).toBe(1);
-    expect((await publish(corruptStore, options)).status.counters.messagesAcknowledged).toBe(1n);
+    expect((await publish(corruptStore, options)).status.counters.messagesAcknowledged).toBe(1);
     expect(seen).toEqual(evil.urls);
     expect(evil.calls("SendMessage")).toBe(0);
   });
@@ -274,7 +274,7 @@ describe("an invalid or failing producer cache", () => {
   ])("warns and keeps publishing if the cache store %s", async (label, store) => {
     const broker = await start();
     const { status } = await publish(store, { brokers: broker.urls }, { messages: ["one", "two"] });
-    expect(status.counters.messagesAcknowledged).toBe(2n);
+    expect(status.counters.messagesAcknowledged).toBe(2);
     expect(status.warnings.map(({ code, message }) => [code, message.split(":")[0]])).toEqual([
       ["CACHE_FAILED", "cache get() failed"],
       ...(label === "hangs" ? [] : [["CACHE_FAILED", "cache put() failed"]]),

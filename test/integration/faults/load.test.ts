@@ -53,7 +53,7 @@ describe("1,000 topics on 3 brokers", () => {
     // The first lookup finds no topic, and the second finds its owner.
     const { lookups, messagesAcknowledged } = status().counters;
     expect(lookups).toBeLessThanOrEqual(2_000 * times());
-    expect(messagesAcknowledged).toBe(1_000n);
+    expect(messagesAcknowledged).toBe(1_000);
     await expect.poll(connections).toEqual([1, 1, 1]);
     for (const topic of topics) {
       const texts = broker.messages(topic).map(({ text }) => text);
@@ -72,7 +72,7 @@ describe("1,000 topics on 3 brokers", () => {
     expect(broker.calls("CreateProducer") - before).toBeLessThanOrEqual(2_000 * times());
     await Promise.all(producers.map(({ send, name }) => send(name)));
     expect(status().counters.lookups).toBeLessThanOrEqual(1_000 * times());
-    expect(status().counters.messagesAcknowledged).toBe(2_000n);
+    expect(status().counters.messagesAcknowledged).toBe(2_000);
     await expect.poll(connections).toEqual([1, 1, 1]);
     for (const topic of topics) {
       expect(broker.messages(topic).map(({ text }) => text)).toEqual(expect.arrayContaining(names));

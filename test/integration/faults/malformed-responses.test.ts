@@ -182,7 +182,7 @@ describe("a broker that recycles its connections every 300 ms", () => {
         }
       };
       await Promise.all(Array.from({ length: 16 }, caller));
-      expect(danube.status().counters).toMatchObject({ messagesAcknowledged: BigInt(sent), messagesFailed: 0n });
+      expect(danube.status().counters).toMatchObject({ messagesAcknowledged: sent, messagesFailed: 0 });
     });
   }
 });

@@ -11,7 +11,7 @@ test("status() reports the errors of recovering partitions", async () => {
   const { send } = await danube.createProducer({ topic, partitions: 2, dispatch: "reliable" });
   await Promise.all([send("1"), send("2")]);
   const before = danube.status();
-  expect(before.producers).toMatchObject([{ topic, acknowledged: 2n, failed: 0n, recovering: [] }]);
+  expect(before.producers).toMatchObject([{ topic, acknowledged: 2, failed: 0, recovering: [] }]);
   expect(before.counters).toMatchObject({ ownersFound: 2, ownersLost: 0, recoveries: 0, disconnected: 0 });
   expect(before.owners.map((owner) => owner.topic).sort()).toEqual([`${topic}-part-0`, `${topic}-part-1`]);
 
@@ -31,8 +31,8 @@ test("status() reports the errors of recovering partitions", async () => {
   await broker.moveTopic(`${topic}-part-0`, 1 - dead);
   await sending;
   const after = danube.status();
-  expect(after.producers).toMatchObject([{ acknowledged: 4n, failed: 0n, queuedMessages: 0, recovering: [] }]);
-  expect(after.counters).toMatchObject({ recoveries: 1, messagesAcknowledged: 4n, messagesFailed: 0n });
+  expect(after.producers).toMatchObject([{ acknowledged: 4, failed: 0, queuedMessages: 0, recovering: [] }]);
+  expect(after.counters).toMatchObject({ recoveries: 1, messagesAcknowledged: 4, messagesFailed: 0 });
   expect(after.counters.ownersFound).toBeGreaterThan(2);
   expect(after.counters.retries).toBeGreaterThan(0);
   expect(after.connections.map(({ url }) => url)).toContain(broker.urls[1 - dead]);

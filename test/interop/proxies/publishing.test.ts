@@ -26,10 +26,7 @@ test.each(Object.entries(proxies))(
       await new Promise((resolve) => setTimeout(resolve, 500));
     }
 
-    expect(danube.status().producers.map(({ acknowledged }) => Number(acknowledged))).toEqual([
-      4 * (burst.length + 1),
-      4,
-    ]);
+    expect(danube.status().producers.map(({ acknowledged }) => acknowledged)).toEqual([4 * (burst.length + 1), 4]);
     expect(events.filter(({ type }) => ["retrying", "disconnected"].includes(type))).toEqual([]);
   },
 );

@@ -30,9 +30,9 @@ test("publishes the request body and responds with the message ID", async () => 
   const topic = "/default/events";
   await using reader = await readFrom(brokers, topic, [{ name: "analytics" }]);
   const id = { topic, session: expect.stringMatching(/^[0-9a-f]{16}$/) };
-  expect(await post('{"n":1}', { "content-type": "application/json" })).toEqual([201, { ...id, sequence: "1" }]);
+  expect(await post('{"n":1}', { "content-type": "application/json" })).toEqual([201, { ...id, sequence: 1 }]);
   const bytes = Uint8Array.of(0, 255);
-  expect(await post(bytes)).toEqual([201, { ...id, sequence: "2" }]);
+  expect(await post(bytes)).toEqual([201, { ...id, sequence: 2 }]);
   const [one, two] = await reader.take(2);
   expect([one?.text, one?.attributes]).toMatchObject(['{"n":1}', { "content-type": "application/json" }]);
   expect([two?.payload, two?.attributes]).toMatchObject([bytes, { "content-type": "application/octet-stream" }]);

@@ -29,13 +29,13 @@ const post = async (body: string) => {
 test("publishes request bodies and responds with message IDs", async () => {
   const topic = "/default/clicks";
   await using reader = await readFrom(brokers, topic);
-  const id = { topic, session: expect.stringMatching(/^[0-9a-f]{16}$/), sequence: "1" };
+  const id = { topic, session: expect.stringMatching(/^[0-9a-f]{16}$/), sequence: 1 };
   const first = await post("drei ✓");
   expect(first).toEqual([201, id]);
   const texts = Array.from({ length: 20 }, (_, i) => String(i));
   const responses = await Promise.all(texts.map(post));
   // All requests share one producer, and therefore one session.
-  expect(responses).toEqual(texts.map(() => [201, { ...first[1], sequence: expect.any(String) }]));
+  expect(responses).toEqual(texts.map(() => [201, { ...first[1], sequence: expect.any(Number) }]));
   expect(new Set(responses.map(([, { sequence }]) => sequence)).size).toBe(20);
   const arrived = (await reader.take(21)).map(({ text }) => text);
   expect([arrived[0], arrived.slice(1).sort()]).toEqual(["drei ✓", texts.sort()]);
@@ -52,7 +52,7 @@ test('the example started by "npm run edge" works without Envoy', async () => {
   const standalone = await startProgram("env", [`PORT=${port}`, process.execPath, "examples/edge/serve.ts"], port);
   try {
     const response = await fetch(`http://127.0.0.1:${port}/`, { method: "POST", body: "click" });
-    expect([response.status, await response.json()]).toMatchObject([201, { topic: "/default/clicks", sequence: "1" }]);
+    expect([response.status, await response.json()]).toMatchObject([201, { topic: "/default/clicks", sequence: 1 }]);
   } finally {
     await standalone.end();
   }

@@ -1,18 +1,8 @@
-// Type tests for mocking and subclassing errors. This file is only compiled, by `npm run check`.
-import { DanubeError, type RetryingEvent } from "@danube-messaging/client";
-
-export const error: DanubeError = {
-  name: "DanubeError",
-  message: "made up for a test",
-  code: "TIMEOUT",
-  retryable: true,
-  outcome: "not-sent",
-};
-
-export const event: Pick<RetryingEvent, "error"> = { error };
+// Type tests for subclassing errors. This file is only compiled, by `npm run check`.
+import { DanubeError } from "@danube-messaging/client";
 
 export class Reported extends DanubeError {
-  toJSON(): string {
-    return this.message;
+  override toJSON(): object {
+    return { ...super.toJSON(), isReported: true };
   }
 }

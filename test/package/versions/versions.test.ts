@@ -240,7 +240,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
       const server = await startProgram("env", ["-C", project, ...settings, ...command], port);
       try {
         const response = await fetch(`http://127.0.0.1:${port}`, { method: "POST", body: "drei ✓" });
-        expect([response.status, await response.json()]).toEqual([201, { sequence: "1" }]);
+        expect([response.status, await response.json()]).toEqual([201, { sequence: 1 }]);
         expect(broker.messages("/default/clicks")).toMatchObject([{ text: "drei ✓" }]);
       } finally {
         await server.end();

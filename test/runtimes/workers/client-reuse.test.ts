@@ -258,13 +258,13 @@ describe("stale cached state", () => {
     const broker = await cluster();
     const runJob = createJobRunner(broker.urls, { keeps: "producer", status: true });
     const lost = async () => (await runJob({ messages: ["one"] })).status?.["counters"] as Record<string, number>;
-    expect(await lost()).toMatchObject({ ownersLost: 0, messagesAcknowledged: "1" });
+    expect(await lost()).toMatchObject({ ownersLost: 0, messagesAcknowledged: 1 });
     const owner = broker.topics()[0]?.owner ?? 0;
     await broker.kill(owner);
     await broker.restart(owner);
-    expect(await lost()).toMatchObject({ ownersLost: 1, messagesAcknowledged: "2" });
+    expect(await lost()).toMatchObject({ ownersLost: 1, messagesAcknowledged: 2 });
     await broker.kill(broker.topics()[0]?.owner ?? 0);
-    expect(await lost()).toMatchObject({ messagesAcknowledged: "3", messagesFailed: "0" });
+    expect(await lost()).toMatchObject({ messagesAcknowledged: 3, messagesFailed: 0 });
   });
 
   test("a new client discovers added partitions", async () => {
@@ -313,9 +313,9 @@ describe("client lifecycle", () => {
     const { status } = await runJob({ status: true, messages: ["last"] });
     expect(status).toMatchObject({
       state: "open",
-      counters: { messagesAcknowledged: "61", messagesFailed: "0" },
+      counters: { messagesAcknowledged: 61, messagesFailed: 0 },
       owners: [{ topic }],
-      producers: [{ topic, name: "danube-js", queuedMessages: 0, acknowledged: "1" }],
+      producers: [{ topic, name: "danube-js", queuedMessages: 0, acknowledged: 1 }],
       connections: [{ callsInFlight: 0 }],
     });
   });
@@ -328,7 +328,7 @@ describe("client lifecycle", () => {
     await mapConcurrently(60, 6, async (i) => expect(await runJob({ messages: [`${i}`] })).not.toHaveProperty("error"));
     const { ids, error, status } = await long;
     expect([error, ids.length]).toEqual([undefined, 10]);
-    expect(status).toMatchObject({ counters: { messagesAcknowledged: "71" } });
+    expect(status).toMatchObject({ counters: { messagesAcknowledged: 71 } });
   });
 
   test("rejects sends with CLOSED in later requests after close()", async () => {

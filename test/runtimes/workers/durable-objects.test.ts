@@ -25,12 +25,12 @@ test("results and status() can be returned over RPC, and passed to JSON.stringif
   const { broker, call } = await start();
   // The retry puts an error among the events.
   broker.fault({ rpc: "SendMessage", code: 14 });
-  const withCount = (count: string) => ({
-    id: { topic, sequence: count },
-    latest: { schemaId: count },
-    status: { counters: { messagesAcknowledged: count, retries: 1 } },
+  const withSchemaId = (schemaId: string) => ({
+    id: { topic, sequence: 1 },
+    latest: { schemaId },
+    status: { counters: { messagesAcknowledged: 1, retries: 1 } },
   });
-  expect(await call("results")).toMatchObject({ results: withCount("1n"), json: withCount("1") });
+  expect(await call("results")).toMatchObject({ results: withSchemaId("1n"), json: withSchemaId("1") });
   expect(broker.messages(topic)).toHaveLength(1);
 });
 

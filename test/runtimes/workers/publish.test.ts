@@ -49,7 +49,7 @@ describe.each<[string, BrokerOptions]>([
   });
 
   test("publishes messages in order", async () => {
-    expect(await request({ options, messages: ["first"] })).toEqual({ ids: [{ topic, sequence: "1" }] });
+    expect(await request({ options, messages: ["first"] })).toEqual({ ids: [{ topic, sequence: 1 }] });
     const reader = await openReader({ ...options, tls: brokerOptions.tls && { ca: pem("ca.pem") } }, topic);
     closing.push(reader.close);
     const { ids, error } = await request({ options, messages: ["one", "two", "drei ✓"] });
@@ -75,13 +75,13 @@ describe.each<[string, BrokerOptions]>([
 
   test("publishes a 1 MiB message", async () => {
     const message = "0123456789abcdef".repeat(65_536);
-    expect(sequences(await request({ options, messages: [message] }))).toEqual(["1"]);
+    expect(sequences(await request({ options, messages: [message] }))).toEqual([1]);
     expect(broker.messages(topic)[0]?.text).toBe(message);
   });
 
   test("publishes 64 messages concurrently", async () => {
     const response = await request({ options, producer: { topic, order: "none" }, messages: upTo(64), atOnce: true });
-    expect(sequences(response).sort()).toEqual(upTo(64).sort());
+    expect(sequences(response).sort()).toEqual(upTo(64).map(Number).sort());
     const texts = broker.messages(topic).map(({ text }) => text);
     expect(texts.sort()).toEqual(upTo(64).sort());
   });
@@ -90,7 +90,7 @@ describe.each<[string, BrokerOptions]>([
     const responses = await Promise.all(
       upTo(20).map((i) => request({ options, producer: { topic, name: `request-${i}` }, messages: [i, i] })),
     );
-    expect(responses.map(sequences)).toEqual(upTo(20).map(() => ["1", "2"]));
+    expect(responses.map(sequences)).toEqual(upTo(20).map(() => [1, 2]));
     const texts = broker.messages(topic).map(({ text }) => text);
     expect(texts.sort()).toEqual([...upTo(20), ...upTo(20)].sort());
   });
@@ -122,7 +122,7 @@ describe("connections", () => {
     }
     await sleep(200);
     expect([hasResponded, proxy.opened(), proxy.connections()]).toEqual([false, 1, 0]);
-    expect(sequences(await response)).toEqual(["1"]);
+    expect(sequences(await response)).toEqual([1]);
   });
 
   test("the connection of an unclosed client is closed when the request ends", async () => {
@@ -131,7 +131,7 @@ describe("connections", () => {
     closing.push(proxy.close);
     const response = await request({ options: { brokers: proxy.url }, messages: ["one"], leavesOpen: true });
     await sleep(200);
-    expect([sequences(response), proxy.opened(), proxy.connections()]).toEqual([["1"], 1, 0]);
+    expect([sequences(response), proxy.opened(), proxy.connections()]).toEqual([[1], 1, 0]);
   });
 });
 

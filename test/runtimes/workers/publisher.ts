@@ -23,7 +23,7 @@ export interface Order {
 }
 
 export interface PublishResult {
-  ids: { topic: string; partition: number | undefined; sequence: string }[];
+  ids: { topic: string; partition: number | undefined; sequence: number }[];
   error?: { name: string; code: string | undefined; message: string; causes: string };
 }
 
@@ -50,7 +50,7 @@ async function publish(order: Order): Promise<PublishResult> {
       : await danube.createProducer(producer);
     const sendOne = async (message: unknown) => {
       const { topic, partition, sequence } = await send(message as string);
-      ids.push({ topic, partition, sequence: String(sequence) });
+      ids.push({ topic, partition, sequence });
     };
     if (atOnce) {
       await Promise.all(messages.map(sendOne));

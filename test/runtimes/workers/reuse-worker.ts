@@ -42,7 +42,7 @@ export interface Job {
 }
 
 export interface JobResult {
-  ids: { partition: number | undefined; session: string; sequence: string }[];
+  ids: { partition: number | undefined; session: string; sequence: number }[];
   partitions?: number;
   status?: Record<string, unknown>;
   error?: { name: string; code: string | undefined; outcome: string | undefined; message: string };
@@ -118,7 +118,7 @@ function createKeeper() {
           const sent = send(reuses ? buffer.subarray(0, written) : message);
           buffer.fill(0);
           const { partition, session, sequence } = await sent;
-          done.ids.push({ partition, session, sequence: String(sequence) });
+          done.ids.push({ partition, session, sequence });
         }
         if (pauseMs !== undefined) {
           await sleep(pauseMs);

@@ -63,7 +63,7 @@ describe("sends that all fail", () => {
       const { app, danube, hangSends } = await start(sim);
       hangSends();
       repeat(sim, intervalMs, () => sendOnce(danube, timeoutMs));
-      await sim.until(() => !danube.health().ready && danube.status().stalls !== undefined, reportMs);
+      await sim.until(() => !danube.health().ready && danube.status().stalls.length > 0, reportMs);
       for (let second = 0; second < 30; second++) {
         await sim.sleep(1_000);
         expect(danube.status().stalls).toMatchObject([{ code: "SEND_STALLED", topic }]);

@@ -42,7 +42,7 @@ async function start(sim: Simulation, options: BrokerOptions = {}) {
   /** Expects the client to stay ready, without warnings, for longer than it takes to report any stall. */
   async function expectHealthy() {
     for (const end = sim.now() + reportMs; sim.now() < end; await sim.sleep(50)) {
-      expect([danube.health().ready, danube.status().stalls]).toEqual([true, undefined]);
+      expect([danube.health().ready, danube.status().stalls]).toEqual([true, []]);
     }
     expect(warningsOf(danube)).toEqual([]);
   }
@@ -69,7 +69,7 @@ describe("stalls", () => {
     expect(danube.health()).toMatchObject(notReady);
     endFault();
     await send("order", { timeoutMs: 30_000 });
-    expect(danube.status().stalls).toBeUndefined();
+    expect(danube.status().stalls).toEqual([]);
   });
 
   scenario("reports a growing send queue without marking the client as not ready", async (sim) => {
@@ -154,7 +154,7 @@ describe("stalls", () => {
       const { app, danube, orders } = await ackLate(sim, delayMs);
       await sim.until(() => orders.status().handled >= 10, 120_000);
       while (orders.status().handled < 50) {
-        expect([danube.health().ready, danube.status().stalls]).toEqual([true, undefined]);
+        expect([danube.health().ready, danube.status().stalls]).toEqual([true, []]);
         await sim.sleep(1_000);
       }
       expect(app.warnings().map(({ code }) => code)).toEqual(warnings);
@@ -225,7 +225,7 @@ describe("stalls", () => {
       void orders.run(() => {});
       await failOver(sim, cluster, topic, () => publish(1));
       await sim.sleep(reportMs);
-      expect([orders.status().ready, danube.status().stalls]).toEqual([true, undefined]);
+      expect([orders.status().ready, danube.status().stalls]).toEqual([true, []]);
       expect(warningsOf(danube)).not.toContain("SUBSCRIPTION_SUSPECT");
     });
 
@@ -286,7 +286,7 @@ describe("stalls", () => {
       void orders.run(() => {});
       await expectStall("BACKLOG_SUSPECT", /may have lost messages.*256/, orders);
       expect(danube.health()).toMatchObject(ready);
-      const reportedMs = await sim.until(() => danube.status().stalls === undefined, 600_000);
+      const reportedMs = await sim.until(() => danube.status().stalls.length === 0, 600_000);
       expect(reportedMs / 60_000, "minutes for which the stall is reported").toBeCloseTo(5, 1);
     },
   );

@@ -48,7 +48,7 @@ scenario("a send that times out is counted once, even if the owner-lost listener
   const danube = app.connect({ brokers: cluster.urls, attemptTimeoutMs: 2_000, onEvent });
   const { send } = await danube.createProducer({ topic });
   cluster.suspend(ownerOf(cluster, topic));
-  let failed = 0n;
+  let failed = 0;
   for (; !controller.signal.aborted; failed++) {
     await expect(send("order", { timeoutMs: 500, signal: controller.signal })).rejects.toThrow();
   }

@@ -177,7 +177,7 @@ describe("a send that waits for the creation", () => {
     expect(await aborted).toMatchObject({ code: "CANCELED", outcome: "not-sent" });
     await pendingSend;
     expect(stored()).toEqual(["k".repeat(600)]);
-    expect(danube.status().producers).toMatchObject([{ topic, queuedMessages: 0, acknowledged: 1n }]);
+    expect(danube.status().producers).toMatchObject([{ topic, queuedMessages: 0, acknowledged: 1 }]);
   });
 
   scenario("fails before any I/O if its arguments are invalid", async (sim) => {
@@ -318,7 +318,7 @@ scenario("a rejected creation fails the waiting sends, and the next send tries a
   heal();
   await send("third");
   expect(stored()).toEqual(["third"]);
-  expect(danube.status().counters).toMatchObject({ messagesFailed: 2n, messagesAcknowledged: 1n });
+  expect(danube.status().counters).toMatchObject({ messagesFailed: 2, messagesAcknowledged: 1 });
 });
 
 scenario.slow.each([

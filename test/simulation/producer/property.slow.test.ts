@@ -84,8 +84,8 @@ async function run(
   expect([trial.pending(), trial.waiting, transport.abortedSends]).toEqual([[], 0, 0]);
   const queued = sends.filter(({ wasQueued }) => wasQueued);
   expect(danube.status().counters).toMatchObject({
-    messagesAcknowledged: BigInt(queued.filter(({ result }) => result?.id).length),
-    messagesFailed: BigInt(queued.filter(({ result }) => result?.error).length),
+    messagesAcknowledged: queued.filter(({ result }) => result?.id).length,
+    messagesFailed: queued.filter(({ result }) => result?.error).length,
   });
   expectTrueOutcomes(trial, options);
   expectOrder(trial, options);

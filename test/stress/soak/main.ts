@@ -143,7 +143,7 @@ for (let seed = Number(values.seed); Date.now() < end && findings.length === 0; 
 }
 const { counters, producers } = danube.status();
 await danube.close();
-if (producers.length > 0 || counters.messagesAcknowledged !== BigInt(totalAcknowledged)) {
+if (producers.length > 0 || counters.messagesAcknowledged !== totalAcknowledged) {
   findings.push(
     `expected ${totalAcknowledged} acknowledged messages and no producers in status(), found ${counters.messagesAcknowledged} and ${producers.length}`,
   );

@@ -40,7 +40,7 @@ test("garbage-collects unreferenced producers after a few idle minutes", async (
     await heldBytes();
   }
   expect(danube.status().producers.map((producer) => producer.topic)).toEqual([topic]);
-  expect(danube.status().counters.messagesAcknowledged).toBe(2_500n);
+  expect(danube.status().counters.messagesAcknowledged).toBe(2_500);
   await time.advance(120_000);
   expect(danube.status().owners).toHaveLength(1);
   expect((await heldBytes()) - before).toBeLessThan(2_000 * 1_000);
@@ -62,7 +62,7 @@ test("close() flushes producers that the application no longer references", asyn
   });
   await danube.close();
   expect(broker.calls("SendMessage")).toBe(1);
-  expect(danube.status().counters.messagesFailed).toBe(0n);
+  expect(danube.status().counters.messagesFailed).toBe(0);
 });
 
 test.each(["shared", "exclusive"] as const)("garbage-collects closed %s producers", async (access) => {

@@ -85,7 +85,7 @@ test("opens new connections for each request but creates the producer only once"
   }
   expect([broker.calls("CreateProducer"), danube.status().counters]).toMatchObject([
     1,
-    { transports: 3, lookups: 1, messagesAcknowledged: 6n },
+    { transports: 3, lookups: 1, messagesAcknowledged: 6 },
   ]);
   expect(danube.status().connections).toHaveLength(1);
 });

@@ -54,7 +54,7 @@ test.each<[string, Schema<never, unknown> | undefined, unknown]>([
 ])("publishes with %s", async (_, schema, value) => {
   const { danube } = await client();
   const { send } = await danube.createProducer({ topic: "/default/lean", ...(schema && { schema }) });
-  expect((await send(value as never)).sequence).toBe(1n);
+  expect((await send(value as never)).sequence).toBe(1);
 });
 
 test("supports task queue options in the publish-only build", async () => {

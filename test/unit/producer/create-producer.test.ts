@@ -74,7 +74,7 @@ describe("send", () => {
     const { create } = setUp();
     const [first, second] = [(await create()).producer, (await create()).producer];
     const ids = [await first.send("a"), await first.send("b"), await second.send("a")];
-    expect(ids).toMatchObject([{ topic, producer: "danube-js", sequence: 1n }, { sequence: 2n }, { sequence: 1n }]);
+    expect(ids).toMatchObject([{ topic, producer: "danube-js", sequence: 1 }, { sequence: 2 }, { sequence: 1 }]);
     expect(ids[0]?.session).toMatch(/^[0-9a-f]{16}$/);
     expect(ids[1]?.session).toBe(ids[0]?.session);
     expect(ids[2]?.session).not.toBe(ids[0]?.session);
@@ -91,7 +91,7 @@ describe("send", () => {
       code: "MESSAGE_TOO_LARGE",
       outcome: "not-sent",
     });
-    expect((await producer.send("x")).sequence).toBe(1n);
+    expect((await producer.send("x")).sequence).toBe(1);
   });
 
   test("reports whether a timed-out message was in flight or still queued", async () => {
@@ -158,10 +158,10 @@ describe("send", () => {
       const sent = [1, 2].map(() => trackPromise(producer.send(new Uint8Array(80), { timeoutMs: 100 })));
       const rejected = await rejection(producer.send(new Uint8Array(80)));
       expect(rejected).toMatchObject({ code: "QUEUE_FULL", outcome: "not-sent", retryable: true });
-      expect(status()).toMatchObject({ queuedMessages: 2, failed: 0n });
+      expect(status()).toMatchObject({ queuedMessages: 2, failed: 0 });
       await vi.advanceTimersByTimeAsync(200);
       expect(sent.map(({ state }) => state)).toEqual(["rejected", "rejected"]);
-      expect(status()).toMatchObject({ queuedMessages: 0, queuedBytes: 0, failed: 2n, acknowledged: 0n });
+      expect(status()).toMatchObject({ queuedMessages: 0, queuedBytes: 0, failed: 2, acknowledged: 0 });
       expect(trackPromise(producer.send("x")).state).toBe("pending");
     }
   });
@@ -206,11 +206,11 @@ test("preserves the sequence number after a long idle period", async () => {
   const { producer, status } = await create();
   await producer.send("1");
   await vi.advanceTimersByTimeAsync(200_000);
-  expect(await producer.send("2")).toMatchObject({ sequence: 2n });
+  expect(await producer.send("2")).toMatchObject({ sequence: 2 });
   handlers["sendMessage"] = hanging;
   const slow = trackPromise(producer.send("3", { timeoutMs: 200_000 }));
   await vi.advanceTimersByTimeAsync(400_000);
-  expect([slow.value, status()]).toMatchObject([{ code: "TIMEOUT" }, { acknowledged: 2n, failed: 1n }]);
+  expect([slow.value, status()]).toMatchObject([{ code: "TIMEOUT" }, { acknowledged: 2, failed: 1 }]);
 });
 
 describe("failed send attempts", () => {
@@ -233,7 +233,7 @@ describe("failed send attempts", () => {
       {},
       [unknownFailure],
       false,
-      { sequence: 1n },
+      { sequence: 1 },
       2,
     ],
     [
@@ -265,7 +265,7 @@ describe("failed send attempts", () => {
       { resend: "never" },
       [unknownProducer, unreachable],
       true,
-      { sequence: 1n },
+      { sequence: 1 },
       3,
     ],
     [

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { createWritable } from "../../../src/producer/writable.ts";
 import { rejection, settled, trackPromise } from "../../support/outcomes.ts";
 
-const id = { topic: "/default/t", producer: "p", session: "s", sequence: 1n };
+const id = { topic: "/default/t", producer: "p", session: "s", sequence: 1 };
 
 /** A fake producer whose sends are settled manually, or rejected immediately with `rejection`. */
 function setUp(rejection?: Error) {

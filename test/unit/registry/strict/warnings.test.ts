@@ -152,6 +152,14 @@ test("warns if the published message is renamed and changed, but not if it is on
   expect(await deployAll(before, renamed("int64"))).toEqual(["", ""]);
 });
 
+test("warns about a schema from another copy of the package", async () => {
+  vi.resetModules();
+  const copy = await import("../../../../src/entries/main.ts");
+  const date: Release = (subject) => copy.json(subject, { schema: z.object({ due: z.date() }) });
+  const number: Release = (subject) => copy.json(subject, { schema: z.object({ due: z.number() }) });
+  expect(await deployAll(number, date)).toEqual(["", oneWarning("due")]);
+});
+
 test("warns if a Timestamp becomes a Duration", async () => {
   const wellKnown =
     (type: string): Release =>
