@@ -50,9 +50,9 @@ describe("1,000 topics on 3 brokers", () => {
         await send(topic);
       }),
     );
-    // The first lookup finds no topic, and the second finds its owner.
+    // The first lookup finds no topic, the second finds its owner, and the third confirms it after settling.
     const { lookups, messagesAcknowledged } = status().counters;
-    expect(lookups).toBeLessThanOrEqual(2_000 * times());
+    expect(lookups).toBeLessThanOrEqual(3_000 * times());
     expect(messagesAcknowledged).toBe(1_000);
     await expect.poll(connections).toEqual([1, 1, 1]);
     for (const topic of topics) {
