@@ -9,7 +9,6 @@ import type { Producer, ProducerStatus } from "../producer/types.ts";
 import type { Schemas } from "../registry/schemas.ts";
 import type { CancelOptions } from "../requester/cancel.ts";
 import type { Requester, RequesterOptions } from "../requester/types.ts";
-import type { BinaryData } from "../schema/primitives.ts";
 import type { Schema } from "../schema/schema.ts";
 import type { Generation } from "../wire/generation.ts";
 
@@ -52,9 +51,7 @@ export interface Danube {
    * await producer.send("hello");
    * ```
    */
-  createProducer<T extends Payload | BinaryData = Payload | BinaryData>(
-    options: ProducerOptions<T>,
-  ): Promise<Producer<T>>;
+  createProducer<T extends Payload = Payload>(options: ProducerOptions<T>): Promise<Producer<T>>;
   /**
    * Subscribes to a topic. Resolves when a message stream is open for every partition. A new subscription starts at
    * the next published message, unless `from` is set.

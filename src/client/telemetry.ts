@@ -1,20 +1,26 @@
 import type { AcknowledgedMessage, AcknowledgeHook, OnEnd } from "../consumer/hooks.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import type { SendAttemptHook, SentMessage } from "../producer/hooks.ts";
-import type { CreateProducer } from "../producer/types.ts";
+import type { ProducerOptions } from "../producer/options.ts";
+import type { Producer } from "../producer/types.ts";
 import type { Danube } from "./danube.ts";
+
+/** A client that {@link Telemetry.instrument} has wrapped. */
+export interface InstrumentedClient extends Danube {
+  /**
+   * Wraps a producer that does not come from `createProducer`: that of a lazy producer, of a requester or of replies.
+   * Its payloads are opaque, so a wrapper of `send` passes them on, and adds its data to `attributes`.
+   */
+  instrumentProducer?<T>(producer: Producer<T>, options: Omit<ProducerOptions, "schema">): Producer<T>;
+}
 
 /**
  * Instrumentation hooks for `connect({ telemetry })`. Use `openTelemetry()` from `@danube-messaging/client/otel`, or
  * provide a custom implementation.
  */
 export interface Telemetry {
-  /**
-   * Returns an instrumented wrapper around the client. Called once for each `connect` call.
-   *
-   * A wrapper of `send` should add its data to `attributes`, because a payload that has waited may already be encoded.
-   */
-  instrument(danube: Danube): Danube;
+  /** Returns an instrumented wrapper around the client. Called once for each `connect` call. */
+  instrument(danube: Danube): InstrumentedClient;
   /** Called before each attempt to send a message to a broker, including retries. */
   sending?(message: SentMessage): void;
   /**
@@ -41,12 +47,12 @@ export interface ClientTelemetry {
   readonly onAcknowledge: AcknowledgeHook | undefined;
   /** Returns the instrumented client to pass to the application. */
   instrument(danube: Danube): Danube;
-  /** `createProducer` of the instrumented client, so that requests and replies are traced like other messages. */
-  readonly createProducer: CreateProducer;
+  /** Lets requests and replies be traced like other messages. */
+  readonly instrumentProducer: NonNullable<InstrumentedClient["instrumentProducer"]>;
 }
 
 export function createClientTelemetry(telemetry: Telemetry): ClientTelemetry {
-  let instrumented: Danube;
+  let instrumented: InstrumentedClient;
   return {
     onSendAttempt: telemetry.sending && ((message) => logFailure(() => telemetry.sending?.(message))),
     onAcknowledge:
@@ -59,7 +65,7 @@ export function createClientTelemetry(telemetry: Telemetry): ClientTelemetry {
       instrumented = syncResult(telemetry.instrument(danube));
       return instrumented;
     },
-    createProducer: ((options) => instrumented.createProducer(options as never)) as CreateProducer,
+    instrumentProducer: (producer, options) => instrumented.instrumentProducer?.(producer, options) ?? producer,
   };
 }
 

@@ -5,16 +5,16 @@ import type { Producer } from "../producer/types.ts";
 /** Maximum number of cached producers, since requests can specify any reply topic. Producers in use are not evicted. */
 const maxProducers = 100;
 
-interface Entry {
-  readonly producer: Promise<Producer<Uint8Array>>;
+interface Entry<P> {
+  readonly producer: Promise<Producer<P>>;
   refCount: number;
   isReady: boolean;
 }
 
 /** Caches the most recently used producers of replies or dead letters. */
-export class ProducerPool {
+export class ProducerPool<P> {
   /** Ordered from least to most recently used. */
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, Entry<P>>();
   readonly #staleCodes: readonly DanubeError["code"][];
   readonly #onStale: (() => void) | undefined;
 
@@ -27,9 +27,9 @@ export class ProducerPool {
   /** Calls `send` with the producer for `key`, and again with a new one if a cached producer was stale. */
   async use<T>(
     key: string,
-    create: () => Entry["producer"],
+    create: () => Entry<P>["producer"],
     signal: AbortSignal,
-    send: (producer: Producer<Uint8Array>) => Promise<T>,
+    send: (producer: Producer<P>) => Promise<T>,
   ): Promise<T> {
     const entry = this.#entries.get(key) ?? this.#createEntry(key, create());
     const wasCached = entry.isReady;
@@ -57,7 +57,7 @@ export class ProducerPool {
     await Promise.all([...this.#entries].map(([key, entry]) => this.#evict(key, entry)));
   }
 
-  #createEntry(key: string, producer: Entry["producer"]): Entry {
+  #createEntry(key: string, producer: Entry<P>["producer"]): Entry<P> {
     const entry = { producer, refCount: 0, isReady: false };
     producer.then(
       () => (entry.isReady = true),
@@ -66,7 +66,7 @@ export class ProducerPool {
     return entry;
   }
 
-  #evict(key: string, { producer }: Entry): Promise<void> {
+  #evict(key: string, { producer }: Entry<P>): Promise<void> {
     this.#entries.delete(key);
     return producer.then(({ close }) => close()).catch(() => {});
   }

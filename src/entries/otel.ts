@@ -4,7 +4,7 @@
  * @module @danube-messaging/client/otel
  */
 
-export type { Telemetry } from "../client/telemetry.ts";
+export type { InstrumentedClient, Telemetry } from "../client/telemetry.ts";
 export type { AcknowledgedMessage, OnEnd } from "../consumer/hooks.ts";
 export type * from "../otel/api.ts";
 export { type OpenTelemetry, openTelemetry } from "../otel/open-telemetry.ts";

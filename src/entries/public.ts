@@ -89,7 +89,7 @@ export type {
   TopicSchemaOptions,
 } from "../registry/schemas.ts";
 export type { StandardSchema } from "../schema/json/standard/standard-schema.ts";
-export type { Telemetry, TelemetryOptions } from "../client/telemetry.ts";
+export type { InstrumentedClient, Telemetry, TelemetryOptions } from "../client/telemetry.ts";
 export type { AcknowledgedMessage, OnEnd } from "../consumer/hooks.ts";
 export type { TopicSchema } from "../protocol/dialect.ts";
 export type { Contents } from "../consumer/jobs/payload.ts";

@@ -1,7 +1,9 @@
 import type { Danube } from "../client/danube.ts";
-import type { Telemetry } from "../client/telemetry.ts";
+import type { InstrumentedClient, Telemetry } from "../client/telemetry.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
+import type { ProducerOptions } from "../producer/options.ts";
+import type { Producer } from "../producer/types.ts";
 import type { OpenTelemetryApi } from "./api.ts";
 import { type MetricSource, sourcesOf } from "./metric-sources.ts";
 import { ClientMetrics, SubscriptionMetrics } from "./metrics.ts";
@@ -115,7 +117,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
     return begin;
   }
 
-  function instrument(danube: Danube): Danube {
+  function instrument(danube: Danube): InstrumentedClient {
     const clientMetrics = new ClientMetrics(danube, labelOf);
     const activeSources = new Set<MetricSource>();
 
@@ -137,19 +139,16 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
       activeSources.forEach(removeSource);
     }
 
+    function wrapProducer<T>(producer: Producer<T>, options: Pick<ProducerOptions, "deduplicate">): Producer<T> {
+      addSource(clientMetrics);
+      const outbox = clientMetrics.outbox(producer.topic);
+      return instrumentProducer(producer, api, createOperation, outbox, options.deduplicate === true);
+    }
+
     return {
       ...danube,
-      createProducer: (async (options: Parameters<Danube["createProducer"]>[0]) => {
-        const producer = await danube.createProducer(options);
-        addSource(clientMetrics);
-        return instrumentProducer(
-          producer,
-          api,
-          createOperation,
-          clientMetrics.outbox(producer.topic),
-          options.deduplicate === true,
-        );
-      }) as Danube["createProducer"],
+      createProducer: async (options: ProducerOptions) => wrapProducer(await danube.createProducer(options), options),
+      instrumentProducer: wrapProducer,
       async subscribe(options) {
         const isTemporary = options?.temporary;
         const subscription = await danube.subscribe(options);

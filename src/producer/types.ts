@@ -1,7 +1,7 @@
 import type { DanubeError } from "../errors.ts";
 import type { Dispatch } from "../protocol/dispatch.ts";
 import type { MessageId, Payload } from "./message.ts";
-import type { CloseOptions, ProducerOptions, SendOptions } from "./options.ts";
+import type { CloseOptions, SendOptions } from "./options.ts";
 import type { WritableOptions } from "./writable.ts";
 
 /**
@@ -127,6 +127,3 @@ export interface ProducerStatus {
     error: DanubeError;
   }[];
 }
-
-/** The signature of `Danube.createProducer`, for internal components that create producers. */
-export type CreateProducer = <T = Payload>(options: ProducerOptions<T>) => Promise<Producer<T>>;

@@ -4,7 +4,6 @@ import { LazyAbortController } from "../../lib/abort.ts";
 import { delay } from "../../lib/timers.ts";
 import { briefErrorText } from "../../lib/user-callbacks.ts";
 import type { Producers } from "../../producer/create-producer.ts";
-import { withPurpose } from "../../producer/setup/purpose.ts";
 import type { Producer } from "../../producer/types.ts";
 import type { Codec } from "../../schema/encode.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
@@ -43,7 +42,7 @@ export function createDeadLetterPublisher<T>(
   const topic = deadLetter;
   let prepared: Promise<void> | undefined;
   // A recreated topic may also lack its subscription.
-  const producers = new ProducerPool(["TOPIC_CONFLICT"], () => (prepared = undefined));
+  const producers = new ProducerPool<Uint8Array>(["TOPIC_CONFLICT"], () => (prepared = undefined));
   const closing = new LazyAbortController();
   let total = 0;
   let reportedCount = 1;
@@ -71,9 +70,9 @@ export function createDeadLetterPublisher<T>(
       await prepared;
       const name = `${consumerName}-${subscriptionName}`;
       const schema = createPassThroughCodec(message);
-      const options = { topic, name, schema, order: "none", signal, ...withPurpose("dead letters") } as const;
+      const options = { topic, name, schema, order: "none", signal } as const;
       const retaining = { name: subscriptionName, create: createSubscription };
-      const { producer } = await client.producers.create(options, undefined, retaining);
+      const { producer } = await client.producers.create(options, { purpose: "dead letters", subscription: retaining });
       return producer;
     } catch (error) {
       prepared = undefined;

@@ -4,8 +4,8 @@ import type { Owner } from "../../cluster/routing/ownership.ts";
 import { layoutOf, partitionCount } from "../../cluster/topics/partition-layout.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
+import type { Purpose } from "../internal.ts";
 import type { ProducerOptions } from "../options.ts";
-import type { Purpose } from "../setup/purpose.ts";
 
 /**
  * When a producer next checks whether its topic has grown. Sends trigger the checks, so there is no timer, and the

@@ -2,10 +2,11 @@ import { tokenTimeoutError } from "../../cluster/auth/token-failure.ts";
 import { DanubeError, isDanubeError, withOutcome } from "../../errors.ts";
 import { onAbort } from "../../lib/abort.ts";
 import { expireAfter } from "../../lib/timeout.ts";
+import type { InternalProducer } from "../internal.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import { sendAbortedError } from "../pipeline/queue-entry.ts";
 import { cancelWithoutBroker } from "../setup/unattended-setup.ts";
-import type { Producer, ProducerStatus } from "../types.ts";
+import type { ProducerStatus } from "../types.ts";
 import type { ClientScope } from "./client-scope.ts";
 
 interface WaitLimits {
@@ -14,7 +15,7 @@ interface WaitLimits {
 }
 
 /** How a wait ends. `error` is a function, so that each call gets its own error. */
-type WaitResult<T> = { producer: Producer<T> } | { error(): unknown };
+type WaitResult<T> = { producer: InternalProducer<T> } | { error(): unknown };
 
 /**
  * One attempt to create a producer, shared by the calls that need it. It continues when they stop waiting, for as long
@@ -22,7 +23,7 @@ type WaitResult<T> = { producer: Producer<T> } | { error(): unknown };
  */
 export interface CreationAttempt<T> {
   /** Resolves with the producer. Rejects with the error for a message that was not sent. */
-  wait(limits: WaitLimits): Promise<Producer<T>>;
+  wait(limits: WaitLimits): Promise<InternalProducer<T>>;
   /** Rejects the waiting calls and cancels the attempt. */
   abort(error: () => DanubeError): void;
   recovering(): ProducerStatus["recovering"];
@@ -33,15 +34,15 @@ export interface CreationAttempt<T> {
 export interface CreationOptions<T> {
   readonly options: ResolvedProducerOptions;
   readonly cluster: ClientScope["cluster"];
-  create(signal: AbortSignal): Promise<Producer<T>>;
+  create(signal: AbortSignal): Promise<InternalProducer<T>>;
   /** Called once, before any waiting call resumes. `producer` is set if the attempt succeeded. */
-  onEnd(producer: Producer<T> | undefined): void;
+  onEnd(producer: InternalProducer<T> | undefined): void;
 }
 
 export function startCreation<T>({ options, cluster, create, onEnd }: CreationOptions<T>): CreationAttempt<T> {
   const { topic, schema, signal } = options;
   const startedAt = Date.now();
-  const watch = cluster.retries?.watch(topic, schema.subject);
+  const watch = cluster.retries.watch(topic, schema.subject);
   const controller = new AbortController();
   const stopListening = onAbort(signal, () => controller.abort(signal?.reason));
   /** The waiting calls, which resume in the order in which they were made. */
@@ -49,12 +50,12 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
   let hasEnded = false;
   let stopChecking: (() => void) | undefined;
 
-  function end(producer?: Producer<T>): void {
+  function end(producer?: InternalProducer<T>): void {
     if (!hasEnded) {
       hasEnded = true;
       stopListening?.();
       stopChecking?.();
-      watch?.stop();
+      watch.stop();
       onEnd(producer);
     }
   }
@@ -65,7 +66,7 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
     resumeAll({ error });
   }
 
-  function wait({ timeoutMs, signal }: WaitLimits): Promise<Producer<T>> {
+  function wait({ timeoutMs, signal }: WaitLimits): Promise<InternalProducer<T>> {
     stopChecking?.();
     return new Promise((resolve, reject) => {
       waiting.add(resume);
@@ -101,7 +102,7 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
     }
   }
 
-  async function onCreated(producer: Producer<T>): Promise<void> {
+  async function onCreated(producer: InternalProducer<T>): Promise<void> {
     if (hasEnded) {
       await producer.close();
     } else {
@@ -116,7 +117,7 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
     if (tokenFailure) {
       return tokenTimeoutError(problem, tokenFailure, "not-sent");
     }
-    const cause = watch?.latestFailure;
+    const cause = watch.latestFailure;
     const message = `${problem}: ${cause?.message ?? "no response from the broker"}`;
     return new DanubeError("TIMEOUT", message, { cause, outcome: "not-sent" });
   }
@@ -130,7 +131,7 @@ export function startCreation<T>({ options, cluster, create, onEnd }: CreationOp
     wait,
     abort,
     recovering() {
-      const error = watch?.latestFailure;
+      const error = watch.latestFailure;
       return error ? [{ topic, since: startedAt, error }] : [];
     },
   };

@@ -1,28 +1,20 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
-import { copyOptions } from "../../lib/copy-options.ts";
 import { nextTurn } from "../../lib/event-loop.ts";
 import { now } from "../../lib/time.ts";
 import { countdown, expireAfter } from "../../lib/timeout.ts";
-import { attribute } from "../../wire/attributes.ts";
+import type { CapturedPayload } from "../capture-payload.ts";
 import { resolveAttributes } from "../diagnostics/forwarded-attributes.ts";
+import type { InternalProducer } from "../internal.ts";
 import type { MessageId } from "../message.ts";
-import {
-  type CloseOptions,
-  checkSendOptions,
-  type ResolvedProducerOptions,
-  type SendOptions,
-  sendOptionNames,
-} from "../options.ts";
+import { type CloseOptions, checkSendOptions, type ResolvedProducerOptions, type SendOptions } from "../options.ts";
 import { tooLargeError } from "../pipeline/partition-sender.ts";
 import { sendAbortedError } from "../pipeline/queue-entry.ts";
 import { createQueueLimit, queueFullError } from "../pipeline/queue-limit.ts";
 import { withTaskAttributes } from "../task-attributes.ts";
 import type { Producer, ProducerStatus } from "../types.ts";
-import type { CapturedPayload } from "./capture-payload.ts";
 import type { ClientScope, PendingProducer } from "./client-scope.ts";
 import { type CreationAttempt, startCreation } from "./creation.ts";
-import { withEncodedPayload } from "./encoded-payload.ts";
 
 /** A lazy producer within one scope. It buffers messages until its producer exists, and then only delegates. */
 export type ScopedProducer<T> = Pick<Producer<T>, "send" | "ready" | "flush" | "close">;
@@ -30,7 +22,7 @@ export type ScopedProducer<T> = Pick<Producer<T>, "send" | "ready" | "flush" | "
 export interface ScopedProducerOptions<T> {
   readonly options: ResolvedProducerOptions;
   readonly maxMessageBytes: number;
-  create(signal: AbortSignal): Promise<Producer<T>>;
+  create(signal: AbortSignal): Promise<InternalProducer<T>>;
   capture(payload: T): CapturedPayload<T>;
 }
 
@@ -45,7 +37,7 @@ export function createScopedProducer<T>(
    */
   const buffered = new Set<Promise<void>>();
   const pendingProducer: PendingProducer = { status, close };
-  let producer: Producer<T> | undefined;
+  let producer: InternalProducer<T> | undefined;
   let creation: CreationAttempt<T> | undefined;
   let latestAttempt = Promise.resolve();
   /** Resolves when the messages buffered so far have left the buffer. Shared, because each send may have a `flush()`. */
@@ -72,13 +64,13 @@ export function createScopedProducer<T>(
 
   function send(payload: T, sendOptions?: SendOptions): Promise<MessageId> {
     // Buffered messages reach a new producer a microtask later, and must not be overtaken until then.
-    return producer && buffered.size === 0 ? producer.send(payload, sendOptions) : buffer(payload, sendOptions);
+    return producer && buffered.size === 0 ? producer.send({ payload }, sendOptions) : buffer(payload, sendOptions);
   }
 
   function buffer(payload: T, userOptions: SendOptions = {}): Promise<MessageId> {
-    const sendOptions = captureOptions(userOptions);
+    const sendOptions = captureOptions(userOptions, cluster.events);
     const captured = capture(payload);
-    const { signal, timeoutMs = sendTimeoutMs, ttlMs } = sendOptions;
+    const { signal, timeoutMs = sendTimeoutMs } = sendOptions;
     if (signal?.aborted) {
       throw sendAbortedError(signal);
     }
@@ -89,17 +81,12 @@ export function createScopedProducer<T>(
       throw queueFullError(topic, limit);
     }
     const queuedAt = now();
-    const remainingMs = (ms: number) => Math.round(ms - (now() - queuedAt));
     const created = producer ? Promise.resolve(producer) : ensureCreation().wait({ timeoutMs, signal });
 
     // The callbacks run in the caller's async context, so that its trace continues.
     return new Promise((resolve, reject) => {
-      function forward(target: Producer<T>): void {
-        const expiry = ttlMs ? expiryOptions(sendOptions, remainingMs(ttlMs), cluster.events) : undefined;
-        const restMs = Math.max(1, remainingMs(timeoutMs));
-        const forwarded = { ...sendOptions, timeoutMs: restMs, ...expiry, ...withEncodedPayload(captured.bytes) };
-        const onError = (error: unknown) => reject(withWholeTimeout(error, restMs, timeoutMs));
-        target.send(captured.payload, forwarded).then(resolve, onError);
+      function forward(target: InternalProducer<T>): void {
+        target.send({ ...captured, waitedMs: Math.round(now() - queuedAt) }, sendOptions).then(resolve, reject);
         remove();
       }
 
@@ -174,36 +161,23 @@ export function createScopedProducer<T>(
   return { send, ready, flush, close };
 }
 
-/** The producer knows only the rest of a buffered message's timeout, but its error should quote the caller's. */
-function withWholeTimeout(error: unknown, restMs: number, timeoutMs: number): unknown {
-  const quote = `acknowledged within ${restMs} ms`;
-  if (!isDanubeError(error) || !error.message.includes(quote)) {
-    return error;
-  }
-  return new DanubeError(error.code, error.message.replace(quote, `acknowledged within ${timeoutMs} ms`), error);
-}
-
-/** Returns the options that make a message expire in `ms`. A deadline in the past cannot be expressed as `ttlMs`. */
-function expiryOptions(options: SendOptions, ms: number, events: EventLog): SendOptions {
-  if (ms > 0) {
-    return { ttlMs: ms };
-  }
-  const attributes = { ...resolveAttributes(options, events), [attribute.deadline]: String(Date.now() + ms) };
-  return { ttlMs: undefined, attributes, controlAttributes: "keep" };
-}
-
 /** Unlike a closure or `Promise.all`, a chain of these retains neither payloads nor results. */
 async function waitForBoth(first: Promise<void>, second: Promise<void>): Promise<void> {
   await first;
   await second;
 }
 
-/** Validates the options of `send`, and copies them, because the caller may reuse the objects. */
-function captureOptions(options: SendOptions): SendOptions {
+/** Validates the options of `send`, and fixes their values: the caller may reuse the objects, and a TTL starts now. */
+function captureOptions(options: SendOptions, events: EventLog): SendOptions {
   checkSendOptions(options);
-  withTaskAttributes(undefined, options);
+  const { key, deduplicationId, timeoutMs, signal } = options;
+  const attributes = withTaskAttributes(resolveAttributes(options, events), options);
   return {
-    ...copyOptions(options, sendOptionNames),
-    ...(options.attributes && { attributes: { ...options.attributes } }),
+    key,
+    deduplicationId,
+    timeoutMs,
+    signal,
+    attributes: attributes && { ...attributes },
+    controlAttributes: "keep",
   };
 }

@@ -57,7 +57,9 @@ export interface SettlementListener {
 export class QueueEntry implements InFlightItem, DeadlineItem<QueueEntry>, BrokerCallRequest<unknown> {
   readonly sender: MessageSender;
   readonly listener: SettlementListener;
-  /** Total timeout, including queueing and retries. */
+  /** The caller's timeout, which includes the wait for a lazy producer's creation. */
+  readonly callerLimitMs: number;
+  /** The time for queueing and retries. */
   readonly limitMs: number;
   readonly deadline: number;
   /** When the message left the queue, as of its latest attempt. */
@@ -95,15 +97,17 @@ export class QueueEntry implements InFlightItem, DeadlineItem<QueueEntry>, Broke
   constructor(
     message: EncodedMessage,
     queuedAt: number,
-    limitMs: number,
+    callerLimitMs: number,
+    waitedMs: number,
     signal: AbortSignal | undefined,
     sender: MessageSender,
     listener: SettlementListener,
   ) {
     this.message = message;
     this.size = sizeOf(message);
-    this.limitMs = limitMs;
-    this.deadline = queuedAt + limitMs;
+    this.callerLimitMs = callerLimitMs;
+    this.limitMs = Math.max(1, callerLimitMs - waitedMs);
+    this.deadline = queuedAt + this.limitMs;
     this.sender = sender;
     this.listener = listener;
     this.#stopListening = signal && onAbort(signal, () => this.drop(sendAbortedError(signal, this.outcome)));

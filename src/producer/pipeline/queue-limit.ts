@@ -2,7 +2,7 @@ import { DanubeError } from "../../errors.ts";
 import { nextMicrotask } from "../../lib/event-loop.ts";
 import { createQueue } from "../../lib/queue.ts";
 import { clearTimeout, setTimeout } from "../../lib/time.ts";
-import type { Purpose } from "../setup/purpose.ts";
+import type { Purpose } from "../internal.ts";
 
 /** The limits of a producer's queue. */
 export interface QueueLimitOptions {

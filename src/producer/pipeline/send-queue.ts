@@ -14,11 +14,16 @@ import { backlogAdvice, timeoutError } from "./send-timeout.ts";
 
 /** The pending messages of a producer. Each message is settled exactly once, no later than its deadline. */
 export interface SendQueue {
-  /** Resolves with `result` when the message is acknowledged, and rejects if it fails. */
+  /**
+   * Resolves with `result` when the message is acknowledged, and rejects if it fails.
+   *
+   * @param waitedMs How much of the timeout has passed before `queuedAt`.
+   */
   add<T>(
     message: EncodedMessage,
     queuedAt: number,
     timeoutMs: number,
+    waitedMs: number,
     signal: AbortSignal | undefined,
     sender: PartitionSender,
     result: T,
@@ -119,11 +124,11 @@ export function createSendQueue(
   };
 
   return {
-    add(message, queuedAt, timeoutMs, signal, sender, result) {
-      const entry = new QueueEntry(message, queuedAt, timeoutMs, signal, sender, listener);
+    add(message, queuedAt, timeoutMs, waitedMs, signal, sender, result) {
+      const entry = new QueueEntry(message, queuedAt, timeoutMs, waitedMs, signal, sender, listener);
       entry.result = result;
       latestSequence = message.fields.sequence;
-      latestTimeoutMs = timeoutMs;
+      latestTimeoutMs = entry.limitMs;
       outstanding.add(entry);
       if (mayOvertake) {
         rate.recordOrdered(sender, entry.key);

@@ -21,7 +21,7 @@ export function backlogAdvice(order: Order, isPaced: boolean): string {
 export function timeoutError(entry: QueueEntry, topic: string, advice: string): DanubeError {
   const { sender, outcome, deadline, limitMs } = entry;
   const { progress } = sender;
-  const problem = `message to ${topic} was not acknowledged within ${limitMs} ms`;
+  const problem = `message to ${topic} was not acknowledged within ${entry.callerLimitMs} ms`;
   const tokenFailure = sender.tokenFailure();
   if (tokenFailure) {
     return tokenTimeoutError(problem, tokenFailure, outcome);

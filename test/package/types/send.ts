@@ -28,7 +28,8 @@ export async function types(danube: Danube): Promise<void> {
   const topic = "/default/types";
 
   const plainProducer = await danube.createProducer({ topic });
-  assertSameType<typeof plainProducer, Producer<Uint8Array | string | BinaryData>>(true);
+  assertSameType<typeof plainProducer, Producer<BinaryData | string>>(true);
+  assertSameType<typeof plainProducer, Producer>(true);
   plainProducer satisfies Producer<Uint8Array | string>;
   await plainProducer.send(new ArrayBuffer(1));
   // @ts-expect-error: a Blob has to be awaited

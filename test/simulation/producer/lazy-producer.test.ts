@@ -47,9 +47,11 @@ describe("the first use", () => {
         await sendNext();
       }
     }
-    const createProducer = (options: ProducerOptions) =>
-      danube.createProducer(options).finally(() => void sendInMicrotasks());
-    const orders = lazy({ dispatch: "reliable" }, { ...danube, createProducer } as Danube);
+    function instrumentProducer(producer: unknown) {
+      void sendInMicrotasks();
+      return producer;
+    }
+    const orders = lazy({ dispatch: "reliable" }, { ...danube, instrumentProducer } as Danube);
     texts.slice(0, 10).forEach(sendNext);
     await sim.until(() => remaining.length === 0);
     await orders.flush();
@@ -398,14 +400,19 @@ scenario("a send that a telemetry hook aborts is not sent", async (sim) => {
   expect(danube.status().producers).toMatchObject([{ queuedMessages: 0 }]);
 });
 
-scenario("a fake client needs only createProducer", async (sim) => {
-  const sent: unknown[] = [];
-  const fake = { createProducer: async () => ({ send: async (payload: unknown) => sent.push(payload) }) };
-  await sim
-    .spawn()
-    .modules.lazyProducer(fake as never, { topic })
-    .send("order");
-  expect(sent).toEqual(["order"]);
+scenario("rejects a fake client", async (sim) => {
+  const { app, danube } = await setUp(sim);
+  expect(() => app.modules.lazyProducer({ createProducer: danube.createProducer } as never, { topic })).toThrow(
+    '"danube" must be a client from connect()',
+  );
+});
+
+scenario("close() waits for the first send, even if telemetry lists the client's methods", async (sim) => {
+  const { app, lazy, stored } = await start(sim);
+  const instrument = (client: Danube) => Object.fromEntries(Object.entries(client)) as Danube;
+  const danube = app.connect({ telemetry: { instrument } });
+  await Promise.all([lazy({}, danube).send("first"), danube.close()]);
+  expect(stored()).toEqual(["first"]);
 });
 
 scenario("applies inherited options, as createProducer does", async (sim) => {

@@ -1,5 +1,5 @@
 import { expect, vi } from "vitest";
-import type { Danube, ProducerOptions, SendOptions } from "../../../src/entries/main.ts";
+import type { Danube, InstrumentedClient } from "../../../src/entries/main.ts";
 import { numberedTexts } from "../../support/collect.ts";
 import { failure, setUp, shortWaitMs, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -162,39 +162,27 @@ scenario("a timeout names a reply subscription that another client has taken ove
   );
 });
 
-scenario.slow("a queued request has the payload that a telemetry wrapper passes on", async (sim) => {
-  const { app, danube } = await setUp(sim);
-  void (await danube.subscribe(service)).run(({ text, reply }) => reply(text()));
-  const instrument = (client: Danube) =>
-    ({
-      ...client,
-      async createProducer(options: ProducerOptions<string>) {
-        const producer = await client.createProducer(options);
-        return {
-          ...producer,
-          send: ({ text }: { text: string }, sendOptions?: SendOptions) => producer.send(`traced ${text}`, sendOptions),
-        };
-      },
-    }) as Danube;
-  const { request } = await app.connect({ telemetry: { instrument } }).createRequester({ topic });
-  const texts = numberedTexts(205);
-  const echoes = await Promise.all(texts.map(async (text) => (await request({ text })).text()));
-  expect(echoes).toEqual(texts.map((text) => `traced ${text}`));
-});
-
-scenario.slow("a queued request uses the schema that a telemetry wrapper substitutes", async (sim) => {
-  const { app, danube } = await setUp(sim);
-  void (await danube.subscribe(service)).run(({ text, reply }) => reply(text()));
-  const schema = { subject: undefined, encode: ({ id }: { id: string }) => new TextEncoder().encode(id) };
-  const instrument = (client: Danube) =>
-    ({
-      ...client,
-      createProducer: (options: ProducerOptions) => client.createProducer({ ...options, schema }),
-    }) as Danube;
-  const { request } = await app.connect({ telemetry: { instrument } }).createRequester({ topic });
-  const reused = { secret: "password" };
+scenario.slow("custom telemetry adds attributes to replies and to queued requests", async (sim) => {
+  const { app } = await setUp(sim);
+  const instrument = (client: Danube): InstrumentedClient => ({
+    ...client,
+    instrumentProducer: (producer, { topic: traced }) => ({
+      ...producer,
+      send: (payload, options) =>
+        producer.send(payload, { ...options, attributes: { ...options?.attributes, traced } }),
+    }),
+  });
+  const danube = app.connect({ telemetry: { instrument } });
+  void (await danube.subscribe(service)).run(({ attributes, json, reply }) =>
+    reply(`${json<{ id: string }>().id} ${attributes["traced"]}`),
+  );
+  const { request } = await danube.createRequester({ topic });
+  const reused = {};
   const ids = numberedTexts(205);
-  expect(await Promise.all(ids.map(async (id) => (await request(Object.assign(reused, { id }))).text()))).toEqual(ids);
+  const echoes = await Promise.all(ids.map((id) => request(Object.assign(reused, { id }))));
+  expect(echoes.map(({ text, attributes }) => `${text()} ${attributes["traced"]}`)).toEqual(
+    ids.map((id) => `${id} ${topic} ${replies}`),
+  );
 });
 
 scenario.slow("a requester's full queue does not advise ready()", async (sim) => {

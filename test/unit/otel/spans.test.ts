@@ -54,6 +54,15 @@ describe("send", () => {
     expect(sdk.ended("send", topic).map(({ parent }) => parent)).toEqual(parents);
   });
 
+  test("traces the lazy producer of a client that the application has wrapped", async () => {
+    const topic = newTopic();
+    await using wrapped = openTelemetry(api).instrument(connect(broker.urls));
+    const { send } = lazyProducer(wrapped, { topic });
+    await send("first");
+    await send("second");
+    expect(sdk.ended("send", topic)).toHaveLength(2);
+  });
+
   test("creates a send span as a child of the active span", async () => {
     const topic = newTopic();
     const { send } = await danube.createProducer({ topic, name: "web", partitions: 1 });

@@ -2,7 +2,7 @@ import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { json } from "../../../src/entries/main.ts";
-import { capturePayload } from "../../../src/producer/lazy/capture-payload.ts";
+import { capturePayload } from "../../../src/producer/capture-payload.ts";
 
 const unprepared = { subject: undefined, async prepare() {}, encode: () => new Uint8Array() };
 

@@ -3,6 +3,7 @@
 import { inspect } from "node:util";
 import { vi } from "vitest";
 import {
+  connect,
   DanubeError,
   type RegisteredSchema,
   registerSchema,
@@ -44,8 +45,9 @@ export async function deploy(change: Change): Promise<Outcome> {
     return { verdict: "invalid" };
   }
   using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  const danube = { ...connect("http://127.0.0.1:1"), schemas: await registryWith(before) };
   try {
-    await registerSchema({ schemas: await registryWith(before) }, after, { strict: true });
+    await registerSchema(danube, after, { strict: true });
   } catch (error) {
     if (!(error instanceof DanubeError) || error.message.includes("not compared")) {
       throw error;

@@ -223,10 +223,15 @@ describe("a schema without a definition", () => {
     expect(await deploy(json("unchecked"))).toBe("");
   });
 
-  test("prints the warning if the registry is wrapped", async () => {
-    using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    await registerSchema({ schemas: { ...danube.schemas } }, json("wrapped"), { strict: true });
-    expect(warn.mock.calls).toEqual([[expect.stringContaining("danube: SCHEMA_IGNORED: ")]]);
+  test("reports the warning through a copy of the client", async () => {
+    await registerSchema({ ...danube, schemas: { ...danube.schemas } }, json("wrapped"), { strict: true });
+    expect(warnings.splice(0)).toHaveLength(1);
+  });
+
+  test("rejects a fake client", async () => {
+    await expect(registerSchema({ schemas: danube.schemas } as never, json("faked"))).rejects.toThrow(
+      '"danube" must be a client from connect()',
+    );
   });
 });
 

@@ -1,8 +1,8 @@
-import { copyBytes } from "../../lib/bytes.ts";
-import { asBytes, classOf, isBytes, isPlainObject } from "../../lib/cross-realm.ts";
-import { isRawJson } from "../../lib/json.ts";
-import { encode, snapshots } from "../../schema/encode.ts";
-import type { Schema, WarningListener } from "../../schema/schema.ts";
+import { copyBytes } from "../lib/bytes.ts";
+import { asBytes, classOf, isBytes, isPlainObject } from "../lib/cross-realm.ts";
+import { isRawJson } from "../lib/json.ts";
+import { encode, nothingToPrepare, type SnapshotEncoder } from "../schema/encode.ts";
+import type { Schema, WarningListener } from "../schema/schema.ts";
 
 /** A payload as it was when `send` was called. */
 export interface CapturedPayload<T> {
@@ -13,24 +13,25 @@ export interface CapturedPayload<T> {
   readonly size: number;
 }
 
-/** Encodes a payload. If the schema cannot encode before the producer exists, copies the payload instead. */
+/** Encodes a payload. If the schema cannot encode yet, copies the payload instead. */
 export function capturePayload<T>(
   schema: Schema<T, unknown>,
   payload: T,
   isPrepared: boolean,
   warn: WarningListener,
 ): CapturedPayload<T> {
+  const isReady = isPrepared || !schema.prepare || schema.prepare === nothingToPrepare;
   // With `beforeRegistry`, the encoding depends on the broker's version.
-  if ((isPrepared || !schema.prepare) && !schema.beforeRegistry) {
+  if (isReady && !schema.beforeRegistry) {
     const bytes = new Uint8Array(encode(schema, payload, warn));
     return { payload, bytes, size: bytes.length };
   }
-  const snapshot = snapshots.get(schema.encode);
+  const { snapshot } = schema.encode as SnapshotEncoder;
   return copyData(snapshot?.decode ? (snapshot.decode(encode(snapshot, payload, warn)) as T) : payload);
 }
 
 /** Like `structuredClone`, but keeps class instances as they are, because a clone would lose their methods. */
-export function copyData<T>(payload: T): CapturedPayload<T> {
+function copyData<T>(payload: T): CapturedPayload<T> {
   const copies = new Map<object, unknown>();
   let size = 0;
 
