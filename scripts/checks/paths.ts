@@ -29,8 +29,7 @@ function findReferences(files: string, pattern: RegExp): { file: string; path: s
   );
 }
 
-/** Paths may contain wildcards, and the .js files that the build writes next to the sources may not exist yet. */
+/** Paths may contain wildcards. */
 function exists(path: string): boolean {
-  const source = path.replace(/^(src\/.*)\.js$/, "$1.ts");
-  return existsSync(source) || globSync(source).length > 0;
+  return existsSync(path) || globSync(path).length > 0;
 }

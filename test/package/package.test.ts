@@ -4,7 +4,6 @@
 import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import process from "node:process";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
@@ -42,8 +41,11 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test("publint --strict reports no problems", () => runOrThrow("node", [join(toolbox, "lint.mjs"), tarball]));
 
+// attw does not know that require() loads ES modules, and reports the .d.cts files that let TypeScript allow it.
+const requireEsmRules = ["--ignore-rules", "cjs-resolves-to-esm", "false-cjs"];
+
 test("attw reports no problems", () =>
-  runOrThrow("node", [join(tools, "@arethetypeswrong/cli/dist/index.js"), tarball]));
+  runOrThrow("node", [join(tools, "@arethetypeswrong/cli/dist/index.js"), tarball, ...requireEsmRules]));
 
 // These tests run concurrently, because they wait for downloads.
 test.concurrent("installs on Node 20 with each package manager", () => checkPackageManagers(folder, tarball));
@@ -128,7 +130,7 @@ const arrived = "hello";
 
 /**
  * Installs from a git copy of this checkout. The copy omits the dev dependencies that the build does not need, because
- * npm installs them all for a git dependency. Bun skips the scripts of an untrusted package, and runs its sources.
+ * npm installs them all for a git dependency.
  */
 async function fromGit(folder: string): Promise<void> {
   const repository = join(folder, "repository");
@@ -151,12 +153,8 @@ async function fromGit(folder: string): Promise<void> {
 
   const installations: [name: string, command: string[], runtimes: string[]][] = [
     ["npm", ["npm", "install"], ["node"]],
-    ["bun", ["bun", "add"], ["bun"]],
+    ["bun", ["bun", "add", "--trust"], ["node", "bun"]],
   ];
-  if (process.env["ALL_CELLS"]) {
-    // This repeats the build of npm's installation.
-    installations.push(["bun-trusting", ["bun", "add", "--trust"], ["node", "bun"]]);
-  }
   for (const [name, [installer = "", ...args], runtimes] of installations) {
     const project = join(folder, name);
     mkdirSync(project);
@@ -184,8 +182,6 @@ async function onOldNode({ folder: cwd }: Project): Promise<void> {
   const expectedText = "requires Node 20 or later; found Node 18.";
   await expectOutput(expectedText, node18, ["main.mjs"], { cwd, code: 1 });
   await expectOutput(expectedText, node18, [command, "quickstart"], { cwd, code: 1 });
-  const required = "needs Node 20.19, 22.12 or later; found Node 18.";
-  await expectOutput(required, node18, ["-e", "require('@danube-messaging/client')"], { cwd, code: 1 });
 }
 
 async function types({ folder }: Project): Promise<void> {
@@ -194,6 +190,7 @@ async function types({ folder }: Project): Promise<void> {
   const projects: Record<string, { type?: string; options: object }> = {
     "nodenext, ES modules": { type: "module", options: { module: "nodenext", ...node } },
     "nodenext, CommonJS": { options: { module: "nodenext", ...node } },
+    "node16, CommonJS": { options: { module: "node16", ...node } },
     commonjs: { options: { module: "commonjs", ...node } },
     bundler: { type: "module", options: { module: "esnext", moduleResolution: "bundler", ...node } },
     // Bun projects set this condition.

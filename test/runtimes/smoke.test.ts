@@ -7,7 +7,7 @@ const { runtime = "node" } = inject("run");
 test("publishes across a broker crash and consumes, when imported by package name", async () => {
   const { code, output } = await runOn(runtime, ["test/runtimes/smoke.ts"], { timeoutMs: 60_000 });
   expect(code, output).toBe(0);
-  const entry = { node: "src/entries/main.js", deno: "src/entries/main.ts", bun: "src/entries/main.js" }[runtime];
+  const entry = runtime === "deno" ? "src/entries/main.ts" : "dist/src/entries/main.js";
   expect(JSON.parse(output.trim().split("\n").at(-1) ?? "")).toMatchObject({
     resolved: pathToFileURL(entry).href,
     texts: ["one", "two"],

@@ -1,7 +1,7 @@
 // A git repository of the client that installs in seconds: it has no development tools, and its build unpacks this
 // checkout's dist/.
 
-import { appendFileSync, cpSync, globSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readJsrManifest, readManifest } from "../../../scripts/checks/manifests.ts";
 import { stage } from "../../../scripts/pack.ts";
@@ -35,7 +35,7 @@ export async function createOrigin(folder: string): Promise<Origin> {
   }
   writeManifests(folder);
   const sh = (script: string) => runOrThrow("sh", ["-ec", script], { cwd: folder, env: gitIdentity });
-  await sh(`git init --quiet && tar -cf built.tar dist ${globSync("src/**/*.js").join(" ")}`);
+  await sh("git init --quiet && tar -cf built.tar dist");
 
   const entryPoint = readFileSync("src/entries/main.ts", "utf8");
   const commit = async (revision: Revision) => {
