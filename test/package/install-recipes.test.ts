@@ -1,12 +1,11 @@
-// Follows the commands of docs/install.md and UPGRADING.md, from the clone to a frozen install on another machine.
+// Follows the commands of docs/install.md, from the clone to a frozen install on another machine.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { readManifest } from "../../scripts/checks/manifests.ts";
 import { pack } from "../../scripts/pack.ts";
-import { executableOf, type Runtime } from "../../scripts/runtimes.ts";
+import { executableOf } from "../../scripts/runtimes.ts";
 import { codeWith } from "../support/doc-blocks.ts";
 import { serveJsr } from "./install-recipes/jsr.ts";
 import { createMachine, type Machine } from "./install-recipes/machine.ts";
@@ -36,14 +35,6 @@ if (process.env["ALL_CELLS"]) {
   installers.push(["deno", "2.0.0"], ["deno", "2.4.4"], ["deno", "2.6.0"], ["bun", "1.2.0"]);
   installers.push(["npm", "10.9.4"], ["npm", "11.19.1"]);
 }
-
-const tarball = `../danube-client/danube-messaging-client-${readManifest().version}.tgz`;
-/** How earlier manuals installed the client, after they had created the project. */
-const besideTheClone: Record<Runtime, string> = {
-  deno: "sed -i.old -e s,./third_party/,../, -e /exclude/d deno.json",
-  bun: `(cd ../danube-client && bun run build && bun pm pack --ignore-scripts)\nbun add ${tarball}`,
-  node: `(cd ../danube-client && npm pack)\nnpm install ${tarball}`,
-};
 
 test("the README has the recipe for Node", () => {
   const [create, copy] = ["npm init", "npm pack"].map((marker) => codeWith("docs/install.md", marker, "sh").trim());
@@ -104,17 +95,6 @@ describe.concurrent.each(installers)("%s %s", (installer, version) => {
     await laptop.sh("shop", recipe().switchToRegistry, registries);
     expect(await publish(laptop, registries)).toBeUndefined();
     expect(await deploy(laptop, createMachine(folder, bin), registries)).toBeUndefined();
-  });
-
-  test("a project that refers to the clone works, and an upgrade gives it a copy", async () => {
-    const laptop = await createLaptop();
-    await laptop.sh("shop", besideTheClone[runtime]);
-    expect(await publish(laptop)).toBe("first");
-
-    const editConfig = runtime === "deno" ? "mv deno.json.old deno.json" : "";
-    await laptop.sh("shop", `git -C ../danube-client pull\n${editConfig}\n${recipe().upgrade}`);
-    expect(await publish(laptop)).toBe("second");
-    expect(await deploy(laptop, createMachine(folder, bin))).toBe("second");
   });
 
   if (installer === "npm") {

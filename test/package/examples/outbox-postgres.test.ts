@@ -1,33 +1,31 @@
-// Runs examples/outbox on a real PostgreSQL, and moves the data of its SQLite release there.
+// Runs examples/outbox on a real PostgreSQL, and checks that it reads the stored tables.
 
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempDisposableSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { DatabaseSync } from "node:sqlite";
 import { startBroker } from "@danube-messaging/client/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { codeWith } from "../../support/doc-blocks.ts";
 import { startProgram } from "../../support/example-project.ts";
 import { freePort } from "../../support/external-programs.ts";
 import { startPostgres } from "../../support/postgres.ts";
 
-const [current, released] = ["examples/outbox", "test/released/13e83896/outbox"];
 const patience = { timeout: 90_000, interval: 200 };
 
-async function startDatabase() {
+async function startDatabase(sqlFile = "examples/outbox/tables.sql") {
   const postgres = await startPostgres();
   onTestFinished(async () => await postgres[Symbol.asyncDispose]());
-  await postgres.query(readFileSync(`${current}/tables.sql`, "utf8"));
+  await postgres.query(readFileSync(sqlFile, "utf8"));
   return postgres;
 }
 
-async function setUp() {
-  const [postgres, broker] = await Promise.all([startDatabase(), startBroker()]);
+async function setUp(sqlFile?: string) {
+  const [postgres, broker] = await Promise.all([startDatabase(sqlFile), startBroker()]);
   onTestFinished(() => broker.close());
   const env = { DANUBE_URL: broker.urls.join(), DANUBE_ADMIN_URL: broker.adminUrl, DATABASE_URL: postgres.url };
 
-  async function start(example: string, name: string, DATABASE_FILE?: string) {
+  async function start(name: string) {
     const PORT = String(await freePort());
-    const program = startProgram([`${example}/${name}.ts`], { ...env, PORT, DATABASE_FILE });
+    const program = startProgram([`examples/outbox/${name}.ts`], { ...env, PORT });
     await program.prints({ deploy: "is ready", publisher: "accepting", consumer: "waiting" }[name] ?? "");
     const url = `http://127.0.0.1:${PORT}`;
     const post = async (id: string, fields: object = {}) =>
@@ -36,13 +34,29 @@ async function setUp() {
   }
   const invoices = async () =>
     (await postgres.query("SELECT order_id FROM invoices")).map(({ order_id }) => order_id).sort();
-  return { postgres, env, start, invoices };
+
+  /** Checks the rows of the stored tables, and that the programs bill the unconfirmed orders. */
+  async function expectStoredOrders(unconfirmed: string[]) {
+    const waiting = await postgres.query("SELECT id FROM outbox WHERE error IS NULL ORDER BY position");
+    expect(waiting.map(({ id }) => id)).toEqual(unconfirmed);
+    const order = { id: "waiting", customer: "Zoë 😀", total: String(0.1 + 0.2) };
+    expect(await postgres.query("SELECT * FROM orders")).toEqual(expect.arrayContaining([order]));
+
+    await start("deploy");
+    const [{ post, metrics }] = await Promise.all([start("publisher"), start("consumer")]);
+    expect(await post("new")).toBe(202);
+    await expect.poll(metrics, patience).toBe("outbox_oldest_age_seconds 0\noutbox_failed_orders 1\n");
+    expect(await invoices()).toEqual(["confirmed", "new", ...unconfirmed].sort());
+    expect(await post("confirmed")).toBe(202);
+    expect(await postgres.query("SELECT id FROM outbox")).toEqual([{ id: "failed" }]);
+  }
+  return { postgres, env, start, invoices, expectStoredOrders };
 }
 
 test("every order is billed through a restart and a read-only spell, and only bad ones fail", async () => {
   const { postgres, start, invoices } = await setUp();
-  await start(current, "deploy");
-  const publisher = await start(current, "publisher");
+  await start("deploy");
+  const publisher = await start("publisher");
   const { post, metrics } = publisher;
   expect([await post("a"), await post("a"), await post("nul", { customer: "a\0" })]).toEqual([202, 202, 400]);
   expect(await post("refund", { total: -1 })).toBe(202);
@@ -54,7 +68,7 @@ test("every order is billed through a restart and a read-only spell, and only ba
   expect(await post("b")).toBe(202);
 
   await postgres.query("ALTER DATABASE postgres SET default_transaction_read_only = on");
-  const consumer = await start(current, "consumer");
+  const consumer = await start("consumer");
   await consumer.prints("read-only transaction");
   await postgres.query("BEGIN READ WRITE; ALTER DATABASE postgres RESET default_transaction_read_only; COMMIT");
   await postgres.stop();
@@ -98,49 +112,20 @@ test("relays share one window and one limit, and probe with the new and the long
   expect([...concurrent.join("")].sort().join("")).toBe("abcde");
 });
 
-test("the SQLite release keeps working, and the steps of UPGRADING.md carry its tables over", async () => {
-  const { postgres, env, start, invoices } = await setUp();
-  // Inside the project, so that the script finds `pg`.
-  mkdirSync(".test-results", { recursive: true });
-  const folder = resolve(mkdtempSync(".test-results/outbox-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const [ordersFile = "", invoicesFile = ""] = ["orders.db", "invoices.db"].map((file) => join(folder, file));
-  cpSync("test/released/13e83896/stored/outbox-orders.db", ordersFile);
-  cpSync("test/released/13e83896/stored/outbox-invoices.db", invoicesFile);
-  writeFileSync(join(folder, "copy.ts"), codeWith("UPGRADING.md", "node:sqlite"));
-  const copyTables = async () => {
-    const script = startProgram(["copy.ts"], env, folder);
+test("from-sqlite.ts carries the stored SQLite tables over, and can be repeated", async () => {
+  const { postgres, env, expectStoredOrders } = await setUp();
+  using folder = mkdtempDisposableSync(join(tmpdir(), "danube-outbox-"));
+  cpSync("test/stored/databases/outbox-orders.db", join(folder.path, "orders.db"));
+  cpSync("test/stored/databases/outbox-invoices.db", join(folder.path, "invoices.db"));
+  for (let run = 0; run < 2; run++) {
+    const script = startProgram([resolve("examples/outbox/from-sqlite.ts")], env, folder.path);
     expect(await script.ended, script.output).toEqual([0, null]);
-  };
-
-  await copyTables();
-  const waiting = await postgres.query("SELECT id FROM outbox WHERE error IS NULL ORDER BY position");
-  expect(waiting.map(({ id }) => id)).toEqual(["unconfirmed", "sent", "waiting", "a-nul"]);
-  const order = { id: "waiting", customer: "Zoë 😀", total: String(0.1 + 0.2) };
-  expect(await postgres.query("SELECT * FROM orders")).toEqual(expect.arrayContaining([order]));
-  await postgres.query("TRUNCATE orders, outbox, invoices");
-
-  await start(released, "deploy");
-  const [oldPublisher, oldConsumer] = [
-    await start(released, "publisher", ordersFile),
-    await start(released, "consumer", invoicesFile),
-  ];
-  await expect.poll(oldPublisher.metrics, patience).toBe("outbox_oldest_age_seconds 0\noutbox_failed_orders 1\n");
-  await oldConsumer.kill("SIGTERM");
-  const late = Array.from({ length: 20 }, (_, i) => `late-${i}`);
-  for (const id of late) {
-    expect(await oldPublisher.post(id)).toBe(202);
   }
-  await oldPublisher.kill("SIGTERM");
-  using sqlite = new DatabaseSync(invoicesFile);
-  expect(sqlite.prepare("SELECT * FROM invoices").all()).toHaveLength(5);
+  expect(await postgres.query("SELECT * FROM invoices")).toHaveLength(2);
+  await expectStoredOrders(["unconfirmed", "sent", "waiting", "a-nul"]);
+});
 
-  await copyTables();
-  await copyTables();
-  await start(current, "deploy");
-  const [publisher] = await Promise.all([start(current, "publisher"), start(current, "consumer")]);
-  await expect.poll(publisher.metrics, patience).toBe("outbox_oldest_age_seconds 0\noutbox_failed_orders 1\n");
-  expect(await invoices()).toEqual(["a-nul", "confirmed", "sent", "unconfirmed", "waiting", ...late].sort());
-  expect(await publisher.post("confirmed")).toBe(202);
-  expect(await postgres.query("SELECT id FROM outbox")).toEqual([{ id: "failed" }]);
+test("the programs continue with the stored PostgreSQL tables", async () => {
+  const { expectStoredOrders } = await setUp("test/stored/databases/outbox.sql");
+  await expectStoredOrders(["unconfirmed", "sent", "waiting"]);
 });

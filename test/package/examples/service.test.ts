@@ -151,15 +151,18 @@ test("a dead letter keeps its key, attributes, reason and schema version, and is
   expect(database.prepare("SELECT * FROM dead_letter_details").all()).toEqual([]);
 });
 
-test("the released tables open with all their rows, and the released statement can still add a letter", async () => {
-  const { env, start } = await setUp("node");
-  cpSync("test/released/13e83896/stored/service.db", env.DATABASE_FILE);
-  expect(await (await start("replay")).result).toEqual({ code: 0, stderr: "" });
-  using database = new DatabaseSync(env.DATABASE_FILE);
-  const invoices = database.prepare("SELECT order_id FROM invoices").all();
-  expect(invoices.map(({ order_id }) => order_id)).toEqual(["billed", "first", "second"]);
-  expect(database.prepare("INSERT OR REPLACE INTO dead_letters VALUES (?, ?, ?)").run("s", "id", "").changes).toBe(1);
-});
+test.each(["service-1.db", "service-2.db"])(
+  "%s opens with all its rows, and a letter needs no details",
+  async (file) => {
+    const { env, start } = await setUp("node");
+    cpSync(`test/stored/databases/${file}`, env.DATABASE_FILE);
+    expect(await (await start("replay")).result).toEqual({ code: 0, stderr: "" });
+    using database = new DatabaseSync(env.DATABASE_FILE);
+    const invoices = database.prepare("SELECT order_id FROM invoices").all();
+    expect(invoices.map(({ order_id }) => order_id)).toEqual(["billed", "first", "second"]);
+    expect(database.prepare("INSERT OR REPLACE INTO dead_letters VALUES (?, ?, ?)").run("s", "id", "").changes).toBe(1);
+  },
+);
 
 test("the deployment refuses a required field, and accepts added partitions and a rollback", async () => {
   const { broker, start, release } = await setUp("node");

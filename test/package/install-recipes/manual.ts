@@ -30,7 +30,7 @@ export function recipeFor(runtime: Runtime, version: string): Recipe {
   // The versions suite runs the quickstart.
   const create = find(section, /```sh\n(.*?)```/s).replace(/^.* quickstart$/m, "");
   const copy = withFlags(find(section, /^Copy the client.*?```sh\n(.*?)```/ms));
-  const row = find(readFileSync("UPGRADING.md", "utf8"), new RegExp(`^\\| ${titles[runtime]} \\| (.*)`, "m"));
+  const row = find(text, new RegExp(`^\\| ${titles[runtime]} \\| (.*)`, "m"));
   const fromRegistry = withFlags(find(row, /run `(.*?)`/i));
   const [writeConfig, unlink] =
     runtime === "deno"

@@ -232,7 +232,7 @@ export const suites: Readonly<Record<string, Suite>> = {
     ],
   },
   load: { stage: 0, test: { include: ["test/stress/load/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
-  released: { stage: 0, test: { include: ["test/released/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
+  stored: { stage: 0, test: { include: ["test/stored/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
   cli: { stage: 0, test: { include: ["test/integration/cli/**/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
   shell: { stage: 0, test: { include: ["test/integration/shell/*.test.ts"] }, runs: singleRun },
   sweep: {

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import type { ReplayOptions } from "../../../src/entries/admin.ts";
 import { json } from "../../../src/entries/main.ts";
 import { createFixture, denied, failure } from "../../support/fixture.ts";
-import { restore, restoreSchemas, type StoredTopic, stored, take } from "../../support/released.ts";
+import { restore, restoreSchemas, type StoredTopic, stored, take } from "../../support/stored.ts";
 
 const [orders, refunds, deadLetterTopic] = ["/default/orders", "/default/refunds", "/default/failed"];
 const origin = (topic: string, subscription = "billing") => ({
@@ -88,10 +88,10 @@ test("without Produce, has the broker replay a dead letter with a checkpoint, an
 });
 
 test.each(["none", "enforce"] as const)(
-  "replays a dead letter of 1631781 if the subject has two versions (validation: %s)",
+  "replays a dead letter without x-original-schema if the subject has two versions (validation: %s)",
   async (validation) => {
     const { broker, danube, replay, warnings } = await start();
-    const { schemas, messages } = stored<StoredTopic>("1631781", "dead-letters.json");
+    const { schemas, messages } = stored<StoredTopic>("dead-letters/checkpoint.json");
     await restoreSchemas(danube, schemas);
     const definition = { type: "object", properties: { note: { type: "string" } } };
     await danube.schemas.register("documents", { type: "json_schema", definition });
