@@ -109,8 +109,8 @@ describe.each(generations)("the deployment recipe on Danube %s", (generation) =>
 
   test("recognizes a policy-only name with a slash through an admin client of another package copy", async () => {
     const { broker, danube, setPolicy, publish, read } = await start();
-    vi.resetModules();
-    const { connectAdmin } = await import("../../../src/entries/admin.ts");
+    // The fixture uses the sources, so the built package is a second copy.
+    const { connectAdmin } = await import("@danube-messaging/client/admin");
     await using admin = connectAdmin(broker.adminUrl);
     await setPolicy("team/billing");
     await danube.createProducer({ topic, admin, subscriptions: [{ name: "team/billing" }] });

@@ -153,8 +153,8 @@ test("warns if the published message is renamed and changed, but not if it is on
 });
 
 test("warns about a schema from another copy of the package", async () => {
-  vi.resetModules();
-  const copy = await import("../../../../src/entries/main.ts");
+  // This file uses the sources, so the built package is a second copy.
+  const copy = await import("@danube-messaging/client");
   const date: Release = (subject) => copy.json(subject, { schema: z.object({ due: z.date() }) });
   const number: Release = (subject) => copy.json(subject, { schema: z.object({ due: z.number() }) });
   expect(await deployAll(number, date)).toEqual(["", oneWarning("due")]);
