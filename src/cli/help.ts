@@ -1,5 +1,6 @@
 import { cliName } from "./invocation.ts";
 import type { Options } from "./options.ts";
+import { wrapWords } from "./word-wrap.ts";
 
 /** Terminal width that help is wrapped to. */
 const width = 80;
@@ -11,32 +12,13 @@ const textColumn = 27;
  * lines are not wrapped.
  */
 export function wrap(text: string, indent: string = ""): string {
-  const lines: string[] = [];
-  let line = "";
-  const flushLine = () => {
-    if (line !== "") {
-      lines.push(indent + line);
-      line = "";
-    }
-  };
-  for (const inputLine of text
+  return text
     .trim()
     .replace(/\bdanube(?= \w)/g, cliName)
-    .split("\n")) {
-    if (inputLine === "" || inputLine.startsWith(" ")) {
-      flushLine();
-      lines.push(inputLine && indent + inputLine);
-      continue;
-    }
-    for (const word of inputLine.split(/\s+/)) {
-      if (indent.length + line.length + 1 + word.length > width) {
-        flushLine();
-      }
-      line += line === "" ? word : ` ${word}`;
-    }
-  }
-  flushLine();
-  return lines.join("\n");
+    .replace(/^(?:\S.*\n)*\S.*/gm, (paragraph) =>
+      wrapWords(paragraph.replace(/\s+/g, " "), width - indent.length).join("\n"),
+    )
+    .replace(/^(?=.)/gm, indent);
 }
 
 /** Formats terms and descriptions as two columns. A term that is too long gets a separate line. */

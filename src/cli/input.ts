@@ -7,6 +7,7 @@ import { createGunzip } from "node:zlib";
 import { DanubeError } from "../errors.ts";
 import { nextTurn } from "../lib/event-loop.ts";
 import { transcodeToUtf8 } from "./encoding.ts";
+import { peek, prepend } from "./peek.ts";
 
 /** An input stream of a command. */
 export interface Input {
@@ -63,12 +64,9 @@ export async function* gunzipIfCompressed(
   chunks: AsyncGenerator<Uint8Array>,
   onCompressed: () => void,
 ): AsyncGenerator<Uint8Array> {
-  const { value: first = new Uint8Array() } = await chunks.next();
-  const allChunks = (async function* () {
-    yield first;
-    yield* chunks;
-  })();
-  if (first[0] !== 0x1f || first[1] !== 0x8b) {
+  const { head, rest } = await peek(chunks, ({ length }) => length > 0);
+  const allChunks = prepend(head, rest);
+  if (head[0] !== 0x1f || head[1] !== 0x8b) {
     return yield* allChunks;
   }
   onCompressed();
@@ -87,6 +85,9 @@ export async function readDefinitionText(file: string): Promise<string> {
     return Buffer.from(data).toString("base64");
   }
   const text = decodeUtf8(name, await readAll(transcodeToUtf8(name, [data])));
+  if (text.includes("\0")) {
+    throw new Error(`${name} is not a text file: it contains NUL bytes; save it as UTF-8`);
+  }
   if (text.trim() === "") {
     throw new Error(`${name} is empty`);
   }

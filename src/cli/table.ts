@@ -1,4 +1,5 @@
 import process from "node:process";
+import { wrapWords } from "./word-wrap.ts";
 
 const minWidth = 8;
 
@@ -28,11 +29,11 @@ export function formatTable(
   return lines.join("\n");
 }
 
-/** Wraps text to the given width, breaking at spaces where possible. */
+/** Also breaks words that exceed the width, so that the columns stay aligned. */
 function wrapCell(text: string, width: number): string[] {
   return text.length <= width
     ? [text]
-    : (text.match(new RegExp(`\\S.{0,${width - 1}}(?= |$)|\\S{1,${width}}`, "gu")) ?? []);
+    : wrapWords(text, width).flatMap((line) => line.match(new RegExp(`.{1,${width}}`, "gu")) ?? []);
 }
 
 /** Replaces newlines and other control characters with a space. */

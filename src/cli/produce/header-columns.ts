@@ -38,6 +38,16 @@ export function matchColumns(names: readonly string[], typesOf: ColumnTypes): Co
   });
 }
 
+/** The number of names that match a field. */
+export function countFields(names: readonly string[], typesOf: ColumnTypes): number {
+  return matchColumns(names, typesOf).filter(({ types }) => types.length > 0).length;
+}
+
+/** Whether most of the names match a field. */
+export function isHeader(names: readonly string[], typesOf: ColumnTypes): boolean {
+  return 2 * countFields(names, typesOf) > names.length;
+}
+
 /** Describes a column that is left out although it differs from an unfilled field only in spelling, if there is one. */
 export function describeMisspelledColumn(names: readonly string[], typesOf: ColumnTypes): string | undefined {
   const columns = matchColumns(names, typesOf);

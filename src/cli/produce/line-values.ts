@@ -73,12 +73,6 @@ export function invalidUtf8Error(): Error {
   );
 }
 
-/** Strips a leading UTF-8 byte order mark. */
-export function stripBom(line: Uint8Array): Uint8Array {
-  const hasBom = line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf;
-  return hasBom ? line.subarray(3) : line;
-}
-
 function decodeLine(decoder: TextDecoder, line: Uint8Array): string {
   try {
     return decoder.decode(line);

@@ -1,7 +1,7 @@
-import { Buffer, isUtf8 } from "node:buffer";
+import { isUtf8 } from "node:buffer";
 import { isDumpLine } from "./dump-line.ts";
 import { checkDepth } from "./json-syntax.ts";
-import { decodeLatin1, type Line } from "./lines.ts";
+import { decodeLatin1, decodeUtf8, type Line } from "./lines.ts";
 
 /** Warns about lines that look malformed. */
 export interface LineChecker {
@@ -82,7 +82,7 @@ function opensCell({ data }: Line): boolean {
 
 function isJsonText({ data, problem }: Line): boolean {
   try {
-    const text = Buffer.from(data.buffer, data.byteOffset, data.length).toString();
+    const text = decodeUtf8(data);
     checkDepth(text);
     return problem !== undefined || JSON.parse(text) !== undefined;
   } catch {

@@ -10,10 +10,11 @@ const fill = (text: string, bytes: number = 4_000_000): string => text.repeat(by
 
 test.each<[string, () => string, string, string]>([
   ["an unclosed CSV quote", () => `a,b\n1,"x\n${"1,2\n".repeat(3e6)}`, "--header", "line 2: unterminated quoted field"],
-  ["a literal TSV quote", () => `a\tb\n1\t"x${fill("\ny")}`, "--header --key-from csv:3", "line 2: cannot extract key"],
+  ["a literal TSV quote", () => `a\tb\n1\t"x${fill("\ny")}`, "--header --key-from csv:3", "line 2: unterminated"],
   ["a header of separators", () => `${fill(",")}x\n1,2`, "--header --objects", "too many columns"],
   ["a header without the key", () => `${"a,".repeat(999)}a`, "--header --key-from csv:k", '"a" and 970 more; use'],
   ["a record of separators", () => `a,b\n${fill(",")}x`, "--header --objects", "line 2: too many columns"],
+  ["a quoted record of separators", () => `a,b\n"x"${fill(",")}`, "--header --objects", "line 2: too many columns"],
   ["a line with too few words", () => fill("a ", 1_999_000), "--key-from field:999999", "found 999500"],
   ["a long JSON array without the key", () => `[${fill("1,")}1]`, "--key-from json:a", "a not found"],
   ["a line after a key in a long JSON array", () => `[${fill("1,")}1]\n[]`, "--key-from json:0", "line 2: cannot"],

@@ -180,8 +180,3 @@ test.each(["\n", "\r\n", "\r"])("--skip-lines applies to JSON with the line endi
   });
   expect([code, broker.messages("/default/t").map(({ text }) => text)]).toEqual([0, ["1", "2"]]);
 });
-
-test("a CSV file may start like a Parquet file", async () => {
-  expect((await produce("c.csv", { "c.csv": "PAR1,PAR2\n1,2\n" })).code).toBe(0);
-  expect((await produce("c", { c: "PAR1\x15\x04\x15\x10" })).stderr).toContain("a Parquet file");
-});

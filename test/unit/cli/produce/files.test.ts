@@ -68,8 +68,9 @@ describe("text encodings", () => {
     ["UTF-16LE with a BOM (PowerShell)", Buffer.from(`\ufeff${text}`, "utf16le")],
     ["UTF-16BE with a BOM", utf16be(`\ufeff${text}`)],
     ["UTF-16BE with a BOM and --encoding utf-16 (Java)", utf16be(`\ufeff${text}`), ["--encoding", "UTF-16"]],
-    ["UTF-16LE without a BOM", Buffer.from(text, "utf16le")],
-    ["UTF-16BE without a BOM", utf16be(text)],
+    ["UTF-16LE without a BOM", Buffer.from(text, "utf16le"), ["--encoding", "utf-16le"]],
+    ["UTF-16BE without a BOM", utf16be(text), ["--encoding", "utf-16be"]],
+    ["UTF-8 whose BOM overrides --encoding", Buffer.from(`\ufeff${text}`), ["--encoding", "windows-1252"]],
     ["text with CR line endings", Buffer.from(text.replaceAll("\r\n", "\r"))],
     ["text with LF line endings and no final newline", Buffer.from(text.replaceAll("\r\n", "\n").trimEnd())],
     [
@@ -82,9 +83,20 @@ describe("text encodings", () => {
     expect({ code, payloads }).toEqual({ code: 0, payloads: lines });
   });
 
-  test("detects Chinese text in UTF-16 without a BOM", async () => {
-    const { payloads } = await send("a.log", Buffer.from("订单一\n上海二\n", "utf16le"));
-    expect(payloads).toEqual(utf8("订单一", "上海二"));
+  test.each<[string, Uint8Array, string[]?]>([
+    ["UTF-16 without a BOM", Buffer.from("订单一\n上海二\n", "utf16le")],
+    ["UTF-32", Buffer.from("fffe0000610000000a000000", "hex")],
+    ["a zstd archive", zstdCompressSync("a\nb\n")],
+    ["a PNG image, whose first line has no NUL", Buffer.from("89504e470d0a1a0a0000000d", "hex")],
+    ["a workbook, despite --encoding", Buffer.from("d0cf11e0a1b11ae10000", "hex"), ["--encoding", "windows-1252"]],
+  ])("rejects %s", async (_, content, options = []) => {
+    const { code, payloads, stderr } = await send("a", content, ...options);
+    expect([code, payloads, stderr]).toEqual([1, [], expect.stringMatching(/not a text file.*--encoding utf-16le/)]);
+  });
+
+  test("rejects text that is not valid in the given encoding", async () => {
+    const { code, stderr } = await send("a.log", Buffer.from("Zo\xeb\n", "latin1"), "--encoding", "utf-8");
+    expect([code, stderr]).toEqual([1, expect.stringContaining("is not valid utf-8")]);
   });
 
   test.each([
@@ -234,20 +246,6 @@ describe("CSV", () => {
     expect(payloads).toEqual(["id,note", '1,"a\nb"', "2,x"]);
   });
 
-  test.each([",", "\t"])("accepts mixed line endings in a file with the separator %j", async (separator) => {
-    const rows = ["id,customer", '1,"a\rb\r\nc\nd"', "2,e", "3,f"].map((row) => row.replace(",", separator));
-    for (const content of [`${rows.join("\r")}\n`, `${rows[0]}\n${rows[1]}\r${rows[2]}\r\n${rows[3]}\n`]) {
-      const { code, payloads, stderr } = await send("a.csv", `${content}4`, ...byName);
-      expect({ code, payloads }).toEqual({ code: 1, payloads: rows.slice(1) });
-      expect(stderr).toContain("line 8: cannot extract key");
-    }
-  });
-
-  test("reports the line of an unclosed quote in a multi-line record", async () => {
-    const { stderr } = await send("a.csv", 'a,b\n"x\ny","z\n1,2\n');
-    expect(stderr).toContain("line 2: unterminated quoted field on line 3");
-  });
-
   test.each([
     ["the end of the file", 'a,b\n1,"x\n2,y\n3,z\n', ["a,b"]],
     ["a later quote", 'a,b\n1,"x\n2,y\n3,"z"\n4,w\n', ["a,b", "4,w"]],
@@ -291,7 +289,42 @@ describe("CSV", () => {
     }
   });
 
-  test("rejects a file with a title above the header unless --skip-lines is set", async () => {
+  describe("a title above the header", () => {
+    async function sendWithSchema(content: string, ...args: string[]): Promise<ProduceResult> {
+      const file = join(folder, "titled.json");
+      await writeFile(file, JSON.stringify({ properties: { id: { type: "integer" }, customer: { type: "string" } } }));
+      return send("a.csv", content, "--header", "--schema", "json:titled", "--schema-file", file, ...args);
+    }
+
+    test.each([
+      ["Orders\nid,customer\n1,c-7\n", "line 1 of .*, above the header on line 2"],
+      ["Orders in March,\r\n,\r\nID,Customer\r\n1,c-7\r\n", "lines 1 to 2 of .*, above the header on line 3"],
+      ['"Orders;\nMarch"\nExported: today, 9:00\nid;customer\n1;c-7\n', "lines 1 to 3 of "],
+    ])("is skipped and reported in %j", async (content, notice) => {
+      const { code, payloads, keys, stderr } = await sendWithSchema(content, "--key-from", "csv:customer");
+      expect([code, payloads, keys]).toEqual([0, ['{"id":1,"customer":"c-7"}'], ["c-7"]]);
+      expect(stderr).toMatch(new RegExp(`skipped ${notice}`));
+    });
+
+    test("is skipped when the import is resumed", async () => {
+      const { payloads } = await sendWithSchema("Orders\nid,customer\n1,a\n2,b\n", "--from-line", "4");
+      expect(payloads).toEqual(['{"id":2,"customer":"b"}']);
+    });
+
+    test.each([
+      ["it may be a row", "0,c-6\nid,customer\n1,c-7\n", "--skip-lines 1"],
+      ["few columns below it are fields", "Orders\nid,name,city\n1,a,b\n", "--skip-lines"],
+    ])("is not skipped if %s", async (_, content, hint) => {
+      const { code, payloads, stderr } = await sendWithSchema(content);
+      expect([code, payloads, stderr]).toEqual([1, [], expect.stringContaining(hint)]);
+    });
+
+    test("is not reported if there are only blank lines", async () => {
+      expect((await sendWithSchema("\n,\nid,customer\n1,a\n")).stderr).not.toContain("above the header");
+    });
+  });
+
+  test("without a schema, rejects a file with a title above the header unless --skip-lines is set", async () => {
     const content = "Orders of July\n\nid,customer\n1,c-7\n";
     const rejected = await send("a.csv", content, ...byName);
     expect(rejected).toMatchObject({ code: 1, payloads: [] });
@@ -313,47 +346,48 @@ describe("CSV", () => {
     );
   });
 
-  test("reads backslash-escaped quotes, as written by Spark and MySQL", async () => {
+  test("reads the quotes of Spark and MySQL only with --quotes backslash", async () => {
     const records = ['1,"Pipe 3\\"",5', "2,Valve,6", '3,"27\\", wide\\\\",7', '4,"a \\"b\\"\nc",8', '5,"\\"\\"",9'];
     for (const end of ["\n", "\r\n"]) {
       const content = [["id,customer,total", ...records].join(end), end].join("");
-      const { code, payloads, keys, stderr } = await send("a.csv", content, ...byName);
+      const { code, payloads, keys } = await send("a.csv", content, ...byName, "--quotes", "backslash");
       expect({ code, payloads }).toEqual({ code: 0, payloads: records });
       expect(keys).toEqual(['Pipe 3"', "Valve", '27", wide\\', 'a "b"\nc', '""']);
-      expect(stderr.match(/line 2 of .* escapes a quote as \\"/g)).toHaveLength(1);
+    }
+    for (const record of records.filter((text) => text.includes("\\"))) {
+      const { code, payloads, stderr } = await send("a.csv", `id,customer,total\n${record}\n`, "--header");
+      expect([code, payloads, stderr], record).toEqual([1, [], expect.stringContaining("--quotes backslash")]);
     }
     const folders = 'id,customer,n\n1,"C:\\",5\n2,"D:\\a\\",6\n';
     expect((await send("a.csv", folders, ...byName)).keys).toEqual(["C:\\", "D:\\a\\"]);
-    const first = 'id,customer,n\n1,"3\\", wide",5\n';
-    expect((await send("a.csv", first, ...byName)).keys).toEqual(['3", wide']);
   });
 
   test("does not merge lines because of a stray quote", async () => {
     const { code, payloads, stderr } = await send("a.csv", 'id,name\n1,"Pipe\n2,"Screen"\n3,x\n');
     expect({ code, payloads }).toEqual({ code: 1, payloads: ["id,name"] });
     expect(stderr).toMatch(
-      /^danube: line 2: unexpected text after the closing quote on line 3; the record spans 2 lines, and skipping it skips them all; use --format lines/m,
+      /^danube: line 2: misplaced quote on line 3; the record spans 2 lines, and skipping it skips them all; pass --quotes/m,
     );
+  });
 
-    for (const separator of ["\t", "|"]) {
-      const rows = [
-        ["id", "customer", "n"],
-        ["1", '"Pipe', "5"],
-        ["2", '5" disk', '"'],
-        ["3", '"a" b', "7"],
-        ["4", '"a\nb"', "8"],
-        ["5", "c", '"d'],
-      ].map((row) => row.join(separator));
-      const table = await send("a.txt", rows.join("\n"), ...byName);
-      expect(table).toMatchObject({ code: 0, payloads: rows.slice(1) });
-      expect(table.keys).toEqual(['"Pipe', '5" disk', '"a" b', "a\nb", "c"]);
-    }
+  test.each(["\t", "|"])("requires --quotes if a quoted cell looks like rows separated by %j", async (separator) => {
+    const rows = ['1,"Pipe,5', '2,disk 5",6'].map((row) => row.replaceAll(",", separator));
+    const sendRows = (...args: string[]) => send("a.csv", `${rows.join("\n")}\n`, "--separator", separator, ...args);
+    const { code, payloads, stderr } = await sendRows();
+    expect([code, payloads, stderr]).toEqual([1, [], expect.stringContaining("--quotes double or --quotes none")]);
+    expect((await sendRows("--quotes", "none")).payloads).toEqual(rows);
+    expect((await sendRows("--quotes", "double")).payloads).toEqual([rows.join("\n")]);
+    expect((await send("a.csv", `a${separator}b\n1${separator}"x\ny"\n`)).payloads).toHaveLength(2);
+  });
+
+  test("rejects --quotes for other formats", async () => {
+    expect((await send("a.log", "a\n", "--quotes", "none")).stderr).toContain("--quotes requires --format csv");
   });
 
   test("rejects an unterminated quoted field and reports its line", async () => {
     const { code, payloads, stderr } = await send("a.csv", 'a,b\n1,"x\n2,y\n3,z\n');
     expect({ code, payloads }).toEqual({ code: 1, payloads: ["a,b"] });
-    expect(stderr).toMatch(/^danube: line 2: .*--format lines/m);
+    expect(stderr).toMatch(/^danube: line 2: unterminated quoted field.*--quotes none/m);
     expect((await send("a.csv", 'a,b\n1,"x\n', "--format", "lines")).payloads).toEqual(["a,b", '1,"x']);
   });
 });
@@ -472,15 +506,10 @@ test("--strip-key removes the key field from every message, even if the key is e
   expect(latin1).toMatchObject({ payloads: ["1,Zo\xeb", "2,M\xfcller"], keys: ["c-7", undefined] });
 });
 
-test("rejects zstd and Office files with conversion instructions", async () => {
-  const { code, payloads, stderr } = await send("a.log.zst", zstdCompressSync("a\nb\n"));
-  expect({ code, payloads }).toEqual({ code: 1, payloads: [] });
-  expect(stderr).toContain("zstd -dc");
-  expect((await send("a.xlsx", Buffer.from("PK\x03\x04........"))).stderr).toContain("save the sheet as CSV");
-});
-
 test("--delimiter splits on NUL and on multi-character delimiters", async () => {
   expect((await send("a", "a\nb\0c\0", "--delimiter", "\\0")).payloads).toEqual(["a\nb", "c"]);
+  const utf16 = Buffer.from("a\0é\0", "utf16le");
+  expect((await send("a", utf16, "--delimiter", "\\0", "--encoding", "utf-16le")).payloads).toEqual(utf8("a", "é"));
   expect((await send("a", "a||b|c||", "--delimiter", "||")).payloads).toEqual(["a", "b|c"]);
 });
 

@@ -75,15 +75,12 @@ describe("csv:N", () => {
     ["3", "a,b,", "the key is empty"],
     ["1", "", "the key is empty"],
     ["1", '""', "the key is empty"],
-    ["2", 'a,"b', "unterminated quoted field"],
-    ["3", 'a,"b""', "unterminated quoted field"],
-    ["2", 'a,"b"c,d', "unexpected text after the closing quote in column 2"],
   ])("fails to extract csv:%s from %s", (column, line, reason) => {
     expect(errorMessageFor(`csv:${column}`, line)).toBe(`cannot extract key with csv:${column}: ${reason}`);
   });
 
-  test("ignores an unterminated quote after the key column", () => {
-    expect(key("csv:1", 'a,"b')).toBe("a");
+  test("fails to extract a key from a malformed record", () => {
+    expect(errorMessageFor("csv:2", 'a,"b"c,d')).toContain("misplaced quote in column 2");
   });
 });
 

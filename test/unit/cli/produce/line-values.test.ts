@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
+import { stripBom } from "../../../../src/cli/encoding.ts";
 import {
   parseIntegerLine,
   parseJsonLine,
   parseNumberLine,
   parseTextLine,
-  stripBom,
   toLineSchema,
 } from "../../../../src/cli/produce/line-values.ts";
 import { DanubeError } from "../../../../src/errors.ts";

@@ -1,0 +1,91 @@
+import { Buffer } from "node:buffer";
+import { CsvError, type Options, parse } from "csv-parse/sync";
+import { fail, type Table } from "./columns.ts";
+
+/** How cells are separated and quoted. */
+export type Dialect = Pick<Table, "separator" | "quotes">;
+
+/** Far more than spreadsheets and databases allow. Without a limit, a line of separators would exhaust the heap. */
+const maxColumns = 100_000;
+
+export const quotesHint = 'pass --quotes backslash if quotes are escaped as \\", or --quotes none if they are text';
+
+/** The parser's options for a style of quoting. */
+export function quoteOptions({ quotes }: Dialect): Pick<Options, "quote" | "escape"> {
+  return { quote: quotes === "none" ? null : '"', escape: quotes === "backslash" ? "\\" : '"' };
+}
+
+/** Reads the values of a record's cells. Throws if the record is malformed. */
+export function readCells(record: string, dialect: Dialect): string[] {
+  // Starting the parser costs more than converting a row, so it is only used where there are quotes.
+  return record.includes('"')
+    ? parseCells(record, dialect).map(({ value }) => value)
+    : limitColumns(record.split(dialect.separator ?? ",", maxColumns + 1));
+}
+
+/** Like {@link readCells}, but returns no cells for a malformed record, which is reported when it is converted. */
+export function tryReadCells(record: string, dialect: Dialect): string[] {
+  try {
+    return readCells(record, dialect);
+  } catch {
+    return [];
+  }
+}
+
+/** Splits a record into its cells as they are written, with their quotes. Throws if the record is malformed. */
+export function splitCells(record: string, dialect: Dialect): string[] {
+  return record.includes('"') ? parseCells(record, dialect).map(({ source }) => source) : readCells(record, dialect);
+}
+
+/** Checks whether text ends inside a quoted cell, and whether its quotes are valid up to there. */
+export function classifyQuoting(text: string, dialect: Dialect): "complete" | "open" | "malformed" {
+  try {
+    parse(text, recordOptions(text, dialect));
+    return "complete";
+  } catch (error) {
+    return (error as CsvError).code === "CSV_QUOTE_NOT_CLOSED" ? "open" : "malformed";
+  }
+}
+
+function recordOptions(record: string, dialect: Dialect): Options & { columns?: false } {
+  return {
+    ...quoteOptions(dialect),
+    delimiter: dialect.separator ?? ",",
+    record_delimiter: "\n",
+    // Some exporters write spaces around quotes. With this option, any other text after a closing quote is an error.
+    trim: true,
+    // A quote in unquoted text, as in 27" screen, is literal, unless it may result from a misread \".
+    relax_quotes: dialect.quotes !== undefined || !record.includes('\\"'),
+  };
+}
+
+function parseCells(record: string, dialect: Dialect): { value: string; source: string }[] {
+  const data = Buffer.from(record);
+  const { separator = "," } = dialect;
+  const cells: { value: string; source: string }[] = [];
+  let byteIndex = 0;
+  let index = 0;
+  // The parser trims unquoted cells too, so those are taken from the record.
+  const cast: Options["cast"] = (value, { bytes, quoting }) => {
+    const source = record.slice(index, index + data.toString("utf8", byteIndex, bytes).length);
+    cells.push({ value: quoting ? value : source, source });
+    limitColumns(cells);
+    byteIndex = bytes + Buffer.byteLength(separator);
+    index += source.length + separator.length;
+  };
+  try {
+    parse(data, { ...recordOptions(record, dialect), cast });
+  } catch (error) {
+    // The parser's messages quote the data, which may be confidential.
+    throw error instanceof CsvError ? new Error(`misplaced quote in column ${cells.length + 1}; ${quotesHint}`) : error;
+  }
+  return cells;
+}
+
+function limitColumns<T>(cells: T[]): T[] {
+  return cells.length <= maxColumns
+    ? cells
+    : fail(
+        `too many columns: the limit is ${maxColumns.toLocaleString("en")}; check the separator and the line endings`,
+      );
+}
