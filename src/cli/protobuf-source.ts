@@ -13,10 +13,13 @@ import protobufjs from "protobufjs";
  * Parses a .proto file into descriptors, with imported files first. Uses `protobufjs`, because protobuf-es has no
  * parser. Every file is converted to edition 2023, with explicit encoding features on each field. This module is loaded
  * lazily, so that users of descriptor sets do not need `protobufjs`.
+ *
+ * @param allowsMissingImports Whether to describe the type of an unavailable import by its name, instead of throwing.
  */
 export function parseProto(
   text: string,
   read: (name: string) => string | undefined = () => undefined,
+  allowsMissingImports: boolean = false,
 ): FileDescriptorProto[] {
   const root = new protobufjs.Root();
   const seen = new Set<string>();
@@ -32,7 +35,7 @@ export function parseProto(
         if (wellKnown) {
           root.addJSON(wellKnown.nested ?? {});
         } else {
-          add(importPath, read(importPath) ?? throwImportNotFound(importPath));
+          add(importPath, read(importPath) ?? (allowsMissingImports ? "" : throwImportNotFound(importPath)));
         }
       }
     }
@@ -54,11 +57,31 @@ export function parseProto(
   }
 
   add("definition.proto", text);
+  if (allowsMissingImports) {
+    root.deferred = [];
+    skipUnknownTypes(root);
+  }
   root.resolveAll();
   return files.map((file) => fromJson(FileDescriptorProtoSchema, file()));
 }
 
-export function isProto2(source: string): boolean {
+/** Keeps `resolveAll` from throwing for types that are not declared. Descriptors omit services anyway. */
+function skipUnknownTypes(node: protobufjs.ReflectionObject): void {
+  if (node instanceof protobufjs.Field) {
+    node.resolved ||= !(isScalar(node.type) || node.parent?.lookup(node.type, [protobufjs.Type, protobufjs.Enum]));
+  } else if (node instanceof protobufjs.Service) {
+    node.parent?.remove(node);
+  } else {
+    const { nestedArray = [], fieldsArray = [] } = node as Partial<protobufjs.Type>;
+    [...nestedArray, ...fieldsArray].forEach(skipUnknownTypes);
+  }
+}
+
+function isScalar(type: string): boolean {
+  return Object.hasOwn(protobufjs.types.basic, type);
+}
+
+function isProto2(source: string): boolean {
   return !/^\s*(?:syntax\s*=\s*["']proto3|edition\b)/m.test(source);
 }
 
@@ -69,27 +92,36 @@ function throwImportNotFound(file: string): never {
 }
 
 /**
- * Bundles a file and its imports as a base64 descriptor set. The set that is registered omits reserved numbers, because
- * it must equal the one that earlier releases registered for the same files.
+ * Bundles a file and its imports as a base64 descriptor set. The set that is registered omits the details that only a
+ * comparison needs, because adding them would change the definition of subjects that are already registered.
  */
 export function bundleProto(
   text: string,
   read: (name: string) => string | undefined,
-  hasReserved: boolean = false,
+  isForComparison: boolean = false,
 ): string {
-  const file = parseProto(text, read);
-  for (const { messageType, enumType } of hasReserved ? [] : file) {
-    removeReserved(messageType, enumType);
+  const files = parseProto(text, read);
+  for (const { messageType, enumType } of isForComparison ? [] : files) {
+    removeComparisonDetails(messageType, enumType);
   }
+  return encodeDescriptorSet(files);
+}
+
+/** Encodes descriptors as a base64 descriptor set. */
+export function encodeDescriptorSet(file: FileDescriptorProto[]): string {
   return base64Encode(toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file })));
 }
 
-function removeReserved(messages: DescriptorProto[], enums: EnumDescriptorProto[]): void {
+/** Removes reserved numbers and the features of enums. */
+function removeComparisonDetails(messages: DescriptorProto[], enums: EnumDescriptorProto[]): void {
   for (const declaration of [...messages, ...enums]) {
     declaration.reservedRange = [];
   }
+  for (const { options } of enums) {
+    delete options?.features;
+  }
   for (const { nestedType, enumType } of messages) {
-    removeReserved(nestedType, enumType);
+    removeComparisonDetails(nestedType, enumType);
   }
 }
 
@@ -147,9 +179,12 @@ function convertField(field: protobufjs.Field): JsonObject {
 }
 
 function typeOf({ type, resolvedType }: Pick<protobufjs.Field, "type" | "resolvedType">): JsonObject {
-  return resolvedType === null
+  return isScalar(type)
     ? { type: `TYPE_${type.toUpperCase()}` }
-    : { type: resolvedType instanceof protobufjs.Enum ? "TYPE_ENUM" : "TYPE_MESSAGE", typeName: resolvedType.fullName };
+    : {
+        type: resolvedType instanceof protobufjs.Enum ? "TYPE_ENUM" : "TYPE_MESSAGE",
+        typeName: resolvedType?.fullName ?? type,
+      };
 }
 
 /** Builds the entry type of a map field. Protobuf encodes a map as repeated messages with a key and a value. */
@@ -179,12 +214,19 @@ function reservedRangesOf({ reserved = [] }: protobufjs.Type | protobufjs.Enum):
   return reserved.filter((entry) => typeof entry !== "string") as [number, number][];
 }
 
+/** Resolves the editions feature, which an enum inherits from its enclosing scopes unless it overrides it. */
+function enumTypeOf(node: protobufjs.ReflectionObject | null): unknown {
+  return (
+    node && (node.options?.["features"]?.enum_type ?? node.options?.["features.enum_type"] ?? enumTypeOf(node.parent))
+  );
+}
+
 function convertEnum(node: protobufjs.Enum): JsonObject {
   const { name, values } = node;
   return {
     name,
     reservedRange: reservedRangesOf(node).map(([start, end]) => ({ start, end })),
-    options: { allowAlias: true },
+    options: { allowAlias: true, ...(enumTypeOf(node) === "CLOSED" && { features: { enumType: "CLOSED" } }) },
     value: Object.entries(values).map(([value, number]) => ({ name: value, number })),
   };
 }

@@ -196,3 +196,24 @@ test.each<[string, string, string, boolean]>([
     protobufIncompatibilities(reader, writer),
   );
 });
+
+test("compares a file whose fields, options and services use unavailable imports", () => {
+  const source = (type: string) => `syntax = "proto3"; package shop;
+    import "common.proto"; import "google/protobuf/descriptor.proto";
+    extend google.protobuf.FieldOptions { common.Rule rule = 5000; }
+    service Orders { rpc Get(common.Id) returns (Order); }
+    message Order { message Line { map<string, ${type}> prices = 1; } repeated Line lines = 1; }`;
+  expect(protobufIncompatibilities(source("common.Money"), source("common.Money"))).toEqual([]);
+  expect(protobufIncompatibilities(source("common.Id"), source("common.Money"))).toEqual([
+    "Order.Line, field 1: written as map from string to Money, read as map from string to Id (prices)",
+  ]);
+});
+
+test("an enum's features are compared, but not registered", () => {
+  const source = (values: string) => `edition = "2023"; message Order { State state = 1; } enum State { ${values} }`;
+  const closed = source("option features.enum_type = CLOSED; NEW = 0;");
+  const writer = source("NEW = 0; PAID = 1;");
+  expect(protobufIncompatibilities(source("NEW = 0;"), writer)).toEqual([]);
+  expect(protobufIncompatibilities(closed, writer)).toHaveLength(1);
+  expect(bundleProto(closed, () => undefined)).toBe(bundleProto(source("NEW = 0;"), () => undefined));
+});
