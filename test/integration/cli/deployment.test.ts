@@ -112,7 +112,8 @@ describe.each(generations)("the deployment recipe on Danube %s", (generation) =>
     // The fixture uses the sources, so the built package is a second copy.
     const { connectAdmin } = await import("@danube-messaging/client/admin");
     await using admin = connectAdmin(broker.adminUrl);
-    await setPolicy("team/billing");
+    // Brokers list both policies as "team", which looks like one subscription with a policy.
+    await Promise.all(["team/billing", "team/audit"].map(setPolicy));
     await danube.createProducer({ topic, admin, subscriptions: [{ name: "team/billing" }] });
     await publish("a", "b");
     expect(await read("team/billing", 2)).toEqual(["a", "b"]);
