@@ -60,5 +60,7 @@ for (const config of configs) {
   }
 }
 if (isCheck && process.exitCode === 1) {
-  console.error("If the change is compatible with every release, run `npm run api` and commit the reports.");
+  console.error(
+    "Run `npm run api` and commit the reports. If the change breaks users, add an upgrade step to CHANGELOG.md.",
+  );
 }
