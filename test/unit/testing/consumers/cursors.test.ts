@@ -1,9 +1,11 @@
+import { createClient } from "@connectrpc/connect";
+import { createGrpcTransport } from "@connectrpc/connect-node";
 import { expect, test } from "vitest";
+import { TopicAdmin } from "../../../../gen/danube_admin/danube_admin_pb.ts";
 import { connectAdmin } from "../../../../src/entries/admin.ts";
 import { connect } from "../../../../src/entries/main.ts";
 import { startBroker } from "../../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../../src/testing/types.ts";
-import { denied } from "../../../support/fixture.ts";
 import { connection, eventually, numbered, sleep, subscriber } from "./fixture.ts";
 
 const topic = "/default/orders";
@@ -77,15 +79,9 @@ test.each([
   [["replay-drops-key-and-schema"], undefined],
 ] as const)("with faults %j, a replayed dead letter has the key %s", async (faults, key) => {
   await using broker = await startBroker({ generation: "0.17", faults });
-  await using admin = connectAdmin(broker.adminUrl);
-  // Without permission to peek, the client replays all dead letters via ReplayDlq.
-  broker.fault({ rpc: "PeekMessages", ...denied });
+  const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
   await Promise.all([topic, "/default/dead"].map((name) => broker.createTopic(name)));
   await broker.publish("/default/dead", "order", { key: "customer" });
-  await admin.subscriptions.setFailurePolicy(topic, "s", {
-    poisonPolicy: "dead-letter",
-    deadLetterTopic: "/default/dead",
-  });
-  await admin.subscriptions.replayDeadLetters(topic, "s");
+  await admin.replayDlq({ topic, subscription: "s", dlqTopic: "/default/dead", maxMessages: 1 });
   expect(broker.messages(topic)).toMatchObject([{ text: "order", key }]);
 });

@@ -42,7 +42,7 @@ async function publish(transport: ReturnType<typeof createRouterTransport>): Pro
 describe("a custom Connect transport", () => {
   test("publishes over a transport that has no close() method", async () => {
     const { transport, sends } = inMemory(() => {});
-    expect(await publish(transport)).toBe(1n);
+    expect(await publish(transport)).toBe(1);
     expect(sends()).toBe(1);
   });
 
@@ -64,7 +64,7 @@ describe("a custom Connect transport", () => {
         throw new ConnectError("try later", Code.Unavailable);
       }
     });
-    expect(await publish(transport)).toBe(1n);
+    expect(await publish(transport)).toBe(1);
     expect(sends()).toBe(3);
   });
 });
