@@ -15,12 +15,14 @@ export function quoteOptions({ quotes }: Dialect): Pick<Options, "quote" | "esca
   return { quote: quotes === "none" ? null : '"', escape: quotes === "backslash" ? "\\" : '"' };
 }
 
+/** Tab- and pipe-separated files are often written without quoting, so their quotes may be text. */
+export function mayBeUnquoted({ separator, quotes }: Dialect): boolean {
+  return quotes === undefined && (separator === "\t" || separator === "|");
+}
+
 /** Reads the values of a record's cells. Throws if the record is malformed. */
 export function readCells(record: string, dialect: Dialect): string[] {
-  // Starting the parser costs more than converting a row, so it is only used where there are quotes.
-  return record.includes('"')
-    ? parseCells(record, dialect).map(({ value }) => value)
-    : limitColumns(record.split(dialect.separator ?? ",", maxColumns + 1));
+  return splitUnquoted(record, dialect) ?? parseCells(record, dialect).map(({ value }) => value);
 }
 
 /** Like {@link readCells}, but returns no cells for a malformed record, which is reported when it is converted. */
@@ -34,7 +36,17 @@ export function tryReadCells(record: string, dialect: Dialect): string[] {
 
 /** Splits a record into its cells as they are written, with their quotes. Throws if the record is malformed. */
 export function splitCells(record: string, dialect: Dialect): string[] {
-  return record.includes('"') ? parseCells(record, dialect).map(({ source }) => source) : readCells(record, dialect);
+  return splitUnquoted(record, dialect) ?? parseCells(record, dialect).map(({ source }) => source);
+}
+
+/** Splits a record unless it has a quoted cell. Starting the parser costs more than converting a row. */
+function splitUnquoted(record: string, dialect: Dialect): string[] | undefined {
+  const cells = record.split(dialect.separator ?? ",", maxColumns + 1);
+  const isQuoted =
+    record.includes('"') &&
+    cells.some((cell) => cell.trimStart().startsWith('"')) &&
+    !(mayBeUnquoted(dialect) && classifyQuoting(record, dialect) === "malformed");
+  return isQuoted ? undefined : limitColumns(cells);
 }
 
 /** Checks whether text ends inside a quoted cell, and whether its quotes are valid up to there. */
@@ -55,8 +67,21 @@ function recordOptions(record: string, dialect: Dialect): Options & { columns?: 
     // Some exporters write spaces around quotes. With this option, any other text after a closing quote is an error.
     trim: true,
     // A quote in unquoted text, as in 27" screen, is literal, unless it may result from a misread \".
-    relax_quotes: dialect.quotes !== undefined || !record.includes('\\"'),
+    relax_quotes: dialect.quotes !== undefined || !hasEscapeInQuotedCell(record, dialect),
   };
+}
+
+function hasEscapeInQuotedCell(record: string, { separator = "," }: Dialect): boolean {
+  const before = record.slice(0, record.lastIndexOf('\\"') + 1);
+  return before.split(separator).some((cell) => cell.trimStart().startsWith('"'));
+}
+
+/** The parser drops the backslash of every escape, but in `"C:\dir"` it is text. */
+function unescapeCell(source: string): string {
+  return source
+    .trim()
+    .slice(1, -1)
+    .replace(/\\(["\\])/g, "$1");
 }
 
 function parseCells(record: string, dialect: Dialect): { value: string; source: string }[] {
@@ -68,7 +93,7 @@ function parseCells(record: string, dialect: Dialect): { value: string; source: 
   // The parser trims unquoted cells too, so those are taken from the record.
   const cast: Options["cast"] = (value, { bytes, quoting }) => {
     const source = record.slice(index, index + data.toString("utf8", byteIndex, bytes).length);
-    cells.push({ value: quoting ? value : source, source });
+    cells.push({ value: !quoting ? source : dialect.quotes === "backslash" ? unescapeCell(source) : value, source });
     limitColumns(cells);
     byteIndex = bytes + Buffer.byteLength(separator);
     index += source.length + separator.length;

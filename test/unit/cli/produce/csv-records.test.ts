@@ -74,6 +74,9 @@ test.each<[string, string[], Table?]>([
   ['é§"a§b"§ c', ["é", "a§b", " c"], { separator: "§" }],
   ['"27\\", wide\\\\",5" disk', ['27", wide\\', '5" disk'], { quotes: "backslash" }],
   ['"a" b,"c', ['"a" b', '"c'], { quotes: "none" }],
+  ['"say \\"hi\\"","C:\\dir\\new"', ['say "hi"', "C:\\dir\\new"], { quotes: "backslash" }],
+  ['1,{"a":"b \\"c\\""},"d"', ["1", '{"a":"b \\"c\\""}', "d"], {}],
+  ['1\t"Weird Al" Yankovic', ["1", '"Weird Al" Yankovic'], { separator: "\t" }],
 ])("reads the cells of %j", (record, cells, table = {}) => {
   expect(readCells(record, table)).toEqual(cells);
 });

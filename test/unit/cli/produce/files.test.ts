@@ -380,6 +380,11 @@ describe("CSV", () => {
     expect((await send("a.csv", `a${separator}b\n1${separator}"x\ny"\n`)).payloads).toHaveLength(2);
   });
 
+  test("sends TSV rows whose quotes are text", async () => {
+    const rows = ['1\t"Weird Al" Yankovic', '2\t{"k":"say \\"hi\\""}', "3\tc"];
+    expect((await send("a.tsv", `${rows.join("\n")}\n`)).payloads).toEqual(rows);
+  });
+
   test("rejects --quotes for other formats", async () => {
     expect((await send("a.log", "a\n", "--quotes", "none")).stderr).toContain("--quotes requires --format csv");
   });
