@@ -32,10 +32,10 @@ const record = (encoding: "datum" | "plain-json", ...fields: object[]) =>
 const id = { name: "id", type: "int" };
 const note = { name: "note", type: "string", default: "none" };
 
-test("a wrapper of json() decodes, and is still warned of invalid messages", async () => {
+test("a wrapper of json() decodes, and still validates", async () => {
   const reader = wrap(json(subject, { schema: { type: "object", required: ["id"] } }));
   expect(await deliver(json(subject), reader, { id: 1 })).toEqual({ payload: [{ id: 1 }], warnings: [] });
-  expect(await deliver(json(subject), reader, {})).toEqual({ payload: [{}], warnings: ["MESSAGE_INVALID"] });
+  expect(() => reader.decode(json(subject).encode({}))).toThrow('"id"');
 });
 
 test("a wrapper of avro() decodes the messages of another version, even if it changes their bytes", async () => {

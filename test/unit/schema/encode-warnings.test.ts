@@ -1,6 +1,4 @@
-import { type } from "arktype";
 import { Type } from "typebox";
-import * as v from "valibot";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { avro } from "../../../src/entries/avro.ts";
@@ -24,9 +22,6 @@ const senders: Record<string, (danube: Danube, schema: Schema<unknown>, payload:
 
 describe.each(Object.entries(senders))("%s", (_, send) => {
   test.each([
-    ["Zod fields", ["SCHEMA_IGNORED"], jsonOf({ sku: z.string() }), item],
-    ["Valibot fields", ["SCHEMA_IGNORED"], jsonOf({ sku: v.string() }), item],
-    ["ArkType fields", ["SCHEMA_IGNORED"], jsonOf({ sku: type("string") }), item],
     ["a Zod object", [], jsonOf(z.object({ sku: z.string() })), item],
     ["a converted subschema", [], jsonOf({ type: "array", items: z.toJSONSchema(z.string()) }), ["a"]],
     ["a TypeBox subschema", [], jsonOf(Type.Array(Type.String())), ["a"]],

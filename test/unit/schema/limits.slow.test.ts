@@ -234,7 +234,7 @@ describe("JSON", () => {
   test("delivers messages that exceed the validation limits if the consumer does not enforce validation", async () => {
     const { broker, danube } = await createFixture();
     await broker.createTopic("/default/t");
-    const schema = json("s", { schema: undiscriminated });
+    const schema = json("s", { schema: undiscriminated, validate: false });
     const subscription = await danube.subscribe({ topic: "/default/t", subscription: "s", schema });
     const take = async (text: string) => {
       await broker.publish("/default/t", text);
@@ -242,9 +242,8 @@ describe("JSON", () => {
     };
     expect(await take(JSON.stringify(filter(40)))).toMatchObject({ handled: 1 });
     expect(await take(`${'{"of":['.repeat(9_000)}${"]}".repeat(9_000)}`)).toMatchObject({ handled: 1 });
-    expect(warningsOf(danube)).toEqual([]);
     expect(await take("5")).toMatchObject({ handled: 1 });
-    expect(warningsOf(danube)).toEqual(["MESSAGE_INVALID"]);
+    expect(warningsOf(danube)).toEqual([]);
   });
 
   const zodList: z.ZodType = z.lazy(() => z.array(zodList));
