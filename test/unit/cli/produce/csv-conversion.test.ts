@@ -142,9 +142,9 @@ describe("numbers", () => {
             const withEvidence = [...rows, { item: "1.5" as const, pieces: 1, price: 89.9 }];
             expect(await read(withEvidence)).toEqual({ rows: withEvidence, warnings: [] });
             const guessed = await read(rows);
-            expect(guessed.warnings.length).toBeLessThan(2);
-            if (!JSON.stringify(guessed).includes("--decimal")) {
-              expect(guessed.rows).toEqual(rows);
+            expect(guessed.warnings).toEqual([]);
+            for (const [i, converted] of guessed.rows.entries()) {
+              expect(converted).toEqual(typeof converted === "string" ? expect.stringContaining("--decimal") : rows[i]);
             }
           },
         ),
@@ -153,14 +153,16 @@ describe("numbers", () => {
   );
 
   test.each([
-    ["item,pieces\na,2.000\nb,3.000", ["pieces"]],
-    ["item;price\na;2.000\nb;3.000", ["price"]],
+    ["item,pieces\na,2.000\nb,3.000", ["pieces", "pieces"]],
+    ["item;price\na;2.000\nb;3.000", ["price", "price"]],
     ["price,pieces\n2.000,1\n1,3.000", ["pieces"]],
+    ["price,pieces\n2.5,1\n1,3.000", []],
     ["item,price\na,2.000", []],
     ["item;pieces\n2.000;2", []],
     ["item;price\na;2.000E+03", []],
-  ])("for the file %j, warns about the columns %j", async (text, columns) => {
-    expect((await convert(text, stock)).warnings).toEqual(columns.map((name) => expect.stringContaining(`"${name}"`)));
+  ])("for the file %j, rejects a number in the columns %j", async (text, columns) => {
+    const errors = (await convert(text, stock)).rows.filter((converted) => typeof converted === "string");
+    expect(errors).toEqual(columns.map((name) => expect.stringMatching(`"${name}".*--decimal comma`)));
   });
 
   test("rejects a number that contradicts --decimal", async () => {
@@ -175,17 +177,14 @@ describe("numbers", () => {
     expect(rows).toEqual([{ pieces: 2000, price: 1 }]);
   });
 
-  test("sends an ambiguous number from an idle pipe, with a warning", async () => {
+  test("rejects an ambiguous number from an idle pipe", async () => {
     const pipe = new PassThrough();
     const rows: unknown[] = [];
     const result = convert(pipe, stock, { rows });
     pipe.write("item;pieces\na;2.000\n");
-    await expect.poll(() => rows, { timeout: 10_000 }).toEqual([{ item: "a", pieces: 2 }]);
+    await expect.poll(() => rows, { timeout: 10_000 }).toEqual([expect.stringContaining("--decimal")]);
     pipe.end("b;3\n");
-    expect(await result).toMatchObject({
-      rows: [{ pieces: 2 }, { pieces: 3 }],
-      warnings: [expect.stringContaining("--decimal")],
-    });
+    expect(await result).toMatchObject({ rows: [expect.any(String), { pieces: 3 }], warnings: [] });
   });
 
   test("sends delayed records before reporting a read error", async () => {
