@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { json } from "../../../src/entries/main.ts";
 import { avro } from "../../../src/schema/avro/avro.ts";
 import { run } from "../../support/command.ts";
@@ -75,4 +75,30 @@ test("json() and avro() accept references to other schemas", async () => {
     expect(schema.decode?.(schema.encode(valid))).toMatchObject(valid);
     expect(() => schema.encode(invalid)).toThrow("does not match");
   }
+});
+
+describe.each(["id", "$id", "$schema", "$anchor", "format", "pattern"])("bundling with the name %s", (name) => {
+  const needsRegion = { required: ["region"] };
+
+  test.each([
+    ["dependentRequired", ["region"]],
+    ["dependencies", ["region"]],
+    ["dependencies", needsRegion],
+    ["dependentSchemas", needsRegion],
+  ])("keeps the rule %s: %j", async (keyword, rule) => {
+    const references = { "customer.json": { [keyword]: { [name]: rule } } };
+    const schema = json("s", { schema: { $ref: "customer.json" }, references });
+    await schema.prepare?.();
+    expect(JSON.parse(schema.definition ?? "").$defs["file-1"]).toEqual(references["customer.json"]);
+    expect(() => schema.encode({ [name]: 1, region: "eu" })).not.toThrow();
+    expect(() => schema.encode({ [name]: 1 })).toThrow("does not match");
+  });
+});
+
+test("bundling keeps an OpenAPI component called id", async () => {
+  const references = { "api.json": { components: { schemas: { id: { type: "string" } } } } };
+  const schema = json("s", { schema: { $ref: "api.json#/components/schemas/id" }, references });
+  await schema.prepare?.();
+  expect(() => schema.encode("a")).not.toThrow();
+  expect(() => schema.encode(1)).toThrow("does not match");
 });
