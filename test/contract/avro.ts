@@ -59,12 +59,12 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "omits unknown Avro fields unless strict mode is enabled",
+    name: "rejects unknown Avro fields, or omits them with strict: false",
     async run({ connect, topic, subject, read }) {
       const warnings: string[] = [];
       const danube = connect({ onEvent: recordWarnings(warnings) });
       const schema = (strict: boolean) =>
-        avro<object>(subject(), { schema: row, encoding: "json", strict, ...(strict && { register: false }) });
+        avro<object>(subject(), { schema: row, encoding: "json", ...(strict ? { register: false } : { strict }) });
       const create = (strict: boolean) =>
         danube.createProducer({ topic: topic(), schema: schema(strict), dispatch: "reliable" });
       const { send } = await create(false);
@@ -72,7 +72,7 @@ export const avroCases: Case[] = [
       const before = warnings.length;
       await send({ ...value, note2: "lost" });
       await send({ ...value, note2: "lost, too" });
-      equal(warnings.slice(before), ["FIELD_LEFT_OUT"]);
+      equal(warnings.slice(before), []);
       equal(
         (await reader.take(2)).map(({ text }) => text),
         [JSON.stringify(value), JSON.stringify(value)],

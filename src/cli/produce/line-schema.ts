@@ -1,4 +1,5 @@
 import type { Schemas } from "../../registry/schemas.ts";
+import type { JsonOrigin } from "../../schema/avro/values.ts";
 import { checkSubject, maxVersion, type Register, type Schema, type SchemaVersion } from "../../schema/schema.ts";
 import { readDefinitionText } from "../input.ts";
 import type { Values } from "../options.ts";
@@ -44,10 +45,14 @@ export const schemaOptions = {
       "plain-json": "JSON without union wrappers",
     },
   },
-  strict: {
-    type: "boolean",
-    help: "reject lines with fields that are not in the Avro schema (default: drop those fields)",
+  "avro-decimals": {
+    type: "string",
+    value: "FORM",
+    help: 'how to read a JSON string for an Avro decimal: as an amount such as "12.30", or as bytes, as in Avro JSON (default: string, or either in a dump)',
+    choices: ["string", "bytes"],
   },
+  strict: { type: "boolean", help: "reject lines with fields that are not in the Avro schema (default)" },
+  "no-strict": { type: "boolean", help: "drop fields that are not in the Avro schema" },
   "protobuf-message": protobufMessageOption as typeof protobufMessageOption,
   "schema-version": {
     type: "string",
@@ -82,9 +87,12 @@ export async function createLineSchema(
   values: SchemaValues,
   { schemas, log, isDump = false }: SchemaContext,
 ): Promise<Schema<Uint8Array> | undefined> {
-  const { schema: spec, "schema-file": file, "schema-version": version, strict } = values;
+  const { schema: spec, "schema-file": file, "schema-version": version } = values;
   const { kind, subject } = spec === undefined ? { kind: "", subject: "" } : parseSchemaSpec(spec);
   checkOptionsApply(values, kind);
+  if (values.strict && values["no-strict"]) {
+    throw new UsageError("--strict and --no-strict are mutually exclusive");
+  }
   const encoding = parseChoice("avro-encoding", values["avro-encoding"], ["container", "datum", "json", "plain-json"]);
   const options = { version: parseVersion(version), register: parseRegister(values.register) };
   const definition =
@@ -100,8 +108,8 @@ export async function createLineSchema(
       options,
       definition,
       encoding,
-      strict,
-      isDump,
+      strict: !values["no-strict"],
+      origin: originOf(values["avro-decimals"], isDump),
       message: values["protobuf-message"],
       registered,
       log,
@@ -118,6 +126,14 @@ export async function createLineSchema(
       ? new Error(`${file ?? `the definition of ${subject}`}: ${error.message}`, { cause: error })
       : error;
   }
+}
+
+/** A dump can have decimals in both forms, even if it was written with `--avro-decimals bytes`. */
+function originOf(decimals: SchemaValues["avro-decimals"], isDump: boolean): JsonOrigin {
+  if (isDump && decimals !== "string") {
+    return "dump";
+  }
+  return decimals === "bytes" ? "avro" : "any";
 }
 
 /** Returns the names of all subjects, or an empty array if they cannot be listed. */
@@ -146,7 +162,9 @@ function parseSchemaSpec(spec: string): { kind: string; subject: string } {
 const kindsByOption: Readonly<Record<string, readonly string[]>> = {
   "schema-file": ["json", "avro", "protobuf"],
   "avro-encoding": ["avro"],
+  "avro-decimals": ["avro"],
   strict: ["avro"],
+  "no-strict": ["avro"],
   "protobuf-message": ["protobuf"],
 };
 

@@ -107,15 +107,14 @@ describe("a send that waits for the creation", () => {
     expect(cluster.messages(topic)).toMatchObject([{ text: '{"status":"new"}', attributes: { step: "1" } }]);
   });
 
-  scenario("keeps an Avro payload as it was, and reports its unknown fields", async (sim) => {
+  scenario("keeps an Avro payload as it was", async (sim) => {
     const { app, lazy, stored } = await start(sim);
     const definition = { type: "record", name: "Order", fields: [{ name: "id", type: "int" }] };
-    const order = { id: 1, note: "unknown" };
+    const order = { id: 1 };
     const sending = lazy({ schema: app.modules.avro("orders", { schema: definition, encoding: "json" }) }).send(order);
     order.id = 2;
     await sending;
     expect(stored()).toEqual(['{"id":1}']);
-    expect(app.warnings().map(({ code }) => code)).toEqual(["FIELD_LEFT_OUT"]);
   });
 
   scenario("is not encoded before a custom schema is prepared", async (sim) => {

@@ -31,7 +31,19 @@ test("rejects an Avro container file with an incompatible schema", () => {
   expect(() => decode?.(file)).toThrow();
 });
 
-test("round-trips Avro decimals whose bytes are ASCII digits", () => {
+test("prints a decimal as its amount, or on request as its bytes", () => {
+  const schema = JSON.stringify(record({ name: "total", type: { type: "bytes", logicalType: "decimal", scale: 2 } }));
+  const data = avro("s", { schema, encoding: "datum" }).encode({ total: "125.94" });
+  expect(createAvroTextDecoder("s", schema).decode?.(data)).toBe('{"total":"125.94"}');
+  expect(createAvroTextDecoder("s", schema, "bytes").decode?.(data)).toBe('{"total":"12"}');
+});
+
+test.each([
+  ["string", "any"],
+  ["string", "dump"],
+  ["bytes", "avro"],
+  ["bytes", "dump"],
+] as const)("round-trips Avro decimals whose bytes are ASCII digits, as %s of the origin %s", (decimals, origin) => {
   const total = { type: "bytes", logicalType: "decimal", precision: 12, scale: 2 };
   const schema = JSON.stringify(
     record(
@@ -42,14 +54,14 @@ test("round-trips Avro decimals whose bytes are ASCII digits", () => {
     ),
   );
   const { schema: datum, fromJson } = createAvroJsonEncoder("s", { schema, encoding: "container" });
-  const text = createAvroTextDecoder("s", schema);
+  const text = createAvroTextDecoder("s", schema, decimals, origin === "dump");
   for (const cents of [53n, -53n, 12_594n, 0x2d35n, 0x3565n, 4n, 0n]) {
     const value = `${cents / 100n}` === "0" && cents < 0n ? "-0.53" : String(Number(cents) / 100);
     const sent = { total: value, plain: Buffer.from("12"), maybe: value, list: [{ bytes: value }, { string: "5" }] };
     const printed = text.decode?.(datum.encode(sent)) as string;
-    const copied = text.decode?.(datum.encode(fromJson(printed, "any")));
+    const copied = text.decode?.(datum.encode(fromJson(printed, origin)));
     expect([cents, copied]).toEqual([cents, printed]);
-    const [read, roundTripped] = [sent, fromJson(printed, "any")].map((value) => datum.decode?.(datum.encode(value)));
+    const [read, roundTripped] = [sent, fromJson(printed, origin)].map((value) => datum.decode?.(datum.encode(value)));
     expect(roundTripped).toEqual(read);
   }
 });

@@ -12,7 +12,7 @@ const write = (field: object, value: unknown) => Buffer.from(withField(field).en
 const color = { type: "enum", name: "Color", symbols: ["RED"] };
 
 test.each(["isValid", "constructor"])("a decoded record's method %s does not fill a field", (name) => {
-  const decoded = read({ type: "int" }, '{"f":1}');
+  const decoded = avro("s", { schema: record("R"), encoding: "json" }).decode?.(Buffer.from("{}"));
   expect(write({ name, type: "int", default: 7 }, decoded)).toBe(`{"${name}":7}`);
 });
 

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { createAvroTextDecoder } from "../../../src/cli/consume/avro-text.ts";
 import { createAvroJsonEncoder } from "../../../src/cli/produce/avro-lines.ts";
 import { avro } from "../../../src/entries/avro.ts";
-import { createFixture, warningsOf } from "../../support/fixture.ts";
+import type { JsonOrigin } from "../../../src/schema/avro/values.ts";
 import { check } from "../../support/property.ts";
 
 const record = (fields: object, name = "R") => ({
@@ -22,42 +22,23 @@ afterEach(() => {
 
 describe("dates", () => {
   test.each(["UTC", "Europe/Berlin", "America/Los_Angeles", "Pacific/Kiritimati"])(
-    "sends the UTC day in %s, and warns only if the local day may be meant",
+    "accepts a Date for a date only at midnight UTC in %s",
     (timeZone) => {
       vi.stubEnv("TZ", timeZone);
-      const local = new Intl.DateTimeFormat("sv", { timeZone });
-      const instant = time("timestamp-millis");
-      const days = { type: "array", items: ["null", record({ n: "int" }, "Inner"), date] };
-      const schema = avro("s", {
-        schema: record({ days, local: time("local-timestamp-millis"), instant, either: [date, instant] }),
+      const { encode, decode } = avro("s", {
+        schema: record({ day: ["null", date], either: [date, time("timestamp-millis")] }),
         encoding: "datum",
       });
       return check(
-        fc.property(fc.integer({ min: -9_000, max: 30_000 }), fc.nat(23), (day, hour) => {
-          const at = new Date(day * msPerDay + hour * 3_600_000);
-          const fields: unknown[] = [];
-          const bound = schema.warning?.(schema, (_, message) =>
-            fields.push(/^field "(\w+)" of R /.exec(message)?.[1]),
-          );
-          const data = bound?.encode({ days: [{ n: 1 }, at], local: at, instant: at, either: at } as never);
-          expect(schema.decode?.(data as Uint8Array)).toMatchObject({ days: [{ n: 1 }, day], local: at.getTime() });
-          expect(fields).toEqual(hour === 0 || at.toISOString().startsWith(local.format(at)) ? [] : ["days", "local"]);
+        fc.property(fc.integer({ min: -9_000, max: 30_000 }), fc.integer({ min: 1, max: 23 }), (day, hour) => {
+          const [midnight, at] = [0, hour].map((hours) => new Date(day * msPerDay + hours * 3_600_000));
+          expect(decode?.(encode({ day: midnight, either: at }))).toEqual({ day, either: Number(at) });
+          expect(() => encode({ day: at, either: at })).toThrow("not midnight UTC");
         }),
         100,
       );
     },
   );
-
-  test("emits DATE_AMBIGUOUS once per field", async () => {
-    vi.stubEnv("TZ", "Asia/Tokyo");
-    const { danube } = await createFixture();
-    const schema = avro("s", { schema: record({ born: date }), encoding: "datum" });
-    const { send } = await danube.createProducer({ topic: "/default/t", schema });
-    await send({ born: "1990-07-01" });
-    expect(warningsOf(danube)).toEqual([]);
-    await Promise.all([1, 2].map((day) => send({ born: new Date(1990, 6, day) })));
-    expect(warningsOf(danube)).toEqual(["DATE_AMBIGUOUS"]);
-  });
 
   test.each([
     [time("timestamp-millis"), "2026-07-01T10:00:00.123456Z", "more fractional digits"],
@@ -67,6 +48,9 @@ describe("dates", () => {
     [time("local-timestamp-micros"), "2026-07-01T10:00:00Z", "with a time zone"],
     [date, "2026-07-01T10:00:00Z", "with a time of day"],
     [date, "2026-02-30", "does not exist"],
+    [date, new Date("2026-06-30T22:00:00Z"), "pass a string for the time zone that you mean"],
+    [time("local-timestamp-millis"), new Date(0), 'must be a string like "2026-07-01T10:00:00", or milliseconds'],
+    [time("local-timestamp-nanos"), new Date(1), "a Date, whose time of day depends on the time zone"],
     [date, new Date(Number.NaN), "an invalid Date"],
   ])("reports why %j rejects %s", (type, at, cause) => {
     for (const field of [type, ["null", type]]) {
@@ -104,20 +88,14 @@ describe("decimals as strings", () => {
     "%s: decodes, prints and republishes every amount as it was sent",
     { tags: "sampled" },
     (encoding) => {
-      const warn = vi.fn();
-      const { schema, fromJson } = createAvroJsonEncoder(
-        "s",
-        { schema: nestedDecimals, encoding, decimals: "string" },
-        warn,
-      );
-      const printer = createAvroTextDecoder("s", nestedDecimals, "string");
+      const { schema, fromJson } = createAvroJsonEncoder("s", { schema: nestedDecimals, encoding });
+      const printer = createAvroTextDecoder("s", nestedDecimals);
       return check(
         fc.property(amounts, fc.constantFrom("any", "dump"), (amount, origin) => {
           const value = filled(amount, filled(amount));
           const printed = printer.decode?.(schema.encode(value)) as string;
           expect(JSON.parse(printed)).toEqual(value);
           expect(schema.decode?.(schema.encode(fromJson(printed, origin)))).toEqual(value);
-          expect(warn).not.toHaveBeenCalled();
         }),
         50,
       );
@@ -158,43 +136,54 @@ describe("decimals as strings", () => {
 });
 
 describe("a string for a decimal in JSON input", () => {
-  function sender(type: unknown) {
-    const warnings: string[] = [];
+  function send(total: unknown, origin: JsonOrigin, type: unknown = decimal(2)): string {
     const options = { schema: JSON.stringify(record({ total: type })), encoding: "plain-json" } as const;
-    const { schema, fromJson } = createAvroJsonEncoder("s", options, (text) => warnings.push(text));
-    const send = (total: string, origin: "any" | "dump" = "any"): string =>
-      JSON.parse(Buffer.from(schema.encode(fromJson(JSON.stringify({ total }), origin))).toString()).total;
-    return { send, warnings };
+    const { schema, fromJson } = createAvroJsonEncoder("s", options);
+    return JSON.parse(Buffer.from(schema.encode(fromJson(JSON.stringify({ total }), origin))).toString()).total;
   }
 
-  test("is the number that it spells, is rejected, or causes one warning with the field's name", () =>
+  test("is the number that it spells, or is rejected", () =>
     check(
       fc.property(
         fc.oneof(fc.string(), fc.stringMatching(/^-?\d{1,5}(\.\d{1,3})?$/)),
         fc.constantFrom<unknown>(decimal(2), ["null", decimal(2)]),
         (text, type) => {
-          const { send, warnings } = sender(type);
+          let sent: string;
           try {
-            send(text);
+            sent = send(text, "any", type);
           } catch (error) {
-            expect([String(error), warnings]).toEqual([expect.stringContaining("total must be a number"), []]);
+            expect(String(error)).toContain("total must be a number");
             return;
           }
-          const isNumber = Number(send(text)) === Number(text);
-          expect(warnings).toEqual(isNumber ? [] : [expect.stringContaining('field "total"')]);
+          expect(Number(sent) - Number(text)).toBe(0);
         },
       ),
       200,
-      [["TBD", decimal(2)]],
     ));
 
-  test("causes no warning in a dump, or in a union with a string", () => {
-    const [dump, union] = [sender(decimal(2)), sender([decimal(2), "string"])];
-    expect([dump.send("AB", "dump"), union.send("TBD")]).toEqual(["167.06", "TBD"]);
-    expect([...dump.warnings, ...union.warnings]).toEqual([]);
+  test.each<[unknown, JsonOrigin, string]>([
+    ["12", "any", "12.00"],
+    ["12", "dump", "12.00"],
+    ["AB", "dump", "167.06"],
+    ["12", "avro", "125.94"],
+    ["1.5", "avro", "32230.93"],
+    ["TBD", "avro", "55219.88"],
+    [12.3, "avro", "12.30"],
+  ])("reads %j of the origin %s as %s", (total, origin, amount) => {
+    expect(send(total, origin)).toBe(amount);
   });
 
-  test("is rejected in a dump if it has too many decimal places", () => {
-    expect(() => sender(decimal(2)).send("1.125", "dump")).toThrow("at most 2 decimal places");
+  test.each<[string, JsonOrigin, RegExp]>([
+    ["TBD", "any", /pass --avro-decimals bytes$/],
+    ["1.125", "any", /at most 2 decimal places.*received string$/],
+    ["1.125", "dump", /at most 2 decimal places/],
+    ["AB", "plain", /received string$/],
+    ["12.30", "avro", /may be an amount or its bytes/],
+  ])("rejects %j of the origin %s", (total, origin, message) => {
+    expect(() => send(total, origin)).toThrow(message);
+  });
+
+  test("stays a string in a union with a string", () => {
+    expect(send("TBD", "any", [decimal(2), "string"])).toBe("TBD");
   });
 });

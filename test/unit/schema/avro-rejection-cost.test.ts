@@ -1,7 +1,5 @@
 import { describe, expect, test } from "vitest";
 import { avro } from "../../../src/schema/avro/avro.ts";
-import { compileWriter } from "../../../src/schema/avro/types.ts";
-import { JsonValue, toAvroValue } from "../../../src/schema/avro/values.ts";
 import { binaryInputs, deflatedContainer } from "../../stress/fuzz/costly/binary.ts";
 
 const array = (items: unknown): object => ({ type: "array", items });
@@ -38,13 +36,6 @@ test.each([
   ["Avro, encoding many deep recursive unions before a wrong leaf", /: 100(\.of\.0){301} must be/],
 ])("rejects a costly input: %s", { tags: "sampled", timeout: 20_000 }, (name, reason) => {
   expect(binaryInputs[name]?.()).toThrow(reason);
-});
-
-test("lists each unknown field once, and at most 100 of them", () => {
-  const writer = compileWriter(array(["null", record({})]));
-  const namesOf = (value: unknown) => toAvroValue(writer, value, false).unknownFields.map(({ field }) => field);
-  expect(namesOf(new JsonValue('[{"a":1},{"a":1,"b":1}]', "plain"))).toEqual(["a", "b"]);
-  expect(namesOf(Array.from({ length: 200 }, (_, i) => ({ [`f${i}`]: 1 })))).toHaveLength(100);
 });
 
 test("rejects a hole in an array with its index", () => {

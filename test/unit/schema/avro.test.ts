@@ -179,26 +179,17 @@ describe("avro", () => {
     { name: "items", type: { type: "array", items: record("Item", { name: "sku", type: "string" }) }, default: [] },
   );
 
-  test("omits unknown fields with a warning unless strict mode is enabled", () => {
+  test("rejects unknown fields, or omits them with strict: false", () => {
     const value = { id: "1", totl: 5, gone: undefined, items: [{ sku: "a" }, { sku: "b", price: 1 }] };
-    const warnings: string[] = [];
-    const orders = avro<unknown>("orders", { schema: order, encoding: "datum" });
-    const withWarnings = orders.warning?.(orders as never, (code, message) => warnings.push(`${code}: ${message}`));
-    const encoded = (withWarnings as typeof orders).encode(value);
-    expect(encoded).toEqual(orders.encode({ id: "1", items: [{ sku: "a" }, { sku: "b" }] }));
-    expect(warnings).toEqual([
-      expect.stringMatching(/^FIELD_LEFT_OUT: unknown field "totl" omitted from Order \(schema orders\)/),
-      expect.stringMatching(/^FIELD_LEFT_OUT: unknown field "price" omitted from Item \(schema orders\)/),
-    ]);
-    // The original schema has no warning listener.
-    orders.encode(value);
-    expect(warnings).toHaveLength(2);
+    const lenient = avro<unknown>("orders", { schema: order, encoding: "datum", strict: false });
+    expect(lenient.encode(value)).toEqual(lenient.encode({ id: "1", items: [{ sku: "a" }, { sku: "b" }] }));
 
-    const strict = avro<unknown>("orders", { schema: order, encoding: "datum", strict: true });
+    const strict = avro<unknown>("orders", { schema: order, encoding: "datum" });
     expect(thrown(() => strict.encode(value))).toMatchObject({
       code: "SCHEMA_REJECTED",
       outcome: "not-sent",
-      message: "the message does not match schema orders: totl is not a field of Order",
+      message:
+        "the message does not match schema orders: totl is not a field of Order; to omit unknown fields, set strict: false",
     });
     expect(() => strict.encode({ ...value, totl: undefined })).toThrow("items.1.price is not a field of Item");
     expect(strict.encode({ ...value, totl: undefined, items: [] })).toBeInstanceOf(Uint8Array);
@@ -215,11 +206,11 @@ describe("avro", () => {
     const uuid = "00112233-4455-6677-8899-aabbccddeeff";
     const money = logical("bytes", "decimal", { precision: 9, scale: 2 });
     const sent: [schema: unknown, value: unknown, raw: unknown][] = [
-      [logical("int", "date"), at, -1],
+      [logical("int", "date"), new Date("1969-12-31"), -1],
       [logical("int", "date"), 19_000, 19_000],
       [logical("long", "timestamp-millis"), at, -1],
       [logical("long", "timestamp-micros"), at, -1_000],
-      [logical("long", "local-timestamp-nanos"), at, -1_000_000],
+      [logical("long", "timestamp-nanos"), at, -1_000_000],
       [["null", logical("long", "timestamp-millis")], at, { long: -1 }],
       [logical("string", "uuid"), uuid, uuid],
       [money, "12.34", "\u0004\u00d2"],
@@ -287,7 +278,7 @@ describe("avro", () => {
       ["timestamp-millis", "yesterday"],
     ] as const) {
       expect(() => encodeAsJson(typeOf(logicalType), invalid)).toThrow(
-        /must be a Date, a string like "2026.+ \(Avro type "(int|long)"\), received (string|a date|a time)/,
+        /must be (a Date, )?a string like "2026.+ \(Avro type "(int|long)"\), received (string|a date|a time)/,
       );
     }
     // In a union, a string prefers the string branch, and a Date prefers the branch that keeps its time of day.
@@ -465,7 +456,7 @@ describe("avro", () => {
       "a logical type declared on the field",
       '{"type":"record","name":"R","fields":[{"name":"a","type":"bytes","logicalType":"decimal","precision":4,"scale":2}]}',
       { a: "12.50" },
-      { a: Buffer.of(0x04, 0xe2) },
+      { a: "12.50" },
     ],
     [
       "a logical type on a nested type object",
