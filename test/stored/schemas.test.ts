@@ -19,7 +19,7 @@ test('decodes every field of stored "plain-json" Avro messages', async () => {
       id: 2n ** 60n + 1n,
       referrer: "mail ✓",
       payer: { name: "Ada" },
-      amount: Buffer.of(0x04, 0xce), // 1230 hundredths
+      amount: "12.30",
       day: Date.UTC(2026, 6, 1) / 86_400_000,
       at: Date.parse("2026-07-01T10:00:00.123Z"),
       status: "PAID",
@@ -33,7 +33,7 @@ test('decodes every field of stored "plain-json" Avro messages', async () => {
       id: -1,
       referrer: null,
       payer: null,
-      amount: Buffer.of(0xfb), // -5 hundredths
+      amount: "-0.05",
       day: 0,
       at: 0,
       status: "NEW",

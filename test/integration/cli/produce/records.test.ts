@@ -128,7 +128,7 @@ test("rejects --decimal if records are sent unchanged", async () => {
   });
 });
 
-test("--avro-decimals string prints every decimal as an amount", async () => {
+test("prints Avro decimals as amounts, or with --avro-decimals bytes as bytes", async () => {
   const { consume } = await produce("c.csv --header --schema avro:s --schema-file money", {
     "c.csv": "Total\n125.94\n167.06",
     money: {
@@ -137,10 +137,15 @@ test("--avro-decimals string prints every decimal as an amount", async () => {
       fields: [{ name: "total", type: { type: "bytes", logicalType: "decimal", precision: 9, scale: 2 } }],
     },
   });
-  expect((await consume("--schema topic --avro-decimals string")).stdout).toBe(
-    '{"total":"125.94"}\n{"total":"167.06"}\n',
-  );
-  expect((await consume("--schema topic")).stdout).toBe('{"total":"125.94"}\n{"total":"AB"}\n');
+  expect((await consume("--schema topic")).stdout).toBe('{"total":"125.94"}\n{"total":"167.06"}\n');
+  expect((await consume("--schema topic --avro-decimals bytes")).stdout).toBe('{"total":"12"}\n{"total":"AB"}\n');
+  const dump = (await consume("--schema topic --avro-decimals bytes --json")).stdout.trim().split("\n");
+  expect(dump.map((line) => JSON.parse(line).payload.total)).toEqual(["125.94", "AB"]);
+});
+
+test("rejects --avro-decimals bytes for CSV", async () => {
+  const { code, stderr } = await produce("a.csv --header --schema avro:s --schema-file avro --avro-decimals bytes");
+  expect([code, stderr]).toEqual([2, expect.stringContaining("requires JSON input")]);
 });
 
 test("the resume hint specifies the last file if that one fails", async () => {

@@ -161,7 +161,6 @@ describe("an Avro decimal in JSON", () => {
   test.each([
     ["123456789012345678.91", "123456789012345678.91"],
     ['"12.3"', "12.30"],
-    ['"\\u0004Î"', "12.30"],
   ])("encodes %s without losing precision", (text, expected) => {
     expect(sent(text)).toBe(expected);
   });
