@@ -1,8 +1,9 @@
+import type { EventLog } from "../events.ts";
 import { copyBytes } from "../lib/bytes.ts";
 import { asBytes, classOf, isBytes, isPlainObject } from "../lib/cross-realm.ts";
 import { isRawJson } from "../lib/json.ts";
 import { encode, nothingToPrepare, type SnapshotEncoder } from "../schema/encode.ts";
-import type { Schema, WarningListener } from "../schema/schema.ts";
+import type { Schema } from "../schema/schema.ts";
 
 /** A payload as it was when `send` was called. */
 export interface CapturedPayload<T> {
@@ -18,7 +19,7 @@ export function capturePayload<T>(
   schema: Schema<T, unknown>,
   payload: T,
   isPrepared: boolean,
-  warn: WarningListener,
+  warn: EventLog["warn"],
 ): CapturedPayload<T> {
   const isReady = isPrepared || !schema.prepare || schema.prepare === nothingToPrepare;
   // With `beforeRegistry`, the encoding depends on the broker's version.

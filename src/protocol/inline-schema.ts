@@ -12,7 +12,7 @@ import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
 import { isSameDefinition } from "../schema/definitions.ts";
 import type { Codec } from "../schema/encode.ts";
-import { warnIfWrapperIgnored } from "../schema/primitives.ts";
+import { rejectInt64Wrapper } from "../schema/primitives.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
 import { CallFailure, isStatusFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
@@ -112,7 +112,7 @@ export function inlineDialect(
     async createProducer(target, { schema, ...wanted }, limits) {
       const { subject = defaultSchemaName, beforeRegistry, definition } = schema;
       rejectSchemaVersions(schema);
-      warnIfWrapperIgnored(schema, "encode", events.warn);
+      rejectInt64Wrapper(schema, "encode");
       const typeSchema = wireType(schema);
       const schemaData = encoder.encode(definition ?? (typeSchema === InlineType.JSON ? "{}" : ""));
       const isUnsupportedType = typeSchema === InlineType.Bytes && (schema.type ?? "bytes") !== "bytes";

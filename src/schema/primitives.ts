@@ -1,14 +1,9 @@
+import { DanubeError } from "../errors.ts";
 import { utf8 } from "../lib/bytes.ts";
 import { checkString, kindOf } from "../lib/check.ts";
 import { asBytes } from "../lib/cross-realm.ts";
 import { getAwaitHint } from "../lib/json.ts";
-import {
-  checkSchemaArguments,
-  type Schema,
-  type SchemaBeforeRegistry,
-  type SchemaOptions,
-  type WarningListener,
-} from "./schema.ts";
+import { checkSchemaArguments, type Schema, type SchemaBeforeRegistry, type SchemaOptions } from "./schema.ts";
 
 // Schemas without a definition, which the broker identifies by their type alone.
 
@@ -100,15 +95,11 @@ const int64Text: SchemaBeforeRegistry<bigint | number, bigint> = {
   decode: (data) => toInt64(parseInteger(decoder.decode(data))),
 };
 
-/** Warns if a schema wraps {@link int64} and replaces `method`, which Danube 0.5 and earlier do not use. */
-export function warnIfWrapperIgnored(
-  schema: Partial<Schema<never, unknown>>,
-  method: "encode" | "decode",
-  warn: WarningListener,
-): void {
+/** Rejects a schema that wraps {@link int64} and replaces `method`, which Danube 0.5 and earlier would bypass. */
+export function rejectInt64Wrapper(schema: Partial<Schema<never, unknown>>, method: "encode" | "decode"): void {
   if (schema.beforeRegistry === int64Text && schema[method] !== int64Binary[method]) {
-    const problem = `the custom "${method}" of schema ${schema.subject} is ignored, because int64() uses decimal text on Danube 0.5 and earlier`;
-    warn("SCHEMA_IGNORED", `${problem}; convert the values outside the schema`);
+    const problem = `cannot use the custom "${method}" of schema ${schema.subject}, because int64() uses decimal text on Danube 0.5 and earlier`;
+    throw new DanubeError("UNSUPPORTED", `${problem}; convert the values outside the schema`);
   }
 }
 

@@ -1,4 +1,3 @@
-import type { WarningEvent } from "../events.ts";
 import {
   checkBoolean,
   checkFunction,
@@ -116,21 +115,7 @@ export interface Schema<T, Decoded = T> {
    * @ignore
    */
   readonly beforeRegistry?: SchemaBeforeRegistry<T, Decoded> | undefined;
-  /**
-   * For internal use. Returns a copy of the schema whose `encode` and `decode` functions report warnings.
-   *
-   * @ignore
-   */
-  readonly warning?:
-    | ((
-        schema: Schema<never, unknown>,
-        onWarning: (code: WarningEvent["code"], message: string) => void,
-      ) => Schema<never, unknown>)
-    | undefined;
 }
-
-/** Receives the code and message of a warning. */
-export type WarningListener = Parameters<NonNullable<Schema<never, unknown>["warning"]>>[1];
 
 /** The schema type and encoding to use with Danube 0.5 and earlier. Those brokers have no schema registry. */
 export interface SchemaBeforeRegistry<T, Decoded = T> {
@@ -252,5 +237,5 @@ export function checkRegistryProperties(schema: Schema<never, unknown>): void {
  * Decodes the payloads that a subscription receives. Can be a {@link Schema} or any object with a `decode` function.
  */
 export type PayloadDecoder<T> = Partial<
-  Pick<Schema<never, T>, "subject" | "decode" | "decodeWith" | "definition" | "prepare" | "beforeRegistry" | "warning">
+  Pick<Schema<never, T>, "subject" | "decode" | "decodeWith" | "definition" | "prepare" | "beforeRegistry">
 >;

@@ -1,9 +1,10 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { avro } from "../../../src/entries/avro.ts";
 import { int64, json, lazyProducer, type Schema, text } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { createFixture, warningsOf } from "../../support/fixture.ts";
+import { createFixture, failure, warningsOf } from "../../support/fixture.ts";
+import { thrown } from "../../support/outcomes.ts";
 
 const topic = "/default/orders";
 const subject = "orders-value";
@@ -57,23 +58,47 @@ test("a wrapper of avro() that replaces decodeWith too is applied once", async (
   expect(payload).toEqual([{ id: 1, note: "none" }]);
 });
 
-test("a wrapper of avro() that cannot see the writer's version is bypassed with one warning", async () => {
+test("a wrapper of avro() that cannot see the writer's version rejects its messages", async () => {
   const base = record("datum", note, id);
   const reader = { ...base, decode: (bytes: Uint8Array) => Promise.resolve(bytes).then(base.decode) };
-  expect(await deliver(record("datum", id), reader, { id: 1 })).toEqual({
-    payload: { id: 1, note: "none" },
-    warnings: ["SCHEMA_IGNORED"],
-  });
+  const { danube } = await createFixture();
+  const orders = await danube.subscribe({ topic, subscription: "app", create, schema: reader });
+  await lazyProducer(danube, { topic, schema: record("datum", id) }).send({ id: 1 });
+  const { value: message } = await orders.messages({ limit: 1 })[Symbol.asyncIterator]().next();
+  expect(thrown(() => message.payload)).toMatchObject(failure("SCHEMA_REJECTED", /original "decode" synchronously/));
 });
 
-test("a wrapper of int64() causes a warning only where it is ignored", async () => {
+test("a wrapper of avro() keeps its own errors for the messages of another version", () => {
+  const reader = {
+    ...record("datum", note, id),
+    decode() {
+      throw new Error("bad signature");
+    },
+  };
+  const writer = record("datum", id);
+  expect(() => reader.decodeWith?.(writer.definition as string)(writer.encode({ id: 1 }))).toThrow("bad signature");
+});
+
+describe("a wrapper of int64()", () => {
   const base = int64(subject);
   const inCents = { ...base, encode: (value: number) => base.encode(100 * value) };
   const legacy = { generation: "0.5" } as const;
-  expect(await deliver(inCents, wrap(base), 1)).toEqual({ payload: [100n], warnings: [] });
-  expect(await deliver(base, { ...base }, 1, legacy)).toEqual({ payload: 1n, warnings: [] });
-  expect(await deliver(base, wrap(base), 1, legacy)).toEqual({ payload: 1n, warnings: ["SCHEMA_IGNORED"] });
-  expect(await deliver(inCents, base, 1, legacy)).toEqual({ payload: 1n, warnings: ["SCHEMA_IGNORED"] });
+
+  test("encodes and decodes", async () => {
+    expect(await deliver(inCents, wrap(base), 1)).toEqual({ payload: [100n], warnings: [] });
+  });
+
+  test("is accepted on Danube 0.5 if it replaces only the method that is not used", async () => {
+    expect(await deliver(wrap(base), inCents, 1, legacy)).toEqual({ payload: 1n, warnings: [] });
+  });
+
+  test.each([
+    ["decode", base, wrap(base)],
+    ["encode", inCents, base],
+  ])("is rejected on Danube 0.5, which would bypass its %s", async (method, writer, reader) => {
+    const unsupported = failure("UNSUPPORTED", new RegExp(`custom "${method}"`));
+    await expect(deliver<number>(writer, reader, 1, legacy)).rejects.toMatchObject(unsupported);
+  });
 });
 
 test("a decoder keeps its this", async () => {

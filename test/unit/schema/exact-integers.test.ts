@@ -13,7 +13,14 @@ test.each([
   ["z.coerce.bigint()", z.coerce.bigint(), id],
   ["z.coerce.string()", z.coerce.string(), String(id)],
   ["a bigint that becomes a string", z.coerce.bigint().transform(String), String(id)],
-  ["a Valibot transform", v.pipe(v.union([v.string(), v.number()]), v.transform(BigInt)), id],
+  [
+    "a Valibot transform",
+    v.pipe(
+      v.union([v.string(), v.number()]),
+      v.transform((value) => BigInt(value)),
+    ),
+    id,
+  ],
   ["an ArkType morph", type("string | number").pipe((value) => BigInt(value)), id],
 ])("%s receives the exact digits of a long integer", (_, schema, expected) => {
   expect(read(schema, String(id))).toBe(expected);
