@@ -1,15 +1,17 @@
 // The check of a strict registration. It refuses what breaks, and reports what it cannot decide.
 
-import { DanubeError, isDanubeError } from "../errors.ts";
+import { DanubeError } from "../errors.ts";
+import { syncResult } from "../lib/user-callbacks.ts";
 import { type Comparator, isSameDefinition } from "../schema/definitions.ts";
 import { fingerprintOf } from "../schema/fingerprint.ts";
-import { ignoringGeneratorQuirks } from "../schema/json/generator-quirks.ts";
 import type { Schema } from "../schema/schema.ts";
 import { compareVersions, fetchVersions } from "./compare-versions.ts";
 import { matchesDefinition } from "./definition-match.ts";
-import { describeOverride } from "./errors.ts";
+import { describeOverride, ignoreCodes } from "./errors.ts";
 import type { Definition } from "./registry.ts";
 import type { RegisteredSchema, Schemas } from "./schemas.ts";
+
+type History = Pick<Schemas, "latest" | "versions" | "get">;
 
 /** A definition that is about to be registered. */
 export interface Candidate extends Definition, Pick<Schema<never, unknown>, "isSame"> {
@@ -17,6 +19,8 @@ export interface Candidate extends Definition, Pick<Schema<never, unknown>, "isS
   readonly comparable?: string | undefined;
   /** Whether producers need their exact definition to be registered. `undefined` if that is unknown. */
   readonly exact?: boolean | undefined;
+  /** The option that skips this check, if the caller has one. */
+  readonly override?: string | undefined;
   /** Called only if there is something to compare, because it may need an optional package. */
   loadComparator(): Comparator | Promise<Comparator>;
 }
@@ -26,7 +30,7 @@ export interface Candidate extends Definition, Pick<Schema<never, unknown>, "isS
  * `SCHEMA_MISMATCH` if its producers could not start. Resolves with a warning if it cannot tell. Writes nothing.
  */
 export async function rejectBreakingChanges(
-  schemas: Schemas,
+  schemas: History,
   subject: string,
   next: Candidate,
 ): Promise<string | undefined> {
@@ -50,35 +54,48 @@ export async function rejectBreakingChanges(
 }
 
 /** Rejects if a change is breaking, and lists those that may be. */
-async function compareWithHistory(schemas: Schemas, latest: RegisteredSchema, next: Candidate): Promise<string[]> {
+async function compareWithHistory(schemas: History, latest: RegisteredSchema, next: Candidate): Promise<string[]> {
   const { subject, compatibility: mode } = latest;
   const versions = await fetchVersions(schemas, latest);
   // A rollback deploys a registered definition.
   if (versions.some(({ type, definition }) => type === next.type && isSameDefinition(definition, next.definition))) {
     return [];
   }
-  const loaded = await next.loadComparator();
-  const comparator = next.type === "json_schema" ? ignoringGeneratorQuirks(loaded) : loaded;
+  const comparator = await next.loadComparator();
   const fingerprint = await fingerprintOf(next.type, next.definition);
   const match = (await schemas.versions(subject)).find((summary) => summary.fingerprint === fingerprint);
   // Brokers add no version for a known fingerprint, although it ignores some changes, such as an Avro decimal's scale.
   const relevant = versions.filter(isDescriptive).filter(({ version }) => !match || version === match.version);
   // A version that the latest one has already broken with must not block every later change.
   const isBinding = (version: RegisteredSchema) =>
-    match || version === latest || compareVersions(latest, [version], mode, comparator).length === 0;
+    match || version === latest || compareVersions(latest, [version], mode, comparator).breaks.length === 0;
   const compared = { type: next.type, definition: next.comparable ?? next.definition };
-  const reasons = compareVersions(compared, relevant.filter(isBinding), mode, comparator);
-  if (reasons.length > 0) {
+  const { breaks, unchecked } = compareVersions(compared, relevant.filter(isBinding), mode, comparator);
+  if (breaks.length > 0) {
     const problem = `the definition was not registered, because it is not ${mode === "full" ? "fully" : mode} compatible with ${subject}`;
-    throw new DanubeError("SCHEMA_INCOMPATIBLE", `${problem} (${reasons.join("; ")}); ${describeOverride(subject)}`);
+    const fix = describeOverride(subject, next.override);
+    throw new DanubeError("SCHEMA_INCOMPATIBLE", `${problem} (${breaks.join("; ")}); ${fix}`);
   }
   // A break with any other version is a doubt too, unless the latest one already has it.
-  const cautious = loaded.cautious ?? comparator;
+  const cautious = comparator.cautious ?? comparator;
   const comparable = relevant.filter(({ type }) => type === next.type);
   return [
     ...(isDescriptive(latest) ? [] : [`version ${latest.version} does not describe its messages`]),
-    ...compareVersions(compared, comparable, mode, cautious, isDescriptive(latest) ? latest : undefined),
+    ...unchecked,
+    ...compareVersions(compared, comparable, mode, cautious, isDescriptive(latest) ? latest : undefined).breaks,
   ];
+}
+
+/** Uses the schema's own comparison, so that this module imports no optional package. */
+export function comparatorOf(schema: Pick<Schema<never, unknown>, "compare">): Comparator {
+  const compare: Comparator = (reader, writer) => {
+    const reasons = syncResult(schema.compare?.(reader, writer));
+    if (!Array.isArray(reasons)) {
+      throw new Error("this schema cannot compare the definitions, so use `danube schema register`");
+    }
+    return reasons;
+  };
+  return Object.assign(compare, { cautious: (schema.compare as Comparator | undefined)?.cautious });
 }
 
 /** Whether brokers take an Avro definition for the latest version, although producers do not. */
@@ -91,13 +108,8 @@ async function isIgnoredEdit(next: Candidate, latest: RegisteredSchema): Promise
 }
 
 /** Resolves with `undefined` if the subject does not exist. */
-export function findLatest(schemas: Schemas, subject: string): Promise<RegisteredSchema | undefined> {
-  return schemas.latest(subject).catch((error) => {
-    if (!isDanubeError(error) || error.code !== "SCHEMA_NOT_FOUND") {
-      throw error;
-    }
-    return undefined;
-  });
+export function findLatest(schemas: History, subject: string): Promise<RegisteredSchema | undefined> {
+  return schemas.latest(subject).catch(ignoreCodes("SCHEMA_NOT_FOUND"));
 }
 
 /** A schema without a definition, as from Zod 3, is registered as `{}`, which says nothing about its messages. */

@@ -1,12 +1,19 @@
 // Brokers compare only the top level of JSON Schemas and the field names of Avro schemas, do not compare Protobuf, and
 // consider only the latest version. These functions find the incompatibilities that they miss.
 
-import { isDanubeError } from "../errors.ts";
 import type { Comparator } from "../schema/definitions.ts";
+import { ignoreCodes } from "./errors.ts";
 import type { Definition } from "./registry.ts";
 import type { Compatibility, RegisteredSchema, Schemas } from "./schemas.ts";
 
 type Version = Definition & { readonly version: number };
+
+/** The result of comparing a definition with earlier versions. */
+export interface Comparison {
+  readonly breaks: string[];
+  /** Why some versions could not be compared. */
+  readonly unchecked: string[];
+}
 
 /** An incompatibility and the versions that it affects. */
 interface Incompatibility {
@@ -22,13 +29,13 @@ export async function fetchVersions(
 ): Promise<RegisteredSchema[]> {
   try {
     const others = (await schemas.versions(latest.subject)).filter(({ version }) => version !== latest.version);
-    const earlier = await Promise.all(others.map(({ version }) => schemas.get(latest.schemaId, version)));
-    return [...earlier, latest];
+    // A version that another replica has just added is listed before it can be fetched.
+    const get = (version: number) => schemas.get(latest.schemaId, version).catch(ignoreCodes("SCHEMA_NOT_FOUND"));
+    const earlier = await Promise.all(others.map(({ version }) => get(version)));
+    return [...earlier.filter((schema) => schema !== undefined), latest];
   } catch (error) {
-    if (isDanubeError(error) && error.code === "PERMISSION_DENIED") {
-      return [latest];
-    }
-    throw error;
+    ignoreCodes("PERMISSION_DENIED", "UNSUPPORTED")(error);
+    return [latest];
   }
 }
 
@@ -46,9 +53,9 @@ export function compareVersions(
   mode: Compatibility,
   compare: Comparator,
   baseline?: Definition,
-): string[] {
+): Comparison {
   if (mode === "none") {
-    return [];
+    return { breaks: [], unchecked: [] };
   }
   /** `compareWith` compares a definition with one version, in one direction. */
   function findNew(compareWith: (definition: string) => string[]): string[] {
@@ -56,8 +63,9 @@ export function compareVersions(
     const known = reasons.length > 0 && baseline?.type === next.type ? compareWith(baseline.definition) : [];
     return reasons.filter((reason) => !known.some((other) => placeOf(other) === placeOf(reason)));
   }
-  const incompatibilities: Incompatibility[] = [];
-  const add = (version: number, label: string, reasons: readonly string[]) => {
+  const breaks: Incompatibility[] = [];
+  const unchecked: Incompatibility[] = [];
+  const add = (version: number, label: string, reasons: readonly string[], incompatibilities = breaks) => {
     for (const reason of reasons) {
       const existing = incompatibilities.find((entry) => entry.label === label && entry.reason === reason);
       if (existing) {
@@ -76,11 +84,12 @@ export function compareVersions(
       add(version, "messages of", mode === "forward" ? [] : findNew((text) => compare(text, definition)));
       add(version, "consumers with", mode === "backward" ? [] : findNew((text) => compare(definition, text)));
     } catch (error) {
-      add(version, "not compared with", [(error as Error).message]);
+      add(version, "not compared with", [(error as Error).message], unchecked);
     }
   }
-  return incompatibilities.map(
-    ({ label, reason, versions }) =>
-      `${label} version${versions.length > 1 ? "s" : ""} ${versions.join(", ")}: ${reason}`,
-  );
+  return { breaks: breaks.map(describe), unchecked: unchecked.map(describe) };
+}
+
+function describe({ label, reason, versions }: Incompatibility): string {
+  return `${label} version${versions.length > 1 ? "s" : ""} ${versions.join(", ")}: ${reason}`;
 }

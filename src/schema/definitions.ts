@@ -41,6 +41,8 @@ export interface Comparator {
   (reader: string, writer: string): string[];
   /** The form that also lists the changes that may be harmless. Strict registration warns of them. */
   readonly cautious?: Comparator | undefined;
+  /** The form that lists only what the reader would take for another value, instead of rejecting it. */
+  readonly misreads?: Comparator | undefined;
 }
 
 /** Whether two definitions are equal. For JSON, whitespace and member order are ignored. */

@@ -9,6 +9,14 @@ interface Findings {
   readonly doubts: string[];
 }
 
+/** The result of comparing pairs of message types. */
+interface PairFindings extends Findings {
+  /** The breaks after which the reader gets another value, unlike those after a mere rename. */
+  readonly misreads: string[];
+  /** All pairs that were compared, which include those that fields lead to. */
+  readonly pairs: Pair[];
+}
+
 /** The full names of a reader's and a writer's message type, separated by a space. */
 type Pair = string;
 
@@ -40,7 +48,28 @@ export function createProtobufComparator(parse: (definition: string) => Protobuf
   const changes = (reader: string, writer: string) => compareDefinitions(parse(reader), parse(writer), root);
   const compare: Comparator = (reader, writer) => changes(reader, writer).breaks;
   const cautious: Comparator = (reader, writer) => Object.values(changes(reader, writer)).flat();
-  return Object.assign(compare, { cautious });
+  const misreads: Comparator = (reader, writer) => findMisreads(parse(reader), parse(writer), root);
+  return Object.assign(compare, { cautious, misreads });
+}
+
+/** Compares only the published message and its parts, because a producer sends nothing else. */
+function findMisreads(
+  readerMessages: ProtobufMessages,
+  writerMessages: ProtobufMessages,
+  root: string | undefined,
+): string[] {
+  const misreadsOf = (pair: Pair) => comparePairs(readerMessages, writerMessages, [pair], []).misreads;
+  const pairs = pairByName(readerMessages, writerMessages);
+  const published = pairs.filter((pair) => root === undefined || pair.endsWith(` ${root}`));
+  if (published.length > 0 || !writerMessages.has(root ?? "")) {
+    return published.flatMap(misreadsOf);
+  }
+  // The reader lacks the published message, which is new or has replaced one that is gone.
+  const gone = [...readerMessages.keys()].filter(
+    (name) => !isWellKnown(name) && !pairs.some((pair) => pair.startsWith(`${name} `)),
+  );
+  const readings = gone.map((name) => misreadsOf(`${name} ${root}`));
+  return readings.some(({ length }) => length === 0) ? [] : (readings[0] ?? []);
 }
 
 function pairByName(readerMessages: ProtobufMessages, writerMessages: ProtobufMessages): Pair[] {
@@ -95,15 +124,14 @@ function compareDefinitions(
   return { breaks, doubts };
 }
 
-/** Also returns all pairs that it has compared, which include those that fields lead to. */
 function comparePairs(
   readerMessages: ProtobufMessages,
   writerMessages: ProtobufMessages,
   publishedPairs: readonly Pair[],
   otherPairs: readonly Pair[],
-): Findings & { pairs: Pair[] } {
+): PairFindings {
   const pairs = new Set(publishedPairs);
-  const findings: Findings = { breaks: [], doubts: [] };
+  const findings: Omit<PairFindings, "pairs"> = { breaks: [], doubts: [], misreads: [] };
 
   /**
    * Compares a map with a list of messages. On the wire, a map entry has the key as field 1 and the value as field 2.
@@ -147,11 +175,10 @@ function comparePairs(
     const moves = findMoves(reader, writer);
     for (const [number, field] of reader.fields) {
       const written = writer.fields.get(number);
-      const report = (kind: keyof Findings, problems: readonly string[]) =>
+      const report = (kind: keyof typeof findings, problems: readonly string[]) =>
         findings[kind].push(...problems.map((problem) => `${writer.name}, field ${number}: ${problem}`));
-      if (written && !isCompatible(field, written)) {
-        report("breaks", [describeTypeChange(field, written)]);
-      }
+      const retyped = written && !isCompatible(field, written) ? [describeTypeChange(field, written)] : [];
+      report("breaks", retyped);
       const values = field.enum && written?.enum && compareEnums(field.enum, written.enum);
       const renumbered = [
         ...moves
@@ -160,15 +187,22 @@ function comparePairs(
         ...(values?.breaks ?? []),
       ];
       if (isPublished) {
-        // A changed name usually means that the field number was reused.
+        // A changed name usually means that the field number was reused. It certainly does if either name has moved.
         const isRenamed = written && written.name !== field.name;
-        report("breaks", isRenamed ? [`written as "${written.name}", read as "${field.name}"`] : renumbered);
+        const renamed = isRenamed ? [`written as "${written.name}", read as "${field.name}"`] : renumbered;
+        const isReused = isRenamed && (reader.numbers.has(written.name) || writer.numbers.has(field.name));
+        report("breaks", renamed);
+        report("misreads", [...retyped, ...(isReused ? renamed : renumbered)]);
         report("doubts", values?.renames ?? []);
         report("doubts", written && mayMeanOtherwise(field, written) ? [describeTypeChange(field, written)] : []);
       } else if (!isWellKnown(pair)) {
         report("doubts", renumbered);
       }
-      report("breaks", comparePresence(number, field, reader, writer));
+      const isMissing = field.isRequired && !written?.isRequired;
+      report("breaks", isMissing ? [`required by the reader, but may be missing (${field.name})`] : []);
+      const dropped = compareOneof(number, field, reader, writer);
+      report("breaks", dropped);
+      report("misreads", dropped);
     }
   }
 
@@ -204,16 +238,14 @@ function describeTypeChange(readerField: ProtobufField, writerField: ProtobufFie
   return `written as ${writerType}, read as ${readerType} (${readerField.name})`;
 }
 
-/** Finds a field that the reader requires, or that its `oneof` drops. */
-function comparePresence(
+/** Finds a field that the reader's `oneof` drops. */
+function compareOneof(
   number: number,
   field: ProtobufField,
   reader: ProtobufMessage,
   writer: ProtobufMessage,
 ): string[] {
   const written = writer.fields.get(number);
-  const problems =
-    field.isRequired && !written?.isRequired ? [`required by the reader, but may be missing (${field.name})`] : [];
   const canCoexist = (other?: ProtobufField) =>
     written && other && (other.oneof === undefined || other.oneof !== written.oneof);
   const [conflictingNumber] =
@@ -224,8 +256,7 @@ function comparePresence(
         oneof === field.oneof &&
         canCoexist(writer.fields.get(otherNumber)),
     ) ?? [];
-  if (conflictingNumber) {
-    problems.push(`may be set together with field ${conflictingNumber}, but the reader's oneof keeps only one of them`);
-  }
-  return problems;
+  return conflictingNumber
+    ? [`may be set together with field ${conflictingNumber}, but the reader's oneof keeps only one of them`]
+    : [];
 }

@@ -108,10 +108,6 @@ function convertFields({ descriptor, properties, presetCount }: Layout, input: F
     }
     const property = properties.get(name);
     if (!property) {
-      if (isInstance) {
-        // Applications annotate the messages that they receive, and then forward them.
-        continue;
-      }
       throw new InvalidValue(
         `has unknown field ${JSON.stringify(name.slice(0, maxKeyLength))} for ${descriptor.typeName}`,
       );
@@ -339,7 +335,7 @@ function isFields(input: unknown): input is Fields {
 /** Checks that a Struct holds only JSON values. protobuf-es would turn a Date into `{}`. */
 function checkJson(input: unknown): unknown {
   if (input === null || input === undefined || typeof input === "number" || typeof input === "boolean") {
-    // protobuf-es sends `undefined` as a Value without a kind, which other libraries reject.
+    // protobuf-es sends an `undefined` item as a Value without a kind, which other libraries reject.
     return input ?? null;
   }
   if (typeof input === "string") {
@@ -353,7 +349,11 @@ function checkJson(input: unknown): unknown {
       `must be a JSON value, received ${typeof input === "object" ? classOf(input) : typeof input}`,
     );
   }
-  return convertMap(ScalarType.STRING, checkJson, input);
+  // As in JSON, an `undefined` member is absent. As `null`, it could mean "clear this value".
+  const members = Object.values(input).includes(undefined)
+    ? Object.fromEntries(Object.entries(input).filter(([, value]) => value !== undefined))
+    : input;
+  return convertMap(ScalarType.STRING, checkJson, members);
 }
 
 /** Whether the content of a class instance is its own properties, unlike that of a `Long` or a decimal. */
