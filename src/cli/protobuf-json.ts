@@ -21,6 +21,8 @@ import { UsageError } from "./usage.ts";
 
 /** Converts messages of one type between JSON and the binary format. */
 export interface ProtobufJson {
+  /** The full name of the message type. */
+  readonly typeName: string;
   encode(json: unknown): Uint8Array;
   decode(data: Uint8Array): string;
   /** Returns the types that a field accepts, as described in `ColumnTypes`. */
@@ -36,6 +38,7 @@ export async function createProtobufJson(definition: string, name: string | unde
   const registry = await loadRegistry(definition);
   const message = findMessage(name, registry);
   return {
+    typeName: message.typeName,
     encode(json) {
       const exact = withExactIntegers(message, json, registry) as JsonValue;
       try {

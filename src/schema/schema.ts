@@ -28,7 +28,8 @@ export type SchemaVersion = "latest" | number | { readonly min: number };
  * Controls when a producer registers its schema.
  *
  * - `"if-missing"`: registers version 1 if the subject does not exist. Never adds a version to an existing subject.
- * - `"evolve"`: registers the definition as a new version if no existing version matches it.
+ * - `"evolve"`: registers the definition as a new version if no existing version matches it. Fails the producer
+ *   with `SCHEMA_INCOMPATIBLE` if the change is breaking.
  * - `false`: never registers a schema.
  */
 export type Register = false | "if-missing" | "evolve";
@@ -86,8 +87,8 @@ export interface Schema<T, Decoded = T> {
    */
   readonly exact?: boolean | undefined;
   /**
-   * Lists the incompatibilities between a reader's definition and a writer's definition. The client includes them in
-   * warnings. Returns `undefined` if the definitions cannot be compared.
+   * Lists the incompatibilities between a reader's definition and a writer's definition. The client refuses to
+   * register a version that has any. Returns `undefined` if the definitions cannot be compared.
    */
   readonly compare?: ((reader: string, writer: string) => string[] | undefined) | undefined;
   /**

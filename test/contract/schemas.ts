@@ -141,9 +141,10 @@ export const schemaCases: Case[] = withRequiredFeatures(
           await send({ id: 1 });
         }
         equal(versionsOf(await reader.take(4)), [1, 2, 2, 1]);
-        const error = await rejection(create("breaking", { name: "string" }));
+        const error = await rejection(create("breaking", { "name?": "string" }));
         equal((error as { code?: string }).code, "SCHEMA_INCOMPATIBLE");
         ok(error.message.includes("'id'"), `the incompatible property in: ${error.message}`);
+        equal(await codeOf(create("required", { id: "integer", name: "string" })), "SCHEMA_INCOMPATIBLE");
         equal((await danube.schemas.versions(subject())).length, 2, "versions");
       },
     },

@@ -240,18 +240,24 @@ describe("check", () => {
 describe("check: incompatibilities that brokers miss", () => {
   const header = "danube: the broker's check does not cover these possible incompatibilities:\n  ";
 
-  test("warns if an Avro field type is incompatible with earlier versions", async () => {
+  test("fails if an Avro field type is incompatible with earlier versions", async () => {
     const subject = await subjectWith(record("a"), record("a", "b"));
     const path = await file(record("a").replace("long", "string"));
     const warning = "messages of versions 1, 2: a: written as long, read as string";
     const args = ["check", subject, path, "--type", "avro"];
-    const ended = await schema(args);
+    const ended = await schema([...args, "--no-strict"]);
     expect(ended).toEqual({ code: 0, stdout: `${subject}: compatible\n`, stderr: `${header}${warning}\n` });
+
+    expect(await schema(args)).toEqual({
+      code: 1,
+      stdout: `${subject}: not compatible\n  ${warning}\n`,
+      stderr: expect.stringContaining("pass --no-strict"),
+    });
 
     const strict = await schema([...args, "--strict", "--json"]);
     expect({ ...strict, stdout: JSON.parse(strict.stdout) }).toEqual({
       code: 1,
-      stdout: { subject, compatible: true, errors: [], warnings: [warning] },
+      stdout: { subject, compatible: false, errors: [warning] },
       stderr: "",
     });
   });
@@ -270,21 +276,21 @@ describe("check: incompatibilities that brokers miss", () => {
       "messages of version 1: A, field 1: written as string, read as int32 (b)",
     ],
     ["protobuf", "message A {}", "{}", "invalid .proto file: illegal token '{' (line 1)"],
-  ])("%s: warns about the change from %s to %s", async (type, before, next, warning) => {
+  ])("%s: with --no-strict, warns about the change from %s to %s", async (type, before, next, warning) => {
     const subject = newSubject();
     await schema(["register", subject, "--type", type], before);
-    const { code, stderr } = await schema(["check", subject, "--type", type], next);
+    const { code, stderr } = await schema(["check", subject, "--type", type, "--no-strict"], next);
     expect({ code, stderr }).toEqual({ code: 0, stderr: `${header}${warning}\n` });
   });
 
-  test("--strict refuses a tuple that is closed, although an upgrade of Zod looks the same", async () => {
+  test("refuses a tuple that is closed, although an upgrade of Zod looks the same", async () => {
     const subject = newSubject();
     const definition = (limits = {}) =>
       JSON.stringify({ properties: { point: { type: "array", prefixItems: [{ type: "number" }], ...limits } } });
     await schema(["register", subject, "--type", "json"], definition());
     const closed = definition({ items: false, minItems: 1 });
-    const { code, stderr } = await schema(["check", subject, "--type", "json", "--strict"], closed);
-    expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining("messages of version 1: point") });
+    const { code, stdout } = await schema(["check", subject, "--type", "json"], closed);
+    expect({ code, stdout }).toEqual({ code: 1, stdout: expect.stringContaining("messages of version 1: point") });
   });
 
   test("lists the incompatible fields when the broker rejects an Avro schema", async () => {
@@ -303,9 +309,9 @@ const oneOfEach = Object.values(Object.groupBy(schemaChanges, ({ format, kind })
   (rows = []) => rows.filter(({ format }) => format !== "Valibot").slice(0, 1),
 );
 
-test.each(oneOfEach)("register --strict with $format, $name: $kind", (change) =>
+test.each(oneOfEach)("register with $format, $name: $kind", (change) =>
   expectDeployments(change, danube.schemas, async ({ subject = "", type = "", definition }) => {
-    const args = ["register", subject, "--type", type.replace("_schema", ""), "--strict"];
+    const args = ["register", subject, "--type", type.replace("_schema", "")];
     const { code, stderr } = await schema(args, definition);
     expect(code).toBe(stderr ? 1 : 0);
     return stderr || undefined;
@@ -315,17 +321,17 @@ test.each(oneOfEach)("register --strict with $format, $name: $kind", (change) =>
 test.each([
   ["a lossy promotion", record("a").replace("long", "double"), "cannot tell"],
   ["an edit that brokers ignore", record("a").replace('"long"', '{"type":"long","unit":"ms"}'), "cannot start"],
-])("register --strict warns of %s", async (_, definition, warning) => {
-  const result = await schema(["register", await subjectWith(record("a")), "--type", "avro", "--strict"], definition);
+])("register warns of %s", async (_, definition, warning) => {
+  const result = await schema(["register", await subjectWith(record("a")), "--type", "avro"], definition);
   expect(result).toMatchObject({ code: 0, stderr: expect.stringMatching(`^danube: SCHEMA_IGNORED: .*${warning}`) });
 });
 
-test("--strict sees the reserved numbers of a file with imports, although they are not registered", async () => {
+test("the comparison sees the reserved numbers of a file with imports, although they are not registered", async () => {
   const subject = newSubject();
   await writeFile(join(folder, "money.proto"), 'syntax = "proto3"; message Money {}');
   const withFields = (command: string, fields: string) =>
     schema(
-      [command, subject, "--type", "protobuf", "--include", folder, "--strict"],
+      [command, subject, "--type", "protobuf", "--include", folder],
       `syntax = "proto3"; import "money.proto"; message Order { message Line { ${fields} } }`,
     );
   await withFields("register", "float total = 1;");
@@ -336,14 +342,27 @@ test("--strict sees the reserved numbers of a file with imports, although they a
   expect((await withFields("register", "Money total = 2;")).stdout).toContain("version 2 (already registered)");
 });
 
-test("check --strict passes a Protobuf file whose history has a break, unless it adds one", async () => {
+test("register needs --no-strict for a breaking or invalid .proto file, and check passes a rollback", async () => {
+  const subject = newSubject();
+  const source = (type: string) => `syntax = "proto3"; message Order { ${type} a = 1; }`;
+  const run = (command: string, input: string, ...options: string[]) =>
+    schema([command, subject, "--type", "protobuf", ...options], input);
+  await run("register", source("string"));
+  for (const input of [source("int32"), "{}"]) {
+    expect(await run("register", input)).toMatchObject({ code: 1, stderr: expect.stringContaining("pass --no-strict") });
+  }
+  expect((await run("register", source("int32"), "--no-strict")).stdout).toContain("version 2 (new)");
+  expect(await run("check", source("string"))).toMatchObject({ code: 0, stderr: "" });
+});
+
+test("check passes a Protobuf file whose history has a break, unless it adds one", async () => {
   const subject = newSubject();
   const source = (fields: string) => `syntax = "proto3"; message Order { ${fields} }`;
   for (const fields of ["int64 a = 1; bool b = 2;", "int32 a = 1;"]) {
     await danube.schemas.register(subject, { type: "protobuf", definition: source(fields) });
   }
   const check = async (fields: string) =>
-    (await schema(["check", subject, "--type", "protobuf", "--strict"], source(fields))).code;
+    (await schema(["check", subject, "--type", "protobuf"], source(fields))).code;
   expect([await check("int32 a = 1;"), await check("int32 a = 1; string b = 2;")]).toEqual([0, 1]);
 });
 

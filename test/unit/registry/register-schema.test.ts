@@ -28,7 +28,7 @@ afterAll(async () => {
 
 /** Resolves with the message of a refusal. */
 const deploy = (schema: Schema<never, unknown>) =>
-  registerSchema(danube, schema, { strict: true }).then(
+  registerSchema(danube, schema).then(
     () => undefined,
     (error) => (error.code === "SCHEMA_INCOMPATIBLE" ? (error.message as string) : Promise.reject(error)),
   );
@@ -46,9 +46,11 @@ test.each(schemaChanges.filter(({ kind, needsOverride }) => kind !== "breaking" 
   },
 );
 
-test("without strict, registers whatever the broker accepts", async () => {
+test("with strict: false, registers whatever the broker accepts", async () => {
   await registerSchema(danube, zod("lenient", { id: z.string() }));
-  const registration = await registerSchema(danube, zod("lenient", { id: z.string(), country: z.string() }));
+  const next = zod("lenient", { id: z.string(), country: z.string() });
+  await expect(registerSchema(danube, next, { strict: true })).rejects.toThrow('pass "strict: false"');
+  const registration = await registerSchema(danube, next, { strict: false });
   expect(registration).toMatchObject({ version: 2, isNewVersion: true });
 });
 
@@ -112,7 +114,7 @@ test.each([
 test("a schema without a definition creates its subject, adds no version, and blocks no definition", async () => {
   expect(await registerSchema(danube, json("any"))).toMatchObject({ version: 1, isNewVersion: true });
   expect(await deploy(zod("any", { id: z.string() }))).toBeUndefined();
-  const registration = await registerSchema(danube, json("any"), { strict: true });
+  const registration = await registerSchema(danube, json("any"));
   expect(JSON.parse(JSON.stringify(registration))).toMatchObject({ version: 2, isNewVersion: false });
   await expect(registerSchema(danube, text("any"))).rejects.toMatchObject({ code: "SCHEMA_MISMATCH" });
 });
@@ -150,11 +152,14 @@ test.each<[string, object, unknown, object]>([
   }
 });
 
-test("refuses a change that a custom schema cannot compare", async () => {
+test("warns of a change that a custom schema cannot compare", async () => {
   const custom = (definition: string) =>
     ownSchema<Uint8Array>({ subject: "custom", type: "protobuf", definition, encode: (value) => value });
   expect([await deploy(custom("message A {}")), await deploy(custom("message A {}"))]).toEqual([undefined, undefined]);
-  expect(await deploy(custom("message B {}"))).toContain("cannot compare");
+  expect(await deploy(custom("message B {}"))).toBeUndefined();
+  expect(danube.status().warnings).toContainEqual(
+    expect.objectContaining({ code: "SCHEMA_IGNORED", message: expect.stringContaining("cannot compare") }),
+  );
 });
 
 test.each<[unknown[], string]>([

@@ -157,14 +157,23 @@ describe("a broker that denies GetSchema", () => {
   };
   const versions = ['{"a":1,"z":1}', '{"b":1}', '{"c":1}'];
 
-  test("resolves older, pinned and new versions without calling GetSchema", async () => {
+  test("resolves older and pinned versions without calling GetSchema", async () => {
     const { resolve, count, warnings } = guarded(...versions);
     expect(await resolve({ definition: '{ "z": 1, "a": 1 }' })).toMatchObject({ version: 1 });
     expect(await resolve({ version: 2 })).toMatchObject({ version: 2 });
     expect(await resolve({ version: { min: 2 } })).toMatchObject({ version: 3 });
     expect(await resolve({ version: 1, definition: '{"z":1,"a":1}', exact: true })).toMatchObject({ version: 1 });
-    expect(await resolve({ register: "evolve", definition: '{"d":1}' })).toMatchObject({ version: 4 });
     expect([count("getSchema"), warnings()]).toEqual([0, []]);
+  });
+
+  test('lets "evolve" compare with the latest version, and roll back', async () => {
+    const { resolve, warnings } = guarded(...versions);
+    const compare = (reader: string, writer: string) => (reader === '{"d":1}' || reader === writer ? [] : ["broken"]);
+    const evolve = (definition: string) => resolve({ register: "evolve", definition, compare });
+    await expect(evolve('{"e":1}')).rejects.toThrow("(messages of version 3: broken)");
+    expect(await evolve('{"d":1}')).toMatchObject({ version: 4 });
+    expect(await evolve('{"b":1}')).toMatchObject({ version: 2 });
+    expect(warnings()).toEqual([]);
   });
 
   test("falls back to comparing schema fingerprints", async () => {

@@ -74,9 +74,8 @@ describe.each([
     expect(warnings).toEqual([expect.stringMatching(/^SCHEMA_DIFFERS: .*can read these messages$/)]);
   });
 
-  test('"evolve" reports a narrower format, and nothing else', async () => {
-    const { warnings } = await start(await update({ id: z.uuidv7() }, "evolve"));
-    expect(warnings).toEqual([expect.stringMatching(/^SCHEMA_BREAKS: .*: messages of version 1: id: [^;]*$/)]);
+  test('"evolve" refuses a narrower format, and nothing else', async () => {
+    await expect(start(await update({ id: z.uuidv7() }, "evolve"))).rejects.toThrow(/\(messages of version 1: id: [^;]*\);/);
   });
 
   test("strict registration passes without a warning", async () => {
@@ -85,7 +84,7 @@ describe.each([
       brokers: broker.urls,
       onEvent: (event) => event.type === "warning" && warnings.push(event),
     });
-    await registerSchema(danube, await update({}), { strict: true });
+    await registerSchema(danube, await update({}));
     expect(warnings).toEqual([]);
   });
 

@@ -183,7 +183,7 @@ test("round-trips random values", { tags: "slow" }, async () => {
   );
 });
 
-test("encodes undefined in a Struct as null", () => {
-  const encode = (missing: unknown) => users.encode({ more: { a: missing, b: [missing, { c: missing }] } } as never);
-  expect(encode(undefined)).toEqual(encode(null));
+test("encodes undefined in a Struct as JSON does", () => {
+  const encode = (more: unknown) => users.encode({ more } as never);
+  expect(encode({ a: undefined, b: [undefined, { c: undefined, d: null }] })).toEqual(encode({ b: [null, { d: null }] }));
 });

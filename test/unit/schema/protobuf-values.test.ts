@@ -162,7 +162,7 @@ describe.each<[what: string, wrap: (fields: object) => object]>([
       { counts: { "07": 1 }, flags: new Map([[0, 1]]) },
       { counts: { 7: 1n }, flags: { false: 1 } },
     ],
-    [{ more: { a: undefined, b: [undefined] } }, { more: { a: null, b: [null] } }],
+    [{ more: { a: undefined, b: [undefined] } }, { more: { b: [null] } }],
     [
       {
         more: {
@@ -185,9 +185,10 @@ describe.each<[what: string, wrap: (fields: object) => object]>([
   });
 });
 
-test("ignores the extra properties of a message, but not of a plain object", () => {
+test("rejects the extra properties of a message, and of a plain object", () => {
   const annotated = { ...roundTrip({ name: "a" }), attempts: 2 };
-  expect(roundTrip({ ...annotated, parent: annotated })).toEqual(roundTrip({ name: "a", parent: { name: "a" } }));
+  expect(() => roundTrip(annotated)).toThrow('"payload" has unknown field "attempts"');
+  expect(() => roundTrip({ parent: annotated })).toThrow('"payload.parent" has unknown field "attempts"');
   expect(() => roundTrip({ name: "a", attempts: 2 })).toThrow('unknown field "attempts"');
 });
 

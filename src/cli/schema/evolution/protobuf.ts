@@ -7,7 +7,7 @@ import { encodeDescriptorSet, parseProto } from "../../protobuf-source.ts";
 /** Lists the incompatibilities between two descriptor sets or .proto files. Imported files are not needed. */
 export const protobufIncompatibilities: Comparator = createProtobufComparator(parseMessages);
 
-function parseMessages(definition: string): ProtobufMessages {
+export function parseMessages(definition: string): ProtobufMessages {
   const messages = parseDescriptorSet(isDescriptorSet(definition) ? definition : toDescriptorSet(definition));
   if (messages.size === 0) {
     throw new Error("the Protobuf definition contains no message types");

@@ -248,3 +248,18 @@ describe("usage errors", () => {
     expect(stderr).toMatch(/^danube: --key-from json: .*\nRun `danube produce --help` for usage/);
   });
 });
+
+test("compares a .proto file with the registered text, and refuses moved fields", async () => {
+  const [topic, subject] = [newTopic(), newSubject()];
+  async function produceWith(fields: string, ...options: string[]) {
+    const path = join(folder, `${Math.random()}.proto`);
+    await writeFile(path, `syntax = "proto3"; message Order { ${fields} }`);
+    return produce(topic, ["--schema", `protobuf:${subject}`, "--schema-file", path, ...options], ['{"price":500}']);
+  }
+  const moved = "int32 qty = 1; int32 price = 2;";
+  expect((await produceWith("int32 price = 1; int32 qty = 2;")).code).toBe(0);
+  expect((await produceWith("int32 price = 1; int32 quantity = 2;")).code).toBe(0);
+  expect(await produceWith(moved)).toMatchObject({ code: 1, stderr: expect.stringContaining("would misread") });
+  expect((await produceWith(moved, "--register", "evolve")).stderr).toContain("SCHEMA_INCOMPATIBLE");
+  expect(texts(topic)).toHaveLength(2);
+});

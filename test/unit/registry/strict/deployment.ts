@@ -47,12 +47,16 @@ export async function deploy(change: Change): Promise<Outcome> {
   using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
   const danube = { ...connect("http://127.0.0.1:1"), schemas: await registryWith(before) };
   try {
-    await registerSchema(danube, after, { strict: true });
+    await registerSchema(danube, after);
   } catch (error) {
-    if (!(error instanceof DanubeError) || error.message.includes("not compared")) {
+    if (!(error instanceof DanubeError)) {
       throw error;
     }
     return { verdict: "refused" };
+  }
+  const unchecked = warn.mock.calls.map(String).find((warning) => warning.includes("not compared"));
+  if (unchecked) {
+    throw new Error(unchecked);
   }
   return warn.mock.calls.length > 0
     ? { verdict: "warned" }

@@ -33,7 +33,7 @@ afterAll(async () => {
 
 /** Resolves with the error or the warnings of a deployment. */
 async function deploy(schema: Schema<never, unknown>): Promise<string> {
-  await registerSchema(danube, schema, { strict: true }).catch((error) =>
+  await registerSchema(danube, schema).catch((error) =>
     warnings.push(`${error.code}: ${error.message}`),
   );
   return warnings.splice(0).join("\n");
@@ -66,6 +66,7 @@ const proto =
       createFileRegistry(create(FileDescriptorSetSchema, { file })).getMessage(name) as DescMessage,
     );
   };
+const decimal = { type: "bytes", logicalType: "decimal", precision: 9, scale: 2 };
 const states = (values: string) => proto(`message Order { State due = 1; } enum State { NONE = 0; ${values} }`);
 const search = (fields: string) => proto(`message Order { string id = 1; } message Search { ${fields} }`);
 
@@ -96,6 +97,7 @@ test.each<[string, Release, Release]>([
   ["a string gains a fallback", zod(z.string()), zod(z.string().catch(""))],
   ["a number is coerced", zod(z.number()), zod(z.coerce.number())],
   ["an object becomes loose", zod(z.object({ a: z.int() })), zod(z.looseObject({ a: z.int() }))],
+  ["a long is declared a timestamp", record("long"), record({ type: "long", logicalType: "timestamp-millis" })],
   ["an int becomes a double", record("int"), record("double")],
   ["a string becomes bytes", record("string"), record("bytes")],
   ["an enum value is appended", states("PAID = 1;"), states("PAID = 1; LOST = 2;")],
@@ -111,6 +113,10 @@ test.each<[string, Release, Release]>([
 });
 
 test.each<[string, Release, Release, string]>([
+  ["a string becomes a decimal", record("string"), record(decimal), "read as decimal"],
+  ["nullable bytes become a decimal", record(["null", "bytes"]), record(["null", decimal]), "read as null or decimal"],
+  ["a decimal becomes a string", record(decimal), record("string"), "written as decimal"],
+  ["a decimal becomes bytes", record(decimal, "json"), record("bytes", "json"), "written as decimal"],
   ["an enum value is inserted", states("PAID = 1;"), states("NEW = 1; PAID = 2;"), "PAID was 1, and is 2 now"],
   [
     "a field moves",
@@ -181,7 +187,7 @@ test("warns once of a new break with a version that the latest one has already b
   const subject = crypto.randomUUID();
   const release = (fields: string) => proto(`message Order { ${fields} }`)(subject);
   await registerSchema(danube, release("int64 cents = 1; string email = 2;"));
-  await registerSchema(danube, release("int32 cents = 1;"));
+  await registerSchema(danube, release("int32 cents = 1;"), { strict: false });
   const results: string[] = [];
   for (const fields of ["bool a = 3;", "string coupon = 2;", "string coupon = 2; bool b = 4;"]) {
     results.push(await deploy(release(`int32 cents = 1; ${fields}`)));
@@ -207,7 +213,7 @@ describe("a schema without a definition", () => {
     ["zod/mini", mini.object({ id: mini.string() })],
   ])("of %s warns at each deployment, and the first definition warns once", async (_, schema) => {
     const [first, second] = [crypto.randomUUID(), crypto.randomUUID()];
-    await registerSchema(danube, json(second, { schema }));
+    await registerSchema(danube, json(second, { schema }), { strict: false });
     expect(warnings).toEqual([]);
     for (const subject of [first, first, second]) {
       expect(await deploy(json(subject, { schema }))).toEqual(oneWarning(`${subject} has no definition`));
@@ -218,13 +224,13 @@ describe("a schema without a definition", () => {
 
   test('is silent if its type has none, or in the mode "none"', async () => {
     expect(await deployAll(text, text)).toEqual(["", ""]);
-    await registerSchema(danube, json("unchecked"));
+    await registerSchema(danube, json("unchecked"), { strict: false });
     await danube.schemas.setCompatibility("unchecked", "none");
     expect(await deploy(json("unchecked"))).toBe("");
   });
 
   test("reports the warning through a copy of the client", async () => {
-    await registerSchema({ ...danube, schemas: { ...danube.schemas } }, json("wrapped"), { strict: true });
+    await registerSchema({ ...danube, schemas: { ...danube.schemas } }, json("wrapped"));
     expect(warnings.splice(0)).toHaveLength(1);
   });
 
