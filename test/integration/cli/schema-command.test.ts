@@ -349,7 +349,10 @@ test("register needs --no-strict for a breaking or invalid .proto file, and chec
     schema([command, subject, "--type", "protobuf", ...options], input);
   await run("register", source("string"));
   for (const input of [source("int32"), "{}"]) {
-    expect(await run("register", input)).toMatchObject({ code: 1, stderr: expect.stringContaining("pass --no-strict") });
+    expect(await run("register", input)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("pass --no-strict"),
+    });
   }
   expect((await run("register", source("int32"), "--no-strict")).stdout).toContain("version 2 (new)");
   expect(await run("check", source("string"))).toMatchObject({ code: 0, stderr: "" });
@@ -361,8 +364,7 @@ test("check passes a Protobuf file whose history has a break, unless it adds one
   for (const fields of ["int64 a = 1; bool b = 2;", "int32 a = 1;"]) {
     await danube.schemas.register(subject, { type: "protobuf", definition: source(fields) });
   }
-  const check = async (fields: string) =>
-    (await schema(["check", subject, "--type", "protobuf"], source(fields))).code;
+  const check = async (fields: string) => (await schema(["check", subject, "--type", "protobuf"], source(fields))).code;
   expect([await check("int32 a = 1;"), await check("int32 a = 1; string b = 2;")]).toEqual([0, 1]);
 });
 

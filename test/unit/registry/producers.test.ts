@@ -50,7 +50,11 @@ test.each<[string, AnySchema, AnySchema]>([
   ["a wider type", order("int32 id = 1;"), order("int64 id = 1;")],
   ["a shifted enum", states("PAID = 1;"), states("NEW = 1; PAID = 2;")],
   ["fields that leave a oneof", order(`oneof one { ${fields} }`), order(fields)],
-  ["a nested swap", order("Line line = 1;", `message Line { ${fields} }`), order("Line line = 1;", `message Line { ${swapped} }`)],
+  [
+    "a nested swap",
+    order("Line line = 1;", `message Line { ${fields} }`),
+    order("Line line = 1;", `message Line { ${swapped} }`),
+  ],
   ["a renamed message with swapped fields", order(fields), proto(`message Sale { ${swapped} }`, "Sale")],
   ["another time unit", record(time("millis")), record(time("micros"))],
   ["another nullable time unit", record(["null", time("millis")], "json"), record(["null", time("micros")], "json")],
@@ -69,7 +73,11 @@ test.each<[string, AnySchema, AnySchema]>([
   ["a new field", order(fields), order(`${fields} string note = 3;`)],
   ["a renamed message", order(fields), proto(`message Sale { ${fields} }`, "Sale")],
   ["a new message", order(fields), proto(`message Order { ${fields} } message Sale { ${swapped} }`, "Sale")],
-  ["a break in another message", order(fields, `message Search { ${fields} }`), order(fields, `message Search { ${swapped} }`)],
+  [
+    "a break in another message",
+    order(fields, `message Search { ${fields} }`),
+    order(fields, `message Search { ${swapped} }`),
+  ],
   ["a new Avro symbol, which consumers reject", record(symbols("A")), record(symbols("A", "B"))],
   ["another scale in plain JSON", record(decimal(2), "plain-json"), record(decimal(1), "plain-json")],
   ["another JSON type, which consumers reject", zod({ id: z.string() }), zod({ id: z.number() })],
@@ -78,7 +86,7 @@ test.each<[string, AnySchema, AnySchema]>([
 });
 
 test("a rolled back producer starts, but not one that only has an older version's fingerprint", async () => {
-  const danube = await registryWith(record(decimal(2), "datum"), record(decimal(2), "datum", "The amount"));
+  const danube = await registryWith(record(decimal(2), "datum"), record(["null", decimal(2)], "datum"));
   expect(await start(danube, record(decimal(2), "datum"))).toBe("started");
   expect(await start(danube, record(decimal(3), "datum"))).toEqual(misread);
 });
@@ -104,7 +112,10 @@ describe('"evolve"', () => {
     await danube.schemas.setCompatibility("s", "none");
     expect(await start(danube, evolving(after))).toBe("started");
     await danube.schemas.setCompatibility("s", "backward");
-    expect([await start(danube, evolving(before)), await start(danube, evolving(after))]).toEqual(["started", "started"]);
+    expect([await start(danube, evolving(before)), await start(danube, evolving(after))]).toEqual([
+      "started",
+      "started",
+    ]);
     expect(danube.status().warnings).toEqual([]);
   });
 

@@ -75,7 +75,9 @@ describe.each([
   });
 
   test('"evolve" refuses a narrower format, and nothing else', async () => {
-    await expect(start(await update({ id: z.uuidv7() }, "evolve"))).rejects.toThrow(/\(messages of version 1: id: [^;]*\);/);
+    await expect(start(await update({ id: z.uuidv7() }, "evolve"))).rejects.toThrow(
+      /\(messages of version 1: id: [^;]*\);/,
+    );
   });
 
   test("strict registration passes without a warning", async () => {

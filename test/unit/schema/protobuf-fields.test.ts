@@ -185,5 +185,7 @@ test("round-trips random values", { tags: "slow" }, async () => {
 
 test("encodes undefined in a Struct as JSON does", () => {
   const encode = (more: unknown) => users.encode({ more } as never);
-  expect(encode({ a: undefined, b: [undefined, { c: undefined, d: null }] })).toEqual(encode({ b: [null, { d: null }] }));
+  expect(encode({ a: undefined, b: [undefined, { c: undefined, d: null }] })).toEqual(
+    encode({ b: [null, { d: null }] }),
+  );
 });

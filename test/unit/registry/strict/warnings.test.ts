@@ -33,9 +33,7 @@ afterAll(async () => {
 
 /** Resolves with the error or the warnings of a deployment. */
 async function deploy(schema: Schema<never, unknown>): Promise<string> {
-  await registerSchema(danube, schema).catch((error) =>
-    warnings.push(`${error.code}: ${error.message}`),
-  );
+  await registerSchema(danube, schema).catch((error) => warnings.push(`${error.code}: ${error.message}`));
   return warnings.splice(0).join("\n");
 }
 
