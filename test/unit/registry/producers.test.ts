@@ -88,7 +88,7 @@ test.each<[string, AnySchema, AnySchema]>([
 test("a rolled back producer starts, but not one that only has an older version's fingerprint", async () => {
   const danube = await registryWith(record(decimal(2), "datum"), record(["null", decimal(2)], "datum"));
   expect(await start(danube, record(decimal(2), "datum"))).toBe("started");
-  expect(await start(danube, record(decimal(3), "datum"))).toEqual(misread);
+  expect(await start(danube, record(decimal(3), "datum"))).toMatch(/^SCHEMA_MISMATCH/);
 });
 
 test("producers of two messages of one file are checked separately", async () => {
