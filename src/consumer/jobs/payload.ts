@@ -42,6 +42,6 @@ export function encodeContents(name: string, value: unknown): Uint8Array {
       `the ${name} must be bytes, a string or a JSON-serializable value; received ${describe(value)}`,
     );
   }
-  checkNoContentLost(name, value, text);
+  checkNoContentLost(name, value);
   return utf8.encode(text);
 }

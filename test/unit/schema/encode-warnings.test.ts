@@ -26,7 +26,6 @@ describe.each(Object.entries(senders))("%s", (_, send) => {
     ["a converted subschema", [], jsonOf({ type: "array", items: z.toJSONSchema(z.string()) }), ["a"]],
     ["a TypeBox subschema", [], jsonOf(Type.Array(Type.String())), ["a"]],
     ["a null keyword", [], jsonOf({ type: "object", default: null }), item],
-    ["bytes in JSON", ["BYTES_IN_JSON"], jsonOf({}), { sku: Uint8Array.of(1) }],
     [
       "an unknown Avro field",
       ["FIELD_LEFT_OUT"],

@@ -132,6 +132,86 @@ export const grammars: Record<string, Grammar> = {
   },
 };
 
+const extra = fc.constant("EXTRA");
+const row: Shape = (a, b) => fc.record({ a, b, key: strings, extra }, { requiredKeys: ["a", "b", "key"] });
+const rows: Shape = (a, b) => fc.array(row(a, b), { maxLength: 2 });
+const pair: Shape = (a, b) => fc.tuple(a, b);
+// `b` is declared only by the other branch.
+const taggedRow: Shape = (a, b) =>
+  fc.oneof(fc.record({ k: fc.constant(1), a, b: extra }), fc.record({ k: fc.constant(2), a: extra, b }));
+const same: Shape = (a) => a;
+
+/** Schemas that accept their values, in which each member that may be stripped is `"EXTRA"`. */
+export const grammarsWithExtras: Record<string, Grammar> = {
+  zod: {
+    leaves: [
+      [strings, "z.string()", "z.string().transform((text) => text + '!')"],
+      [fc.record({ extra }), "z.unknown()", "z.object({})"],
+    ],
+    containers: [
+      [
+        row,
+        "z.object({ a: $a, b: $b })",
+        "z.looseObject({ a: $a, b: $b })",
+        "z.object({ a: $a, b: $b }).transform(({ a, b }) => ({ moved: [a, b] }))",
+        "z.object({ a: $a }).and(z.object({ b: $b }))",
+        "z.looseObject({}).pipe(z.object({ a: $a, b: $b }))",
+        "z.preprocess((row) => ({ ...row, c: row?.key }), z.object({ a: $a, b: $b, c: z.string() }))",
+      ],
+      [rows, "z.array(z.object({ a: $a, b: $b }))"],
+      [pair, "z.tuple([$a, $b])"],
+      [record, "z.record(z.string(), $a)", "z.object({}).catchall($a)"],
+      [
+        taggedRow,
+        "z.discriminatedUnion('k', [z.object({ k: z.literal(1), a: $a }), z.object({ k: z.literal(2), b: $b })])",
+        "z.union([z.object({ k: z.literal(1), a: $a }), z.object({ k: z.literal(2), b: $b })])",
+      ],
+      [same, "$a.nullable()", "$a.catch(false)", "$a.readonly()", "z.lazy(() => $a)", "z.preprocess((x) => x, $a)"],
+    ],
+  },
+  valibot: {
+    leaves: [
+      [strings, "v.string()", "v.pipe(v.string(), v.transform((text) => text + '!'))"],
+      [fc.record({ extra }), "v.unknown()", "v.object({})"],
+    ],
+    containers: [
+      [
+        row,
+        "v.object({ a: $a, b: $b })",
+        "v.looseObject({ a: $a, b: $b })",
+        "v.pipe(v.object({ a: $a, b: $b }), v.transform(({ a, b }) => ({ moved: [a, b] })))",
+        "v.intersect([v.object({ a: $a }), v.object({ b: $b })])",
+        "v.pipe(v.looseObject({}), v.object({ a: $a, b: $b }))",
+        "v.pipe(v.unknown(), v.transform((row) => ({ ...row, c: row?.key })), v.object({ a: $a, b: $b, c: v.string() }))",
+      ],
+      [rows, "v.array(v.object({ a: $a, b: $b }))"],
+      [pair, "v.tuple([$a, $b])"],
+      [record, "v.record(v.string(), $a)", "v.objectWithRest({}, $a)"],
+      [taggedRow, "v.variant('k', [v.object({ k: v.literal(1), a: $a }), v.object({ k: v.literal(2), b: $b })])"],
+      [same, "v.nullable($a)", "v.fallback($a, false)"],
+    ],
+  },
+  arktype: {
+    leaves: [
+      [strings, "type('string')", "type('string').pipe((text) => text + '!')"],
+      [fc.record({ extra }), "type('unknown')", "type({ '+': 'delete', 'c?': 'string' })"],
+    ],
+    containers: [
+      [
+        row,
+        "type({ '+': 'delete', a: $a, b: $b })",
+        "type({ a: $a, b: $b })",
+        "type({ '+': 'delete', a: $a, b: $b }).pipe(({ a, b }) => ({ moved: [a, b] }))",
+        "type('object').pipe((x) => x, type({ '+': 'delete', a: $a, b: $b }))",
+      ],
+      [rows, "type({ '+': 'delete', a: $a, b: $b }).array()"],
+      [pair, "type([$a, $b])"],
+      [record, "type({ '[string]': $a })"],
+      [taggedRow, "type({ '+': 'delete', k: '1', a: $a }).or({ '+': 'delete', k: '2', b: $b })"],
+    ],
+  },
+};
+
 export function schemasOf(grammar: Grammar, depth = 3): fc.Arbitrary<GeneratedSchema> {
   const leaf = fc.constantFrom(
     ...grammar.leaves.flatMap(([values, ...sources]) => sources.map((source) => ({ source, values }))),
@@ -150,7 +230,7 @@ export function schemasOf(grammar: Grammar, depth = 3): fc.Arbitrary<GeneratedSc
   return fc.oneof(leaf, nested, nested);
 }
 
-export function build(source: string): StandardSchema {
+export function build(source: string, isWrapped = true): StandardSchema {
   const schema = new Function("z", "v", "type", `return ${source}`)(z, v, type);
-  return source.startsWith("v.") ? toStandardJsonSchema(schema) : schema;
+  return isWrapped && source.startsWith("v.") ? toStandardJsonSchema(schema) : schema;
 }

@@ -176,12 +176,7 @@ const hidesPassword = Object.assign(new Account(), { toJSON: () => ({ opened: at
 const untyped = z.object({ at: z.date(), meta: z.unknown() });
 
 test.each<[string, z.ZodType, unknown, unknown]>([
-  [
-    "a Date in an untyped member",
-    untyped,
-    { at, meta: { at, n: Number.NaN } },
-    { at, meta: { at: at.toJSON(), n: null } },
-  ],
+  ["a Date in an untyped member", untyped, { at, meta: { at } }, { at, meta: { at: at.toJSON() } }],
   [
     "an untyped member that a transform moves",
     untyped.transform(({ meta }) => [meta]),
@@ -234,7 +229,7 @@ test.each<[string, z.ZodType, unknown]>([
   ["#/field: JSON turns a bigint into a string", z.union([z.bigint(), z.string()]), 1n],
   ["#/field/0: JSON cannot represent undefined", z.array(z.string().optional()), [undefined]],
   ["#/field/0: JSON cannot represent undefined", z.array(z.coerce.number()), [undefined]],
-  ["#/field: JSON turns an instance of Uint8Array into plain data", z.instanceof(Uint8Array), Uint8Array.of(1)],
+  ['"payload.field" (Uint8Array) would lose its content', z.instanceof(Uint8Array), Uint8Array.of(1)],
   [
     "#/field: JSON turns an instance of Account into plain data",
     z.object({ balance: z.number().optional() }),

@@ -25,7 +25,7 @@ const maxDepth = 100;
 
 /**
  * The fast path for the usual messages. Returns `undefined` for anything but JSON data and valid dates. For a Standard
- * Schema, it also converts bigints, and takes a `JSON.rawJSON` value for an object.
+ * Schema, it also converts bigints.
  */
 export function toSimpleJsonForm(input: unknown, isStandard: boolean): JsonForm | undefined {
   const conversions: Conversion[] = [];
@@ -34,7 +34,7 @@ export function toSimpleJsonForm(input: unknown, isStandard: boolean): JsonForm 
 }
 
 /** Whether each converted member is in its place in `output`, either restored or as its string. */
-export function isPreserved({ conversions }: JsonForm, output: unknown): boolean {
+export function isPreserved(conversions: JsonForm["conversions"], output: unknown): boolean {
   return conversions.every(({ path, original, text }) => {
     const member = valueAt(output, path);
     const areDates = member instanceof Date && original instanceof Date;
@@ -63,7 +63,7 @@ function copy(value: unknown, state: CopyState): unknown {
     // `JSON.stringify` ignores the iterator of a subclass.
     return isStandard || value.constructor === Array ? copyItems(value, state) : unsupported;
   }
-  return !isStandard && "rawJSON" in value ? unsupported : copyProperties(value, state);
+  return "rawJSON" in value ? unsupported : copyProperties(value, state);
 }
 
 function copyMember(member: unknown, key: string | number, state: CopyState): unknown {

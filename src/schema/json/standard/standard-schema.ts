@@ -54,6 +54,10 @@ function isConvertedToJsonSchema(schema: object): boolean {
   );
 }
 
+export function vendorOf(schema: StandardSchema): string {
+  return (schema["~standard"] as { vendor?: string }).vendor ?? "";
+}
+
 interface Converter {
   readonly jsonSchema?: {
     input(options: { target: string; libraryOptions: object | undefined }): Record<string, unknown>;

@@ -1,0 +1,158 @@
+// Removes the members that a Standard Schema strips from its input. The schema's output cannot be published instead,
+// because consumers would transform it again.
+
+import { isObject } from "../../../../lib/json.ts";
+import type { StandardSchema, ValidationResult } from "../standard-schema.ts";
+import { type Container, findDifferences, isContainer } from "../values.ts";
+
+/** Validates a copy of parsed JSON against a part of the schema. */
+export type CheckPart = (part: StandardSchema, value: unknown) => ValidationResult;
+
+/** Returns `value` itself if nothing is stripped, and otherwise a copy. `undefined` stands for keeping everything. */
+export type Stripper = ((value: Container, check: CheckPart) => Container) | undefined;
+
+export interface Branch {
+  readonly schema: StandardSchema;
+  readonly stripper: Stripper;
+}
+
+/** Thrown if consumers would receive another value after stripping. */
+export class StripError extends Error {}
+
+export function strip<T>(stripper: Stripper, value: T, check: CheckPart): T {
+  return stripper && typeof value === "object" && value !== null ? (stripper(value as Container, check) as T) : value;
+}
+
+/** Creates a stripper at its first use, so that a schema can be recursive. */
+export function deferred(create: () => Stripper): Stripper {
+  let created: { stripper: Stripper } | undefined;
+  return (value, check) => {
+    created ??= { stripper: create() };
+    return strip(created.stripper, value, check);
+  };
+}
+
+/** `rest` applies to the members that are not declared. */
+export function objectStripper(declared: readonly [string, Stripper][], rest: Stripper | "strip"): Stripper {
+  if (rest === undefined && declared.every(([, stripper]) => !stripper)) {
+    return undefined;
+  }
+  const members = new Map(declared);
+  return (value, check) => {
+    // Valibot and ArkType accept an array for an object.
+    if (Array.isArray(value)) {
+      return value;
+    }
+    let result = value;
+    for (const key in value) {
+      const member = value[key];
+      const stripper = members.get(key) ?? (members.has(key) ? undefined : rest);
+      const kept = stripper === "strip" ? undefined : strip(stripper, member, check);
+      if (kept !== member) {
+        result = result === value ? copyUntil(value, key) : result;
+      }
+      if (result !== value && kept !== undefined) {
+        setMember(result, key, kept);
+      }
+    }
+    return result;
+  };
+}
+
+function copyUntil(object: Container, end: string): Container {
+  const copy: Container = {};
+  for (const key in object) {
+    if (key === end) {
+      break;
+    }
+    setMember(copy, key, object[key]);
+  }
+  return copy;
+}
+
+function setMember(object: Container, key: string, value: unknown): void {
+  if (key === "__proto__") {
+    // An assignment would replace the prototype.
+    Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true });
+  } else {
+    object[key] = value;
+  }
+}
+
+/** `rest` applies to the items between those of `head` and `tail`. */
+export function arrayStripper(
+  head: readonly Stripper[],
+  rest: Stripper | "strip",
+  tail: readonly Stripper[] = [],
+): Stripper {
+  if (![...head, rest, ...tail].some(Boolean)) {
+    return undefined;
+  }
+  return (value, check) => {
+    if (!Array.isArray(value)) {
+      return value;
+    }
+    let result: unknown[] = rest === "strip" && value.length > head.length ? value.slice(0, head.length) : value;
+    const tailStart = value.length - tail.length;
+    for (let i = 0; i < result.length; i++) {
+      const stripper = i < head.length ? head[i] : i < tailStart ? (rest as Stripper) : tail[i - tailStart];
+      const kept: unknown = strip(stripper, value[i], check);
+      if (kept !== value[i]) {
+        result = result === value ? [...value] : result;
+        result[i] = kept;
+      }
+    }
+    return result as unknown as Container;
+  };
+}
+
+/** Strips like the first branch that accepts the value. Branches for scalars may be omitted. */
+export function unionStripper(branches: readonly Branch[]): Stripper {
+  if (branches.length === 1 || branches.every(({ stripper }) => !stripper)) {
+    return branches[0]?.stripper;
+  }
+  return (value, check) => {
+    const findBranch = (input: unknown, candidates: readonly Branch[]) =>
+      candidates.find(({ schema }) => check(schema, input).violation === undefined);
+    const branch = findBranch(value, branches);
+    if (!branch) {
+      // A fallback may still accept the value. Nested unions would multiply the work for each branch.
+      return value;
+    }
+    const kept = strip(branch.stripper, value, check);
+    const other = kept === value ? undefined : findBranch(kept, branches.slice(0, branches.indexOf(branch)));
+    if (other && findDifferences(check(other.schema, kept).value, check(branch.schema, kept).value).length > 0) {
+      throw new StripError(
+        "without the members that the schema strips, the value matches another branch of a union; remove them, or use a discriminated union",
+      );
+    }
+    return kept;
+  };
+}
+
+/** Keeps the members that any of the parts keeps. */
+export function intersectionStripper(parts: readonly Stripper[]): Stripper {
+  return parts.includes(undefined)
+    ? undefined
+    : (value, check) =>
+        parts.map((part) => strip(part, value, check)).reduce((a, b) => merge(value, a, b) as Container);
+}
+
+function merge(original: unknown, a: unknown, b: unknown): unknown {
+  if (a === original || b === original || !isContainer(a) || !isContainer(b)) {
+    return a === undefined || b === original ? b : a;
+  }
+  const members = Object.entries(original as Container)
+    .map(([key, member]) => [key, merge(member, ownMember(a, key), ownMember(b, key))] as const)
+    .filter(([, member]) => member !== undefined);
+  return isObject(original) ? Object.fromEntries(members) : members.map(([, member]) => member);
+}
+
+export function ownMember(parent: unknown, key: string): unknown {
+  return Object.hasOwn(Object(parent), key) ? (parent as Container)[key] : undefined;
+}
+
+/** Applies one stripper after another. */
+export function inSequence(first: Stripper, second: Stripper): Stripper {
+  return first && second ? (value, check) => second(first(value, check), check) : (first ?? second);
+}

@@ -1,0 +1,104 @@
+// Derives what a Valibot schema strips from its properties.
+
+import { type StandardSchema, toJsonSchema } from "../standard-schema.ts";
+import { probingStripper } from "./probe.ts";
+import {
+  arrayStripper,
+  deferred,
+  inSequence,
+  intersectionStripper,
+  objectStripper,
+  type Stripper,
+  strip,
+  unionStripper,
+} from "./strippers.ts";
+
+interface Dataset {
+  readonly value: unknown;
+  readonly issues?: unknown;
+}
+
+/** A schema or an action. Each type has only some of these properties. */
+interface ValibotNode extends StandardSchema {
+  readonly kind: string;
+  readonly type: string;
+  readonly entries: Readonly<Record<string, ValibotNode>>;
+  readonly items: readonly ValibotNode[];
+  readonly options: readonly ValibotNode[];
+  readonly getter: (input: unknown) => ValibotNode;
+  readonly pipe?: readonly ValibotNode[];
+  readonly item?: ValibotNode;
+  readonly value?: ValibotNode;
+  readonly rest?: ValibotNode;
+  readonly wrapped?: ValibotNode;
+  readonly "~run"?: (dataset: Dataset, config: object) => Dataset;
+}
+
+export function valibotStripper(schema: StandardSchema): Stripper {
+  if ("kind" in schema) {
+    return stripperOf(schema as ValibotNode);
+  }
+  // `toStandardJsonSchema` hides the schema. The converter visits the root last, but only the start of a pipe.
+  let root: ValibotNode | undefined;
+  const overrideSchema = ({ valibotSchema }: { valibotSchema: ValibotNode }): void => {
+    root = valibotSchema;
+  };
+  toJsonSchema(schema, { errorMode: "ignore", overrideSchema });
+  const isOpen = /^(unknown|any|custom|record|loose_object|object_with_rest)$/.test(root?.type ?? "unknown");
+  return inSequence(stripperOf(root), isOpen ? probingStripper(schema, undefined) : undefined);
+}
+
+function stripperOf(node: ValibotNode | undefined): Stripper {
+  if (node?.kind !== "schema") {
+    return undefined;
+  }
+  if (node.pipe) {
+    return pipeStripper(node.pipe);
+  }
+  switch (node.type) {
+    case "object":
+    case "loose_object":
+    case "strict_object":
+    case "object_with_rest":
+      return deferred(() =>
+        objectStripper(
+          Object.entries(node.entries).map(([key, member]) => [key, stripperOf(member)]),
+          node.type === "object" ? "strip" : stripperOf(node.rest),
+        ),
+      );
+    case "record":
+      return objectStripper([], stripperOf(node.value));
+    case "array":
+      return arrayStripper([], stripperOf(node.item));
+    case "tuple":
+    case "loose_tuple":
+    case "strict_tuple":
+    case "tuple_with_rest":
+      return arrayStripper(node.items.map(stripperOf), node.type === "tuple" ? "strip" : stripperOf(node.rest));
+    case "union":
+    case "variant":
+      return unionStripper(node.options.map((schema) => ({ schema, stripper: stripperOf(schema) })));
+    case "intersect":
+      return intersectionStripper(node.options.map(stripperOf));
+    case "lazy":
+      // The getter may choose a schema by its input.
+      return (value, check) => strip(stripperOf(node.getter(value)), value, check);
+    default:
+      return stripperOf(node.wrapped);
+  }
+}
+
+function pipeStripper(steps: readonly ValibotNode[]): Stripper {
+  return steps
+    .map((step, index) => {
+      const next = stripperOf(step);
+      return next && index > 0 ? probingStripper(asSchema(steps.slice(0, index)), next) : next;
+    })
+    .reduce(inSequence);
+}
+
+function asSchema(steps: readonly ValibotNode[]): StandardSchema {
+  const run = (dataset: Dataset, step: ValibotNode) =>
+    dataset.issues ? dataset : (step["~run"]?.(dataset, {}) ?? dataset);
+  return { "~standard": { validate: (value) => steps.reduce(run, { value }) } };
+}

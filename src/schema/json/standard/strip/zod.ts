@@ -1,0 +1,86 @@
+// Derives what a Zod schema strips from `_zod.def`, which is Zod's interface for library authors.
+
+import type { StandardSchema } from "../standard-schema.ts";
+import { probingStripper } from "./probe.ts";
+import {
+  arrayStripper,
+  deferred,
+  inSequence,
+  intersectionStripper,
+  objectStripper,
+  type Stripper,
+  strip,
+  unionStripper,
+} from "./strippers.ts";
+
+export interface ZodNode extends StandardSchema {
+  readonly _zod: { readonly def: Definition; readonly propValues?: Readonly<Record<string, ReadonlySet<unknown>>> };
+}
+
+/** Each type has only some of these properties. */
+interface Definition
+  extends Readonly<Record<"element" | "valueType" | "left" | "right" | "in" | "out" | "innerType", ZodNode>> {
+  readonly type: string;
+  readonly shape: Readonly<Record<string, ZodNode>>;
+  readonly items: readonly ZodNode[];
+  readonly options: readonly ZodNode[];
+  readonly getter: () => ZodNode;
+  readonly catchall?: ZodNode;
+  readonly rest?: ZodNode | null;
+  readonly discriminator?: string;
+  readonly mode?: string;
+  readonly coerce?: boolean;
+  /** The decoder of a codec. */
+  readonly transform?: unknown;
+}
+
+export function zodStripper(node: ZodNode | null | undefined): Stripper {
+  if (!node) {
+    return undefined;
+  }
+  const { def } = node._zod;
+  switch (def.type) {
+    case "object":
+      return deferred(() =>
+        objectStripper(
+          Object.entries(def.shape).map(([key, member]) => [key, zodStripper(member)]),
+          def.catchall ? zodStripper(def.catchall) : "strip",
+        ),
+      );
+    case "record":
+      // A loose record does not validate the values of other keys.
+      return def.mode === "loose" ? undefined : objectStripper([], zodStripper(def.valueType));
+    case "array":
+      return arrayStripper([], zodStripper(def.element));
+    case "tuple":
+      return arrayStripper(def.items.map(zodStripper), zodStripper(def.rest));
+    case "union":
+      return zodUnionStripper(def);
+    case "intersection":
+      return intersectionStripper([zodStripper(def.left), zodStripper(def.right)]);
+    case "lazy":
+      return deferred(() => zodStripper(def.getter()));
+    case "pipe": {
+      const next = def.transform ? undefined : zodStripper(def.out);
+      return inSequence(zodStripper(def.in), next && probingStripper(def.in, next));
+    }
+    default:
+      return zodStripper(def.innerType);
+  }
+}
+
+function zodUnionStripper({ options, discriminator }: Definition): Stripper {
+  const branches = options
+    .filter(
+      ({ _zod: { def } }) => def.coerce || !/^(string|number|boolean|null|undefined|enum|literal)$/.test(def.type),
+    )
+    .map((schema) => ({ schema, stripper: zodStripper(schema) }));
+  const byValidation = unionStripper(branches);
+  if (discriminator === undefined) {
+    return byValidation;
+  }
+  return (value, check) => {
+    const branch = branches.find(({ schema }) => schema._zod.propValues?.[discriminator]?.has(value[discriminator]));
+    return strip(branch ? branch.stripper : byValidation, value, check);
+  };
+}

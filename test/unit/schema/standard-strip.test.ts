@@ -1,0 +1,136 @@
+import { Buffer } from "node:buffer";
+import { toStandardJsonSchema } from "@valibot/to-json-schema";
+import { type } from "arktype";
+import * as fc from "fast-check";
+import * as v from "valibot";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import * as mini from "zod/mini";
+import { json, type StandardSchema } from "../../../src/entries/main.ts";
+import { check } from "../../support/property.ts";
+import { build, grammarsWithExtras, schemasOf } from "./standard-arbitraries.ts";
+
+const stored = (schema: StandardSchema, value: unknown) =>
+  new TextDecoder().decode(json("events", { schema }).encode(value));
+
+test.each(Object.entries(grammarsWithExtras))(
+  "%s: no stripped member is stored, and consumers receive the library's output",
+  (_, grammar) => {
+    const cases = schemasOf(grammar).chain(({ source, values }) => fc.tuple(fc.constant(source), values, fc.boolean()));
+    return check(
+      fc.property(cases, ([source, value, isWrapped]) => {
+        const standard = build(source, isWrapped);
+        const result = standard["~standard"].validate(structuredClone(value)) as { value?: unknown; issues?: unknown };
+        fc.pre(!result.issues);
+        const schema = json("events", { schema: standard });
+        const bytes = schema.encode(value);
+        expect(schema.decode?.(bytes)).toEqual(result.value);
+        const countExtras = (text: string) => text.split("EXTRA").length;
+        expect(countExtras(new TextDecoder().decode(bytes))).toBe(countExtras(JSON.stringify(result.value)));
+      }),
+      150,
+    );
+  },
+);
+
+class Hidden {
+  readonly #content: unknown;
+  constructor(content: unknown) {
+    this.#content = content;
+  }
+  content(): unknown {
+    return this.#content;
+  }
+}
+
+const User = z.object({ id: z.string() });
+const ValibotUser = v.object({ id: v.string() });
+const ArkUser = type({ "+": "delete", id: "string" });
+const Tree: z.ZodType = z.lazy(() => z.object({ id: z.string(), child: Tree.optional() }));
+const hide = (content: unknown) => new Hidden(content);
+type Row = Record<string, unknown>;
+
+test.each<[string, StandardSchema]>([
+  ["zod/mini", mini.object({ id: mini.string() })],
+  ["a recursive schema", Tree],
+  ["a transform to a class", User.transform(hide)],
+  [
+    "a Valibot transform to a class",
+    toStandardJsonSchema(
+      v.pipe(
+        ValibotUser,
+        v.transform((user) => hide(user)),
+      ),
+    ),
+  ],
+  ["an ArkType morph to a class", ArkUser.pipe(hide)],
+  ["a preprocess that deletes it", z.preprocess(({ secret: _, ...row }: Row) => row, User)],
+  [
+    "a preprocess that adds a random member",
+    z.preprocess((row: Row) => ({ ...row, n: Math.random() }), User.extend({ n: z.number() })),
+  ],
+  [
+    "a transform that adds the time",
+    User.partial().transform((user) => ({ ...user, day: new Date().toISOString().slice(0, 10) })),
+  ],
+  ["another library", { "~standard": { validate: (row) => ({ value: { id: Object(row).id } }) } }],
+])("does not publish an undeclared member with %s", (_, schema) => {
+  expect(stored(schema, { id: "u-1", secret: "x" })).toBe('{"id":"u-1"}');
+});
+
+test.each<[string, StandardSchema, Row]>([
+  ["renames", z.preprocess((row: Row) => ({ ...row, id: row["key"] }), User), { key: "a" }],
+  ["defaults to the same value", z.preprocess((row: Row) => ({ id: row["key"] ?? "a" }), User), { key: "a" }],
+  [
+    "moves out of an object",
+    z.preprocess((row: Row) => ({ id: Object(row["user"]).key }), User),
+    { user: { key: "a" } },
+  ],
+  ["hides", z.preprocess((row: Row) => ({ ...row, id: hide(row["id"]) }), z.object({ id: z.any() })), { id: "a" }],
+])("keeps a member that a preprocess %s", (_, standard, value) => {
+  const schema = json("events", { schema: standard });
+  // The second message uses what the first has shown.
+  for (const bytes of [1, 2].map(() => schema.encode({ ...value, secret: "x" }))) {
+    expect(JSON.parse(new TextDecoder().decode(bytes))).toEqual(value);
+  }
+});
+
+test("does not publish the items that a Valibot tuple strips", () => {
+  expect(stored(v.tuple([v.string()]), ["a", "x"])).toBe('["a"]');
+  expect(stored(v.looseTuple([v.string()]), ["a", "x"])).toBe('["a","x"]');
+});
+
+test("keeps a member that the first schema of a pipe requires", () => {
+  const schema = z.looseObject({ version: z.literal(1) }).pipe(User as never);
+  expect(stored(schema, { version: 1, id: "a", secret: "x" })).toBe('{"version":1,"id":"a"}');
+});
+
+test("rejects a value that matches another branch once it is stripped", () => {
+  const schema = z.union([User.strict().transform(() => "strict"), User]);
+  expect(() => stored(schema, { id: "a", secret: "x" })).toThrow("matches another branch of a union");
+  expect(stored(z.union([User.strict(), User]), { id: "a", secret: "x" })).toBe('{"id":"a"}');
+});
+
+test("a stripped member may hold what JSON cannot, and the caller's value is unchanged", () => {
+  const row = { id: "a", hash: Buffer.from("x"), score: Number.NaN, tags: new Set([1]), error: new Error("x") };
+  expect(stored(User, Object.freeze(row))).toBe('{"id":"a"}');
+});
+
+test.each([Buffer.from("x"), new Error("x"), Number.NaN, new Date(Number.NaN)])(
+  "an untyped member rejects %s",
+  (id) => {
+    expect(() => stored(z.object({ id: z.unknown() }), { id })).toThrow(/payload\.id|#\/id/);
+  },
+);
+
+test("rejects NaN in an untyped member that a transform moves", () => {
+  const schema = z.object({ id: z.unknown() }).transform(({ id }) => ({ moved: id }));
+  expect(() => stored(schema, { id: Number.NaN })).toThrow("#/id: JSON cannot represent NaN");
+});
+
+test("rejects JSON.rawJSON(), and keeps the digits that toJSON returns", () => {
+  const id = (JSON as unknown as { rawJSON(text: string): unknown }).rawJSON("1234567890123456789");
+  const schema = z.object({ id: z.unknown() });
+  expect(() => stored(schema, { id })).toThrow("#/id: JSON.rawJSON() is not supported");
+  expect(stored(schema, { id: { toJSON: () => id }, secret: "x" })).toBe('{"id":1234567890123456789}');
+});
