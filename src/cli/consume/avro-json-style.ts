@@ -30,6 +30,11 @@ function collectEvidence(type: avsc.Type, json: unknown): Evidence[] {
     }
     return [/^(0|-?[1-9]\d*)$/.test(json) ? "digits" : "avro"];
   }
+  if (typeof json === "string" && type instanceof WrappedUnionType) {
+    // Avro's JSON encoding has a bare value too, if a renamed field has become optional.
+    const branches = type.types.filter(({ typeName }) => typeName !== "null");
+    return branches.length === 1 ? branches.flatMap((branch) => collectEvidence(branch, json)) : [];
+  }
   if (typeof json !== "object" || json === null) {
     return [];
   }
@@ -37,7 +42,10 @@ function collectEvidence(type: avsc.Type, json: unknown): Evidence[] {
     return type.types.some(({ branchName = "" }) => Object.hasOwn(json, branchName)) ? ["avro"] : [];
   }
   if (type instanceof RecordType) {
-    return type.fields.flatMap((field) => collectEvidence(field.type, json[field.name as keyof object]));
+    return type.fields.flatMap((field) => {
+      const name = [field.name, ...field.aliases].find((candidate) => Object.hasOwn(json, candidate));
+      return name === undefined ? [] : collectEvidence(field.type, json[name as keyof object]);
+    });
   }
   const itemType = type instanceof ArrayType ? type.itemsType : type instanceof MapType ? type.valuesType : undefined;
   return itemType ? Object.values(json).flatMap((item) => collectEvidence(itemType, item)) : [];

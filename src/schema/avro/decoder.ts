@@ -10,12 +10,14 @@ import {
   candidateBranches,
   compileWithoutDefaults,
   defaultOf,
+  isUnion,
   Mismatch,
   maxNameLength,
   namesMatch,
   prependPath,
   setEntry,
   toError,
+  type Union,
 } from "./types.ts";
 import { allocationCost, bufferCost, costOfDefault, costOfType, storageCost } from "./value-cost.ts";
 
@@ -24,7 +26,7 @@ import { allocationCost, bufferCost, costOfDefault, costOfType, storageCost } fr
 // namespaces, enum symbols or union branches that the messages do not use, or defaults that belong to another branch.
 // avsc also picks the first union branch that can hold a value, which can turn bytes into a string.
 
-const { ArrayType, EnumType, FixedType, MapType, RecordType, UnwrappedUnionType, WrappedUnionType } = avsc.types;
+const { ArrayType, EnumType, FixedType, MapType, RecordType, WrappedUnionType } = avsc.types;
 
 /** Reads a value and advances the cursor. */
 type ReadFn = (cursor: AvroCursor) => unknown;
@@ -200,12 +202,6 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
 
 function nameOf({ name, typeName }: avsc.Type): string {
   return (name ?? typeName).slice(0, maxNameLength);
-}
-
-type Union = avsc.types.UnwrappedUnionType | avsc.types.WrappedUnionType;
-
-function isUnion(type: avsc.Type): type is Union {
-  return type instanceof UnwrappedUnionType || type instanceof WrappedUnionType;
 }
 
 /** The writer's field that matches a reader's field, by name or alias. */

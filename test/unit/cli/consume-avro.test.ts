@@ -31,6 +31,15 @@ test("rejects an Avro container file with an incompatible schema", () => {
   expect(() => decode?.(file)).toThrow();
 });
 
+test.each(["json", "plain-json"] as const)("prints a renamed decimal of the %s encoding", (encoding) => {
+  const type = { type: "bytes", logicalType: "decimal", scale: 2 };
+  const data = avro("s", { schema: record({ name: "cost", type }), encoding }).encode({ cost: "12.30" });
+  for (const readerType of [type, ["null", type]]) {
+    const schema = JSON.stringify(record({ name: "price", aliases: ["cost"], type: readerType }));
+    expect(createAvroTextDecoder("s", schema).decode?.(data)).toBe('{"price":"12.30"}');
+  }
+});
+
 test("prints a decimal as its amount, or on request as its bytes", () => {
   const schema = JSON.stringify(record({ name: "total", type: { type: "bytes", logicalType: "decimal", scale: 2 } }));
   const data = avro("s", { schema, encoding: "datum" }).encode({ total: "125.94" });

@@ -61,6 +61,29 @@ describe("aliases with the json encoding", () => {
     expect(compare?.(definition, writer.definition ?? "")).toEqual([]);
   });
 
+  const cost = record("Cost", { name: "cents", type: "int", default: 0 });
+  const price = { ...cost, name: "Price", aliases: ["Cost"] };
+  function readRenamed(before: unknown, after: unknown, value: unknown): unknown {
+    const { encode } = avro("s", { schema: record("R", { name: "a", type: before }), encoding: "json" });
+    return readerOf({ name: "b", type: after, aliases: ["a"], default: null }).decode?.(encode({ a: value }));
+  }
+
+  test.each<[string, unknown, unknown, unknown]>([
+    ["made optional", "string", ["null", "string"], "x"],
+    ["widened", ["null", "int"], ["null", "long"], 5],
+    ["widened, and is null", ["null", "int"], ["null", "long"], null],
+    ["given a renamed type", ["null", cost], ["null", price], { cents: 5 }],
+  ])("reads a renamed field that was also %s", (_, before, after, value) => {
+    expect(readRenamed(before, after, value)).toEqual({ b: value });
+  });
+
+  test.each<[unknown, unknown, unknown]>([
+    [["null", "int"], ["null", cost], 5],
+    ["bytes", ["null", "string", "bytes"], Buffer.from("x")],
+  ])("rejects a renamed %j whose branch in %j is uncertain", (before, after, value) => {
+    expect(() => readRenamed(before, after, value)).toThrow("b must be");
+  });
+
   test("prefers the field's name", () => {
     expect(readerOf(renamed).decode?.(Buffer.from('{"a":["y"],"b":["x"]}'))).toEqual({ b: a });
   });
