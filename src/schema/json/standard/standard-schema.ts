@@ -4,7 +4,7 @@ import { type Budget, isStackOverflow } from "../../limits.ts";
 import { maxExplainedSize } from "../violations.ts";
 import { validateUntilFirstIssue } from "./abort-early.ts";
 import { describeIssues, type Issue, reviveExpected } from "./issues.ts";
-import { isContainer, mapMembers } from "./values.ts";
+import { copyContainers, isContainer, mapMembers } from "./values.ts";
 
 /** The result of validating parsed JSON: the value that consumers receive, or a description of the problem. */
 export interface ValidationResult {
@@ -84,8 +84,22 @@ function hasAsyncPart(schema: StandardSchema): boolean {
  * transform may depend on a revived member, and `lazy` may hide either.
  */
 function needsAllIssues(schema: StandardSchema): boolean {
-  const has = (...types: string[]) => hasPart(schema, (part) => types.includes(Object(part)._zod?.def?.type));
+  const has = (...types: string[]) => hasZodType(schema, ...types);
   return "_zod" in schema && (has("catch", "lazy") || (has("transform") && has("date", "bigint")));
+}
+
+/** Whether a Zod `preprocess`, which may modify its argument, runs again after a date or bigint has been revived. */
+function repeatsPreprocess(schema: StandardSchema): boolean {
+  const isPreprocess = (part: unknown) => zodTypeOf(Object(part)._zod?.def?.in) === "transform";
+  return "_zod" in schema && hasPart(schema, isPreprocess) && hasZodType(schema, "date", "bigint");
+}
+
+function hasZodType(schema: StandardSchema, ...types: unknown[]): boolean {
+  return hasPart(schema, (part) => types.includes(zodTypeOf(part)));
+}
+
+function zodTypeOf(part: unknown): unknown {
+  return Object(part)._zod?.def?.type;
 }
 
 function hasPart(part: unknown, matches: (part: unknown) => boolean, seen: Set<unknown> = new Set()): boolean {
@@ -121,6 +135,8 @@ export function createStandardCheck(schema: StandardSchema, mayBeRecursive: bool
     throw new TypeError(asyncSchemaMessage);
   }
   let mayStopEarly: boolean | undefined;
+  const needsCopy = repeatsPreprocess(schema);
+  const validateInput = (input: unknown) => validate(schema, needsCopy ? copyContainers(input) : input);
 
   return (value, size, budget) => {
     if (mayBeRecursive && isDeeperThan(value, maxUnmeteredDepth)) {
@@ -135,11 +151,11 @@ export function createStandardCheck(schema: StandardSchema, mayBeRecursive: bool
       }
     }
     const root = { value };
-    let result = validate(schema, value);
+    let result = validateInput(value);
     while (result.issues && reviveExpected(root, result.issues)) {
       // Reviving needs all issues, so stopping early would only add a validation.
       mayStopEarly = false;
-      result = validate(schema, root.value);
+      result = validateInput(root.value);
     }
     const output = toOutput(result);
     output.input = root.value;
