@@ -95,9 +95,21 @@ test("treats the result of z.toJSONSchema() as a JSON Schema", async () => {
   expect(JSON.parse((await danube.schemas.latest("orders")).definition)).toEqual({ ...definition });
   await expect(send({ id: "a", extra: 1 })).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
   await broker.publish(topic, '{"id":"b","extra":2}');
-  const received: unknown[] = [];
-  await orders.run(({ payload }) => received.push(payload), { limit: 1 });
-  expect(received).toEqual([{ id: "b", extra: 2 }]);
+  const { value: message } = await orders.messages({ limit: 1 })[Symbol.asyncIterator]().next();
+  // The Zod schema itself would strip the member.
+  expect(() => message.payload).toThrow("#/extra");
+});
+
+test.each([
+  ["a date", z.date(), new Date(0)],
+  ["a bigint", z.bigint(), 1n],
+  ["a string", z.string(), "a"],
+])("applies a preprocess function that modifies its argument once, beside %s", (_, member, other) => {
+  const toCents = (order: { price: number }) => Object.assign(order, { price: 100 * order.price });
+  const { encode, decode } = json("orders", {
+    schema: z.preprocess(toCents, z.object({ price: z.number(), other: member })),
+  });
+  expect(decode?.(encode({ price: 2, other } as never))).toEqual({ price: 200, other });
 });
 
 test.each([
