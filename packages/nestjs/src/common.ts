@@ -1,4 +1,4 @@
-import type { ConnectOptions, TelemetryOptions } from "@danube-messaging/client";
+import { type ConnectOptions, json, type TelemetryOptions } from "@danube-messaging/client";
 
 export interface CommonOptions extends ConnectOptions, TelemetryOptions {
   /** The Danube namespace used to map patterns to topics. Ignored for full topic names. Default: `"default"`. */
@@ -13,6 +13,13 @@ export type DanubeHealth = Record<string, { status: "up" | "down"; reasons: stri
  * indicates that the payload is an `Outcome`. Clients other than `DanubeClient` exchange plain JSON.
  */
 export const outcomeAttribute = "x-nest-outcome";
+
+const anyJson = json("nestjs");
+
+/** Serializes a value like `json()`, which throws a `TypeError` for a member that JSON would change. */
+export function encodeJson(value: unknown): Uint8Array {
+  return anyJson.encode(value);
+}
 
 /** The values that a handler's observable emitted, and its error, if any. */
 export interface Outcome {
