@@ -1,4 +1,3 @@
-import type { EventLog } from "../events.ts";
 import { copyBytes } from "../lib/bytes.ts";
 import { asBytes, classOf, isBytes, isPlainObject } from "../lib/cross-realm.ts";
 import { isRawJson } from "../lib/json.ts";
@@ -19,16 +18,16 @@ export function capturePayload<T>(
   schema: Schema<T, unknown>,
   payload: T,
   isPrepared: boolean,
-  warn: EventLog["warn"],
+  maxBytes: number,
 ): CapturedPayload<T> {
   const isReady = isPrepared || !schema.prepare || schema.prepare === nothingToPrepare;
   // With `beforeRegistry`, the encoding depends on the broker's version.
   if (isReady && !schema.beforeRegistry) {
-    const bytes = new Uint8Array(encode(schema, payload, warn));
+    const bytes = new Uint8Array(encode(schema, payload, maxBytes));
     return { payload, bytes, size: bytes.length };
   }
   const { snapshot } = schema.encode as SnapshotEncoder;
-  return copyData(snapshot?.decode ? (snapshot.decode(encode(snapshot, payload, warn)) as T) : payload);
+  return copyData(snapshot?.decode ? (snapshot.decode(encode(snapshot, payload, maxBytes)) as T) : payload);
 }
 
 /** Like `structuredClone`, but keeps class instances as they are, because a clone would lose their methods. */

@@ -1,14 +1,12 @@
 import { Type } from "typebox";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { avro } from "../../../src/entries/avro.ts";
 import { type Danube, json, lazyProducer, type Schema } from "../../../src/entries/main.ts";
 import { createFixture } from "../../support/fixture.ts";
 
 const topic = "/default/items";
 const item = { sku: "a" };
 const jsonOf = (schema: object) => () => json("item", { schema });
-const record = { type: "record", name: "Item", fields: [{ name: "sku", type: "string" }] };
 
 const senders: Record<string, (danube: Danube, schema: Schema<unknown>, payload: unknown) => Promise<unknown>> = {
   send: async (danube, schema, payload) => (await danube.createProducer({ topic, schema })).send(payload),
@@ -26,12 +24,6 @@ describe.each(Object.entries(senders))("%s", (_, send) => {
     ["a converted subschema", [], jsonOf({ type: "array", items: z.toJSONSchema(z.string()) }), ["a"]],
     ["a TypeBox subschema", [], jsonOf(Type.Array(Type.String())), ["a"]],
     ["a null keyword", [], jsonOf({ type: "object", default: null }), item],
-    [
-      "an unknown Avro field",
-      ["FIELD_LEFT_OUT"],
-      () => avro("item", { schema: record, encoding: "datum" }),
-      { ...item, count: 1 },
-    ],
   ])("with %s warns with %j", { tags: "sampled" }, async (_, codes, schema, payload) => {
     const { danube } = await createFixture();
     await send(danube, schema(), payload);

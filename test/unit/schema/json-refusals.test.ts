@@ -33,7 +33,7 @@ describe.each([undefined, {}])("json() with the schema %j", (schema) => {
   test.each([
     ["numeric keys", { 0: 12, 1: 34 }],
     ["the JSON form of a Buffer", { type: "Buffer", data: [1] }],
-    ["bytes behind toJSON", { bytes: Uint8Array.of(1), toJSON: () => "AQ==" }],
+    ["bytes behind toJSON", { bytes: Uint8Array.of(1), toJSON: (): unknown => "AQ==" }],
     ["bytes with toJSON", Object.assign(Uint8Array.of(1), { toJSON: () => "AQ==" })],
     ["an Error with toJSON", Object.assign(new Error("full"), { toJSON: () => ({ message: "full" }) })],
     ["a toJSON that returns null", { toJSON: (): null => null }],
