@@ -108,6 +108,10 @@ function convertFields({ descriptor, properties, presetCount }: Layout, input: F
     }
     const property = properties.get(name);
     if (!property) {
+      if (isInstance) {
+        // Applications annotate the messages that they receive, and then forward them.
+        continue;
+      }
       throw new InvalidValue(
         `has unknown field ${JSON.stringify(name.slice(0, maxKeyLength))} for ${descriptor.typeName}`,
       );

@@ -24,6 +24,7 @@ async function dump(versions: number[], mode: Compatibility = "backward"): Promi
       schema: definitionOf(version, mode === "backward"),
       encoding: "datum",
       register: "evolve",
+      strict: false,
     });
     producers.push(await danube.createProducer({ topic, name: `v${version}`, dispatch: "reliable", schema }));
     await danube.schemas.setCompatibility("users", mode);

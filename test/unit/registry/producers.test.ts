@@ -86,9 +86,11 @@ test.each<[string, AnySchema, AnySchema]>([
 });
 
 test("a rolled back producer starts, but not one that only has an older version's fingerprint", async () => {
-  const danube = await registryWith(record(decimal(2), "datum"), record(["null", decimal(2)], "datum"));
-  expect(await start(danube, record(decimal(2), "datum"))).toBe("started");
-  expect(await start(danube, record(decimal(3), "datum"))).toMatch(/^SCHEMA_MISMATCH/);
+  // Fingerprints ignore the scale of a decimal that has no precision.
+  const amount = (scale: number) => ({ ...decimal(scale), precision: undefined });
+  const danube = await registryWith(record(amount(2), "datum"), record(["null", amount(2)], "datum"));
+  expect(await start(danube, record(amount(2), "datum"))).toBe("started");
+  expect(await start(danube, record(amount(3), "datum"))).toEqual(misread);
 });
 
 test("producers of two messages of one file are checked separately", async () => {

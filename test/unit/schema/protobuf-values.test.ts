@@ -185,10 +185,9 @@ describe.each<[what: string, wrap: (fields: object) => object]>([
   });
 });
 
-test("rejects the extra properties of a message, and of a plain object", () => {
+test("ignores the extra properties of a message, but not of a plain object", () => {
   const annotated = { ...roundTrip({ name: "a" }), attempts: 2 };
-  expect(() => roundTrip(annotated)).toThrow('"payload" has unknown field "attempts"');
-  expect(() => roundTrip({ parent: annotated })).toThrow('"payload.parent" has unknown field "attempts"');
+  expect(roundTrip({ ...annotated, parent: annotated })).toEqual(roundTrip({ name: "a", parent: { name: "a" } }));
   expect(() => roundTrip({ name: "a", attempts: 2 })).toThrow('unknown field "attempts"');
 });
 
