@@ -102,7 +102,7 @@ const avroValueInputs = Object.entries(avroValues).flatMap(([name, [schema, buil
     // All encodings share the conversion that rejects a value.
     `Avro, encoding ${name}`,
     () => {
-      const { encode } = avro("s", { schema, encoding: "datum" });
+      const { encode } = avro("s", { schema, encoding: "datum", strict: false });
       const value = build();
       return () => encode(value);
     },
