@@ -190,7 +190,7 @@ const exempt = {
   "data, such as a received message or the response of a token service": ["SendOptions.parent", "ExpiringToken"],
   "values that the client passes to the application's code": [
     ...["AcknowledgedMessage", "Danube", "RoutedMessage", "SentMessage", "TransportOptions"],
-    ...["InstrumentOptions", "SpanOptions"],
+    ...["InstrumentOptions", "Producer", "SpanOptions"],
   ],
 };
 

@@ -29,8 +29,11 @@ async function read(text: string, fromLine = 1): Promise<{ records: Uint8Array[]
 }
 
 /** Converts each cell of a column of the given type to JSON, or to its error message. */
-async function convert(type: string, cells: readonly string[], fromLine?: number): Promise<string[]> {
-  const { records, table } = await read(["n;x", ...cells.map((cell) => `${cell};`)].join("\n"), fromLine);
+async function convert(type: string, cells: readonly string[], fromLine?: number, separator = ";"): Promise<string[]> {
+  const { records, table } = await read(
+    ["n", ...cells].map((cell, row) => `${cell}${separator}${row ? "" : "x"}`).join("\n"),
+    fromLine,
+  );
   const objectOf = createRecordConverter(table, (name) => [name === "n" ? type : "null"]);
   return records.map((record) => {
     try {
@@ -67,7 +70,7 @@ describe("numbers", () => {
     ],
     [
       ["1.250", "1,250", "12,5"],
-      ["1.250", error("decimal or a thousands"), error("such as 1.250 were read with a decimal point")],
+      [error("the point may be a decimal"), error("the comma may be a decimal"), "12.5"],
     ],
     [["1,250"], [error("decimal or a thousands separator")]],
     [
@@ -80,6 +83,13 @@ describe("numbers", () => {
     ],
   ])("parses the cells %j using one decimal separator for the whole column", async (cells, expected) => {
     expect(await convert("number", cells)).toEqual(expected);
+  });
+
+  test("rejects a decimal comma after it has read an ambiguous point in a file without semicolons", async () => {
+    expect(await convert("number", ["1.250", "12,5"], 1, "\t")).toEqual([
+      "1.250",
+      error("such as 1.250 were read with a decimal point"),
+    ]);
   });
 
   test("detects the decimal separator from lines skipped with --from-line", async () => {
