@@ -64,6 +64,7 @@ test.each<[string, AnySchema, AnySchema]>([
   for (const version of [undefined, 1, "latest"] as const) {
     expect(await start(danube, { ...schema, version })).toEqual(misread);
   }
+  expect(danube.status().warnings).toEqual([]);
   await danube.schemas.setCompatibility("s", "none");
   expect(await start(danube, schema)).toBe("started");
 });
