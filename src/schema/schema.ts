@@ -73,7 +73,8 @@ export interface Schema<T, Decoded = T> {
   /**
    * Creates a decoder for payloads that were written with another version of the schema. Receives the definition of
    * that version. Implement this function only if decoding requires the writer's schema, as in Avro. If it is set,
-   * consumers fetch the definition of each schema version that they encounter.
+   * consumers fetch the definition of each schema version that they encounter. If {@link exact} is set to `false`, they
+   * fall back to `decode` when the registry does not provide it.
    */
   readonly decodeWith?: ((definition: string) => (bytes: Uint8Array) => unknown) | undefined;
   /** The schema type in the registry. Default: `"bytes"`. */
@@ -238,5 +239,5 @@ export function checkRegistryProperties(schema: Schema<never, unknown>): void {
  * Decodes the payloads that a subscription receives. Can be a {@link Schema} or any object with a `decode` function.
  */
 export type PayloadDecoder<T> = Partial<
-  Pick<Schema<never, T>, "subject" | "decode" | "decodeWith" | "definition" | "prepare" | "beforeRegistry">
+  Pick<Schema<never, T>, "subject" | "decode" | "decodeWith" | "definition" | "exact" | "prepare" | "beforeRegistry">
 >;

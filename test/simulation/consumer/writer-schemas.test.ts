@@ -82,3 +82,28 @@ scenario.slow("the waiting messages of a non-reliable topic are limited to 64 Mi
   end();
   await sim.until(() => handled.length === 19);
 });
+
+scenario.each([
+  { fault: undefined, scale: 3, expected: ["SCHEMA_REJECTED"] },
+  { fault: { code: 5 }, scale: 2, expected: ["12.30"] },
+  { fault: { code: 7 }, scale: 2, expected: ["12.30"] },
+  { fault: { code: 14 }, scale: 2, expected: ["12.30"] },
+])("a JSON consumer checks the writer's scale only if it is available: %j", async (sim, { fault, scale, expected }) => {
+  const { app, cluster, danube } = await setUp(sim);
+  const amount = (scale: number) =>
+    app.modules.avro<string>("orders-value", {
+      schema: { type: "bytes", logicalType: "decimal", precision: 9, scale },
+      encoding: "json",
+    });
+  const { send } = await danube.createProducer({ topic, schema: amount(2), dispatch: "reliable" });
+  const outcomes: string[] = [];
+  const deadLetter = (_: unknown, error: unknown) => outcomes.push((error as { code: string }).code);
+  const orders = await danube.subscribe({ topic, subscription: "billing", schema: amount(scale), deadLetter });
+  void orders.run(({ payload }) => outcomes.push(payload));
+  if (fault) {
+    cluster.fault({ ...forever, ...fault });
+  }
+  await send("12.30");
+  await sim.sleep(4_000);
+  expect(outcomes).toEqual(expected);
+});

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { createAvroTextDecoder } from "../../../src/cli/consume/avro-text.ts";
 import { type AvroEncoding, avro } from "../../../src/entries/avro.ts";
 
 const encodings: AvroEncoding[] = ["datum", "container", "json", "plain-json"];
@@ -91,4 +92,65 @@ describe("aliases with the json encoding", () => {
   test("reads one member into two fields", () => {
     expect(readerOf({ name: "a", type: list }, renamed).decode?.(writer.encode({ a }))).toEqual({ a, b: a });
   });
+});
+
+describe.each(encodings)("a consumer with another logical type than the writer's, with the %s encoding", (encoding) => {
+  const time = (logicalType: string) => ({ type: "long", logicalType });
+  const [millis, micros] = [time("timestamp-millis"), time("timestamp-micros")];
+  const decimal = (scale: number, precision = 9) => ({ type: "bytes", logicalType: "decimal", precision, scale });
+  const optional = (type: unknown, namespace: string) => ["null", { ...record("In", { name: "a", type }), namespace }];
+
+  function read(written: unknown, type: unknown, a: unknown, decimals?: "bytes"): unknown {
+    const { encode, definition = "" } = avro("s", { schema: record("R", { name: "a", type: written }), encoding });
+    const reader = avro("s", { schema: record("R", { name: "a", type }), encoding, decimals });
+    return (reader.decodeWith?.(definition) ?? reader.decode)?.(encode({ a }));
+  }
+
+  test.each<[unknown, unknown, unknown]>([
+    [millis, micros, 5],
+    [["null", micros], ["null", millis], 5],
+    [optional(millis, "old"), optional(micros, "new"), { a: 5 }],
+    [{ type: "int", logicalType: "time-millis" }, time("time-micros"), 5],
+  ])("rejects %j read as %j", (written, type, value) => {
+    expect(() => read(written, type, value)).toThrow(/^(a\.)?a: written as time.*, read as time.*change the value/);
+  });
+
+  test("reads the amount of another scale, or rejects it", () => {
+    const amount = (decimals?: "bytes") => read(decimal(2), decimal(3), "12.30", decimals);
+    const refusal = "written as decimal with scale 2, read as decimal with scale 3";
+    if (encoding === "json") {
+      expect(amount).toThrow(refusal);
+    } else {
+      expect(amount()).toEqual({ a: encoding === "plain-json" ? "12.300" : "12.30" });
+    }
+    if (encoding === "plain-json") {
+      expect(amount("bytes")).toEqual({ a: Buffer.of(0x30, 0x0c) });
+    } else {
+      expect(() => amount("bytes")).toThrow(refusal);
+    }
+  });
+
+  test("reads a type that has gained a logical type or precision", () => {
+    expect(read("long", micros, 5)).toEqual({ a: 5 });
+    expect(read(decimal(2), decimal(2, 12), "12.30")).toEqual({ a: "12.30" });
+    const amount = encoding === "plain-json" ? "0.49" : Buffer.of(49);
+    expect(read(encoding === "plain-json" ? "string" : "bytes", decimal(2), amount)).toEqual({ a: "0.49" });
+  });
+});
+
+test("a wrapper of a JSON encoding decodes the messages of another version, even asynchronously", async () => {
+  const day = { name: "day", type: { type: "int", logicalType: "date" } };
+  const base = avro("s", { schema: record("R", day), encoding: "json" });
+  const wrapper = { ...base, decode: async (bytes: Uint8Array) => [base.decode?.(await bytes)] };
+  const decode = wrapper.decodeWith?.(JSON.stringify(record("R", day, { name: "note", type: "string" })));
+  expect(await decode?.(base.encode({ day: 1 }))).toEqual([{ day: 1 }]);
+});
+
+test("danube consume does not print the amount of Avro's JSON with another scale", () => {
+  const amount = (scale: number) =>
+    JSON.stringify(record("R", { name: "a", type: { type: "bytes", logicalType: "decimal", precision: 9, scale } }));
+  const decode = createAvroTextDecoder("s", amount(3)).decodeWith?.(amount(2));
+  const sent = (encoding: AvroEncoding) => avro("s", { schema: amount(2), encoding }).encode({ a: "12.30" });
+  expect(() => decode?.(sent("json"))).toThrow("written as decimal with scale 2");
+  expect(decode?.(sent("plain-json"))).toBe('{"a":"12.300"}');
 });
