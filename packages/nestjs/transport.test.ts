@@ -62,6 +62,14 @@ test("reports an event that cannot be serialized, even without a subscriber", as
   expect(log.mock.calls).toEqual([[expect.stringContaining("failed to publish an event to /default/orders")]]);
 });
 
+test("rejects data and results that JSON would change", async () => {
+  using log = vi.spyOn(Logger.prototype, "error").mockImplementation(() => {});
+  const { client } = await service((server) => server.addHandler("ratio", async (n: number) => ({ ratio: 1 / n })));
+  await expect(lastValueFrom(client.send("ratio", Number.NaN))).rejects.toThrow('"payload" is NaN');
+  await expect(lastValueFrom(client.send("ratio", 0))).rejects.toMatchObject({ message: "Internal server error" });
+  expect(String(log.mock.calls[0]?.[0])).toContain('ratio" is Infinity');
+});
+
 test("logs and hides what a filter throws, unless it is a reply", async () => {
   using log = vi.spyOn(Logger.prototype, "error").mockImplementation(() => {});
   const thrown = [Object.assign(new Error("HTTP 500"), { token: "secret" }), new RpcException("no"), { code: 7 }];
