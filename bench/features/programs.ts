@@ -53,6 +53,7 @@ export function createPrograms({ json, avro, openTelemetry }: Library, kilobytes
     Avro: { payload, schema: avro("bench-avro", { schema: avroOrder, encoding: "datum" }) },
     "Avro, by hand": { payload, codec: avroCodec },
     Zod: { payload, schema: json("bench-zod", { schema: zodOrder }) },
+    "Zod, stripping": { payload: { ...payload, token: "secret" }, schema: json("bench-zod", { schema: zodOrder }) },
     "Zod, by hand": { payload, codec: jsonCodec(zodOrder.parse) },
     interceptor: { payload: bytes, client: { interceptors: [(next) => (request) => next(request)] } },
     OpenTelemetry: { payload: bytes, client: { telemetry: openTelemetry(api) } },
