@@ -140,6 +140,10 @@ const pair: Shape = (a, b) => fc.tuple(a, b);
 const taggedRow: Shape = (a, b) =>
   fc.oneof(fc.record({ k: fc.constant(1), a, b: extra }), fc.record({ k: fc.constant(2), a: extra, b }));
 const same: Shape = (a) => a;
+const partialRow: Shape = (a, b) => fc.record({ a, b, extra }, { requiredKeys: ["a"] });
+const exactRow: Shape = (a, b) => fc.record({ a, b }, { requiredKeys: ["a"] });
+// Lacks the required `b`, so a fallback replaces it.
+const invalidRow: Shape = () => fc.record({ key: strings, extra });
 
 /** Schemas that accept their values, in which each member that may be stripped is `"EXTRA"`. */
 export const grammarsWithExtras: Record<string, Grammar> = {
@@ -157,6 +161,18 @@ export const grammarsWithExtras: Record<string, Grammar> = {
         "z.object({ a: $a }).and(z.object({ b: $b }))",
         "z.looseObject({}).pipe(z.object({ a: $a, b: $b }))",
         "z.preprocess((row) => ({ ...row, c: row?.key }), z.object({ a: $a, b: $b, c: z.string() }))",
+      ],
+      [
+        partialRow,
+        "z.object({ a: $a, b: $b.optional(), c: z.string().default('c') })",
+        "z.object({ a: $a, b: $b.optional(), c: z.object({ d: z.int().default(1) }).prefault({}) })",
+        "z.union([z.strictObject({ a: z.null() }), z.object({ a: $a, b: $b.nonoptional() }), z.object({ a: $a })])",
+      ],
+      [exactRow, "z.strictObject({ a: $a, b: $b.optional() })"],
+      [
+        invalidRow,
+        "z.object({ b: z.int() }).catch({ b: 0 })",
+        "z.object({ b: z.int() }).transform(({ b }) => b).catch(({ input }) => input?.key ?? 0)",
       ],
       [rows, "z.array(z.object({ a: $a, b: $b }))"],
       [pair, "z.tuple([$a, $b])"],
@@ -184,11 +200,23 @@ export const grammarsWithExtras: Record<string, Grammar> = {
         "v.pipe(v.looseObject({}), v.object({ a: $a, b: $b }))",
         "v.pipe(v.unknown(), v.transform((row) => ({ ...row, c: row?.key })), v.object({ a: $a, b: $b, c: v.string() }))",
       ],
+      [
+        partialRow,
+        "v.object({ a: $a, b: v.optional($b), c: v.optional(v.string(), 'c') })",
+        "v.union([v.strictObject({ a: v.null() }), v.object({ a: $a, b: $b }), v.object({ a: $a })])",
+      ],
+      [exactRow, "v.strictObject({ a: $a, b: v.optional($b) })"],
+      [
+        invalidRow,
+        "v.fallback(v.object({ b: v.number() }), { b: 0 })",
+        // Not at the top, because Valibot hides a fallback that another one wraps directly.
+        "v.nullable(v.fallback(v.object({ b: v.number() }), (data) => data?.issues?.[0].path?.[0].input.key ?? 0))",
+      ],
       [rows, "v.array(v.object({ a: $a, b: $b }))"],
       [pair, "v.tuple([$a, $b])"],
       [record, "v.record(v.string(), $a)", "v.objectWithRest({}, $a)"],
       [taggedRow, "v.variant('k', [v.object({ k: v.literal(1), a: $a }), v.object({ k: v.literal(2), b: $b })])"],
-      [same, "v.nullable($a)", "v.fallback($a, false)"],
+      [same, "v.nullable($a)", "v.fallback($a, false)", "v.lazy(() => $a)"],
     ],
   },
   arktype: {
@@ -204,6 +232,8 @@ export const grammarsWithExtras: Record<string, Grammar> = {
         "type({ '+': 'delete', a: $a, b: $b }).pipe(({ a, b }) => ({ moved: [a, b] }))",
         "type('object').pipe((x) => x, type({ '+': 'delete', a: $a, b: $b }))",
       ],
+      [partialRow, "type({ '+': 'delete', a: $a, 'b?': $b, c: 'string = \"c\"' })"],
+      [exactRow, "type({ '+': 'reject', a: $a, 'b?': $b })"],
       [rows, "type({ '+': 'delete', a: $a, b: $b }).array()"],
       [pair, "type([$a, $b])"],
       [record, "type({ '[string]': $a })"],

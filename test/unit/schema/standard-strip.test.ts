@@ -74,6 +74,10 @@ test.each<[string, StandardSchema]>([
     User.partial().transform((user) => ({ ...user, day: new Date().toISOString().slice(0, 10) })),
   ],
   ["another library", { "~standard": { validate: (row) => ({ value: { id: Object(row).id } }) } }],
+  [
+    "another library that outputs a URL",
+    { "~standard": { validate: (row) => ({ value: new URL(`urn:${Object(row).id}`) }) } },
+  ],
 ])("does not publish an undeclared member with %s", (_, schema) => {
   expect(stored(schema, { id: "u-1", secret: "x" })).toBe('{"id":"u-1"}');
 });
@@ -133,4 +137,31 @@ test("rejects JSON.rawJSON(), and keeps the digits that toJSON returns", () => {
   const schema = z.object({ id: z.unknown() });
   expect(() => stored(schema, { id })).toThrow("#/id: JSON.rawJSON() is not supported");
   expect(stored(schema, { id: { toJSON: () => id }, secret: "x" })).toBe('{"id":1234567890123456789}');
+});
+
+test("does not publish what a transform adds to a loose object, but fills in a generated default", () => {
+  const today = () => new Date().toISOString().slice(0, 10);
+  const schema = z
+    .looseObject({ id: z.string().default(() => crypto.randomUUID()) })
+    .transform((row) => ({ ...row, audit: { day: today(), token: "secret" } }));
+  expect(JSON.parse(stored(schema, {}))).toEqual({ id: expect.any(String) });
+});
+
+test.each<[string, (items: unknown[]) => unknown]>([
+  ["Set", (items) => new Set(items)],
+  ["Map", (items) => new Map(items.entries())],
+])("checks the contents of a %s that a transform builds", (_, collect) => {
+  const listOf = (item: z.ZodType) => z.array(item).transform(collect);
+  const dates = [new Date(1)];
+  expect(() => stored(listOf(z.date().catch(new Date(0))), dates)).toThrow("#/0: JSON turns a Date into a string");
+  for (const item of [z.date(), z.coerce.date(), z.iso.datetime(), z.unknown()]) {
+    expect(stored(listOf(item), dates)).toBe(JSON.stringify(dates));
+  }
+});
+
+test("keeps the members of an unknown branch for the consumers that know it", () => {
+  const branch = (name: string) => z.object({ type: z.literal(name) });
+  const schema = z.discriminatedUnion("type", [branch("paid"), branch("sent")]).catch({ type: "paid" });
+  expect(stored(schema, { type: "paid", secret: "x" })).toBe('{"type":"paid"}');
+  expect(stored(schema, { type: "refunded", total: 5 })).toBe('{"type":"refunded","total":5}');
 });

@@ -44,16 +44,20 @@ export function withoutGeneratedDefaults(schema: unknown, secondSchema: unknown)
   return Object.fromEntries(members);
 }
 
-/**
- * Whether a JSON Schema has an optional property. A schema without one has no defaults, so the search for them is
- * skipped.
- */
-export function mayHaveDefaults(schema: unknown): boolean {
-  if (typeof schema !== "object" || schema === null) {
-    return false;
+/** Returns the names of a JSON Schema's optional properties. Only those can have a default. */
+export function findOptionalNames(schema: unknown, found: Set<string> = new Set()): ReadonlySet<string> {
+  if (typeof schema === "object" && schema !== null) {
+    const { properties, required } = schema as { properties?: object; required?: unknown };
+    for (const name of Object.keys(properties ?? {})) {
+      if (!(Array.isArray(required) && required.includes(name))) {
+        found.add(name);
+      }
+    }
+    for (const part of Object.values(schema)) {
+      findOptionalNames(part, found);
+    }
   }
-  const { properties, required } = schema as { properties?: object; required?: unknown[] };
-  return Object.keys(properties ?? {}).length > (required?.length ?? 0) || Object.values(schema).some(mayHaveDefaults);
+  return found;
 }
 
 type Path = (string | number)[];
@@ -116,16 +120,21 @@ function deepCopy(value: unknown, ancestors: ReadonlySet<unknown>): unknown {
 /**
  * Adds the generated defaults of `output` to the JSON in `text`, so that every consumer and delivery attempt sees the
  * same values. `outputOf` validates JSON text and returns the schema's output, or `undefined` if validation fails.
+ * If the schema's `optionalNames` are known, a member with another name comes from a transform, and is not added.
  */
 export function withGeneratedDefaults(
   text: string,
   input: unknown,
   output: unknown,
   outputOf: (text: string) => unknown,
+  optionalNames: ReadonlySet<string> | undefined,
 ): string {
   let secondOutput: unknown;
   let hasAdded = false;
   forEachAdded(input, output, (inputParent, outputParent, path, key) => {
+    if (optionalNames?.has(key) === false) {
+      return;
+    }
     secondOutput ??= outputOf(text);
     if (isGenerated(outputParent[key], [...path, key].reduce(memberOf, secondOutput))) {
       inputParent[key] = outputParent[key];

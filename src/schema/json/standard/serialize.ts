@@ -21,10 +21,12 @@ export interface StandardSerializerOptions {
   readonly mayBeAmbiguous: boolean;
   readonly mayBeRecursive: boolean;
   readonly hasDefaults: boolean;
+  /** `undefined` if the library provides no JSON Schema. */
+  readonly optionalNames: ReadonlySet<string> | undefined;
 }
 
 export function createStandardSerializer(options: StandardSerializerOptions): Serializer {
-  const { subject, schema, check, mayBeAmbiguous, mayBeRecursive, hasDefaults } = options;
+  const { subject, schema, check, mayBeAmbiguous, mayBeRecursive, hasDefaults, optionalNames } = options;
   const strip = createStrip(schema, mayBeRecursive);
 
   function withoutStripped(json: unknown, maxBytes: number): unknown {
@@ -87,7 +89,7 @@ export function createStandardSerializer(options: StandardSerializerOptions): Se
     }
 
     const outputOf = (candidate: string) => checkInput(JSON.parse(candidate)).value;
-    const completed = hasDefaults ? withGeneratedDefaults(text, input, received.value, outputOf) : text;
+    const completed = hasDefaults ? withGeneratedDefaults(text, input, received.value, outputOf, optionalNames) : text;
     // A member that a transform adds looks like a generated default.
     return completed === text ? text : stripText(completed, maxBytes).text;
   };

@@ -14,8 +14,20 @@ export function isJsonPrimitive(value: unknown): boolean {
   return typeof value === "string" || typeof value === "boolean" || value === null || Number.isFinite(value);
 }
 
+const collectionEntries = /* @__PURE__ */ new WeakMap<object, unknown[]>();
+
+/** Returns a `Map` or `Set` as an array, so that a path can lead into it. Returns other values unchanged. */
+function contentOf(value: unknown): unknown {
+  if (!(value instanceof Map || value instanceof Set) || "toJSON" in value) {
+    return value;
+  }
+  const entries = collectionEntries.get(value) ?? [...value];
+  collectionEntries.set(value, entries);
+  return entries;
+}
+
 export function memberOf(parent: unknown, key: string | number): unknown {
-  return (parent as Container | null | undefined)?.[key];
+  return (contentOf(parent) as Container | null | undefined)?.[key];
 }
 
 export function valueAt(root: unknown, path: Path): unknown {
@@ -55,7 +67,7 @@ export function findDifferences(first: unknown, second: unknown): Path[] {
     } else if (classOf(a) !== classOf(b) || !hasSameState(a, b)) {
       differences.push([...path]);
     } else if (!("toJSON" in a)) {
-      compareMembers(a as Container, b as Container);
+      compareMembers(contentOf(a) as Container, contentOf(b) as Container);
     }
   }
 

@@ -1,15 +1,18 @@
 // Derives what an ArkType schema deletes from the nodes of its `internal` property.
 
 import type { StandardSchema } from "../standard-schema.ts";
-import { probingStripper } from "./probe.ts";
-import { arrayStripper, deferred, inSequence, objectStripper, type Stripper, unionStripper } from "./strippers.ts";
+import { pipeStripper } from "./probe.ts";
+import { arrayStripper, deferred, objectStripper, type Stripper, unionStripper } from "./strippers.ts";
 
 /** Each kind has only some of these properties. */
 export interface ArkNode extends StandardSchema {
   readonly kind: string;
+  /** The scope. */
+  readonly $: { readonly intrinsic: { readonly unknown: ArkNode } };
   readonly branches: readonly ArkNode[];
   readonly resolution: ArkNode;
   readonly inner: { readonly in?: ArkNode; readonly morphs: readonly ArkNode[]; readonly structure?: Structure };
+  pipe(...morphs: readonly ArkNode[]): ArkNode;
 }
 
 interface Structure {
@@ -35,9 +38,9 @@ export function arkStripper(node: ArkNode | undefined): Stripper {
       return deferred(() => arkStripper(node.resolution));
     case "morph": {
       // ArkType 3 lists the input's schema among the morphs.
-      const [first, ...later] = node.inner.in ? [node.inner.in, ...node.inner.morphs] : node.inner.morphs;
-      const stripsLater = later.some((morph) => arkStripper(morph));
-      return inSequence(arkStripper(first), stripsLater ? probingStripper(node, undefined) : undefined);
+      const steps = node.inner.in ? [node.inner.in, ...node.inner.morphs] : node.inner.morphs;
+      const unknown = node.$.intrinsic.unknown;
+      return pipeStripper(steps.map(arkStripper), (end) => unknown.pipe(...steps.slice(0, end)));
     }
     default:
       return undefined;

@@ -3,7 +3,7 @@
 
 import type { StandardSchema } from "../standard-schema.ts";
 import { type Container, findDifferences, isContainer } from "../values.ts";
-import { ownMember, type Stripper, strip } from "./strippers.ts";
+import { inSequence, intersectionStripper, ownMember, type Stripper, strip } from "./strippers.ts";
 
 /** Limits the members of one message that are tried one by one, since each attempt validates the whole value. */
 const maxAttempts = 100;
@@ -65,6 +65,25 @@ export function probingStripper(first: StandardSchema, next: Stripper): Stripper
   };
 }
 
+/** Strips for each step of a pipe. `startOf` returns a schema for the steps before an index. */
+export function pipeStripper(steps: readonly Stripper[], startOf: (end: number) => StandardSchema): Stripper {
+  return steps.map((step, i) => (step && i > 0 ? probingStripper(startOf(i), step) : step)).reduce(inSequence);
+}
+
+/**
+ * For a `schema` that passes the values that `inner` rejects to a function. Keeps the members that this function uses,
+ * in addition to those that `stripper` keeps.
+ */
+export function fallbackStripper(schema: StandardSchema, inner: StandardSchema, stripper: Stripper): Stripper {
+  const probe = probingStripper(schema, undefined);
+  return (value, check) => {
+    const kept = strip(stripper, value, check);
+    return kept === value || check(inner, value).violation === undefined
+      ? kept
+      : strip(intersectionStripper([() => kept, probe]), value, check);
+  };
+}
+
 function nameOf(parent: Container, parentName: string, key: string): string {
   return Array.isArray(parent) ? parentName : parentName + JSON.stringify(key);
 }
@@ -107,10 +126,10 @@ function replace(
   return Object.fromEntries(members.filter(([, member]) => member !== undefined));
 }
 
-/** Whether a value has no hidden state, as a `Map`, a closure or an instance with private fields has. */
+/** Whether a comparison sees all of a value, unlike that of a `Map`, a closure or private fields without `toJSON`. */
 function isTransparent(value: unknown, seen: Set<unknown> = new Set()): boolean {
   if (!isContainer(value)) {
-    return Object(value) !== value || value instanceof Date;
+    return Object(value) !== value || "toJSON" in Object(value);
   }
   return seen.has(value) || (seen.add(value) && Object.values(value).every((member) => isTransparent(member, seen)));
 }

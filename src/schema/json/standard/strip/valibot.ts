@@ -1,7 +1,7 @@
 // Derives what a Valibot schema strips from its properties.
 
 import { type StandardSchema, toJsonSchema } from "../standard-schema.ts";
-import { probingStripper } from "./probe.ts";
+import { fallbackStripper, pipeStripper, probingStripper } from "./probe.ts";
 import {
   arrayStripper,
   deferred,
@@ -31,6 +31,7 @@ interface ValibotNode extends StandardSchema {
   readonly value?: ValibotNode;
   readonly rest?: ValibotNode;
   readonly wrapped?: ValibotNode;
+  readonly fallback?: unknown;
   readonly "~run"?: (dataset: Dataset, config: object) => Dataset;
 }
 
@@ -52,9 +53,24 @@ function stripperOf(node: ValibotNode | undefined): Stripper {
   if (node?.kind !== "schema") {
     return undefined;
   }
-  if (node.pipe) {
-    return pipeStripper(node.pipe);
+  const { pipe, fallback } = node;
+  const stripper = pipe
+    ? pipeStripper(pipe.map(stripperOf), (end) => asSchema(pipe.slice(0, end)))
+    : stripperByType(node);
+  return stripper && typeof fallback === "function" && fallback.length > 0
+    ? fallbackStripper(node, withoutFallback(node), stripper)
+    : stripper;
+}
+
+/** Valibot does not expose the schema that a fallback wraps. */
+function withoutFallback(node: ValibotNode): StandardSchema {
+  function fallback(): never {
+    throw new Error("the value is invalid");
   }
+  return asSchema([{ ...node, fallback }]);
+}
+
+function stripperByType(node: ValibotNode): Stripper {
   switch (node.type) {
     case "object":
     case "loose_object":
@@ -86,15 +102,6 @@ function stripperOf(node: ValibotNode | undefined): Stripper {
     default:
       return stripperOf(node.wrapped);
   }
-}
-
-function pipeStripper(steps: readonly ValibotNode[]): Stripper {
-  return steps
-    .map((step, index) => {
-      const next = stripperOf(step);
-      return next && index > 0 ? probingStripper(asSchema(steps.slice(0, index)), next) : next;
-    })
-    .reduce(inSequence);
 }
 
 function asSchema(steps: readonly ValibotNode[]): StandardSchema {

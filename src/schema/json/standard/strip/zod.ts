@@ -1,7 +1,7 @@
 // Derives what a Zod schema strips from `_zod.def`, which is Zod's interface for library authors.
 
 import type { StandardSchema } from "../standard-schema.ts";
-import { probingStripper } from "./probe.ts";
+import { fallbackStripper, probingStripper } from "./probe.ts";
 import {
   arrayStripper,
   deferred,
@@ -25,6 +25,7 @@ interface Definition
   readonly items: readonly ZodNode[];
   readonly options: readonly ZodNode[];
   readonly getter: () => ZodNode;
+  readonly catchValue: (context: unknown) => unknown;
   readonly catchall?: ZodNode;
   readonly rest?: ZodNode | null;
   readonly discriminator?: string;
@@ -63,6 +64,10 @@ export function zodStripper(node: ZodNode | null | undefined): Stripper {
     case "pipe": {
       const next = def.transform ? undefined : zodStripper(def.out);
       return inSequence(zodStripper(def.in), next && probingStripper(def.in, next));
+    }
+    case "catch": {
+      const inner = zodStripper(def.innerType);
+      return inner && def.catchValue.length > 0 ? fallbackStripper(node, def.innerType, inner) : inner;
     }
     default:
       return zodStripper(def.innerType);
