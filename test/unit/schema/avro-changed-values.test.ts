@@ -130,12 +130,24 @@ describe.each(encodings)("a consumer with another logical type than the writer's
     }
   });
 
+  test("does not read text as the bytes of a decimal", () => {
+    expect(() => read("string", decimal(2), "TBD")).toThrow(/written as string|received string/);
+  });
+
+  test("rejects another unit even if the union has lost a branch", () => {
+    expect(() => read(["null", "string", millis], ["null", micros], 5)).toThrow("written as timestamp-millis");
+  });
+
   test("reads a type that has gained a logical type or precision", () => {
     expect(read("long", micros, 5)).toEqual({ a: 5 });
     expect(read(decimal(2), decimal(2, 12), "12.30")).toEqual({ a: "12.30" });
     const amount = encoding === "plain-json" ? "0.49" : Buffer.of(49);
     expect(read(encoding === "plain-json" ? "string" : "bytes", decimal(2), amount)).toEqual({ a: "0.49" });
   });
+});
+
+test.each(["json", "plain-json"] as const)("%s needs no writer's schema without a decimal or a time", (encoding) => {
+  expect(avro("s", { schema: { type: "string", logicalType: "uuid" }, encoding }).decodeWith).toBeUndefined();
 });
 
 test("a wrapper of a JSON encoding decodes the messages of another version, even asynchronously", async () => {

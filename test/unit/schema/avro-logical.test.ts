@@ -129,7 +129,7 @@ describe("decimals as strings", () => {
     }
     expect(read(decimal(3), "-0.125")).toEqual({ total: "-0.125", raw, fee: "167.06" });
     expect(read(decimal(0), 7)).toEqual({ total: "7", raw, fee: "167.06" });
-    expect(() => read("string", "12.30")).toThrow("total: written as string, read as decimal");
+    expect(() => read("string", "12.30")).toThrow("total must be a decimal, but was written as string");
     expect(() => read(decimal(1e9), raw)).toThrow("decoded values");
     expect(() => read(decimal(2), Buffer.alloc(5_000, 1))).toThrow("limit of 4096 bytes");
   });
