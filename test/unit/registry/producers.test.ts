@@ -1,7 +1,7 @@
 // Which producers start if their definition is not the registered one.
 
 import { create, createFileRegistry, type DescMessage } from "@bufbuild/protobuf";
-import { FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
+import { FileDescriptorSetSchema, file_google_protobuf_empty } from "@bufbuild/protobuf/wkt";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { parseProto } from "../../../src/cli/protobuf-source.ts";
@@ -13,7 +13,7 @@ import { createFixture } from "../../support/fixture.ts";
 type AnySchema = Schema<never, unknown>;
 
 function proto(source: string, name = "Order"): AnySchema {
-  const file = parseProto(`syntax = "proto3"; ${source}`, undefined, true);
+  const file = [file_google_protobuf_empty.proto, ...parseProto(`syntax = "proto3"; ${source}`, undefined, true)];
   return protobuf("s", createFileRegistry(create(FileDescriptorSetSchema, { file })).getMessage(name) as DescMessage);
 }
 const order = (fields: string, others = "") => proto(`message Order { ${fields} } ${others}`);
@@ -47,6 +47,11 @@ test.each<[string, AnySchema, AnySchema]>([
   ["swapped fields", order(fields), order(swapped)],
   ["a moved field", order(fields), order("int32 price = 1; int32 qty = 3;")],
   ["a field that takes another's number", order(fields), order("int32 qty = 1; reserved 2;")],
+  [
+    "a new field in the place of a moved one",
+    order("int32 price = 1; reserved 2;"),
+    order("int32 tax = 1; int32 price = 2;"),
+  ],
   ["a wider type", order("int32 id = 1;"), order("int64 id = 1;")],
   ["a shifted enum", states("PAID = 1;"), states("NEW = 1; PAID = 2;")],
   ["fields that leave a oneof", order(`oneof one { ${fields} }`), order(fields)],
@@ -56,6 +61,16 @@ test.each<[string, AnySchema, AnySchema]>([
     order("Line line = 1;", `message Line { ${swapped} }`),
   ],
   ["a renamed message with swapped fields", order(fields), proto(`message Sale { ${swapped} }`, "Sale")],
+  [
+    "a renamed message with swapped fields and without a well-known type",
+    proto(`import "google/protobuf/empty.proto"; message Order { ${fields} google.protobuf.Empty none = 3; }`),
+    proto(`message Sale { ${swapped} }`, "Sale"),
+  ],
+  [
+    "a finer time of day in JSON",
+    record({ type: "int", logicalType: "time-millis" }, "json"),
+    record({ type: "long", logicalType: "time-micros" }, "json"),
+  ],
   ["another time unit", record(time("millis")), record(time("micros"))],
   ["another nullable time unit", record(["null", time("millis")], "json"), record(["null", time("micros")], "json")],
   ["text for a decimal", record(decimal(2)), record("string")],
@@ -73,6 +88,11 @@ test.each<[string, AnySchema, AnySchema]>([
   ["a renamed field", order(fields), order("int32 price = 1; int32 quantity = 2;")],
   ["a new field", order(fields), order(`${fields} string note = 3;`)],
   ["a renamed message", order(fields), proto(`message Sale { ${fields} }`, "Sale")],
+  [
+    "a renamed message that fits one of several",
+    proto(`message Search { ${swapped} } message Order { ${fields} }`),
+    proto(`message Sale { ${fields} }`, "Sale"),
+  ],
   ["a new message", order(fields), proto(`message Order { ${fields} } message Sale { ${swapped} }`, "Sale")],
   [
     "a break in another message",

@@ -194,6 +194,28 @@ describe("a broker that denies GetSchema", () => {
   });
 });
 
+describe.each([Code.NotFound, Code.PermissionDenied, Code.Unimplemented])("if GetSchema fails with code %d", (code) => {
+  function withoutHistory() {
+    const registry = registryOf('{"a":1}', '{"b":1}');
+    registry.handlers["getSchema"] = () => {
+      throw status(code, "no such version");
+    };
+    return registry;
+  }
+
+  test("a producer of an older version starts without the check for misread values", async () => {
+    const compare = Object.assign(() => [], { misreads: () => ["misread"] });
+    expect(await withoutHistory().resolve({ definition: '{"a":1}', compare })).toMatchObject({ version: 1 });
+  });
+
+  test('"evolve" compares with the latest version', async () => {
+    const evolve = (reasons: string[]) =>
+      withoutHistory().resolve({ register: "evolve", definition: '{"c":1}', compare: () => reasons });
+    await expect(evolve(["broken"])).rejects.toThrow("(messages of version 2: broken)");
+    expect(await evolve([])).toMatchObject({ version: 3 });
+  });
+});
+
 describe("a subject that does not exist", () => {
   test("registers the definition as version 1", async () => {
     const { resolve, calls, state } = registryOf();
@@ -244,6 +266,21 @@ describe("a subject that does not exist", () => {
 });
 
 describe("evolve", () => {
+  test("does not fetch the version that it has just added", async () => {
+    const { resolve, count } = registryOf('{"a":1}');
+    const compare = Object.assign(() => [], { misreads: () => [] });
+    expect(await resolve({ register: "evolve", definition: '{"b":1}', compare })).toMatchObject({ version: 2 });
+    expect(count("getSchema")).toBe(0);
+  });
+
+  test("still compares with older versions if one of them cannot be fetched yet", async () => {
+    const { resolve, handlers } = registryOf('{"a":1}', '{"b":1}', '{"c":1}');
+    const get = handlers["getSchema"] as Handler;
+    handlers["getSchema"] = (request, url) => get(request.version === 2 ? { version: 9 } : request, url);
+    const compare = (reader: string, writer: string) => (reader === '{"d":1}' && writer === '{"a":1}' ? ["no"] : []);
+    await expect(resolve({ register: "evolve", definition: '{"d":1}', compare })).rejects.toThrow("version 1: no");
+  });
+
   test("registers a definition only if the definition is new", async () => {
     const { resolve, state } = registryOf('{"a":1}');
     expect(await resolve({ register: "evolve", definition: '{"b":1}' })).toMatchObject({ version: 2 });
