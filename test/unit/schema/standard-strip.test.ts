@@ -165,3 +165,10 @@ test("keeps the members of an unknown branch for the consumers that know it", ()
   expect(stored(schema, { type: "paid", secret: "x" })).toBe('{"type":"paid"}');
   expect(stored(schema, { type: "refunded", total: 5 })).toBe('{"type":"refunded","total":5}');
 });
+
+test("applies a Valibot transform once, even if it modifies its argument before a date is checked", () => {
+  const toCents = v.transform((row: { total: number }) => Object.assign(row, { total: row.total * 100 }));
+  const schema = json("events", { schema: v.pipe(v.any(), toCents, v.object({ total: v.number(), at: v.date() })) });
+  const at = new Date(1);
+  expect(schema.decode?.(schema.encode({ total: 2, at }))).toEqual({ total: 200, at });
+});

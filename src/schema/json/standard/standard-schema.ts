@@ -88,8 +88,15 @@ function needsAllIssues(schema: StandardSchema): boolean {
   return "_zod" in schema && (has("catch", "lazy") || (has("transform") && has("date", "bigint")));
 }
 
-/** Whether a Zod `preprocess`, which may modify its argument, runs again after a date or bigint has been revived. */
+/**
+ * Whether a Zod `preprocess` or Valibot `transform`, which may modify its argument, runs again after a date or bigint
+ * has been revived.
+ */
 function repeatsPreprocess(schema: StandardSchema): boolean {
+  if (vendorOf(schema) === "valibot") {
+    const has = (...types: string[]) => hasPart(schema, (part) => types.includes(Object(part).type));
+    return has("transform") && has("date", "bigint");
+  }
   const isPreprocess = (part: unknown) => zodTypeOf(Object(part)._zod?.def?.in) === "transform";
   return "_zod" in schema && hasPart(schema, isPreprocess) && hasZodType(schema, "date", "bigint");
 }
