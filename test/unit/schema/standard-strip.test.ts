@@ -172,3 +172,9 @@ test("applies a Valibot transform once, even if it modifies its argument before 
   const at = new Date(1);
   expect(schema.decode?.(schema.encode({ total: 2, at }))).toEqual({ total: 200, at });
 });
+
+test("fills in a generated default of a pipe's second schema", () => {
+  const order = z.object({ id: z.string().default(() => crypto.randomUUID()), at: z.number().default(Date.now) });
+  const schema = z.looseObject({ version: z.literal(1).optional() }).pipe(order as never);
+  expect(JSON.parse(stored(schema, {}))).toEqual({ id: expect.any(String), at: expect.any(Number) });
+});

@@ -44,7 +44,7 @@ export function withoutGeneratedDefaults(schema: unknown, secondSchema: unknown)
   return Object.fromEntries(members);
 }
 
-/** Returns the names of a JSON Schema's optional properties. Only those can have a default. */
+/** Returns the names of a JSON Schema's optional properties. A schema without any has no defaults. */
 export function findOptionalNames(schema: unknown, found: Set<string> = new Set()): ReadonlySet<string> {
   if (typeof schema === "object" && schema !== null) {
     const { properties, required } = schema as { properties?: object; required?: unknown };
@@ -120,7 +120,7 @@ function deepCopy(value: unknown, ancestors: ReadonlySet<unknown>): unknown {
 /**
  * Adds the generated defaults of `output` to the JSON in `text`, so that every consumer and delivery attempt sees the
  * same values. `outputOf` validates JSON text and returns the schema's output, or `undefined` if validation fails.
- * If the schema's `optionalNames` are known, a member with another name comes from a transform, and is not added.
+ * A member that is not among the schema's `optionalNames` comes from a later step of a pipe, or from a transform.
  */
 export function withGeneratedDefaults(
   text: string,
@@ -131,12 +131,23 @@ export function withGeneratedDefaults(
 ): string {
   let secondOutput: unknown;
   let hasAdded = false;
-  forEachAdded(input, output, (inputParent, outputParent, path, key) => {
-    if (optionalNames?.has(key) === false) {
-      return;
+  const overwritten = new Map<string, boolean>();
+
+  /** Whether a transform sets the member to the current time even if the input has it, which a default does not. */
+  function isOverwritten(parent: Container, path: Path, key: string): boolean {
+    if (optionalNames?.has(key) === false && !overwritten.has(key)) {
+      parent[key] = "marker";
+      const probed = outputOf(stringifyWithBigints(input) as string);
+      delete parent[key];
+      overwritten.set(key, hasCurrentTime([...path, key].reduce(memberOf, probed)));
     }
+    return overwritten.get(key) ?? false;
+  }
+
+  forEachAdded(input, output, (inputParent, outputParent, path, key) => {
     secondOutput ??= outputOf(text);
-    if (isGenerated(outputParent[key], [...path, key].reduce(memberOf, secondOutput))) {
+    const repeated = [...path, key].reduce(memberOf, secondOutput);
+    if (isGenerated(outputParent[key], repeated) && !isOverwritten(inputParent, path, key)) {
       inputParent[key] = outputParent[key];
       hasAdded = true;
     }
