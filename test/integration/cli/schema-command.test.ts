@@ -283,6 +283,13 @@ describe("check: incompatibilities that brokers miss", () => {
     expect({ code, stderr }).toEqual({ code: 0, stderr: `${header}${warning}\n` });
   });
 
+  test("does not call a definition compatible that it cannot compare", async () => {
+    const subject = newSubject();
+    await schema(["register", subject, "--type", "protobuf"], "message A {}");
+    const result = await schema(["check", subject, "--type", "protobuf"], "{}");
+    expect(result).toMatchObject({ code: 1, stdout: `${subject}: compatibility unknown\n` });
+  });
+
   test("refuses a tuple that is closed, although an upgrade of Zod looks the same", async () => {
     const subject = newSubject();
     const definition = (limits = {}) =>
