@@ -36,6 +36,7 @@ describe.each([undefined, {}])("json() with the schema %j", (schema) => {
     ["bytes behind toJSON", { bytes: Uint8Array.of(1), toJSON: (): unknown => "AQ==" }],
     ["bytes with toJSON", Object.assign(Uint8Array.of(1), { toJSON: () => "AQ==" })],
     ["an Error with toJSON", Object.assign(new Error("full"), { toJSON: () => ({ message: "full" }) })],
+    ["a lookup table in the result of toJSON", { toJSON: (): unknown => ({ items: [1], index: new Map([[1, 0]]) }) }],
     ["a toJSON that returns null", { toJSON: (): null => null }],
   ])("stores %s like JSON.stringify", async (_, value) => {
     expect(await encode({ value })).toBe(JSON.stringify({ value }));
