@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { toStandardJsonSchema } from "@valibot/to-json-schema";
-import { type } from "arktype";
+import { scope, type } from "arktype";
 import * as fc from "fast-check";
 import * as v from "valibot";
 import { expect, test } from "vitest";
@@ -177,4 +177,82 @@ test("fills in a generated default of a pipe's second schema", () => {
   const order = z.object({ id: z.string().default(() => crypto.randomUUID()), at: z.number().default(Date.now) });
   const schema = z.looseObject({ version: z.literal(1).optional() }).pipe(order as never);
   expect(JSON.parse(stored(schema, {}))).toEqual({ id: expect.any(String), at: expect.any(Number) });
+});
+
+test.each<[string, (input: Row) => boolean, Row]>([
+  ["reads", (input) => input["version"] === 2, { version: 2 }],
+  ["tests for", (input) => "cents" in input, { cents: true }],
+  ["owns", (input) => Object.hasOwn(input, "cents"), { cents: true }],
+  ["finds in an array", (input) => Object(input["tags"])[1]?.unit === "ct", { tags: [{}, { unit: "ct" }] }],
+])("keeps a member that a Valibot lazy getter %s", (_, isCents, selector) => {
+  const Cents = v.object({ amount: v.number() });
+  const Euros = v.object({
+    amount: v.pipe(
+      v.number(),
+      v.transform((euros) => euros * 100),
+    ),
+  });
+  const schema = json("events", { schema: v.lazy((input) => (isCents(input as Row) ? Cents : Euros)) });
+  const bytes = schema.encode(Object.freeze({ ...selector, amount: 500, secret: "x" }));
+  expect(JSON.parse(new TextDecoder().decode(bytes))).toEqual({ ...selector, amount: 500 });
+  expect(schema.decode?.(bytes)).toEqual({ amount: 500 });
+});
+
+test.each<[string, (count: () => boolean) => StandardSchema]>([
+  [
+    "Zod",
+    (count) => {
+      const Node: z.ZodType = z.lazy(() =>
+        z.union([z.object({ t: z.literal("leaf") }).refine(count), z.object({ t: z.literal("not"), of: Node })]),
+      );
+      return Node;
+    },
+  ],
+  [
+    "Zod records",
+    (count) => {
+      const Node: z.ZodType = z.lazy(() =>
+        z.union([z.literal("not"), z.literal("leaf").refine(count), z.array(Node), z.record(z.string(), Node)]),
+      );
+      return Node;
+    },
+  ],
+  [
+    "Valibot",
+    (count) => {
+      const leaf = v.object({ t: v.literal("leaf"), n: v.optional(v.pipe(v.number(), v.check(count)), 1) });
+      const Node: v.GenericSchema = v.lazy(() => v.variant("t", [leaf, v.object({ t: v.literal("not"), of: Node })]));
+      return Node;
+    },
+  ],
+  [
+    "ArkType",
+    (count) =>
+      scope({
+        leaf: type({ t: "'leaf'", "+": "delete" }).narrow(count),
+        not: { t: "'not'", of: "node" },
+        node: "leaf | not",
+      }).export().node,
+  ],
+])("%s: a recursive union is not validated again at each level", (_, create) => {
+  let validations = 0;
+  const schema = create(() => ++validations > 0);
+  const value = Array.from({ length: 40 }).reduce((of) => ({ t: "not", of }), { t: "leaf" });
+  expect(stored(schema, value)).toBe(JSON.stringify(value));
+  expect(validations).toBeGreaterThan(0);
+  expect(validations).toBeLessThan(10);
+});
+
+test("does not try the keys of a dictionary one by one", () => {
+  let calls = 0;
+  const toList = (row: Row) => ++calls && Object.keys(Object(row["stock"]));
+  const stock = Object.fromEntries(Array.from({ length: 500 }, (_, i) => [`sku-${i}`, 1]));
+  const schema = z.preprocess((row: Row) => ({ skus: toList(row) }), z.object({ skus: z.array(z.string()) }));
+  expect(JSON.parse(stored(schema, { stock, secret: "x" }))).toEqual({ stock });
+  expect(calls).toBeLessThan(30);
+});
+
+test("keeps a deleted member that an ArkType filter requires", () => {
+  const schema = ArkUser.filter((user) => "version" in user);
+  expect(stored(schema, { id: "a", version: 2, secret: "x" })).toBe('{"id":"a","version":2}');
 });

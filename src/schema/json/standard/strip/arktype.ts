@@ -1,8 +1,17 @@
 // Derives what an ArkType schema deletes from the nodes of its `internal` property.
 
 import type { StandardSchema } from "../standard-schema.ts";
-import { pipeStripper } from "./probe.ts";
-import { arrayStripper, deferred, objectStripper, type Stripper, unionStripper } from "./strippers.ts";
+import { isJsonPrimitive } from "../values.ts";
+import { filteredStripper, pipeStripper } from "./probe.ts";
+import {
+  arrayStripper,
+  deferred,
+  type Guard,
+  literalsGuard,
+  objectStripper,
+  type Stripper,
+  unionStripper,
+} from "./strippers.ts";
 
 /** Each kind has only some of these properties. */
 export interface ArkNode extends StandardSchema {
@@ -10,14 +19,22 @@ export interface ArkNode extends StandardSchema {
   /** The scope. */
   readonly $: { readonly intrinsic: { readonly unknown: ArkNode } };
   readonly branches: readonly ArkNode[];
+  readonly children?: readonly ArkNode[];
   readonly resolution: ArkNode;
-  readonly inner: { readonly in?: ArkNode; readonly morphs: readonly ArkNode[]; readonly structure?: Structure };
+  readonly unit?: unknown;
+  readonly inner: {
+    readonly in?: ArkNode;
+    readonly morphs: readonly ArkNode[];
+    readonly structure?: Structure;
+    readonly predicate?: unknown;
+    readonly undeclared?: string;
+  };
   pipe(...morphs: readonly ArkNode[]): ArkNode;
 }
 
 interface Structure {
   readonly undeclared?: string;
-  readonly props: readonly { readonly key: string; readonly value: ArkNode }[];
+  readonly props: readonly { readonly kind: string; readonly key: string; readonly value: ArkNode }[];
   readonly index?: readonly { readonly signature: { allows(key: string): boolean }; readonly value: ArkNode }[];
   readonly sequence?: {
     readonly prefix?: readonly ArkNode[];
@@ -28,34 +45,64 @@ interface Structure {
   };
 }
 
-export function arkStripper(node: ArkNode | undefined): Stripper {
+export function arkStripper(root: ArkNode): Stripper {
+  return deletesMembers(root, new Set()) ? stripperOf(root) : undefined;
+}
+
+function deletesMembers(node: ArkNode, seen: Set<ArkNode>): boolean {
+  // A morph may be a plain function.
+  if (!node.kind || seen.has(node)) {
+    return false;
+  }
+  seen.add(node);
+  const parts = node.kind === "alias" ? [node.resolution] : [...(node.children ?? []), ...(node.inner.morphs ?? [])];
+  return node.inner.undeclared === "delete" || parts.some((part) => deletesMembers(part, seen));
+}
+
+function stripperOf(node: ArkNode | undefined): Stripper {
   switch (node?.kind) {
-    case "intersection":
-      return node.inner.structure && structureStripper(node.inner.structure);
+    case "intersection": {
+      const stripper = node.inner.structure && structureStripper(node.inner.structure);
+      return stripper && node.inner.predicate ? filteredStripper(node, stripper) : stripper;
+    }
     case "union":
-      return unionStripper(node.branches.map((schema) => ({ schema, stripper: arkStripper(schema) })));
+      return unionStripper(
+        node.branches.map((schema) => ({ schema, stripper: stripperOf(schema), mayAccept: guardOf(schema) })),
+      );
     case "alias":
-      return deferred(() => arkStripper(node.resolution));
+      return deferred(() => stripperOf(node.resolution));
     case "morph": {
       // ArkType 3 lists the input's schema among the morphs.
       const steps = node.inner.in ? [node.inner.in, ...node.inner.morphs] : node.inner.morphs;
       const unknown = node.$.intrinsic.unknown;
-      return pipeStripper(steps.map(arkStripper), (end) => unknown.pipe(...steps.slice(0, end)));
+      return pipeStripper(steps.map(stripperOf), (end) => unknown.pipe(...steps.slice(0, end)));
     }
     default:
       return undefined;
   }
 }
 
+function guardOf(node: ArkNode): Guard {
+  if (node.kind === "morph") {
+    const first = node.inner.in ?? node.inner.morphs[0];
+    return first?.kind ? guardOf(first) : undefined;
+  }
+  return literalsGuard(() =>
+    ((node.kind === "alias" ? node.resolution : node).inner.structure?.props ?? [])
+      .filter(({ kind, value }) => kind === "required" && value.kind === "unit" && isJsonPrimitive(value.unit))
+      .map(({ key, value }) => [key, [value.unit]]),
+  );
+}
+
 function structureStripper({ undeclared, props, index, sequence }: Structure): Stripper {
   if (sequence) {
     const { prefix = [], defaultables = [], optionals = [] } = sequence;
-    const head = [...prefix, ...defaultables.map(([node]) => node), ...optionals].map(arkStripper);
-    return arrayStripper(head, arkStripper(sequence.variadic), sequence.postfix?.map(arkStripper));
+    const head = [...prefix, ...defaultables.map(([node]) => node), ...optionals].map(stripperOf);
+    return arrayStripper(head, stripperOf(sequence.variadic), sequence.postfix?.map(stripperOf));
   }
   const rest = undeclared === "delete" ? "strip" : undefined;
-  const declared = props.map(({ key, value }): [string, Stripper] => [key, arkStripper(value)]);
-  const patterns = (index ?? []).map(({ signature, value }) => ({ signature, stripper: arkStripper(value) }));
+  const declared = props.map(({ key, value }): [string, Stripper] => [key, stripperOf(value)]);
+  const patterns = (index ?? []).map(({ signature, value }) => ({ signature, stripper: stripperOf(value) }));
   if (patterns.length === 0 || (!rest && patterns.every(({ stripper }) => !stripper))) {
     return objectStripper(declared, rest);
   }

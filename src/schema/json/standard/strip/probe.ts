@@ -5,7 +5,7 @@ import type { StandardSchema } from "../standard-schema.ts";
 import { type Container, findDifferences, isContainer } from "../values.ts";
 import { inSequence, intersectionStripper, ownMember, type Stripper, strip } from "./strippers.ts";
 
-/** Limits the members of one message that are tried one by one, since each attempt validates the whole value. */
+/** Limits the attempts for one message, since each attempt validates the whole value. */
 const maxAttempts = 100;
 const noiseRounds = 8;
 const maxRemembered = 1_000;
@@ -26,7 +26,7 @@ export function probingStripper(first: StandardSchema, next: Stripper): Stripper
     }
     const expected = strip(next, output, check);
     const absent = findAbsent(value, expected);
-    if ([...absent].every((name) => needed.has(name))) {
+    if ([...absent.keys()].every((name) => needed.has(name))) {
       return value;
     }
     const differencesFor = (input: unknown): string[] | undefined => {
@@ -35,12 +35,17 @@ export function probingStripper(first: StandardSchema, next: Stripper): Stripper
         ? findDifferences(expected, strip(next, result.value, check)).map(String)
         : undefined;
     };
+    const noise = new Set<string>();
+    let roundsLeft = noiseRounds;
     const isUnused = (names: ReadonlySet<string>): boolean =>
       [undefined, marker].every((replacement) => {
         let differences = differencesFor(replace(value, expected, names, replacement));
         // The function may add a random value or the time, which differs for the same input too.
-        for (let round = 0; round < noiseRounds && differences?.length; round++) {
-          const noise = new Set(differencesFor(value));
+        // Attempts share the rounds, but each gets one, because the time may have changed since the last.
+        for (let round = 0; differences?.length && (round === 0 || roundsLeft-- > 0); round++) {
+          for (const path of differencesFor(value) ?? []) {
+            noise.add(path);
+          }
           differences = differences.filter((path) => !noise.has(path));
         }
         return differences?.length === 0;
@@ -48,21 +53,36 @@ export function probingStripper(first: StandardSchema, next: Stripper): Stripper
     // A member may end up where a comparison cannot see it. Then only those that `next` itself strips are tried.
     const passedOn = findAbsent(output, expected);
     const isComparable = isTransparent(expected);
-    const candidates = [...absent].filter((name) => !needed.has(name) && (isComparable || passedOn.has(name)));
+    const candidates = [...absent.keys()].filter((name) => !needed.has(name) && (isComparable || passedOn.has(name)));
     let unused = new Set(candidates);
     if (unused.size > 0 && !isUnused(unused)) {
       unused = new Set();
       candidates.sort((a, b) => Number(passedOn.has(b)) - Number(passedOn.has(a)));
-      for (const name of candidates.slice(0, maxAttempts)) {
-        if (isUnused(new Set([...unused, name]))) {
-          unused.add(name);
-        } else if (needed.size < maxRemembered) {
-          needed.add(name);
+      const attempts = planAttempts(candidates, (name) => `${passedOn.has(name)} ${absent.get(name)}`);
+      for (const names of attempts) {
+        const extended = new Set([...unused, ...names]);
+        if (isUnused(extended)) {
+          unused = extended;
+        } else if (names.length === 1 && needed.size < maxRemembered) {
+          needed.add(names[0] as string);
         }
       }
     }
     return unused.size > 0 ? (replace(value, expected, unused, undefined) as Container) : value;
   };
+}
+
+/** Tries names one by one, unless a group has too many, as the keys of a dictionary do. Those share one attempt. */
+function planAttempts(names: readonly string[], groupOf: (name: string) => string): string[][] {
+  const groups = new Map<string, string[]>();
+  for (const name of names) {
+    const group = groups.get(groupOf(name)) ?? [];
+    group.push(name);
+    groups.set(groupOf(name), group);
+  }
+  return [...groups.values()]
+    .flatMap((group) => (group.length > maxAttempts ? [group] : group.map((name) => [name])))
+    .slice(0, maxAttempts);
 }
 
 /** Strips for each step of a pipe. `startOf` returns a schema for the steps before an index. */
@@ -84,20 +104,37 @@ export function fallbackStripper(schema: StandardSchema, inner: StandardSchema, 
   };
 }
 
+/** For a `schema` with a predicate that sees its input. Also keeps the members that the predicate requires. */
+export function filteredStripper(schema: StandardSchema, stripper: Stripper): Stripper {
+  const probe = probingStripper(schema, undefined);
+  return (value, check) => {
+    const kept = strip(stripper, value, check);
+    return kept === value || check(schema, kept).violation === undefined
+      ? kept
+      : strip(intersectionStripper([() => kept, probe]), value, check);
+  };
+}
+
 function nameOf(parent: Container, parentName: string, key: string): string {
   return Array.isArray(parent) ? parentName : parentName + JSON.stringify(key);
 }
 
-/** Returns the names of the members that `input` has and `output` lacks. */
-function findAbsent(input: unknown, output: unknown, parentName = "", found: Set<string> = new Set()): Set<string> {
+/** Returns the names and depths of the members that `input` has and `output` lacks. */
+function findAbsent(
+  input: unknown,
+  output: unknown,
+  parentName = "",
+  depth = 0,
+  found: Map<string, number> = new Map(),
+): Map<string, number> {
   if (input !== output && isContainer(input)) {
     for (const key of Object.keys(input)) {
       const name = nameOf(input, parentName, key);
       const counterpart = ownMember(output, key);
       if (counterpart === undefined && !Array.isArray(input)) {
-        found.add(name);
+        found.set(name, depth);
       }
-      findAbsent(input[key], counterpart, name, found);
+      findAbsent(input[key], counterpart, name, depth + 1, found);
     }
   }
   return found;

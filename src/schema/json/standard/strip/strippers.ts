@@ -14,6 +14,19 @@ export type Stripper = ((value: Container, check: CheckPart) => Container) | und
 export interface Branch {
   readonly schema: StandardSchema;
   readonly stripper: Stripper;
+  /** Rules a value out without validating it. Must also rule it out once it is stripped. */
+  readonly mayAccept: Guard;
+}
+
+export type Guard = ((value: Container) => boolean) | undefined;
+
+/** Requires the members that have a fixed value. `list` is called at the first use, since a schema can be recursive. */
+export function literalsGuard(list: () => [key: string, allowed: readonly unknown[]][]): NonNullable<Guard> {
+  let literals: ReturnType<typeof list> | undefined;
+  return (value) => {
+    literals ??= list().filter(([, allowed]) => !allowed.includes(undefined));
+    return literals.every(([key, allowed]) => allowed.includes(value[key]));
+  };
 }
 
 /** Thrown if consumers would receive another value after stripping. */
@@ -112,15 +125,20 @@ export function unionStripper(branches: readonly Branch[]): Stripper {
     return branches[0]?.stripper;
   }
   return (value, check) => {
+    const possible = branches.filter(({ mayAccept }) => mayAccept?.(value) ?? true);
+    // Validating at each level of a recursive value takes quadratic time.
+    if (possible.length === 1 || possible.every(({ stripper }) => !stripper)) {
+      return strip(possible[0]?.stripper, value, check);
+    }
     const findBranch = (input: unknown, candidates: readonly Branch[]) =>
       candidates.find(({ schema }) => check(schema, input).violation === undefined);
-    const branch = findBranch(value, branches);
+    const branch = findBranch(value, possible);
     if (!branch) {
       // A fallback may still accept the value. Nested unions would multiply the work for each branch.
       return value;
     }
     const kept = strip(branch.stripper, value, check);
-    const other = kept === value ? undefined : findBranch(kept, branches.slice(0, branches.indexOf(branch)));
+    const other = kept === value ? undefined : findBranch(kept, possible.slice(0, possible.indexOf(branch)));
     if (other && findDifferences(check(other.schema, kept).value, check(branch.schema, kept).value).length > 0) {
       throw new StripError(
         "without the members that the schema strips, the value matches another branch of a union; remove them, or use a discriminated union",
@@ -138,7 +156,8 @@ export function intersectionStripper(parts: readonly Stripper[]): Stripper {
         parts.map((part) => strip(part, value, check)).reduce((a, b) => merge(value, a, b) as Container);
 }
 
-function merge(original: unknown, a: unknown, b: unknown): unknown {
+/** Returns the members of `original` that either of two stripped copies has. */
+export function merge(original: unknown, a: unknown, b: unknown): unknown {
   if (a === original || b === original || !isContainer(a) || !isContainer(b)) {
     return a === undefined || b === original ? b : a;
   }

@@ -1,12 +1,17 @@
 // Derives what a Valibot schema strips from its properties.
 
 import { type StandardSchema, toJsonSchema } from "../standard-schema.ts";
+import type { Container } from "../values.ts";
 import { fallbackStripper, pipeStripper, probingStripper } from "./probe.ts";
+import { membersReadBy } from "./reads.ts";
 import {
   arrayStripper,
   deferred,
+  type Guard,
   inSequence,
   intersectionStripper,
+  literalsGuard,
+  merge,
   objectStripper,
   type Stripper,
   strip,
@@ -31,6 +36,7 @@ interface ValibotNode extends StandardSchema {
   readonly value?: ValibotNode;
   readonly rest?: ValibotNode;
   readonly wrapped?: ValibotNode;
+  readonly literal?: unknown;
   readonly fallback?: unknown;
   readonly "~run"?: (dataset: Dataset, config: object) => Dataset;
 }
@@ -93,15 +99,40 @@ function stripperByType(node: ValibotNode): Stripper {
       return arrayStripper(node.items.map(stripperOf), node.type === "tuple" ? "strip" : stripperOf(node.rest));
     case "union":
     case "variant":
-      return unionStripper(node.options.map((schema) => ({ schema, stripper: stripperOf(schema) })));
+      return unionStripper(
+        node.options.map((schema) => ({ schema, stripper: stripperOf(schema), mayAccept: guardOf(schema) })),
+      );
     case "intersect":
       return intersectionStripper(node.options.map(stripperOf));
     case "lazy":
-      // The getter may choose a schema by its input.
-      return (value, check) => strip(stripperOf(node.getter(value)), value, check);
+      return (value, check) => {
+        const kept = strip(stripperOf(node.getter(value)), value, check);
+        // The getter may choose a schema by its input, and must choose the same one for consumers.
+        return kept === value ? kept : (merge(value, kept, membersReadBy(node.getter, value)) as Container);
+      };
     default:
       return stripperOf(node.wrapped);
   }
+}
+
+function guardOf(node: ValibotNode): Guard {
+  if ("fallback" in node) {
+    return undefined;
+  }
+  if (/^(string|number|boolean|null|undefined|enum|picklist|literal)$/.test(node.type)) {
+    return () => false;
+  }
+  if (/array|tuple/.test(node.type)) {
+    return Array.isArray;
+  }
+  return (
+    node.entries &&
+    literalsGuard(() =>
+      Object.entries(node.entries)
+        .filter(([, member]) => member.type === "literal" && !("fallback" in member))
+        .map(([key, { literal }]) => [key, [literal]]),
+    )
+  );
 }
 
 function asSchema(steps: readonly ValibotNode[]): StandardSchema {

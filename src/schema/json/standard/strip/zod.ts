@@ -5,8 +5,10 @@ import { fallbackStripper, probingStripper } from "./probe.ts";
 import {
   arrayStripper,
   deferred,
+  type Guard,
   inSequence,
   intersectionStripper,
+  literalsGuard,
   objectStripper,
   type Stripper,
   strip,
@@ -14,7 +16,11 @@ import {
 } from "./strippers.ts";
 
 export interface ZodNode extends StandardSchema {
-  readonly _zod: { readonly def: Definition; readonly propValues?: Readonly<Record<string, ReadonlySet<unknown>>> };
+  readonly _zod: {
+    readonly def: Definition;
+    readonly values?: ReadonlySet<unknown>;
+    readonly propValues?: Readonly<Record<string, ReadonlySet<unknown>>>;
+  };
 }
 
 /** Each type has only some of these properties. */
@@ -74,12 +80,34 @@ export function zodStripper(node: ZodNode | null | undefined): Stripper {
   }
 }
 
+function guardOf({ _zod: { def } }: ZodNode): Guard {
+  switch (def.type) {
+    case "array":
+    case "tuple":
+      return Array.isArray;
+    case "record":
+      return (value) => !Array.isArray(value);
+    case "object": {
+      const hasLiterals = literalsGuard(() =>
+        Object.entries(def.shape)
+          .filter(([, { _zod }]) => _zod.def.type === "literal" || _zod.def.type === "enum")
+          .map(([key, { _zod }]) => [key, [...(_zod.values ?? [undefined])]]),
+      );
+      return (value) => !Array.isArray(value) && hasLiterals(value);
+    }
+    case "pipe":
+      return guardOf(def.in);
+    default:
+      return undefined;
+  }
+}
+
 function zodUnionStripper({ options, discriminator }: Definition): Stripper {
   const branches = options
     .filter(
       ({ _zod: { def } }) => def.coerce || !/^(string|number|boolean|null|undefined|enum|literal)$/.test(def.type),
     )
-    .map((schema) => ({ schema, stripper: zodStripper(schema) }));
+    .map((schema) => ({ schema, stripper: zodStripper(schema), mayAccept: guardOf(schema) }));
   const byValidation = unionStripper(branches);
   if (discriminator === undefined) {
     return byValidation;
