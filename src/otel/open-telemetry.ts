@@ -142,7 +142,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
     function wrapProducer<T>(producer: Producer<T>, options: Pick<ProducerOptions, "deduplicate">): Producer<T> {
       addSource(clientMetrics);
       const outbox = clientMetrics.outbox(producer.topic);
-      return instrumentProducer(producer, api, createOperation, outbox, options.deduplicate === true);
+      return instrumentProducer(producer, api, createOperation, outbox, options.deduplicate !== false);
     }
 
     return {

@@ -1,6 +1,5 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { CloseOptions } from "../options.ts";
-import type { RouteProvider } from "../routing.ts";
 import type { ProducerStatus } from "../types.ts";
 
 /** A lazy producer whose messages are waiting for its creation. */
@@ -14,7 +13,6 @@ export interface PendingProducer {
  */
 export interface ClientScope {
   readonly cluster: Pick<Cluster, "events" | "tokenOutage" | "brokers" | "retries">;
-  readonly routeFor: RouteProvider;
   /** The client lists these producers in `status()`, and waits for them in `close()`. */
   readonly pending: Set<PendingProducer>;
 }

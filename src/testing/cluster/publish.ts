@@ -27,7 +27,7 @@ export function createPublish(
       checkString("payload", payload);
     }
     const names = topics.names(topic);
-    const route = routes.get(topic) ?? defaultRoute();
+    const route = routes.get(topic) ?? defaultRoute(0);
     routes.set(topic, route);
     const name = names[route({ key, attributes }, names.length)] as string;
     const message: StreamMessage = create(StreamMessageSchema, {
