@@ -1,4 +1,5 @@
 import { DanubeError } from "../errors.ts";
+import { withDetails } from "../lib/error-details.ts";
 import { sanitizeText } from "../lib/safe-text.ts";
 import { shellCommand } from "../lib/shell-command.ts";
 import { now } from "../lib/time.ts";
@@ -7,6 +8,8 @@ import { errorText } from "../lib/user-callbacks.ts";
 import { copySubscriptions, listPartitions, type WithOwner } from "../protocol/copy-subscriptions.ts";
 import { optionalTimeoutMs } from "../protocol/optional-query.ts";
 import { withoutWitnesses } from "../protocol/witness-name.ts";
+import type { TopicSummary } from "./admin.ts";
+import { isLegacyBroker } from "./broker-version.ts";
 import type { AdminCalls } from "./calls.ts";
 import { hasErrorCode } from "./errors.ts";
 import { listSubscriptionNames, topicPropagationMs } from "./find-topics.ts";
@@ -30,8 +33,7 @@ export interface TopicGrowth {
 export type GrowthListener = (growth: TopicGrowth) => void;
 
 export function describeCopyFailures({ topic, failures }: TopicGrowth): string[] {
-  const command = shellCommand("danube subscriptions create", [topic, "NAME"], "--type TYPE");
-  const fix = `before publishing, restart the consumers or run \`${command}\``;
+  const fix = `before publishing, restart the consumers or run \`${createCommand(topic)}\``;
   return failures.map(({ subscription, reason }) => {
     const affected = subscription === undefined ? "the subscriptions" : `subscription ${subscription}`;
     return `could not extend ${affected} to the new partitions (${reason}); ${fix}`;
@@ -43,6 +45,24 @@ export function warnOfCopyFailures(growth: TopicGrowth): void {
   for (const message of describeCopyFailures(growth)) {
     console.warn(`danube: SUBSCRIPTION_MISSING: ${sanitizeText(message)}`);
   }
+}
+
+/** Rejects if added partitions would store nothing for the subscriptions of the `existing` ones. Writes nothing. */
+export async function checkExtendable(
+  calls: AdminCalls,
+  topic: string,
+  existing: readonly TopicSummary[],
+): Promise<void> {
+  const subscriptions = withoutWitnesses(await listSubscriptionNames(calls, existing));
+  if (subscriptions.length > 0 && (await isLegacyBroker(calls, topic))) {
+    const problem = `${topic} was not grown, because this broker cannot extend its subscriptions (${subscriptions.join(", ")}), which would miss the messages of the new partitions`;
+    const fix = `set "grow", and run \`${createCommand(topic)}\` for each before you publish`;
+    throw withDetails(new DanubeError("UNSUPPORTED", `${problem}; ${fix}`), { options: ["grow"] });
+  }
+}
+
+function createCommand(topic: string): string {
+  return shellCommand("danube subscriptions create", [topic, "NAME"], "--type TYPE");
 }
 
 /** How long to wait for a cluster to assign and load new partitions. */

@@ -73,7 +73,7 @@ describe("topics", () => {
       await client.createProducer({ topic, partitions: 2, subscriptions: [{ name: subscription }] });
       const stderr = vi.spyOn(console, "error").mockImplementation(() => {});
       onTestFinished(() => stderr.mockRestore());
-      const args = [topic, "--reliable", "--admin", server.adminUrl, "--partitions"];
+      const args = [topic, "--reliable", "--admin", server.adminUrl, "--grow", "--partitions"];
       expect(await outputOf("topics", "create", ...args, "3")).toBe(`${topic}: grew from 2 to 3 partitions`);
       expect(stderr.mock.calls.flat()).toEqual(missing ? [expect.stringContaining(`could not extend ${missing}`)] : []);
       expect(await json("topics", "create", ...args, "4")).toEqual({ topic, created: true });

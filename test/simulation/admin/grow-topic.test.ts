@@ -13,10 +13,23 @@ scenario.each([
   async (sim, generation, subscriptions, output) => {
     const { app, danube, admin } = await setUp(sim, { generation });
     await danube.createProducer({ topic, dispatch: "reliable", partitions: 2, subscriptions });
-    expect(await admin.topics.create(topic, { dispatch: "reliable", partitions: 4 })).toBe(true);
+    expect(await admin.topics.create(topic, { dispatch: "reliable", partitions: 4, grow: true })).toBe(true);
     expect(app.output).toEqual(output);
   },
 );
+
+scenario("topics.create adds no partition that the subscriptions would lack", async (sim) => {
+  const { danube, admin } = await setUp(sim, { generation: "0.15" });
+  const grow = (partitions) => admin.topics.create(topic, { dispatch: "reliable", partitions });
+  await grow(1);
+  expect(await grow(2)).toBe(true);
+  await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
+  await expect(grow(4)).rejects.toMatchObject({
+    code: "UNSUPPORTED",
+    message: expect.stringMatching(/billing.*"grow"/),
+  });
+  expect(await grow(2)).toBe(false);
+});
 
 scenario("growing a topic warns of no witness", async (sim) => {
   const { app, danube, admin } = await setUp(sim, { generation: "0.15", brokers: 3 });
@@ -25,7 +38,7 @@ scenario("growing a topic warns of no witness", async (sim) => {
   await danube.subscribe({ topic, subscription: "billing", admin });
   await sim.sleep(3_000);
   expect(await admin.subscriptions.list(topic)).toContainEqual(expect.stringContaining("witness"));
-  await admin.topics.create(topic, { dispatch: "reliable", partitions: 3 });
+  await admin.topics.create(topic, { dispatch: "reliable", partitions: 3, grow: true });
   await danube.createProducer({ ...options, partitions: 4, grow: true });
   expect(app.output).toEqual([expect.stringContaining("subscription billing to")]);
   expect(app.warnings()).toEqual([]);

@@ -140,10 +140,22 @@ describe("admin.topics.create with a higher count", () => {
     });
   });
 
-  scenario.each(["ListSubscriptions", "SeekSubscription"] as const)("resolves even if %s fails", async (sim, rpc) => {
+  scenario("adds no partition if it cannot list the subscriptions", async (sim) => {
     const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
     await danube.createProducer({ topic, partitions: 2, subscriptions });
-    cluster.fault({ rpc, code: 14, message: "unavailable", times: 1_000 });
-    expect(await admin.topics.create(topic, { dispatch: "reliable", partitions: 4 })).toBe(true);
+    cluster.fault({ rpc: "ListSubscriptions", code: 14, message: "unavailable", times: 1_000 });
+    const grown = admin.topics.create(topic, { dispatch: "reliable", partitions: 4 });
+    await expect(grown).rejects.toMatchObject({ code: "UNAVAILABLE" });
+    expect(await admin.topics.list({ namespace: "default" })).toHaveLength(2);
   });
+
+  scenario.each(["ListSubscriptions", "SeekSubscription"] as const)(
+    "with grow, resolves even if %s fails",
+    async (sim, rpc) => {
+      const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
+      await danube.createProducer({ topic, partitions: 2, subscriptions });
+      cluster.fault({ rpc, code: 14, message: "unavailable", times: 1_000 });
+      expect(await admin.topics.create(topic, { dispatch: "reliable", partitions: 4, grow: true })).toBe(true);
+    },
+  );
 });
