@@ -6,7 +6,11 @@ import process from "node:process";
 import { connect } from "@danube-messaging/client";
 
 const danube = connect(process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650");
-const orders = await danube.subscribe({ topic: "/default/text-orders", subscription: "printer", create: {} });
+const orders = await danube.subscribe({
+  topic: "/default/text-orders",
+  subscription: "printer",
+  create: { dispatch: "non-reliable" },
+});
 process.once("SIGINT", orders.stop);
 process.once("SIGTERM", orders.stop);
 console.log("waiting for messages");

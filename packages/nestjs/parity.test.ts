@@ -23,14 +23,15 @@ import {
 } from "@nestjs/microservices";
 import {
   concat,
+  delay,
   EMPTY,
   finalize,
   firstValueFrom,
   interval,
   lastValueFrom,
-  map,
   type Observable,
   of,
+  Subject,
   throwError,
   timeout,
   timer,
@@ -320,33 +321,29 @@ describe("services that share a pattern on Danube", () => {
     return { client, warnings };
   }
 
-  test.each([1, 2])("%i event handler(s) that reply without a value warn once", async (count) => {
-    const { client, warnings } = await start(Array.from({ length: count }, () => [[EventPattern("prices")], () => {}]));
-    await lastValueFrom(client.send("prices", 1));
-    await lastValueFrom(client.send("prices", 2));
-    expect(warnings).toEqual([expect.stringContaining("@EventPattern(pattern, { danube: { replies: false } })")]);
-  });
-
-  test("an event handler with replies: false neither replies nor warns", async () => {
-    let hear = () => {};
-    const heard = new Promise<void>((resolve) => (hear = resolve));
-    const { client, warnings } = await start(
-      [[[MessagePattern("prices")], () => heard.then(() => timer(50).pipe(map(() => 3)))]],
-      [[[EventPattern("prices", { danube: { replies: false } })], hear]],
+  test.each([
+    ["returns nothing", () => {}],
+    ["returns a value", () => 7],
+    ["throws", () => Promise.reject(new RpcException("the audit log is full"))],
+  ])("an event handler that %s does not reply to a request", async (_, listen) => {
+    const heard = new Subject<void>();
+    const price = firstValueFrom(heard.pipe(delay(100))).then(() => 3);
+    const hear = () => {
+      heard.next();
+      return listen();
+    };
+    const { client } = await start(
+      [[[MessagePattern("prices")], () => price]],
+      [[[EventPattern("prices", { danube: { retries: 0 } })], hear]],
     );
     expect(await lastValueFrom(client.send("prices", 1))).toBe(3);
-    expect(warnings).toEqual([]);
   });
 
-  test("plain events, request handlers and event handlers that return a value do not warn", async () => {
-    let events = 0;
+  test("request handlers and event handlers with replies: true reply without a warning", async () => {
     const { client, warnings } = await start([
-      [[EventPattern("placed")], () => void events++],
       [[MessagePattern("reset")], () => {}],
-      [[EventPattern("count")], () => 0],
+      [[EventPattern("count", { danube: { replies: true } })], () => 0],
     ]);
-    await lastValueFrom(client.emit("placed", 1));
-    await expect.poll(() => events).toBe(1);
     expect(await lastValueFrom(client.send("reset", 1))).toBe(null);
     expect(await lastValueFrom(client.send("count", 1))).toBe(0);
     expect(warnings).toEqual([]);

@@ -88,7 +88,11 @@ test.each(["concurrency", "order", "retries", "handlerTimeoutMs"])(
   "fails before it subscribes for exactly those values of %s that run() rejects",
   async (name) => {
     const { broker, danube } = await createFixture();
-    const { run } = await danube.subscribe({ topic: "/default/direct", subscription: "s", create: {} });
+    const { run } = await danube.subscribe({
+      topic: "/default/direct",
+      subscription: "s",
+      create: { dispatch: "non-reliable" },
+    });
     for (const value of [undefined, null, -1, 0, 1, 1.5, Infinity, "8", "key", "partition", "none", () => 1]) {
       const [{ status }] = await Promise.allSettled([run(() => {}, { [name]: value, forMs: 1 })]);
       const subscribesBefore = broker.calls("Subscribe");
@@ -104,22 +108,34 @@ test.each(["concurrency", "order", "retries", "handlerTimeoutMs"])(
 );
 
 test.each([
-  [{ create: { partitions: 3 } }, {}, 1],
-  [{ create: { dispatch: undefined } }, {}, 1],
-  [{}, { create: { partitions: 3 } }, 1],
-  [{ create: { dispatch: "reliable" } }, { create: {} }, 1],
-  [{ create: { dispatch: "non-reliable" } }, { create: { partitions: 3 } }, 0],
-  [{ create: { intent: "realtime" } }, { create: { partitions: 3 } }, 0],
-  [{ create: { partitions: 3 } }, { create: { dispatch: "reliable" } }, 0],
-  [{ create: { intent: "audit_log" } }, {}, 0],
-])("server options %j and handler options %j log %i warning(s) about the dispatch", async (consumer, danube, count) => {
-  using warn = vi.spyOn(Logger.prototype, "warn").mockImplementation(() => {});
-  const { failure } = await service(
+  [{ create: { partitions: 3 } }, {}, "reliable"],
+  [{ create: { dispatch: undefined } }, {}, "reliable"],
+  [{}, { create: { partitions: 3 } }, "reliable"],
+  [{ create: undefined }, { create: {} }, "reliable"],
+  [{ create: { dispatch: "non-reliable" } }, { create: { partitions: 3 } }, "non-reliable"],
+  [{ create: { intent: "realtime" } }, { create: { partitions: 3 } }, "non-reliable"],
+  [{ create: { dispatch: "non-reliable" } }, { create: { dispatch: "reliable" } }, "reliable"],
+  [{}, { create: { dispatch: "non-reliable" } }, "non-reliable"],
+])("server options %j and handler options %j create a %s topic", async (consumer, danube, dispatch) => {
+  const { broker, failure } = await service(
     (server) => server.addHandler("orders", async () => {}, true, { danube }),
     consumer,
   );
   expect(failure).toBeUndefined();
-  expect(warn.mock.calls).toEqual(Array(count).fill([expect.stringContaining('no "dispatch" for pattern orders')]));
+  expect(new Set(broker.topics().map((topic) => topic.dispatch))).toEqual(new Set([dispatch]));
+});
+
+test.each([
+  [{}, expect.objectContaining({ code: "DISPATCH_MISMATCH" })],
+  [{ create: { dispatch: "non-reliable" } }, undefined],
+  [{ create: true }, expect.any(TypeError)],
+] as const)("a server starts on a non-reliable topic only if it asks for one (%j)", async (danube, failure) => {
+  const { broker } = await createFixture();
+  await broker.createTopic("/default/orders", { dispatch: "non-reliable" });
+  const server = new DanubeServer({ brokers: broker.urls, subscription: "s" });
+  onTestFinished(() => server.close());
+  server.addHandler("orders", async () => {}, true, { danube });
+  expect(await new Promise((resolve) => server.listen(resolve))).toEqual(failure);
 });
 
 test.each([

@@ -14,11 +14,19 @@ import { rejectTopicOption } from "./common.ts";
  * `handlerTimeoutMs` or 5 seconds, whichever is less. An observable is unsubscribed, and they wait for all of that
  * time. This includes every handler behind an interceptor.
  *
- * A request's deadline applies even with `replies: false`. After the deadline, a handler behind an interceptor keeps
+ * A request's deadline applies even if the handler does not reply. After the deadline, a handler behind an interceptor keeps
  * running, but no longer counts towards `concurrency`, and its failure causes no retry or dead letter.
  */
-export type DanubeHandlerOptions = Partial<Omit<SubscribeOptions<unknown>, "topic">> &
-  Pick<RunOptions, "concurrency" | "order" | "retries" | "handlerTimeoutMs">;
+export type DanubeHandlerOptions = Partial<Omit<SubscribeOptions<unknown>, "topic" | "create" | "replies">> &
+  Pick<RunOptions, "concurrency" | "order" | "retries" | "handlerTimeoutMs"> & {
+    /**
+     * The settings used to create a missing topic. Without `dispatch` or `intent`, the topic has the dispatch that the
+     * server's `consumer` option specifies, or else is reliable.
+     */
+    create?: Partial<NonNullable<SubscribeOptions["create"]>> | undefined;
+    /** Whether the handler replies to requests. Default: `true` for a `@MessagePattern`, `false` for an `@EventPattern`. */
+    replies?: boolean | undefined;
+  };
 
 /** Merges the options of a pattern's handlers, which share one subscription. Throws a `TypeError` on a conflict. */
 export function mergeHandlerOptions(route: string, first: MessageHandler): DanubeHandlerOptions {
@@ -59,10 +67,17 @@ export function checkRunOptions(route: string, options: DanubeHandlerOptions): v
   check("handlerTimeoutMs", isAtLeast(1, handlerTimeoutMs), "an integer of at least 1");
 }
 
-/** Whether a handler's `create` makes its topic non-reliable, although neither it nor the server has asked for that. */
-export function isNonReliableByOmission({ create }: DanubeHandlerOptions, server: DanubeHandlerOptions): boolean {
-  const isServerNonReliable = server.create?.dispatch === "non-reliable" || server.create?.intent === "realtime";
-  return Boolean(create) && create?.dispatch === undefined && create?.intent === undefined && !isServerNonReliable;
+/** Completes a `create` option that states no dispatch. `server` is the option in the server's `consumer`. */
+export function withDispatch(
+  create: DanubeHandlerOptions["create"],
+  server: DanubeHandlerOptions["create"],
+): SubscribeOptions["create"] {
+  // `subscribe` rejects a value that is not an object.
+  if (!create || typeof create !== "object" || create.intent !== undefined) {
+    return create as SubscribeOptions["create"];
+  }
+  const fallback = server?.intent === "realtime" ? "non-reliable" : "reliable";
+  return { ...create, dispatch: create.dispatch ?? server?.dispatch ?? fallback };
 }
 
 function isDeepEqual(a: unknown, b: unknown): boolean {

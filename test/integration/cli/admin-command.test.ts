@@ -89,7 +89,9 @@ describe("topics", () => {
     expect(await failure("topics", "create", topic, "--reliable")).toMatchObject({ code: "TOPIC_CONFLICT" });
 
     const plainTopic = newTopic();
-    expect(await outputOf("topics", "create", plainTopic)).toBe(`${plainTopic}: created, non-reliable`);
+    expect(await outputOf("topics", "create", plainTopic, "--non-reliable")).toBe(
+      `${plainTopic}: created, non-reliable`,
+    );
   });
 
   test("topics list and topics describe show a partitioned topic as a single topic", async () => {
@@ -120,7 +122,7 @@ describe("topics", () => {
     vi.stubEnv("DANUBE_ADMIN_URL", cluster.adminUrl);
     const [topic, other] = [newTopic(), newTopic()];
     await outputOf("topics", "create", topic, "--reliable");
-    await outputOf("topics", "create", other);
+    await outputOf("topics", "create", other, "--non-reliable");
     const ownerOf = async () =>
       ((await json("topics", "describe", topic)) as { partitions: { broker?: string }[] }).partitions[0]?.broker;
     await expect.poll(ownerOf).toBeDefined();
@@ -152,7 +154,7 @@ describe("subscriptions", () => {
 
   test("subscriptions create rejects non-reliable topics, unsupported brokers and a missing --broker flag", async () => {
     const [plainTopic, reliable, url] = [newTopic(), newTopic(), broker.urls[0] as string];
-    await outputOf("topics", "create", plainTopic);
+    await outputOf("topics", "create", plainTopic, "--non-reliable");
     await outputOf("topics", "create", reliable, "--reliable");
     const rejected = await failure("subscriptions", "create", plainTopic, "billing", "--broker", url);
     expect(rejected).toMatchObject({ code: "DISPATCH_MISMATCH" });
@@ -277,6 +279,7 @@ test("creates, lists, describes and deletes namespaces", async () => {
 test.each<[Group, string, string[], string]>([
   ["topics", "create", ["orders"], "did you mean /default/orders?"],
   ["topics", "create", ["/default/a", "--reliable", "--non-reliable"], "mutually exclusive"],
+  ["topics", "create", ["/default/a", "--partitions", "3"], "pass --reliable to store messages, or --non-reliable"],
   ["topics", "list", ["--admin", "tcp://a"], "--admin is not a valid broker URL"],
   ["topics", "describe", [], "missing argument TOPIC"],
   [
@@ -298,7 +301,7 @@ test("prints the results and errors of admin commands when run as a child proces
     stdout: "default\nsystem\n",
     stderr: "",
   });
-  const { code, stderr } = await run(["topics", "create", "/none/a", "--admin", broker.adminUrl]);
+  const { code, stderr } = await run(["topics", "create", "/none/a", "--reliable", "--admin", broker.adminUrl]);
   expect(code).toBe(1);
   expect(stderr).toMatch(/^danube: NAMESPACE_NOT_FOUND: .*danube namespaces create/);
 });

@@ -61,7 +61,7 @@ describe("after a broker returns empty", () => {
   scenario.each(rows)("the topic gets its layout back: %j", async (sim, { lateMs, load, layoutFrom }) => {
     const { cluster, danube } = await setUp(sim, { generation: "0.15" });
     const publish = await startProducer(sim, layoutFrom === "consumer" ? {} : layout);
-    const received = await startConsumer(danube, layoutFrom === "producer" ? {} : layout);
+    const received = await startConsumer(danube, layoutFrom === "producer" ? { dispatch: "non-reliable" } : layout);
     await publish(loads.trickle);
     const layoutIn = ({ topics }: typeof cluster) =>
       topics()

@@ -76,7 +76,12 @@ function consume(options: Partial<SubscribeOptions> = {}, { killsOwner = false }
 
 async function verify({ cluster, danube, topic: name }: Context): Promise<void> {
   const topic = name.replace("orders", "afterwards");
-  const subscription = await danube.subscribe({ topic, subscription: "s", create: {}, createTimeoutMs: 1_000 });
+  const subscription = await danube.subscribe({
+    topic,
+    subscription: "s",
+    create: { dispatch: "non-reliable" },
+    createTimeoutMs: 1_000,
+  });
   await Promise.all(["0", "1", "2", "3", "4", "5"].map((text) => cluster.publish(topic, text)));
   expect(await subscription.run(() => {}, { limit: 6 })).toMatchObject({ handled: 6 });
   await subscription.close();

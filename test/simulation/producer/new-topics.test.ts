@@ -149,7 +149,11 @@ describe.each(["0.15", "0.19"] as const)("a consumer that creates its topic on D
 
   scenario("resolves at the first delivery from any partition", async (sim) => {
     const { cluster, danube } = await setUp(sim, { generation, brokers: 3 });
-    const subscribing = danube.subscribe({ topic, subscription: "display", create: { partitions: 3 } });
+    const subscribing = danube.subscribe({
+      topic,
+      subscription: "display",
+      create: { dispatch: "non-reliable", partitions: 3 },
+    });
     await sim.sleep(600);
     await cluster.publish(`${topic}-part-1`, "price");
     expect(await durationOf(sim, subscribing)).toBeLessThan(50);

@@ -19,9 +19,14 @@ describe.each(before)("Danube %s", (generation) => {
     const calls: Promise<unknown>[] = [
       danube.createProducer({ topic }),
       danube.createProducer({ topic, partitions: 2 }),
-      danube.subscribe({ topic, subscription: "s", create: {} }),
+      danube.subscribe({ topic, subscription: "s", create: { dispatch: "non-reliable" } }),
       // The dead-letter topic is validated on subscribe, not when the first message fails.
-      danube.subscribe({ topic: plainTopic, subscription: "s", deadLetter: topic, create: {} }),
+      danube.subscribe({
+        topic: plainTopic,
+        subscription: "s",
+        deadLetter: topic,
+        create: { dispatch: "non-reliable" },
+      }),
       danube.schemas.ofTopic(topic),
     ];
     for (const error of await Promise.all(calls.map((call) => rejection(call)))) {

@@ -376,7 +376,7 @@ test.each(["loop", "run"])("after a loop has failed, a %s continues the sender's
   await using cluster = await startBroker({ brokers: 2 });
   await using client = connect({ brokers: cluster.urls, telemetry, backoff: () => 10, onEvent: () => {} });
   const topic = newTopic();
-  const failing = await client.subscribe({ topic, subscription: "first", create: {} });
+  const failing = await client.subscribe({ topic, subscription: "first", create: { dispatch: "non-reliable" } });
   await cluster.publish(topic, "before");
   try {
     for await (const _ of failing) {
