@@ -117,7 +117,7 @@ describe("stored requests and replies", () => {
     await prices.run(
       async (message) => {
         if (message.json<{ sku: number }>().sku !== 1) {
-          throw new Error("no such SKU");
+          return message.nack({ reason: "no such SKU" });
         }
         await message.reply({ price: 3 }, { attributes: { currency: "EUR" } });
       },

@@ -5,10 +5,16 @@ import { BaseRpcContext } from "@nestjs/microservices";
 export class DanubeContext extends BaseRpcContext<[Message<unknown>, HandlerContext, string]> {
   /** The message being handled. */
   readonly message: Message<unknown> = this.args[0];
-  /** A signal that aborts when the handler should stop, for example when the handler times out. */
-  readonly signal: AbortSignal = this.args[1].signal;
   /** Saves the handler's progress. If the message is redelivered, the handler can resume from the saved value. */
   readonly checkpoint: HandlerContext["checkpoint"] = this.args[1].checkpoint;
+
+  /**
+   * A signal that aborts when the handler should stop, for example when the handler times out. If the handler has read
+   * it and returns after it has aborted, the message is redelivered.
+   */
+  get signal(): AbortSignal {
+    return this.args[1].signal;
+  }
 
   /** Returns the pattern that the handler is registered for. An object pattern is returned as a JSON string. */
   getPattern(): string {

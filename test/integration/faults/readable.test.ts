@@ -12,10 +12,11 @@ import { connect, type Message, type SubscribeOptions } from "@danube-messaging/
 import { startBroker } from "@danube-messaging/client/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
 
-// Every way to consume readable() either acknowledges only written messages, or warns.
+// Every way to consume readable() either acknowledges only written messages, or fails.
 
 const topic = "/default/rows";
 const count = 8;
+const readAheadError = /^TypeError: a stream reads messages of \/default\/rows .* for await loop/;
 
 async function setUp(options?: Pick<SubscribeOptions, "ack">, published = count) {
   const broker = await startBroker();
@@ -132,6 +133,11 @@ const unsafe: Record<string, Consume> = {
     source.pipeThrough(webBatching()).pipeTo(webWritable(write)),
   "pipeThrough with a second transform that batches": (source, write) =>
     source.pipeThrough(new TransformStream()).pipeThrough(webBatching()).pipeTo(webWritable(write)),
+  "pipeThrough with gzip": (source, write) =>
+    source
+      .pipeThrough(new TransformStream({ transform: (row, output) => output.enqueue(row.bytes) }))
+      .pipeThrough(new CompressionStream("gzip"))
+      .pipeTo(webWritable(write)),
   "Readable.fromWeb": (source, write) => pipeline(fromWeb(source), writable(write)),
   "Readable.fromWeb with a data listener": (source, write) =>
     once(
@@ -211,14 +217,16 @@ describe.each(Object.entries(safe))("%s", (_, consume) => {
 });
 
 describe.each(Object.entries(unsafe))("%s", (_, consume) => {
-  test("warns with STREAM_READS_AHEAD", async () => {
-    const { warnings } = await consumeUntilFailure(consume);
-    expect(warnings).toEqual(["STREAM_READS_AHEAD"]);
+  test("fails before it acknowledges a message, and leaves all of them for the next reader", async () => {
+    const { rows, warnings, error } = await consumeUntilFailure(consume);
+    expect([error, rows.status().handled, warnings]).toEqual([expect.stringMatching(readAheadError), 0, []]);
+    expect(await rows.run(() => {}, { limit: count })).toMatchObject({ handled: count });
   });
 
-  test("neither warns nor acknowledges with manual acknowledgement", async () => {
-    const { rows, warnings } = await consumeUntilFailure(consume, { ack: "manual" });
+  test("is not refused with manual acknowledgement", async () => {
+    const { rows, warnings, error } = await consumeUntilFailure(consume, { ack: "manual" });
     expect([rows.status().handled, warnings]).toEqual([0, []]);
+    expect(String(error)).not.toMatch(readAheadError);
   });
 });
 

@@ -77,13 +77,14 @@ test.each<[string, (rows: Subscription) => AsyncIterable<Message>]>([
   ["a subscription", (rows) => rows],
   ["messages()", (rows) => rows.messages()],
   ["Readable.from", (rows) => Readable.from(rows)],
-])("warns with STREAM_READS_AHEAD when %s is the source of a pipeline", async (_, source) => {
-  const { rows, warnings } = await setUp(1);
-  await pipeline(
+])("fails before it acknowledges when %s is the source of a pipeline", async (_, source) => {
+  const { rows } = await setUp(1);
+  const piped = pipeline(
     source(rows),
     writable(async () => rows.stop()),
   );
-  expect(warnings).toEqual(["STREAM_READS_AHEAD"]);
+  await expect(piped).rejects.toThrow("before the previous ones are written");
+  expect(rows.status().handled).toBe(0);
 });
 
 describe.each<[string, (rows: Subscription, handle: Write) => Promise<unknown>]>([

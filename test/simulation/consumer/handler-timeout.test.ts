@@ -116,7 +116,7 @@ scenario("a requester gets the error at the timeout, despite a late reply", asyn
     stopsIn(900, ({ reply }) => reply("late")),
     { ...noRetries, limit: 1 },
   );
-  await expect(request("a1")).rejects.toMatchObject(failure("HANDLER_FAILED", /handlerTimeoutMs/));
+  await expect(request("a1")).rejects.toMatchObject(failure("HANDLER_FAILED", /failed: DanubeError TIMEOUT$/));
   const failedAt = elapsed();
   await running;
   expect(elapsed() - failedAt).toBe(900);

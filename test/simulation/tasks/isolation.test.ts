@@ -169,7 +169,7 @@ scenario("notifies the requester when a handler exceeds its time limit", async (
   const { danube } = await setUp(sim);
   void (await danube.subscribe(service)).run(() => neverSettles, { handlerTimeoutMs: 50, retries: 0 });
   const { request } = await danube.createRequester({ topic });
-  await expect(request("sku")).rejects.toMatchObject(failure("HANDLER_FAILED", /handlerTimeoutMs/));
+  await expect(request("sku")).rejects.toMatchObject(failure("HANDLER_FAILED", /failed: DanubeError TIMEOUT$/));
 });
 
 scenario("handles a resent request only once", async (sim) => {

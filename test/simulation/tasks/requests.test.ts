@@ -1,5 +1,5 @@
 import { expect, vi } from "vitest";
-import type { Danube, InstrumentedClient } from "../../../src/entries/main.ts";
+import type { Danube, Handler, InstrumentedClient } from "../../../src/entries/main.ts";
 import { numberedTexts } from "../../support/collect.ts";
 import { failure, setUp, shortWaitMs, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -109,12 +109,37 @@ scenario("replies to requests from the Rust client", async (sim) => {
   expect(cluster.topics()).toHaveLength(1);
 });
 
+scenario.each<[string, Handler<Uint8Array>, string]>([
+  ["an error", () => Promise.reject(Object.assign(new RangeError("secret"), { code: "E_SKU" })), "RangeError E_SKU"],
+  ["a thrown string", () => Promise.reject("secret"), "Error"],
+  ["a nack", ({ nack }) => nack({ reason: "out of stock" }), "out of stock"],
+  ["a nack without a reason", ({ nack }) => nack(), "Error"],
+  ["a nack and an error", ({ nack }) => Promise.reject(nack({ reason: "closed" }) ?? new Error("secret")), "closed"],
+])("the requester learns only the public part of %s", async (sim, _, handler, text) => {
+  const { danube } = await setUp(sim);
+  void (await danube.subscribe(service)).run(handler, { retries: 0 });
+  const { request } = await danube.createRequester({ topic });
+  await expect(request("sku")).rejects.toMatchObject(failure("HANDLER_FAILED", new RegExp(`failed: ${text}$`)));
+});
+
+scenario("the requester learns the reason of a loop's last nack", async (sim) => {
+  const { danube } = await setUp(sim);
+  const requests = await danube.subscribe({ ...service, deadLetter: () => {} });
+  void (async () => {
+    for await (const { nack, attempt } of requests) {
+      nack({ reason: `attempt ${attempt}` });
+    }
+  })();
+  const { request } = await danube.createRequester({ topic });
+  await expect(request("sku")).rejects.toMatchObject(failure("HANDLER_FAILED", /failed: attempt 4$/));
+});
+
 scenario("failed requests do not block the service", async (sim) => {
   const { danube, cluster } = await setUp(sim);
   void (await danube.subscribe(service)).run(() => Promise.reject(new Error("no such sku")), { retries: 0 });
   const { request } = await danube.createRequester({ topic });
   for (const text of numberedTexts(12)) {
-    await expect(request(text)).rejects.toMatchObject(failure("HANDLER_FAILED", /no such sku/));
+    await expect(request(text)).rejects.toMatchObject(failure("HANDLER_FAILED", /failed: Error$/));
   }
   await cluster.acknowledged(topic, "service");
 });

@@ -1,4 +1,5 @@
 import * as api from "@opentelemetry/api";
+import { of } from "rxjs";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { connect, type Danube, type Handler, json, lazyProducer } from "../../../src/entries/main.ts";
 import { openTelemetry } from "../../../src/entries/otel.ts";
@@ -232,13 +233,27 @@ describe("process and ack", () => {
     expect(sdk.ended("process", topic)).toMatchObject([{ parent: undefined, links, attributes }]);
   });
 
-  test("a traced stream warns if its reader cannot be followed", async () => {
+  test("a traced stream fails if its reader cannot be followed", async () => {
     const { topic, orders } = await subscribed("a");
     const reader = orders.readable().getReader();
     await reader.read();
-    await reader.cancel();
-    const warning = { code: "STREAM_READS_AHEAD", message: expect.stringContaining(topic) };
-    expect(danube.status().events).toContainEqual(expect.objectContaining(warning));
+    await expect(reader.read()).rejects.toThrow(`a stream reads messages of ${topic}`);
+  });
+
+  test("a traced handler that returns an Observable fails", async () => {
+    const { topic, orders } = await subscribed("a");
+    expect(await orders.run(() => of(1), { limit: 1, retries: 0 })).toMatchObject({ handled: 0, failed: 1 });
+    expect(sdk.ended("process", topic)).toMatchObject([{ status: { code: api.SpanStatusCode.ERROR } }]);
+  });
+
+  test.each([true, false])("tracing does not count as reading the signal (handler reads it: %s)", async (reads) => {
+    const { orders } = await subscribed("a");
+    const handler: Handler<Uint8Array> = async (_, context) => {
+      orders.stop({ timeoutMs: 0 });
+      await new Promise((resolve) => setTimeout(resolve, 50));
+      return reads && context.signal.aborted;
+    };
+    expect(await orders.run(handler, { handlerTimeoutMs: 60_000 })).toMatchObject({ handled: reads ? 0 : 1 });
   });
 
   test("a handler can close its own subscription", async () => {

@@ -1,0 +1,23 @@
+/** The keys that mark an Effect in versions 3 and 4. */
+const effectKeys = [Symbol.for("effect/Effect"), "~effect/Effect"];
+
+/**
+ * Throws if a callback has returned an Observable or an Effect. These only describe work, so the message would be
+ * acknowledged although nothing has run.
+ */
+export function checkResult(result: unknown, callback: string = "the handler"): void {
+  if (typeof result !== "object" || result === null) {
+    return;
+  }
+  const { subscribe, forEach } = result as Record<string, unknown>;
+  const fail = (kind: string, wrapper: string) =>
+    new TypeError(`${callback} returned an ${kind}, which the client does not run; return ${wrapper} instead`);
+  // Stores and the clients of other brokers have `subscribe` too.
+  if (typeof subscribe === "function" && typeof forEach === "function") {
+    throw fail("Observable", "lastValueFrom(observable, { defaultValue: undefined })");
+  }
+  // Tagged values such as `Option`, `Either` and `Exit` count as Effects, but are results of finished work.
+  if (effectKeys.some((key) => key in result) && !("_tag" in result)) {
+    throw fail("Effect", "Effect.runPromise(effect)");
+  }
+}
