@@ -5,7 +5,8 @@ import { concat, delay, from, lastValueFrom, of, throwError } from "rxjs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createFixture, pollOptions } from "../../test/support/fixture.ts";
 import { heldBytes } from "../../test/support/held-bytes.ts";
-import { DanubeClient, DanubeRecord, DanubeServer } from "./src/index.ts";
+import { attemptOf } from "./src/attempt.ts";
+import { DanubeClient, type DanubeContext, DanubeRecord, DanubeServer } from "./src/index.ts";
 
 async function service(add: (server: DanubeServer) => void, consumer: object = { retries: 0 }) {
   const { broker } = await createFixture();
@@ -82,6 +83,46 @@ test("logs and hides what a filter throws, unless it is a reply", async () => {
     { code: 7 },
   ]);
   expect(log.mock.calls).toEqual([[thrown[0]]]);
+});
+
+test("a plain requester receives a filter's reply, but not what a filter throws", async () => {
+  using _ = vi.spyOn(Logger.prototype, "error").mockImplementation(() => {});
+  const thrown = [new Error("secret"), new RpcException("unknown item")];
+  const { server } = await service((server) => server.addHandler("pay", (i: number) => Promise.reject(thrown[i])));
+  const { request } = await server.unwrap().createRequester({ topic: "/default/pay" });
+  const errors = await Promise.all(thrown.map((_, i) => request(i).catch(({ message }) => message.split(": ")[1])));
+  expect(errors).toEqual(["Internal server error", "unknown item"]);
+});
+
+test.each([
+  { kind: "event", readsSignal: true },
+  { kind: "event", readsSignal: false },
+  { kind: "request", readsSignal: true },
+  { kind: "request", readsSignal: false },
+])("a late $kind is acknowledged unless its handler reads the signal ($readsSignal)", async ({ kind, readsSignal }) => {
+  const started = Promise.withResolvers<void>();
+  const handler = async (_: unknown, context: DanubeContext) => {
+    const { signal } = readsSignal ? context : attemptOf(context);
+    started.resolve();
+    await new Promise((resolve) => signal.addEventListener("abort", resolve));
+    return "late";
+  };
+  const { broker, client, server } = await service((server) => server.addHandler("job", handler, kind === "event"));
+  const result = lastValueFrom(kind === "event" ? client.emit("job", 1) : client.send("job", 1));
+  await started.promise;
+  await server.unwrap().close({ timeoutMs: 5_000 });
+
+  let runs = 0;
+  const next = new DanubeServer({ brokers: broker.urls, subscription: "s" });
+  onTestFinished(() => next.close());
+  next.addHandler("job", async () => `run ${++runs}`, kind === "event");
+  await next.listen(() => {});
+  await broker.acknowledged("/default/job", "s");
+  expect(runs).toBe(readsSignal ? 1 : 0);
+  const value = await result;
+  if (kind === "request") {
+    expect(value).toBe(readsSignal ? "run 1" : "late");
+  }
 });
 
 test.each(["concurrency", "order", "retries", "handlerTimeoutMs"])(
