@@ -47,7 +47,7 @@ export type DanubeErrorCode =
    *
    * - The handler failed on a single message. The `handler-failed` event contains the error.
    * - Too many messages of a subscription have failed. `cause` is the last handler error.
-   * - The handler for a request failed. The requester receives the error.
+   * - The handler for a request failed. The requester receives the error's name and code, or the reason given to `nack`.
    */
   | "HANDLER_FAILED"
   /** Credentials are missing, the broker rejected them, or the token function failed until the call timed out. */

@@ -2,8 +2,8 @@
 // before the previous value has been written, so only the stack trace distinguishes the two. Delete this file when
 // runtimes tell a source whether its values were written.
 
-/** Matches the synchronous stack frames of `pipeline`, `Readable.from` and `ReadableStream.from`. */
-const streamFrame = /at (?!async ).*(pumpTo(Node|Web)\b|streams\/from\b|pullAlgorithm|CallPullIfNeeded)/;
+/** Matches the synchronous stack frames of `pipeline`, `Readable.from`, `ReadableStream.from` and RxJS's `from`. */
+const streamFrame = /at (?!async ).*(pumpTo(Node|Web)\b|streams\/from\b|pullAlgorithm|CallPullIfNeeded|observable.innerFrom)/;
 
 /**
  * Number of `next()` calls whose stack trace is inspected. The first call is not enough: if a generator awaits

@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createGzip } from "node:zlib";
 import { connect, type Message, type SubscribeOptions } from "@danube-messaging/client";
 import { startBroker } from "@danube-messaging/client/testing";
+import { concatMap, from, lastValueFrom } from "rxjs";
 import { describe, expect, onTestFinished, test } from "vitest";
 
 // Every way to consume readable() either acknowledges only written messages, or fails.
@@ -138,6 +139,7 @@ const unsafe: Record<string, Consume> = {
       .pipeThrough(new TransformStream({ transform: (row, output) => output.enqueue(row.bytes) }))
       .pipeThrough(new CompressionStream("gzip"))
       .pipeTo(webWritable(write)),
+  "RxJS's concatMap": (source, write) => lastValueFrom(from(source).pipe(concatMap(write))),
   "Readable.fromWeb": (source, write) => pipeline(fromWeb(source), writable(write)),
   "Readable.fromWeb with a data listener": (source, write) =>
     once(
