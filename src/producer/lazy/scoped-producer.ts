@@ -1,10 +1,9 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
-import type { EventLog } from "../../events.ts";
 import { nextTurn } from "../../lib/event-loop.ts";
 import { now } from "../../lib/time.ts";
 import { countdown, expireAfter } from "../../lib/timeout.ts";
 import type { CapturedPayload } from "../capture-payload.ts";
-import { resolveAttributes } from "../diagnostics/forwarded-attributes.ts";
+import { resolveAttributes } from "../forwarded-attributes.ts";
 import type { InternalProducer } from "../internal.ts";
 import type { MessageId } from "../message.ts";
 import { type CloseOptions, checkSendOptions, type ResolvedProducerOptions, type SendOptions } from "../options.ts";
@@ -68,7 +67,7 @@ export function createScopedProducer<T>(
   }
 
   function buffer(payload: T, userOptions: SendOptions = {}): Promise<MessageId> {
-    const sendOptions = captureOptions(userOptions, cluster.events);
+    const sendOptions = captureOptions(userOptions);
     const captured = capture(payload);
     const { signal, timeoutMs = sendTimeoutMs } = sendOptions;
     if (signal?.aborted) {
@@ -168,10 +167,10 @@ async function waitForBoth(first: Promise<void>, second: Promise<void>): Promise
 }
 
 /** Validates the options of `send`, and fixes their values: the caller may reuse the objects, and a TTL starts now. */
-function captureOptions(options: SendOptions, events: EventLog): SendOptions {
+function captureOptions(options: SendOptions): SendOptions {
   checkSendOptions(options);
   const { key, deduplicationId, timeoutMs, signal } = options;
-  const attributes = withTaskAttributes(resolveAttributes(options, events), options);
+  const attributes = withTaskAttributes(resolveAttributes(options), options);
   return {
     key,
     deduplicationId,
