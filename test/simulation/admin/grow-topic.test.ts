@@ -20,10 +20,10 @@ scenario.each([
 
 scenario("topics.create adds no partition that the subscriptions would lack", async (sim) => {
   const { danube, admin } = await setUp(sim, { generation: "0.15" });
-  const grow = (partitions) => admin.topics.create(topic, { dispatch: "reliable", partitions });
+  const grow = (partitions: number) => admin.topics.create(topic, { dispatch: "reliable", partitions });
   await grow(1);
   expect(await grow(2)).toBe(true);
-  await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
+  await danube.subscribe({ topic, subscription: "billing" });
   await expect(grow(4)).rejects.toMatchObject({
     code: "UNSUPPORTED",
     message: expect.stringMatching(/billing.*"grow"/),
