@@ -2,8 +2,11 @@
 // before the previous value has been written, so only the stack trace distinguishes the two. Delete this file when
 // runtimes tell a source whether its values were written.
 
-/** Matches the synchronous stack frames of `pipeline`, `Readable.from`, `ReadableStream.from` and RxJS's `from`. */
-const streamFrame = /at (?!async ).*(pumpTo(Node|Web)\b|streams\/from\b|pullAlgorithm|CallPullIfNeeded|observable.innerFrom)/;
+/** Matches the synchronous stack frames of `pipeline`, `Readable.from` and `ReadableStream.from`. */
+const streamFrame = /at (?!async ).*(pumpTo(Node|Web)\b|streams\/from\b|pullAlgorithm|CallPullIfNeeded)/;
+
+/** Matches RxJS's `from`. An operator that merely starts a loop has the same frame, but only in the first call. */
+const rxjsFrame = /at (?!async ).*observable.innerFrom/;
 
 /**
  * Number of `next()` calls whose stack trace is inspected. The first call is not enough: if a generator awaits
@@ -11,9 +14,9 @@ const streamFrame = /at (?!async ).*(pumpTo(Node|Web)\b|streams\/from\b|pullAlgo
  */
 export const inspectedCalls = 2;
 
-/** Returns whether a stream is among the callers. `trace` must be created in `next()`. */
-export function isCalledByStream(trace: Error): boolean {
-  return streamFrame.test(trace.stack ?? "");
+/** Returns whether a stream is among the callers. The error must be created in `next()`. */
+export function isCalledByStream({ stack = "" }: Error, isFirstCall: boolean): boolean {
+  return streamFrame.test(stack) || (!isFirstCall && rxjsFrame.test(stack));
 }
 
 /**

@@ -103,6 +103,7 @@ const safe: Record<string, Consume> = {
   "for await over values()": (source, write) => loop(write)(source.values()),
   "for await over a generator": (source, write) => loop(write)(generator(source)),
   "for await after pipeThrough": (source, write) => loop(write)(source.pipeThrough(new TransformStream())),
+  "for await inside an RxJS operator": (source, write) => lastValueFrom(from([source]).pipe(concatMap(loop(write)))),
   pipeTo: (source, write) => source.pipeTo(webWritable(write)),
   "pipeTo with Writable.toWeb": (source, write) => source.pipeTo(Writable.toWeb(writable(write, 1))),
   pipeThrough: (source, write) =>
