@@ -1,4 +1,4 @@
-import { closedError } from "../../errors.ts";
+import { closedError, isDanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
 import { LazyAbortController } from "../../lib/abort.ts";
 import { delay } from "../../lib/timers.ts";
@@ -34,7 +34,7 @@ const reportIntervalMs = 60_000;
 export function createDeadLetterPublisher<T>(
   client: { readonly producers: Producers; readonly subscribe: Subscribe },
   events: EventLog,
-  { topic: sourceTopic, subscription, deadLetter }: ResolvedSubscribeOptions,
+  { topic: sourceTopic, subscription, deadLetter, temporary }: ResolvedSubscribeOptions,
 ): DeadLetterPublisher<T> | undefined {
   if (typeof deadLetter !== "string") {
     return deadLetter && { publish: (message, _, error) => deadLetter(message, error) };
@@ -58,7 +58,13 @@ export function createDeadLetterPublisher<T>(
         create: { dispatch: "reliable" },
         signal,
       })
-      .then((consumer) => consumer.close(), ignoreExclusiveConflict);
+      .then((consumer) => consumer.close(), ignoreExclusiveConflict)
+      .catch((error) => {
+        // A temporary subscription may use a non-reliable topic, on which no subscription would retain anything.
+        if (!(temporary && isDanubeError(error) && error.code === "DISPATCH_MISMATCH")) {
+          throw error;
+        }
+      });
   }
 
   async function createProducer(message: DeliveredMessage, signal: AbortSignal): Promise<Producer<Uint8Array>> {
@@ -70,7 +76,9 @@ export function createDeadLetterPublisher<T>(
       await prepared;
       const name = `${consumerName}-${subscriptionName}`;
       const schema = createPassThroughCodec(message);
-      const options = { topic, name, schema, order: "none", signal } as const;
+      // Without a dispatch, the producer would adopt a topic that is recreated as non-reliable.
+      const dispatch = temporary ? undefined : "reliable";
+      const options = { topic, name, schema, dispatch, order: "none", signal } as const;
       const retaining = { name: subscriptionName, create: createSubscription };
       const { producer } = await client.producers.create(options, { purpose: "dead letters", subscription: retaining });
       return producer;

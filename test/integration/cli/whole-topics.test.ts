@@ -43,3 +43,13 @@ test("subscriptions create warns if the broker reports no cursor for a key-share
   ]);
   expect([code, stderr]).toEqual([0, expect.stringContaining("reports no cursor for billing")]);
 });
+
+test.each([
+  [[], 0, "subscribed to"],
+  [["-s", "work"], 1, "specify non-reliable dispatch in --create"],
+])("consume --create reliable %j on a non-reliable topic exits %i", async (flags, code, text) => {
+  const { broker } = await createFixture();
+  await broker.createTopic(topic, { dispatch: "non-reliable" });
+  const ended = await run(["consume", topic, "-b", broker.adminUrl, "--create", "reliable", "--for", "1s", ...flags]);
+  expect([ended.code, ended.stderr]).toEqual([code, expect.stringContaining(text)]);
+});

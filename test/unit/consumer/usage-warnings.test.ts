@@ -3,11 +3,10 @@ import { createStallMonitor } from "../../../src/cluster/health/stall-monitor.ts
 import { createDeadLetterPublisher } from "../../../src/consumer/dead-letters/publisher.ts";
 import { detectStalls } from "../../../src/consumer/diagnostics/stalls.ts";
 import type { ResolvedSubscribeOptions } from "../../../src/consumer/options.ts";
-import { connect, type Message, type RunOptions, type SubscribeOptions } from "../../../src/entries/main.ts";
+import { connect, type Message, type RunOptions } from "../../../src/entries/main.ts";
 import { createEventLog } from "../../../src/events.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../src/testing/types.ts";
-import { generations } from "../../../src/testing/versions/generations.ts";
 import { createDispatcherFixture, fakePartition } from "./messages.ts";
 
 // Warnings for common subscription mistakes, and the cases that must not trigger them.
@@ -25,29 +24,6 @@ async function start(options: BrokerOptions = {}) {
   onTestFinished(() => danube.close({ timeoutMs: 0 }));
   return { broker, danube, warnings };
 }
-
-describe('subscribe() with create.dispatch set to "reliable" on an existing topic', () => {
-  const subscribed: SubscribeOptions = { topic, subscription: "s", create: { dispatch: "reliable" } };
-
-  test.each(generations.slice(2))("warns if the topic is non-reliable on Danube %s", async (generation) => {
-    const { danube, warnings } = await start({ generation });
-    await danube.createProducer({ topic });
-    await danube.subscribe(subscribed);
-    await expect
-      .poll(() => warnings)
-      .toEqual([expect.stringMatching(/^TOPIC_NOT_RELIABLE: .*danube topics delete \/default\/t\)/)]);
-  });
-
-  test.each(generations)("does not warn if the topic is reliable (Danube %s)", async (generation) => {
-    const { broker, danube, warnings } = await start({ generation, maxProducersPerTopic: 1 });
-    await broker.createTopic(topic);
-    const { subscription } = await danube.subscribe(subscribed);
-    await danube.subscribe({ ...subscribed, subscription: `${subscription}-2` });
-    await new Promise((resolve) => setTimeout(resolve, 100));
-    await danube.createProducer({ topic, name: "only", dispatch: "reliable" });
-    expect(warnings).toEqual([]);
-  });
-});
 
 describe("run() with unused concurrency", () => {
   async function warningsFor(
