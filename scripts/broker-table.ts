@@ -46,7 +46,7 @@ const visibleRows: readonly Row[] = [
     feature: "dispatchCompared",
     cells: [
       "`DISPATCH_MISMATCH` if the topic has a different dispatch",
-      "The mismatch is not detected. Adding partitions requires `dispatch`.",
+      "The mismatch is not detected. Adding partitions requires `dispatch`. `subscribe` detects it only on 0.6 or later.",
     ],
   },
   {
