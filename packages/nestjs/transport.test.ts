@@ -271,15 +271,20 @@ test.each(["größe", "order.part.added"])("rejects pattern %s, which is not a v
   expect(String(failure)).toContain('"topic" must be');
 });
 
-test('controlAttributes: "drop" forwards only the application attributes of a request', async () => {
-  const { client, broker } = await service((server) =>
-    server.addHandler("checkout", async (_: unknown, { message: { attributes } }) => {
-      await lastValueFrom(client.emit("placed", new DanubeRecord(1, { attributes, controlAttributes: "drop" })));
-    }),
-  );
-  await lastValueFrom(client.send("checkout", new DanubeRecord(1, { attributes: { tenant: "north" } })));
-  expect(broker.messages("/default/placed").map(({ attributes }) => attributes)).toEqual([{ tenant: "north" }]);
-});
+test.each([undefined, "drop"] as const)(
+  "controlAttributes: %s forwards only the application attributes of a request",
+  async (controlAttributes) => {
+    const { client, broker } = await service((server) =>
+      server.addHandler("checkout", async (_: unknown, { message: { attributes } }) => {
+        await lastValueFrom(client.emit("placed", new DanubeRecord(1, { attributes, controlAttributes })));
+      }),
+    );
+    await lastValueFrom(client.send("checkout", new DanubeRecord(1, { attributes: { tenant: "north" } })));
+    expect(broker.messages("/default/placed").map(({ attributes }) => attributes)).toEqual([
+      { tenant: "north", "x-deduplication-id": expect.any(String) },
+    ]);
+  },
+);
 
 test("reports the status as connected again after an outage", async () => {
   const { server, broker } = await service((server) => server.addHandler("orders", async () => {}, true));

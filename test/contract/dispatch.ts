@@ -1,4 +1,5 @@
 import { type ReliableDispatch, type ReliableOptions, reliable } from "@danube-messaging/client";
+import { rotationFromZero } from "../support/predictable-sends.ts";
 import { codeOf, equal, ok } from "./assert.ts";
 import type { Case, CaseContext } from "./fixture.ts";
 import { recordWarnings, textsOf } from "./support.ts";
@@ -34,7 +35,7 @@ export const dispatchCases: Case[] = [
       ok(!("partition" in id), "no partition in the id");
       const [message] = await reader.take(1);
       equal([message?.text, message?.producer, message?.key], ["Hello Danube", "danube-js", undefined]);
-      equal(untraced(message?.attributes), {});
+      equal(Object.keys(untraced(message?.attributes) ?? {}), ["x-deduplication-id"]);
     },
   },
   {
@@ -60,7 +61,11 @@ export const dispatchCases: Case[] = [
       const danube = connect();
       const subscriptions = ["one", "two", "three"];
       const plainProducer = await danube.createProducer({ topic: topic("plain") });
-      const partitioned = await danube.createProducer({ topic: topic("parts"), partitions: 3 });
+      const partitioned = await danube.createProducer({
+        topic: topic("parts"),
+        partitions: 3,
+        route: rotationFromZero(),
+      });
       const readers = await Promise.all(subscriptions.map((name) => read(topic("plain"), name)));
       const partitionReaders = await Promise.all(subscriptions.map((name) => readPartitions(topic("parts"), 3, name)));
       const texts = Array.from({ length: 45 }, (_, i) => `message ${i}`);

@@ -123,7 +123,7 @@ export const nameCases: Case[] = [
       equal([producer.partitions, producer.dispatch], [2, "reliable"]);
       await producer.send("one");
       await producer.send("two");
-      equal(textsOf((await Promise.all(readers.map((reader) => reader.take(1)))).flat()), ["one", "two"]);
+      equal(textsOf((await Promise.all(readers.map((reader) => reader.take(1)))).flat()).sort(), ["one", "two"]);
     },
   },
   {

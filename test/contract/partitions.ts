@@ -1,3 +1,4 @@
+import { rotationFromZero } from "../support/predictable-sends.ts";
 import { codeOf, equal, ok, rejection } from "./assert.ts";
 import type { Case } from "./fixture.ts";
 
@@ -15,16 +16,17 @@ export const partitionCases: Case[] = [
       for (let i = 0; i < 9; i++) {
         ids.push(await producer.send(String(i)));
       }
+      const first = ids[0]?.partition ?? 0;
       equal(
         ids.map(({ partition }) => partition),
-        [0, 1, 2, 0, 1, 2, 0, 1, 2],
+        ids.map((_, i) => (first + i) % 3),
       );
       ok(new Set(ids.map(({ sequence }) => sequence)).size === 9, "distinct IDs");
       for (const [i, reader] of readers.entries()) {
         const messages = await reader.take(3);
         equal(
           messages.map(({ text }) => text),
-          [i, i + 3, i + 6].map(String),
+          [0, 3, 6].map((n) => String(n + ((i + 3 - first) % 3))),
           `partition ${i}`,
         );
         equal(
@@ -60,7 +62,12 @@ export const partitionCases: Case[] = [
       const dispatch = "reliable";
       await connect().createProducer({ topic: name, partitions: 1, dispatch });
       await connect().createProducer({ topic: name, partitions: 3, dispatch, grow: true });
-      const secondProducer = await connect().createProducer({ topic: name, partitions: 3, dispatch });
+      const secondProducer = await connect().createProducer({
+        topic: name,
+        partitions: 3,
+        dispatch,
+        route: rotationFromZero(),
+      });
       const readers = await readPartitions(name, 3);
       await Promise.all([0, 1, 2].map((i) => secondProducer.send(String(i))));
       for (const [i, reader] of readers.entries()) {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { createFixture } from "../support/fixture.ts";
-import { restore, type StoredMessage, stored, take } from "../support/stored.ts";
+import { restore, restoreWithRequestIds, type StoredMessage, stored, take } from "../support/stored.ts";
 
 const create = { dispatch: "reliable" } as const;
 const recorded = stored<Record<"messages" | "partitioned", StoredMessage[]>>("deduplication/custom-ids.json");
@@ -9,7 +9,7 @@ test("discards a stored retry that was sent with deduplicate, and reports the sa
   const { ids, messages } = stored<{ ids: string[]; messages: StoredMessage[] }>("deduplication/generated-ids.json");
   const { broker, danube } = await createFixture();
   const payments = await danube.subscribe({ topic: "/default/payments", subscription: "billing", create });
-  await restore(broker, ...messages);
+  await restoreWithRequestIds(broker, messages);
   expect((await take(payments, 2)).map(({ id, text }) => [id, text()])).toEqual([
     [ids[0], "retried"],
     [ids[1], "sent once"],

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { avro } from "../../src/entries/avro.ts";
 import { run } from "../support/command.ts";
 import { createFixture } from "../support/fixture.ts";
+import { withoutGeneratedId } from "../support/predictable-sends.ts";
 import { restoreSchemas, type StoredSchema, stored, storedText, take } from "../support/stored.ts";
 
 const topic = "/default/copy";
@@ -18,7 +19,11 @@ async function copy(file: string) {
     .split("\n")
     .map((line) => JSON.parse(line));
   const messages = broker.messages(topic);
-  const copied = messages.map(({ payload, key, attributes }) => ({ bytes: [...payload], key, attributes }));
+  const copied = messages.map(({ payload, key, attributes }) => ({
+    bytes: [...payload],
+    key,
+    attributes: withoutGeneratedId(attributes),
+  }));
   expect(copied).toEqual(
     lines.map(({ payload, payloadBase64, key, attributes, time }) => ({
       bytes: [...(payload === undefined ? Buffer.from(payloadBase64, "base64") : Buffer.from(payload))],

@@ -1,6 +1,9 @@
 // Loads the data files of test/stored, and restores them on an embedded broker.
 import { readFileSync } from "node:fs";
+import { createClient } from "@connectrpc/connect";
+import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { expect, onTestFinished, vi } from "vitest";
+import { DispatchStrategy, ProducerService } from "../../gen/danube/danube_api_pb.ts";
 import type { Danube, Message, SchemaType, Subscription } from "../../src/entries/main.ts";
 import type { EmbeddedBroker } from "../../src/entries/testing.ts";
 
@@ -53,6 +56,29 @@ export async function restore(broker: EmbeddedBroker, ...messages: StoredMessage
     setTime(publishTime);
     await broker.publish(topic, text, { ...options, schemaId: schemaId === undefined ? undefined : BigInt(schemaId) });
   }
+}
+
+/**
+ * Like `restore`, for the messages of a reliable topic that have a generated ID. The files omit the request ID, which
+ * every version of the client has set to the sequence number.
+ */
+export async function restoreWithRequestIds(broker: EmbeddedBroker, messages: StoredMessage[]): Promise<void> {
+  const baseUrl = broker.urls[0] as string;
+  const sessionManager = new Http2SessionManager(baseUrl);
+  const service = createClient(ProducerService, createGrpcTransport({ baseUrl, sessionManager }));
+  for (const { topic: topicName, producer: producerName, publishTime, attributes, text } of messages) {
+    const dispatchStrategy = DispatchStrategy.Reliable;
+    const { producerId } = await service.createProducer({ producerName, topicName, dispatchStrategy });
+    await service.sendMessage({
+      requestId: BigInt(attributes["x-deduplication-id"]?.split("-")[1] ?? 0),
+      msgId: { producerId, topicName },
+      payload: new TextEncoder().encode(text),
+      publishTime: BigInt(publishTime),
+      producerName,
+      attributes,
+    });
+  }
+  sessionManager.abort();
 }
 
 /** Registers schemas in an empty registry, under their original IDs and versions. */

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Cluster } from "../../src/cluster/cluster.ts";
 import { createStallMonitor } from "../../src/cluster/health/stall-monitor.ts";
 import { HandledIds } from "../../src/consumer/deduplication/handled-ids.ts";
@@ -139,14 +139,16 @@ test("evicts the oldest cached producer when there are more than 1,000", () => {
   expect([0, 1, 1_000].map((i) => knownProducers.find(optionsOf(i)) !== undefined)).toEqual([false, true, true]);
 });
 
-test("restarts an evicted rotation at partition 0, and routes a key to the same partition", () => {
+test("restarts an evicted rotation at a random partition, and routes a key to the same partition", () => {
   const routeFor = createSharedRoutes();
   const partitionOf = (i: number, key?: string) => routeFor(`/default/t${i}`)({ key, attributes: {} }, 64);
   const before = partitionOf(0, "customer");
+  using random = vi.spyOn(Math, "random").mockReturnValue(0);
   for (const i of range(10_001)) {
     partitionOf(i);
   }
-  expect([partitionOf(1), partitionOf(0), partitionOf(0, "customer")]).toEqual([1, 0, before]);
+  random.mockReturnValue(0.5);
+  expect([partitionOf(1), partitionOf(0), partitionOf(0, "customer")]).toEqual([1, 32, before]);
 });
 
 test("evicts the oldest growth check of cached producers when there are more than 1,000", () => {

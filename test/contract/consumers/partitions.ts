@@ -1,5 +1,6 @@
 import type { SubscribeOptions } from "@danube-messaging/client";
 import { collect, numberedTexts, take } from "../../support/collect.ts";
+import { rotationFromZero } from "../../support/predictable-sends.ts";
 import { codeOf, equal } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
 
@@ -7,7 +8,7 @@ const partitions = 3;
 
 async function partitioned({ connect, topic, subscription }: CaseContext, label: string) {
   const danube = connect();
-  const { send } = await danube.createProducer({ topic: topic(label), partitions });
+  const { send } = await danube.createProducer({ topic: topic(label), partitions, route: rotationFromZero() });
   return {
     subscribe: (name: string, options: Partial<SubscribeOptions>) =>
       danube.subscribe({ topic: topic(label), subscription: subscription(name), ...options }),

@@ -1,6 +1,7 @@
 import { type ConnectOptions, type Danube, DanubeError, type DanubeEvent } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { rotationFromZero } from "../../support/predictable-sends.ts";
 import { connect } from "./connect.ts";
 
 // Producer recovery from cluster failures, on Node, Deno and Bun. The embedded broker runs in this process so that
@@ -223,7 +224,12 @@ describe("a partitioned topic", () => {
   test("keeps sending to healthy partitions while a failed partition recovers", async () => {
     const broker = await cluster({ failoverMs: 2_000 });
     const { danube } = client(broker);
-    const { send } = await danube.createProducer({ topic, partitions: 6, dispatch: "reliable" });
+    const { send } = await danube.createProducer({
+      topic,
+      partitions: 6,
+      dispatch: "reliable",
+      route: rotationFromZero(),
+    });
     const dead = ownerOf(broker, `${topic}-part-0`);
     await broker.kill(dead);
     const settled: number[] = [];

@@ -3,6 +3,7 @@ import { startBroker } from "@danube-messaging/client/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { TopicPartitionsResponseSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { pem } from "../../support/pem.ts";
+import { withoutGeneratedId } from "../../support/predictable-sends.ts";
 import { connect } from "./connect.ts";
 import {
   type FakeResponse,
@@ -276,7 +277,7 @@ test("preserves control characters in names, keys and attributes", async () => {
   await send("x", { attributes, key: hostileText });
   const [message] = broker.messages(topic);
   expect(message).toMatchObject({ key: hostileText, producer: hostileText });
-  expect(Object.entries(message?.attributes ?? {}).sort()).toEqual(Object.entries(attributes).sort());
+  expect(Object.entries(withoutGeneratedId(message?.attributes)).sort()).toEqual(Object.entries(attributes).sort());
   for (const options of [{ key: "\ud800" }, { attributes: { "\udc00": "x" } }, { attributes: { x: "\ud800" } }]) {
     await expect(send("x", options)).rejects.toThrow(TypeError);
   }

@@ -6,6 +6,7 @@ import { json } from "../../../src/entries/main.ts";
 import { broker, environment, newTopic, subscribed, subscriptionsOf, texts } from "../../support/cli-broker.ts";
 import { shell } from "../../support/command.ts";
 import { createFixture } from "../../support/fixture.ts";
+import { withoutGeneratedId } from "../../support/predictable-sends.ts";
 
 test("round-trips arbitrary bytes through produce and consume --raw", async () => {
   const topic = await newTopic();
@@ -37,7 +38,11 @@ test("copies binary payloads, keys and attributes between topics through a pipe"
     await broker.publish(topic, payload, rest);
   }
   expect((await ended).code).toBe(0);
-  const bytes = ({ payload, key, attributes }: (typeof sent)[number]) => [Buffer.from(payload), key, attributes];
+  const bytes = ({ payload, key, attributes }: (typeof sent)[number]) => [
+    Buffer.from(payload),
+    key,
+    withoutGeneratedId(attributes as Record<string, string>),
+  ];
   const copied = broker.messages(copy) as unknown as typeof sent;
   expect(copied.map(bytes)).toEqual(sent.map(bytes));
 });
@@ -105,7 +110,10 @@ test("copies messages and their metadata to another cluster", async () => {
     from.broker.messages(topic).map(({ payload, key, attributes, publishTime, schemaVersion }) => ({
       payload,
       key,
-      attributes: { ...attributes, "x-original-publish-time": new Date(Number(publishTime)).toISOString() },
+      attributes: {
+        ...withoutGeneratedId(attributes),
+        "x-original-publish-time": new Date(Number(publishTime)).toISOString(),
+      },
       schemaVersion: schemaVersion && 3 - schemaVersion,
     })),
   );

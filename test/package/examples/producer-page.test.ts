@@ -13,6 +13,7 @@ import {
   startBroker,
   type TopicRetention,
 } from "../../../src/entries/testing.ts";
+import { withoutGeneratedId } from "../../support/predictable-sends.ts";
 
 const folder = "examples/producer-page";
 /** The documentation page that the examples follow uses one topic name throughout. */
@@ -44,6 +45,9 @@ interface Example {
   producers: Record<string, string[]>;
 }
 
+/** An example with partitions depends on the random partition of its first message. */
+type ExampleSpec = Example | ((firstPartition: number) => Example);
+
 const hello = (text = "Hello Danube", producer = "producer_test", attributes = {}) => ({ text, attributes, producer });
 const numbers = Array.from({ length: 10 }, (_, i) => i);
 const partitions = [0, 1, 2];
@@ -66,7 +70,7 @@ const withRetention = (segmentSizeMb: number) => ({
   } satisfies Example["warnings"],
 });
 
-const examples: Record<string, Example> = {
+const examples: Record<string, ExampleSpec> = {
   simple: {
     prints: ["sent message 1 of producer_test to /default/topic_test"],
     schema: "my_schema",
@@ -77,18 +81,18 @@ const examples: Record<string, Example> = {
     schema: "test_schema",
     ...unpartitioned(numbers.map((i) => hello(`Hello Danube ${i}`))),
   },
-  partitioned: {
-    prints: ["sent to partition 0 of 3"],
+  partitioned: (first) => ({
+    prints: [`sent to partition ${first} of 3`],
     schema: "my_schema",
-    ...partitioned((partition, producer) => (partition === 0 ? [hello("Hello Danube", producer)] : [])),
-  },
-  "partitioned-numbered": {
-    prints: numbers.map((i) => `sent "Hello Danube ${i}" to partition ${i % 3}`),
+    ...partitioned((partition, producer) => (partition === first ? [hello("Hello Danube", producer)] : [])),
+  }),
+  "partitioned-numbered": (first) => ({
+    prints: numbers.map((i) => `sent "Hello Danube ${i}" to partition ${(first + i) % 3}`),
     schema: "test_schema",
     ...partitioned((partition, producer) =>
-      numbers.filter((i) => i % 3 === partition).map((i) => hello(`Hello Danube ${i}`, producer)),
+      numbers.filter((i) => (first + i) % 3 === partition).map((i) => hello(`Hello Danube ${i}`, producer)),
     ),
-  },
+  }),
   reliable: {
     prints: ["sent message 1, reliable"],
     schema: "my_schema",
@@ -140,10 +144,11 @@ for (const time of Object.keys(brokersOf) as Time[]) {
   }
 }
 
-async function check(time: Time, name: string, example: Example): Promise<void> {
+async function check(time: Time, name: string, spec: ExampleSpec): Promise<void> {
   await using broker = await startBroker(brokersOf[time]);
   const url = broker.urls[0] as string;
   const finished = await runOn(runtime, [`${folder}/${name}.ts`], { env: { DANUBE_URL: url }, timeoutMs: 20_000 });
+  const example = typeof spec === "function" ? spec(Number(/partition (\d)/.exec(finished.output)?.[1])) : spec;
   deepStrictEqual({ ...parseOutput(finished), ...(await arrived(broker, time)) }, expected(example, time));
 }
 
@@ -189,7 +194,7 @@ async function arrived(broker: EmbeddedBroker, time: Time) {
         producers: producers.map(({ name, access }) => `${name} ${access}`),
         messages: broker.messages(topic).map((message) => {
           const { text, attributes, producer } = message;
-          return { text, attributes: { ...attributes }, producer, mark: schemaTagOf(message) };
+          return { text, attributes: withoutGeneratedId(attributes), producer, mark: schemaTagOf(message) };
         }),
       })),
     };

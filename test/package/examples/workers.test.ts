@@ -8,6 +8,7 @@ import process from "node:process";
 import { test } from "vitest";
 import { environment } from "../../../scripts/run.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
+import { withoutGeneratedId } from "../../support/predictable-sends.ts";
 
 const folder = "examples/workers";
 
@@ -23,7 +24,7 @@ const examples: Record<string, (url: string, broker: EmbeddedBroker) => Promise<
     deepStrictEqual(
       broker
         .messages("/default/hooks")
-        .map(({ text, key, attributes: { "user-agent": _, ...more } }) => [text, key, more]),
+        .map(({ text, key, attributes: { "user-agent": _, ...more } }) => [text, key, withoutGeneratedId(more)]),
       ['{"ref":"main"}', '{"ref":"next"}'].map((text) => [text, "github", headers]),
     );
     deepStrictEqual(

@@ -4,6 +4,7 @@ import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { originOf, servePage } from "../../../examples/browser/serve.ts";
 import { freePort, type Program, startGrpcWebEnvoy } from "../../support/external-programs.ts";
+import { withoutGeneratedId } from "../../support/predictable-sends.ts";
 import { type Browser, openPage, startBrowser } from "./browsers.ts";
 
 // End-to-end tests of examples/browser.
@@ -65,7 +66,7 @@ test("publishes the form's contents and shows the acknowledged message ID", asyn
   );
   expect(await publish(page, { text: "", key: "", attributes: "" })).toContain("as message 2 of page");
   const arrived = broker.messages(topic).map(({ text, key, attributes, producer }) => ({
-    ...{ text, key, attributes: { ...attributes }, producer },
+    ...{ text, key, attributes: withoutGeneratedId(attributes), producer },
   }));
   expect(arrived).toEqual([
     { text: first.text, key: "user-1", attributes: { source: "/page?id=7", empty: "" }, producer: "page" },

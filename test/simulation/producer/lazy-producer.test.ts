@@ -165,7 +165,7 @@ describe("a send that waits for the creation", () => {
     await lazy().send("order", { ttlMs: 1_000, attributes, controlAttributes: "drop", task: "job" });
     const { "x-danube-deadline-ms": deadline, ...others } = cluster.messages(topic)[0]?.attributes ?? {};
     expect(Number(deadline)).toBeCloseTo(epochMs + startedAt + 1_000, -1);
-    expect(others).toEqual({ step: "1", "x-danube-root-msg-id": "job" });
+    expect(others).toEqual({ step: "1", "x-danube-root-msg-id": "job", "x-deduplication-id": expect.any(String) });
   });
 
   scenario("obeys the queue limits and its signal", async (sim) => {

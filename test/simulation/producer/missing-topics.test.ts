@@ -216,15 +216,15 @@ describe.each(["0.15", "0.19"] as const)("a deleted topic on Danube %s", (genera
       Promise.all(
         ["a", "b", "c"].map((text) =>
           send(text).then(
-            () => text,
+            ({ partition }) => String(partition),
             ({ code }) => code,
           ),
         ),
       );
-    const expected = partitions ? ["a", "b", "TOPIC_CONFLICT"] : Array(3).fill("TOPIC_CONFLICT");
-    expect(await sendThree()).toEqual(expected);
+    const expected = partitions ? ["0", "1", "TOPIC_CONFLICT"] : Array(3).fill("TOPIC_CONFLICT");
+    expect((await sendThree()).sort()).toEqual(expected);
     const startedAt = sim.now();
-    expect(await sendThree()).toEqual(expected);
+    expect((await sendThree()).sort()).toEqual(expected);
     expect(sim.now() - startedAt).toBeLessThan(100);
     expect(partsOf(cluster)).toHaveLength(partitions ?? 1);
   });

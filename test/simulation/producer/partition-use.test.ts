@@ -37,14 +37,23 @@ describe("rotation of keyless messages", () => {
   scenario.each([false, true])("continues across a client's producers (cached: %s)", async (sim, isCached) => {
     const { app } = await setUpPartitions(sim);
     const cache = isCached ? app.modules.cacheIn(memoryStore()) : undefined;
-    const partitions: unknown[] = [];
     for (const danube of [app.connect({ cache }), app.connect({ cache })]) {
+      const partitions: unknown[] = [];
       for (let i = 0; i < 3; i++) {
         partitions.push(await sendOnce(danube));
         await (await danube.createProducer({ topic: "/default/clicks", partitions: 2 })).send("click");
       }
+      expect(partitions.join()).toMatch(/^(0,1,0|1,0,1)$/);
     }
-    expect(partitions).toEqual([0, 1, 0, 0, 1, 0]);
+  });
+
+  scenario("starts at a random partition in each process", async (sim) => {
+    await setUpPartitions(sim);
+    const used = new Set<unknown>();
+    for (let i = 0; i < 12; i++) {
+      used.add(await sendOnce(sim.spawn().connect()));
+    }
+    expect(used).toEqual(new Set([0, 1]));
   });
 });
 

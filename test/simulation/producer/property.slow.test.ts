@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Order } from "../../../src/entries/main.ts";
+import { withoutGeneratedId } from "../../support/predictable-sends.ts";
 import { check } from "../../support/property.ts";
 import { seeded } from "../../support/random.ts";
 import { type Simulation, simulate } from "../harness/simulation.ts";
@@ -99,7 +100,10 @@ function expectTrueOutcomes(trial: Trial, { resend }: TrialOptions): void {
     const copies = stored.get(index) ?? [];
     const destination = id && (id.partition === undefined ? topic : `${topic}-part-${id.partition}`);
     for (const { text, key, attributes, topic } of copies) {
-      expect({ text, key, attributes, topic }).toEqual({ ...content, topic: destination ?? copies[0]?.topic });
+      expect({ text, key, attributes: withoutGeneratedId(attributes), topic }).toEqual({
+        ...content,
+        topic: destination ?? copies[0]?.topic,
+      });
     }
     if (resend === "never") {
       expect(copies.length, `copies of #${index}`).toBeLessThanOrEqual(1);

@@ -102,7 +102,7 @@ scenario("replies to requests from the Rust client", async (sim) => {
   await request();
   await prices.run(() => Promise.reject(new Error("no")), { limit: 1, retries: 0 });
   expect(cluster.messages(foreignTopic).map(({ text, attributes }) => [text, attributes])).toEqual([
-    ["!", { "x-danube-correlation-id": "req-1" }],
+    ["!", { "x-danube-correlation-id": "req-1", "x-deduplication-id": expect.any(String) }],
   ]);
   await admin.topics.delete(foreignTopic);
   await sim.eventually(async () => expect(await respond()).toBe("TOPIC_NOT_FOUND"), shortWaitMs);

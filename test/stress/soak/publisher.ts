@@ -23,9 +23,9 @@ const settledMs = sendTimeoutMs + 10_000;
 export const producerConfigs: readonly ProducerConfig[] = [
   { name: "ordered", options: { dispatch: "reliable", sendTimeoutMs }, mayFail },
   { name: "keyed", options: { dispatch: "reliable", order: "key", partitions: 3, sendTimeoutMs }, mayFail },
-  { name: "parallel", options: { dispatch: "reliable", order: "none", sendTimeoutMs }, mayFail },
+  { name: "parallel", options: { dispatch: "reliable", order: "none", deduplicate: false, sendTimeoutMs }, mayFail },
   { name: "partitioned", options: { dispatch: "reliable", partitions: 2, sendTimeoutMs }, mayFail },
-  { name: "marked", options: { dispatch: "reliable", order: "none", deduplicate: true, sendTimeoutMs }, mayFail },
+  { name: "marked", options: { dispatch: "reliable", order: "none", sendTimeoutMs }, mayFail },
   {
     name: "once",
     options: { dispatch: "reliable", order: "none", resend: "never", sendTimeoutMs },

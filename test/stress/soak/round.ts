@@ -75,7 +75,7 @@ export async function runRound(options: RoundOptions, injectFaults: FaultInjecto
         const config = producerConfigs[(first + i) % producerConfigs.length] as ProducerConfig;
         const publisher = publishers.get(config.name) as Publisher;
         const { topic, topics } = publisher;
-        const isDeduplicated = config.options.deduplicate === true;
+        const isDeduplicated = config.options.deduplicate !== false;
         const createOracle = (ledger: HandledLedger, bugs: BugWindows | undefined) =>
           bugs
             ? acceptedBy(publisher, ledger, bugs)

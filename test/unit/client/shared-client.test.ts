@@ -63,7 +63,7 @@ test("continues the rotation of keyless messages across requests", async () => {
     serving = request;
     partitions.push((await (await danube.createProducer({ topic, partitions: 3 })).send(request)).partition);
   }
-  expect(partitions).toEqual([0, 1, 2, 0]);
+  expect(partitions.join("")).toMatch(/^(0120|1201|2012)$/);
 });
 
 test("admits every send that follows ready() in a request that has not sent yet", async () => {

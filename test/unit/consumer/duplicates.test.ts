@@ -10,6 +10,7 @@ import {
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/testing/types.ts";
 import { attribute } from "../../../src/wire/attributes.ts";
+import { setTime } from "../../support/stored.ts";
 
 const topic = "/default/t";
 
@@ -29,7 +30,7 @@ function client({ urls }: EmbeddedBroker): Danube {
 const exclusive: SubscribeOptions = { topic, subscription: "s", type: "exclusive" };
 
 /** Sends each text so that the broker stores it twice, by dropping the first response. */
-async function sendTwice(broker: EmbeddedBroker, texts: readonly string[], deduplicate = true) {
+async function sendTwice(broker: EmbeddedBroker, texts: readonly string[], deduplicate?: boolean) {
   const { send } = await client(broker).createProducer({ topic, deduplicate });
   const ids = [];
   for (const text of texts) {
@@ -63,7 +64,7 @@ describe("a retried send", () => {
     expect(subscription.status()).toMatchObject({ received: 3, handled: 3, duplicates: 3 });
   });
 
-  test("delivers a resent message twice if the deduplicate option is not set", async () => {
+  test("delivers a resent message twice with deduplicate: false", async () => {
     const broker = await start();
     const subscription = await client(broker).subscribe(exclusive);
     await sendTwice(broker, ["a"], false);
@@ -87,7 +88,7 @@ describe("a retried send", () => {
 test("a consumer that takes over in the same process receives only unhandled messages", async () => {
   const broker = await start();
   const first = await client(broker).subscribe(exclusive);
-  const { send } = await client(broker).createProducer({ topic, deduplicate: true });
+  const { send } = await client(broker).createProducer({ topic });
   await Promise.all(["a", "b", "c"].map((text) => send(text)));
   const handled: string[] = [];
   const started = Promise.withResolvers<void>();
@@ -124,7 +125,7 @@ test("deduplicates messages separately for each subscription", async () => {
 test("does not discard a message that copies the attributes of another message", async () => {
   const broker = await start();
   const subscription = await client(broker).subscribe(exclusive);
-  const { send } = await client(broker).createProducer({ topic, deduplicate: true });
+  const { send } = await client(broker).createProducer({ topic });
   await send("a");
   const attributes = broker.messages(topic)[0]?.attributes ?? {};
   expect(Object.keys(attributes)).toEqual([attribute.generatedId]);
@@ -132,6 +133,19 @@ test("does not discard a message that copies the attributes of another message",
   await expect.poll(() => Date.now()).toBeGreaterThan(Number(broker.messages(topic)[0]?.publishTime));
   await broker.publish(topic, "b", { attributes });
   expect(textsOf(await read(subscription, 2))).toEqual(["a", "b"]);
+});
+
+test("does not discard messages that copy an ID within its millisecond", async () => {
+  const broker = await start();
+  const subscription = await client(broker).subscribe(exclusive);
+  setTime(Date.now());
+  const attributes = { [attribute.generatedId]: `0123456789abcdef-1000-${Date.now()}` };
+  for (const text of ["a", "b", "c"]) {
+    await broker.publish(topic, text, { attributes });
+  }
+  const messages = await read(subscription, 3);
+  expect(textsOf(messages)).toEqual(["a", "b", "c"]);
+  expect(new Set(messages.map(({ id }) => id)).size).toBe(3);
 });
 
 test("evicts the least recently used blocks of sequence numbers", () => {
@@ -181,7 +195,7 @@ test("an aborted subscribe() releases its received messages to the next consumer
 test("preserves message order when taking over the unhandled messages of another consumer", async () => {
   const broker = await start();
   const first = await client(broker).subscribe(exclusive);
-  const { send } = await client(broker).createProducer({ topic, deduplicate: true });
+  const { send } = await client(broker).createProducer({ topic });
   for (const text of ["a", "b", "c"]) {
     await send(text);
   }

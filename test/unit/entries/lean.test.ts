@@ -65,6 +65,7 @@ test("supports task queue options in the publish-only build", async () => {
   expect(broker.messages("/default/lean")[0]?.attributes).toEqual({
     "x-danube-deadline-ms": expect.stringMatching(/^\d+$/),
     "x-danube-root-msg-id": "report",
+    "x-deduplication-id": expect.any(String),
   });
 });
 

@@ -5,6 +5,7 @@ import { connect, type Danube, type Handler, json, lazyProducer } from "../../..
 import { openTelemetry } from "../../../src/entries/otel.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { scope } from "../../../src/otel/conventions.ts";
+import { withoutGeneratedId } from "../../support/predictable-sends.ts";
 import { activeSpan, startSdk } from "./sdk.ts";
 
 const sdk = startSdk();
@@ -83,18 +84,19 @@ describe("send", () => {
       "messaging.destination.name": topic,
       "messaging.destination.partition.id": "0",
       "messaging.client.id": "web",
+      "messaging.message.id": expect.stringMatching(/^[0-9a-f]{16}-1$/),
       "messaging.message.body.size": 3,
       "messaging.danube.message.outcome": "acknowledged",
       ...server(),
     });
     const attributes = { own: "1", traceparent: `00-${span?.own}-01`, tracestate: "mine=1" };
-    expect(broker.messages(`${topic}-part-0`)[0]?.attributes).toEqual(attributes);
+    expect(withoutGeneratedId(broker.messages(`${topic}-part-0`)[0]?.attributes)).toEqual(attributes);
   });
 
   test("links to a user-supplied trace context instead of replacing it", async () => {
     const topic = newTopic();
     await (await danube.createProducer({ topic })).send("a", { attributes: { traceparent } });
-    expect(broker.messages(topic)[0]?.attributes).toEqual({ traceparent });
+    expect(withoutGeneratedId(broker.messages(topic)[0]?.attributes)).toEqual({ traceparent });
     expect(sdk.ended("send", topic)).toMatchObject([{ kind: "CLIENT", links: [foreign] }]);
   });
 
@@ -361,7 +363,7 @@ test("connect() validates the telemetry option", async () => {
 });
 
 test.each([
-  { deduplicate: true, deduplicationId: undefined },
+  { deduplicate: undefined, deduplicationId: undefined },
   { deduplicate: true, deduplicationId: "order-7" },
   { deduplicate: false, deduplicationId: "order-8" },
 ])("sets the message ID on send, receive, process and ack spans: %j", async ({ deduplicate, deduplicationId }) => {

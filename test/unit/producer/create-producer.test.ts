@@ -152,7 +152,7 @@ describe("send", () => {
   });
 
   test("rejects with QUEUE_FULL while the send queue is full", async () => {
-    for (const limit of [{ maxQueuedMessages: 2 }, { maxQueuedBytes: 300 }]) {
+    for (const limit of [{ maxQueuedMessages: 2 }, { maxQueuedBytes: 420 }]) {
       const { create } = setUp({ sendMessage: hanging });
       const { producer, status } = await create(limit);
       const sent = [1, 2].map(() => trackPromise(producer.send(new Uint8Array(80), { timeoutMs: 100 })));
@@ -293,7 +293,7 @@ describe("failed send attempts", () => {
     });
     const { producer } = await create({ order: "none" });
     placement.url = `http://${"b".repeat(60)}:1`;
-    const [large, ...others] = [9_930, 1, 1, 1].map((bytes) => trackPromise(producer.send(new Uint8Array(bytes))));
+    const [large, ...others] = [9_870, 1, 1, 1].map((bytes) => trackPromise(producer.send(new Uint8Array(bytes))));
     await vi.advanceTimersByTimeAsync(10_000);
     expect(large?.value).toMatchObject({ code: "MESSAGE_TOO_LARGE" });
     expect(others).toMatchObject(Array(3).fill({ state: "resolved" }));

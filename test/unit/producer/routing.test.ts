@@ -27,7 +27,7 @@ describe("routing by key", () => {
   });
 
   test("routes keyless messages round-robin even when interleaved with keyed messages", () => {
-    const route = defaultRoute();
+    const route = defaultRoute(0);
     const keyless = { key: undefined, attributes: {} };
     expect([
       route(keyless, 3),
@@ -36,5 +36,10 @@ describe("routing by key", () => {
       route(keyless, 3),
       route(keyless, 3),
     ]).toEqual([0, hashModulo("x", 3), 1, 2, 0]);
+  });
+
+  test("starts the rotation at any partition", () => {
+    const starts = Array.from({ length: 200 }, () => defaultRoute()({ key: undefined, attributes: {} }, 3));
+    expect(new Set(starts)).toEqual(new Set([0, 1, 2]));
   });
 });
