@@ -59,7 +59,7 @@ export const taskCases: Case[] = [
       const jobs = await connect().subscribe({ topic: topic(), subscription: "workers", create });
       const danube = connect();
       await (await danube.createProducer({ topic: topic() })).send("job", { task: "report" });
-      const { handled } = await jobs.run(
+      const result = await jobs.run(
         (_, { signal }) =>
           Promise.all([
             new Promise((resolve) => signal.addEventListener("abort", resolve)),
@@ -67,7 +67,7 @@ export const taskCases: Case[] = [
           ]),
         { limit: 1 },
       );
-      equal(handled, 1);
+      equal(result, { handled: 0, failed: 0, reason: "limit" });
     },
   },
 ];
