@@ -13,7 +13,7 @@ import { type SingleFlight, singleFlight } from "../../lib/single-flight.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
-import type { InternalSubscription, SubscriptionHooks } from "../hooks.ts";
+import type { FirstSendCheck, InternalSubscription, SubscriptionHooks } from "../hooks.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import { createTopic, planOf } from "./initialize.ts";
 import type { TopicProducers } from "./partition-set.ts";
@@ -64,6 +64,11 @@ class TopicRestorer implements Restorer {
   waitForSubscriptions(signal: AbortSignal): Promise<void> {
     const { context, options, hooks } = this.#origin;
     return createSubscriptionGate(context.cluster, options.topic, this.#producers.partitions, hooks).waitForAll(signal);
+  }
+
+  async runFirstSendCheck(check: FirstSendCheck): Promise<void> {
+    const { options, hooks } = this.#origin;
+    await hooks?.runFirstSendCheck(options, check);
   }
 
   async restore(partition: TopicProducer, signal: AbortSignal, hasCreated = false): Promise<void> {

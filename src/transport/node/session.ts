@@ -123,7 +123,10 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
         maxSessionMemory: 1_000,
         ...(canResizeWindows && { settings: { initialWindowSize: streamReceiveWindow } }),
       });
-      const connected: ConnectedSession = { session, registerStream: createResetScheduler(session) };
+      const connected: ConnectedSession = {
+        session,
+        registerStream: createResetScheduler(session, options.pendingResets),
+      };
       let failure: unknown;
       connection.session = session;
       socket.on("error", () => {});
