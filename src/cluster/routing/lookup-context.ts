@@ -26,6 +26,8 @@ export interface LookupContext {
   brokers(): Target[];
   /** Whether the target of a redirect is neither a seed nor a broker that has ever responded to a lookup. */
   mayBeUnroutable(redirect: LookupResponse): boolean;
+  /** Whether the topic is new, and the target of a redirect has claimed it in an earlier lookup. */
+  hasClaimedNewTopic(redirect: LookupResponse): boolean;
   /** Reports that the topic is assigned to a broker that had not loaded it. */
   onUnloaded(): void;
   /** Waits between two polls of an owner that is loading the topic. */

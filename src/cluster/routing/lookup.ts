@@ -118,6 +118,7 @@ export function createLookups(options: LookupOptions): Lookups {
       waitForLoad: (ms) => (newTopics.isUnsettled(topic) ? waits.until(topic, now() + ms, signal) : sleep(ms, signal)),
       mayBeUnroutable: ({ target: { url }, brokerUrl }) =>
         !seeds.urls.includes(url) && !wasReachable(url) && !wasReachable(brokerUrl),
+      hasClaimedNewTopic: ({ brokerUrl }) => newTopics.isClaimedBy(topic, brokerUrl),
       hasMapBrokerUrl: options.mapBrokerUrl !== undefined,
       warn: events.warn,
     };
@@ -149,7 +150,7 @@ export function createLookups(options: LookupOptions): Lookups {
       return owner;
     }
     // Without a Connect, the lookup has already waited for longer than an assignment takes to settle.
-    const settledAt = owner.isAuthoritative ? newTopics.markLoaded(topic) : startedAt;
+    const settledAt = owner.isAuthoritative ? newTopics.markLoaded(topic, owner.brokerUrl) : startedAt;
     if (startedAt >= settledAt) {
       settleAndCheckOwners(topic);
     }

@@ -21,6 +21,8 @@ interface NewTopic {
   readonly expiresAt: number;
   /** When the topic was first found loaded. */
   loadedAt: number | undefined;
+  /** The advertised name of the broker that last claimed the topic. */
+  claimedBy?: string;
   isSettled: boolean;
   readonly wasMissing?: true;
 }
@@ -69,13 +71,19 @@ export class NewTopics {
   }
 
   /** Records that an owner has loaded the topic. Returns the time from which a lookup can be trusted. */
-  markLoaded(topic: string): number {
+  markLoaded(topic: string, brokerUrl: string): number {
     const entry = this.#find(topic);
     if (!entry || !this.mayChangeOwner(topic)) {
       return Number.NEGATIVE_INFINITY;
     }
     entry.loadedAt ??= now();
+    entry.claimedBy = brokerUrl;
     return this.settledAt(topic);
+  }
+
+  /** Whether the broker has claimed the topic while it was new. */
+  isClaimedBy(topic: string, brokerUrl: string): boolean {
+    return this.#find(topic)?.claimedBy === brokerUrl;
   }
 
   /** When the wait for the topic ends or has ended. Returns negative infinity if the topic has no wait. */

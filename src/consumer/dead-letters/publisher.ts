@@ -1,3 +1,4 @@
+import type { Cluster } from "../../cluster/cluster.ts";
 import { closedError, isDanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
 import { LazyAbortController } from "../../lib/abort.ts";
@@ -11,6 +12,7 @@ import { type Delivery, publicId } from "../delivery.ts";
 import type { Message } from "../message.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
 import { ProducerPool } from "../producer-pool.ts";
+import { waitForResets } from "../provisioning/create-subscription.ts";
 import { ignoreExclusiveConflict } from "../provisioning/subscription-setup.ts";
 import type { Subscribe } from "../subscription.ts";
 import { deadLetterAttributes } from "./attributes.ts";
@@ -32,7 +34,7 @@ const consumerName = "danube-js";
 const reportIntervalMs = 60_000;
 
 export function createDeadLetterPublisher<T>(
-  client: { readonly producers: Producers; readonly subscribe: Subscribe },
+  client: { readonly producers: Producers; readonly subscribe: Subscribe; readonly cluster: Cluster },
   events: EventLog,
   { topic: sourceTopic, subscription, deadLetter, temporary }: ResolvedSubscribeOptions,
 ): DeadLetterPublisher<T> | undefined {
@@ -58,7 +60,10 @@ export function createDeadLetterPublisher<T>(
         create: { dispatch: "reliable" },
         signal,
       })
-      .then((consumer) => consumer.close(), ignoreExclusiveConflict)
+      .then(
+        (consumer) => consumer.close().then(() => waitForResets(client.cluster.brokers.pendingResets, signal)),
+        ignoreExclusiveConflict,
+      )
       .catch((error) => {
         // A temporary subscription may use a non-reliable topic, on which no subscription would retain anything.
         if (!(temporary && isDanubeError(error) && error.code === "DISPATCH_MISMATCH")) {

@@ -9,8 +9,8 @@ import { releaseTopicProducers, type TopicProducers } from "./partition-set.ts";
 import { runUnattended } from "./unattended-setup.ts";
 
 /**
- * Ensures that a topic that the client has created gets its `subscriptions`, even if the caller stops waiting. No other
- * client could create them safely without the admin API, and the topic would acknowledge messages without keeping them.
+ * Ensures that a topic that the client has created gets its `subscriptions`, even if the caller stops waiting. The topic
+ * would otherwise acknowledge the messages of producers that do not list them, without keeping those messages.
  */
 export interface TopicSetups {
   /** Sets up a producer. If that is interrupted after it has created the topic, finishes the topic in the background. */

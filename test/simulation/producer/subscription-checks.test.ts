@@ -85,20 +85,12 @@ describe("a subscription whose queue is full", () => {
   });
 
   scenario.slow("does not hide that another subscription is missing", async (sim) => {
-    const { app, danube } = await blocked(sim, "0.15");
+    const { danube } = await blocked(sim, "0.15");
     await runScripts(sim, {}, { sends: false });
-    await danube.createProducer({ topic, subscriptions: [...subscriptions, { name: "mail" }] });
-    expect(app.warnings().map(({ message }) => message)).toEqual([expect.stringContaining("subscription mail")]);
+    const { send } = await danube.createProducer({ topic, subscriptions: [...subscriptions, { name: "mail" }] });
+    await send("order");
+    expect(await texts(await danube.subscribe({ topic, subscription: "mail" }), 1)).toEqual(["order"]);
   });
-});
-
-scenario.each([1, 600])("warns once of a subscription that partitions lack (RTT: %i ms)", async (sim, rttMs) => {
-  const { cluster } = await setUp(sim, { generation: "0.15" });
-  await cluster.createTopic(topic, { partitions: 2 });
-  const danube = sim.spawn({ rttMs }).connect();
-  const { send } = await danube.createProducer({ topic, subscriptions });
-  await Promise.all([send("a"), send("b")]);
-  expect(warningsOf(danube)).toEqual(["SUBSCRIPTION_MISSING"]);
 });
 
 scenario("creates the subscriptions of a new topic even if Nack is slow", async (sim) => {

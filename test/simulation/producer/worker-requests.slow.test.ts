@@ -163,7 +163,7 @@ scenario.each([0, 200, 400, 600, 800])(
   },
 );
 
-scenario.each(["a send", "4 s"])("after %s, a request needs one call for an unused partition", async (sim, after) => {
+scenario("a request needs one call for a partition that an earlier request has checked", async (sim) => {
   const { cluster, danube } = await setUp(sim, { brokers: 3, generation: "0.15" });
   const options = { topic, partitions: 3, subscriptions };
   await danube.createProducer(options);
@@ -171,9 +171,9 @@ scenario.each(["a send", "4 s"])("after %s, a request needs one call for an unus
   const client = worker.connect({ brokers: cluster.urls });
   const producer = await worker.request(() => client.createProducer(options));
   const send = producer?.send ?? expect.unreachable();
-  await (after === "a send" ? worker.request(() => send("first")) : sim.sleep(4_000));
+  await worker.request(() => send("first", { key: "k" }));
   const queries = () => cluster.calls("TopicLookup") + cluster.calls("Nack");
   const before = queries();
-  await worker.request(() => send("order"));
+  await worker.request(() => send("order", { key: "k" }));
   expect(queries()).toBe(before);
 });

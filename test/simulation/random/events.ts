@@ -54,7 +54,6 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
       return stage.pause(pick([...stage.actors], event.process), forMs);
     case "hang-link": {
       const { application, record } = pick([...stage.actors], event.process);
-      record.linkHungAt ??= sim.now();
       return endAfterDelay(application.link.hang());
     }
     case "reset-link": {

@@ -118,10 +118,10 @@ describe("an existing topic with one of two subscriptions missing", () => {
   });
 
   test.each(["0.15", "0.19"] as const)(
-    "warns on Danube %s if permission to query subscriptions is denied",
+    "creates it on Danube %s even if permission to query subscriptions is denied",
     async (generation) => {
       const broker = await start({ generation });
-      await running(broker);
+      const { events, count } = await running(broker);
       const heal = broker.fault({
         rpc: "ExplainConsumerStall",
         times: 4,
@@ -131,10 +131,8 @@ describe("an existing topic with one of two subscriptions missing", () => {
       const { danube, warnings } = client(broker);
       await danube.createProducer({ topic, subscriptions });
       heal();
-      expect(await createAdmin(broker).subscriptions.list(topic)).toEqual(["billing"]);
-      expect(warnings()).toEqual([
-        expect.stringMatching(/^SUBSCRIPTION_MISSING: .*`danube subscriptions create \/default\/orders mail`/),
-      ]);
+      expect(await createAdmin(broker).subscriptions.list(topic)).toEqual(["billing", "mail"]);
+      expect([warnings(), events.slice(count)]).toEqual([[], []]);
     },
   );
 

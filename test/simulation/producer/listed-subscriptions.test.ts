@@ -1,0 +1,108 @@
+import { describe, expect } from "vitest";
+import { denied, setUp, texts, warningsOf } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+const topic = "/default/orders";
+const options = { topic, subscriptions: [{ name: "billing" }, { name: "mail" }] };
+const messages = ["a", "b", "c", "d", "e", "f"];
+
+/** Creates a topic that has only the subscription `billing`. */
+async function existingTopic(sim: Simulation, partitions: number | undefined) {
+  const fixture = await setUp(sim, { generation: "0.15", brokers: 3 });
+  await fixture.danube.createProducer({ topic, partitions, subscriptions: [{ name: "billing" }] });
+  return fixture;
+}
+
+/** Returns what `mail` has retained for a consumer that starts now. */
+async function retained(sim: Simulation): Promise<string[]> {
+  const received: string[] = [];
+  const mail = await sim.spawn().connect().subscribe({ topic, subscription: "mail" });
+  await mail.run((message) => void received.push(message.text()), { forMs: 2_000 });
+  return received.sort();
+}
+
+describe.each([undefined, 3])("a subscription that an existing topic lacks (partitions: %s)", (partitions) => {
+  scenario.each([1, 600])("is created before the first send (RTT: %i ms)", async (sim, rttMs) => {
+    await existingTopic(sim, partitions);
+    const danube = sim.spawn({ rttMs }).connect();
+    const { send } = await danube.createProducer(options);
+    await Promise.all(messages.map((text) => send(text)));
+    expect([await retained(sim), warningsOf(danube)]).toEqual([messages, []]);
+  });
+
+  scenario("is created for a lazy producer whose client is closing", async (sim) => {
+    await existingTopic(sim, partitions);
+    const app = sim.spawn();
+    const danube = app.connect();
+    const { send } = app.modules.lazyProducer(danube, options);
+    await Promise.all([...messages.map((text) => send(text)), danube.close()]);
+    expect(await retained(sim)).toEqual(messages);
+  });
+
+  scenario("is created once by the later requests of a Worker", async (sim) => {
+    const { cluster } = await existingTopic(sim, partitions);
+    const before = cluster.calls("Subscribe");
+    const worker = sim.startWorker();
+    const client = worker.connect({ brokers: cluster.urls });
+    const { send } = (await worker.request(() => client.createProducer(options))) ?? expect.unreachable();
+    await sim.sleep(60_000);
+    await Promise.all(messages.map((text) => worker.request(() => send(text))));
+    expect(cluster.calls("Subscribe") - before).toBe(partitions ?? 1);
+    expect(await retained(sim)).toEqual(messages);
+  });
+
+  scenario("is only reported if it is key-shared", async (sim) => {
+    const { cluster } = await existingTopic(sim, partitions);
+    const before = cluster.calls("Subscribe");
+    const danube = sim.spawn().connect();
+    const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "mail", type: "key-shared" }] });
+    await Promise.all(messages.map((text) => send(text)));
+    expect([warningsOf(danube), cluster.calls("Subscribe")]).toEqual([["SUBSCRIPTION_MISSING"], before]);
+  });
+});
+
+describe("a partition whose subscription cannot be created", () => {
+  scenario("rejects sends while the broker refuses", async (sim) => {
+    const { cluster } = await existingTopic(sim, 3);
+    const { send } = await sim.spawn().connect().createProducer(options);
+    const end = cluster.fault({ rpc: "Subscribe", ...denied, times: 100 });
+    await expect(send("a", { key: "k" })).rejects.toMatchObject({ code: "PERMISSION_DENIED", outcome: "not-sent" });
+    end();
+    await send("b", { key: "k" });
+    expect(await retained(sim)).toEqual(["b"]);
+  });
+
+  scenario("holds its messages back during an outage that outlasts the check", async (sim) => {
+    const { cluster } = await existingTopic(sim, 3);
+    const { send } = await sim.spawn().connect().createProducer(options);
+    const end = cluster.fault({ rpc: "Subscribe", code: 14, message: "not now", times: 10_000 });
+    const sending = send("a");
+    await sim.sleep(40_000);
+    end();
+    await sending;
+    expect(await retained(sim)).toEqual(["a"]);
+  });
+});
+
+scenario("a broker without Nack gets no consumer that could displace a running one", async (sim) => {
+  const { cluster, danube } = await setUp(sim, { generation: "0.5" });
+  await danube.subscribe({ topic, subscription: "mail", type: "exclusive", create: { dispatch: "reliable" } });
+  const before = cluster.calls("Subscribe");
+  const other = sim.spawn().connect();
+  await other.createProducer({ topic, subscriptions: [{ name: "mail", type: "exclusive" }] });
+  expect([warningsOf(other), cluster.calls("Subscribe")]).toEqual([["SUBSCRIPTION_MISSING"], before]);
+});
+
+scenario.slow("createProducer waits for more temporary consumers than a connection may reset at once", async (sim) => {
+  const { danube } = await setUp(sim, { generation: "0.15", faults: "0.15.1" });
+  const subscriptions = Array.from({ length: 300 }, (_, i) => ({ name: `service-${i}` }));
+  const { send } = await danube.createProducer({ topic, subscriptions });
+  const last = await sim.spawn().connect().subscribe({ topic, subscription: "service-299" });
+  // A late reset would disconnect the consumer that has taken over the name.
+  await sim.sleep(5_000);
+  const sentAt = sim.now();
+  await send("order");
+  expect(await texts(last, 1)).toEqual(["order"]);
+  expect(sim.now() - sentAt).toBeLessThan(100);
+});
