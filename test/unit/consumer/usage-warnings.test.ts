@@ -87,7 +87,8 @@ describe("timed warnings", () => {
     const options = { topic, deadLetter: "/default/dead" } as ResolvedSubscribeOptions;
     const createFakeProducer = async () => ({ send() {}, close() {} }) as never;
     const producers = { create: async () => ({ producer: await createFakeProducer() }) } as never;
-    const letters = createDeadLetterPublisher({ subscribe: createFakeProducer, producers }, log, options);
+    const cluster = { brokers: { pendingResets: new Set() } } as never;
+    const letters = createDeadLetterPublisher({ subscribe: createFakeProducer, producers, cluster }, log, options);
     if (!letters) {
       throw new Error("expected a dead-letter handler");
     }
