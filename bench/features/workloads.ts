@@ -68,7 +68,8 @@ export async function requesting(danube: Danube, payload: Uint8Array): Promise<W
 
 /** Two sends and two deliveries with a correlation ID, but without deadlines or deduplication. */
 export async function requestingByHand(danube: Danube, payload: Uint8Array): Promise<Workload> {
-  const createProducer = () => danube.createProducer({ topic: newTopic(), dispatch: "reliable", order: "none" });
+  const createProducer = () =>
+    danube.createProducer({ topic: newTopic(), dispatch: "reliable", order: "none", deduplicate: false });
   const [requests, replies] = await Promise.all([createProducer(), createProducer()]);
   const pending = new Map<string | undefined, () => void>();
   await serve(danube, requests.topic, ({ attributes }) => replies.send("done", { attributes }));

@@ -49,7 +49,7 @@ test.each(unmarked.producers)(
 );
 
 test.each(marked.producers)("does not send with the producer of $topic that is marked as lost", async (options) => {
-  const { producer, calls, storedSend } = await resume(marked, options);
+  const { producer, calls, storedSend } = await resume(marked, { ...options, route: () => 0 });
   await producer.send("hello");
   const sends = calls.filter(({ name }) => name === "SendMessage");
   expect(sends).toHaveLength(1);

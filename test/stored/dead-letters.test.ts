@@ -82,7 +82,7 @@ describe.each([
   test("keep their attributes and checkpoint when an application republishes them", async () => {
     const { failed, send, redelivered } = await restored();
     for (const { payload, key, deadLetter } of await take(failed, letters.length)) {
-      await send(payload, { key, attributes: deadLetter?.attributes });
+      await send(payload, { key, attributes: deadLetter?.attributes, controlAttributes: "keep" });
     }
     expect(await redelivered()).toMatchObject(expectedRedeliveries);
   });

@@ -113,9 +113,11 @@ export const redeliveryCases: Case[] = [
     needsAdmin: true,
     needs: ["nack"],
     async run(context) {
-      const { subscribe, sendAll } = await shortTimeoutTopic(context, "stuck");
+      const { subscribe } = await shortTimeoutTopic(context, "stuck");
       const stuck = await subscribe("shared");
-      await sendAll(["message"]);
+      // Both consumers are in this process, where a message with an ID would wait for the first handler.
+      const { send } = await context.connect().createProducer({ topic: context.topic("stuck"), deduplicate: false });
+      await send("message");
       let finish = () => {};
       const running = stuck.run(() => new Promise<void>((resolve) => (finish = resolve)), { limit: 1 });
       const collector = collect([await subscribe("shared")]);
