@@ -66,7 +66,9 @@ scenario("attributes timeouts to the queue if concurrent sends wait behind each 
 
 scenario("attributes a timeout to a broker that is slow for every message", async (sim) => {
   const cluster = await sim.startCluster();
-  const producer = await sim.spawn().connect().createProducer({ topic, sendTimeoutMs: 1_000, order: "none" });
+  // The messages must be small, or the transport also suspects the link.
+  const options = { topic, sendTimeoutMs: 1_000, order: "none", deduplicate: false } as const;
+  const producer = await sim.spawn().connect().createProducer(options);
   cluster.fault({ rpc: "SendMessage", delayMs: 900, times: 20 });
   cluster.fault({ rpc: "SendMessage", delayMs: 1_100, times: 20 });
   expectOutage(await errorsOf(sim, producer, 40, 50), /no response from the broker$/);
