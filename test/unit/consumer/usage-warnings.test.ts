@@ -85,7 +85,7 @@ describe("timed warnings", () => {
     const warnings: string[] = [];
     const log = createEventLog((event) => event.type === "warning" && warnings.push(event.message));
     const options = { topic, deadLetter: "/default/dead" } as ResolvedSubscribeOptions;
-    const createFakeProducer = async () => ({ send() {}, close() {} }) as never;
+    const createFakeProducer = async () => ({ send() {}, async close() {} }) as never;
     const producers = { create: async () => ({ producer: await createFakeProducer() }) } as never;
     const cluster = { brokers: { pendingResets: new Set() } } as never;
     const letters = createDeadLetterPublisher({ subscribe: createFakeProducer, producers, cluster }, log, options);
