@@ -98,11 +98,9 @@ scenario.slow("createProducer waits for more temporary consumers than a connecti
   const { danube } = await setUp(sim, { generation: "0.15", faults: "0.15.1" });
   const subscriptions = Array.from({ length: 300 }, (_, i) => ({ name: `service-${i}` }));
   const { send } = await danube.createProducer({ topic, subscriptions });
-  const last = await sim.spawn().connect().subscribe({ topic, subscription: "service-299" });
-  // A late reset would disconnect the consumer that has taken over the name.
-  await sim.sleep(5_000);
-  const sentAt = sim.now();
-  await send("order");
-  expect(await texts(last, 1)).toEqual(["order"]);
-  expect(sim.now() - sentAt).toBeLessThan(100);
+  const last = await sim.spawn().connect().subscribe({ topic, subscription: "service-299", name: "live" });
+  // A temporary consumer that is still connected would take every second message.
+  await Promise.all(messages.map((text) => send(text)));
+  const { handled } = await last.run(() => {}, { forMs: 200 });
+  expect(handled).toBe(messages.length);
 });
