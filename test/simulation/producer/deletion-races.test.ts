@@ -14,7 +14,7 @@ const moveFirst = (cluster: SimulatedCluster) => cluster.moveTopic(first, (owner
 
 scenario.slow("an unconfirmed redirect does not recreate a partition before the deletion has ended", async (sim) => {
   const { cluster, danube, admin } = await setUp(sim, { brokers: 3, loadMs: 5_000 });
-  const { send } = await danube.createProducer(options);
+  const { send } = await danube.createProducer({ ...options, route: () => 0 });
   await sim.sleep(15_000);
   void moveFirst(cluster);
   await sim.sleep(100);
@@ -43,7 +43,8 @@ scenario.slow(
   "a partition that registers while another finds the topic missing waits for the subscription",
   async (sim) => {
     const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
-    const { send } = await danube.createProducer(options);
+    let partition = 0;
+    const { send } = await danube.createProducer({ ...options, route: () => partition++ });
     await sim.sleep(15_000);
     const owner = (ownerOf(cluster, first) + 1) % 3;
     await moveFirst(cluster);

@@ -189,7 +189,7 @@ describe.each(["0.15", "0.19"] as const)("a deleted topic on Danube %s", (genera
 
   scenario.slow("is completed if the producer's own registration has recreated a partition", async (sim) => {
     const { cluster, danube, admin } = await setUp(sim, { generation, brokers: 3 });
-    const { send } = await danube.createProducer(options);
+    const { send } = await danube.createProducer({ ...options, route: () => 0 });
     await cluster.moveTopic(`${topic}-part-0`, (ownerOf(cluster, `${topic}-part-0`) + 1) % 3);
     cluster.fault({ rpc: "CreateProducer", delayMs: 3_000 });
     const sending = send("a");
