@@ -1,4 +1,5 @@
 import { expect } from "vitest";
+import { rotationFromZero } from "../../support/predictable-sends.ts";
 import { ownerOf, setUp, texts } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster } from "../harness/simulation.ts";
@@ -31,7 +32,7 @@ scenario.slow("an unconfirmed redirect does not recreate a partition before the 
 scenario("a partition's first send does not report the subscription that is being restored", async (sim) => {
   const { cluster, app, danube, admin } = await setUp(sim, { generation: "0.15" });
   await sim.spawn().connect().createProducer(options);
-  const { send } = await danube.createProducer(options);
+  const { send } = await danube.createProducer({ ...options, route: rotationFromZero() });
   await sim.sleep(15_000);
   await admin.topics.delete(topic);
   cluster.fault({ rpc: "Subscribe", delayMs: 2_000, times: 3 });

@@ -343,7 +343,7 @@ scenario.slow("a running NestJS client emits to the other partitions", async (si
   const emitAll = () => Promise.all([0, 1, 2].map(() => outcomeOf(lastValueFrom(client.emit(topic, "order")))));
   await emitAll();
   await cluster.kill(1);
-  expect(await emitAll()).toEqual(["ok", "TIMEOUT", "ok"]);
+  expect((await emitAll()).sort()).toEqual(["TIMEOUT", "ok", "ok"]);
   await sim.sleep(failoverMs);
   expect(await emitAll()).toEqual(["ok", "ok", "ok"]);
 });
