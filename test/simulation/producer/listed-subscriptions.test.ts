@@ -1,5 +1,5 @@
 import { describe, expect } from "vitest";
-import { denied, setUp, texts, warningsOf } from "../fixture.ts";
+import { denied, setUp, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
