@@ -210,7 +210,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
       [[EventPattern("placed")], note("first")],
       [[EventPattern("placed")], note("second")],
       [[MessagePattern("price")], note("message")],
-      [[EventPattern("alone")], note("event")],
+      [[EventPattern("alone", { danube: { replies: true } })], note("event")],
     ]);
     await Promise.all(
       ["placed", "price"].map((pattern) => lastValueFrom(client.emit(pattern, "emitted"), { defaultValue: 0 })),
