@@ -150,11 +150,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
   };
 
   test.each<[string, () => unknown, object, object?]>([
-    [
-      "a value",
-      () => ({ at: new Date(0), tags: new Set([1]) }),
-      { values: [{ at: "1970-01-01T00:00:00.000Z", tags: {} }] },
-    ],
+    ["a value", () => ({ at: new Date(0), tags: [1] }), { values: [{ at: "1970-01-01T00:00:00.000Z", tags: [1] }] }],
     ["falsy values", () => of(0, "", false, null), { values: [0, "", false, null] }],
     ["a promise", async () => "late", { values: ["late"] }],
     ["an empty observable", () => EMPTY, { values: [] }],
@@ -169,6 +165,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
     ],
     ["an RpcException with an object", raise(new RpcException({ code: 7 })), { values: [], error: { code: 7 } }],
     ["an Error", raise(new Error("secret")), { values: [], error: internal }],
+    ["a value that JSON would empty", () => ({ tags: new Set([1]) }), { values: [], error: internal }],
     ["a value that JSON cannot express", () => 1n, { values: [], error: internal }],
     [
       "an HttpException that a filter rethrows",
