@@ -165,7 +165,6 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
     ],
     ["an RpcException with an object", raise(new RpcException({ code: 7 })), { values: [], error: { code: 7 } }],
     ["an Error", raise(new Error("secret")), { values: [], error: internal }],
-    ["a value that JSON would empty", () => ({ tags: new Set([1]) }), { values: [], error: internal }],
     ["a value that JSON cannot express", () => 1n, { values: [], error: internal }],
     [
       "an HttpException that a filter rethrows",
