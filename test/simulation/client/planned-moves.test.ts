@@ -52,12 +52,19 @@ scenario.slow.each([
   expect(app.warnings()).toEqual([]);
 });
 
-scenario.slow("the requests of a Worker do not register on a draining owner", async (sim) => {
-  const { cluster, sendDuringMoves } = await start(sim);
-  const worker = sim.startWorker({ rttMs });
-  const orders = worker.modules.lazyProducer(worker.connect({ brokers: cluster.urls }), { topic });
-  await sendDuringMoves(() => worker.request(() => orders.send("order")));
-});
+// The seed decides how the retries of concurrent requests interleave.
+for (let seed = 1; seed <= 30; seed++) {
+  scenario.slow(
+    `the requests of a Worker do not register on a draining owner (seed ${seed})`,
+    async (sim) => {
+      const { cluster, sendDuringMoves } = await start(sim);
+      const worker = sim.startWorker({ rttMs });
+      const orders = worker.modules.lazyProducer(worker.connect({ brokers: cluster.urls }), { topic });
+      await sendDuringMoves(() => worker.request(() => orders.send("order")));
+    },
+    { seed },
+  );
+}
 
 scenario.slow("functions that share a cache do not register on a draining owner", async (sim) => {
   const { app, sendDuringMoves } = await start(sim);
