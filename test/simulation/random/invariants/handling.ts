@@ -122,7 +122,8 @@ export function* handlingOrderHolds(analysis: Analysis): Iterable<Violation> {
         if (analysis.lacksLeases(service) && !isExclusive(service.spec) && service.processes.length > 1) {
           exception = "slow handlers need an exclusive subscription, before 0.17";
         } else if (
-          takeoverTimes(service, stored.topic).some((at) => overtaken.startedAt <= at && at <= first.startedAt)
+          takeoverTimes(service, stored.topic).some((at) => overtaken.startedAt <= at && at <= first.startedAt) ||
+          startsReclaimedStream(analysis, service, first, previous)
         ) {
           // Resubscribing at the first message would restore the order, but loses messages on a real broker.
           exception = "takeover-starts-with-a-newer-message";
@@ -151,6 +152,16 @@ function takeoverTimes({ spec, processes }: ServiceHistory, partition: string): 
   return attachments
     .filter(({ process }, index) => index > 0 && process !== attachments[index - 1]?.process)
     .map(({ at }) => at);
+}
+
+/**
+ * Whether `first` is the first message of an exclusive partition after the replica of `previous` had it. A replica that
+ * reclaims its stream emits no `attached` event, so `takeoverTimes` lacks such a takeover.
+ */
+function startsReclaimedStream(analysis: Analysis, service: ServiceHistory, first: Attempt, previous: Attempt) {
+  const log = logOf(analysis, first.id);
+  const preceding = service.attempts.slice(0, service.attempts.indexOf(first)).findLast(({ id }) => log.includes(id));
+  return isExclusive(service.spec) && previous.process !== first.process && preceding?.process === previous.process;
 }
 
 export function promisesOrder(analysis: Analysis): boolean {
