@@ -3,6 +3,7 @@ import { attribute } from "../../wire/attributes.ts";
 import type { Delivery, DeliverySource } from "../delivery.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
 import { HandledIds } from "./handled-ids.ts";
+import { Replays } from "./replays.ts";
 
 /**
  * Unhandled messages by deduplication key. Each entry records the subscription that is handling the message and the
@@ -40,6 +41,7 @@ export class DuplicateFilter {
   #parked: Map<string, Delivery> | undefined;
   readonly #options: Pick<ResolvedSubscribeOptions, "topic" | "subscription" | "type">;
   readonly #handledIds: HandledIds;
+  readonly #replays: Replays;
   readonly #claims: Claims;
   readonly #deliver: (delivery: Delivery) => void;
   /**
@@ -57,6 +59,7 @@ export class DuplicateFilter {
     this.#options = options;
     this.#claims = requestState?.claims ?? processClaims;
     this.#handledIds = new HandledIds(options.topic, options.subscription, cluster, requestState?.unconfirmed);
+    this.#replays = new Replays(options.topic, options.subscription);
     this.#deliver = deliver;
   }
 
@@ -76,7 +79,7 @@ export class DuplicateFilter {
       source.discard(delivery);
     } else if (this.#blockedSources.includes(source)) {
       this.waiting.add(delivery);
-    } else if (id && this.#handledIds.has(delivery, id)) {
+    } else if (id && this.#handledIds.has(delivery, id) && !this.#replays.has(delivery)) {
       // A message that was parked has been counted as received.
       this.count += isNew ? 1 : 0;
       source.markHandled(delivery);
@@ -113,9 +116,12 @@ export class DuplicateFilter {
     this.#release(id, delivery);
   }
 
-  /** Called in Workers when the broker has accepted the acknowledgement of a message. */
+  /** Called when the broker has accepted the acknowledgement of a message. */
   confirm(delivery: Delivery): void {
-    this.#handledIds.confirm(delivery);
+    if (delivery.generatedId !== undefined || delivery.customId !== undefined) {
+      this.#handledIds.confirm(delivery);
+      this.#replays.confirm(delivery);
+    }
   }
 
   /** Releases the claim on a message that `run` has parked. */
