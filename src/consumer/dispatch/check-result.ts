@@ -1,5 +1,6 @@
 /** The keys that mark an Effect in versions 3 and 4. */
 const effectKeys = [Symbol.for("effect/Effect"), "~effect/Effect"];
+const fiberKey = Symbol.for("effect/Fiber");
 
 /**
  * Throws if a callback has returned an Observable or an Effect. These only describe work, so the message would be
@@ -9,7 +10,11 @@ export function checkResult(result: unknown, callback: string = "the handler"): 
   if (typeof result !== "object" || result === null) {
     return;
   }
-  const { subscribe, forEach } = result as Record<string, unknown>;
+  const { subscribe, forEach, connect } = result as Record<string, unknown>;
+  // A connectable Observable, as from Nest's `emit`, and a Fiber are already running. A retry would repeat their work.
+  if (typeof connect === "function" || fiberKey in result) {
+    return;
+  }
   const fail = (kind: string, wrapper: string) =>
     new TypeError(`${callback} returned an ${kind}, which the client does not run; return ${wrapper} instead`);
   // Stores and the clients of other brokers have `subscribe` too.

@@ -1,6 +1,6 @@
 // A message is not acknowledged while its work may be unfinished, although nothing has thrown.
 
-import { defer, lastValueFrom } from "rxjs";
+import { connectable, defer, lastValueFrom } from "rxjs";
 import { describe, expect } from "vitest";
 import type { Handler, Message, SubscribeOptions } from "../../../src/entries/main.ts";
 import { numberedTexts } from "../../support/collect.ts";
@@ -98,6 +98,8 @@ describe("a handler's result", () => {
   scenario.each([
     ["the promise of an Observable's value", () => lastValueFrom(defer(async () => null))],
     ["an Option, which is also an Effect", () => ({ ...effect3, _tag: "Some" })],
+    ["a connectable Observable", () => connectable(defer(async () => {}))],
+    ["a Fiber, which is also an Effect", () => ({ ...effect3, [Symbol.for("effect/Fiber")]: {} })],
     ["a store", () => ({ subscribe() {} })],
     ["an array", () => [1]],
   ] as const)("%s is ignored", async (sim, _, handler) => {
