@@ -30,6 +30,7 @@ export const exceptions = {
   "an at-most-once send fails on a dropped connection": "reliability.md#reconnection-and-backoff",
   "expired messages are skipped": "tasks.md#time-to-live",
   "the process died while creating the topic": "known-issues.md#topics-without-an-owner",
+  "the process died between the topic and its exclusive subscription": "publishing.md#publish-before-consumers-start",
   "a proxy spreads lookups over two owners": "known-issues.md#two-owners",
   "an outage sends clients to different owners": "known-issues.md#two-owners",
   "a producer is being created when an unload ends": "known-issues.md#similar-names",

@@ -52,14 +52,39 @@ describe.each([undefined, 3])("a subscription that an existing topic lacks (part
     expect(await retained(sim)).toEqual(messages);
   });
 
-  scenario("is only reported if it is key-shared", async (sim) => {
+  scenario.each(["exclusive", "failover", "key-shared"] as const)("is only reported if it is %s", async (sim, type) => {
     const { cluster } = await existingTopic(sim, partitions);
     const before = cluster.calls("Subscribe");
     const danube = sim.spawn().connect();
-    const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "mail", type: "key-shared" }] });
+    const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "mail", type }] });
     await Promise.all(messages.map((text) => send(text)));
     expect([warningsOf(danube), cluster.calls("Subscribe")]).toEqual([["SUBSCRIPTION_MISSING"], before]);
   });
+});
+
+describe.each([undefined, 3])("a subscription that has moved with its topic (partitions: %s)", (partitions) => {
+  scenario.each(["exclusive", "failover"] as const)("stays open to a named %s consumer", async (sim, type) => {
+    const { admin, danube } = await setUp(sim, { generation: "0.15", brokers: 3 });
+    const consumer = { topic, subscription: "mail", type, name: "mail-1" };
+    const first = await danube.subscribe({ ...consumer, create: { dispatch: "reliable", partitions } });
+    await first.close();
+    await admin.topics.unload(topic);
+    await sim.sleep(5_000);
+    const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "mail", type }] });
+    await Promise.all(messages.map((text) => send(text)));
+    await expect(sim.spawn().connect().subscribe(consumer)).resolves.toBeDefined();
+  });
+});
+
+scenario("a named consumer of an exclusive subscription that a producer created is told the cure", async (sim) => {
+  const { danube } = await setUp(sim, { generation: "0.15" });
+  await danube.createProducer({ topic, subscriptions: [{ name: "mail", type: "exclusive" }] });
+  const consumer = { topic, subscription: "mail", type: "exclusive" } as const;
+  await expect(danube.subscribe({ ...consumer, name: "mail-1" })).rejects.toMatchObject({
+    code: "EXCLUSIVE_CONSUMER",
+    message: expect.stringContaining('omit "name"'),
+  });
+  await expect(danube.subscribe(consumer)).resolves.toBeDefined();
 });
 
 describe("a partition whose subscription cannot be created", () => {

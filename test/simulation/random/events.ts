@@ -53,7 +53,8 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
     case "pause-process":
       return stage.pause(pick([...stage.actors], event.process), forMs);
     case "hang-link": {
-      const { application } = pick([...stage.actors], event.process);
+      const { application, record } = pick([...stage.actors], event.process);
+      record.linkHungAt ??= sim.now();
       return endAfterDelay(application.link.hang());
     }
     case "reset-link": {

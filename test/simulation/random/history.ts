@@ -62,6 +62,8 @@ export interface ProcessRecord {
   readonly pauses: { from: number; to: number }[];
   /** When the network last dropped its connections silently. An idle one stays in use until a call reveals that. */
   linkDroppedAt?: number;
+  /** When its link first hung. */
+  linkHungAt?: number;
   /** One sample per second, from `runningAt` to `stoppedAt`, except while the process is paused. */
   readonly samples: Sample[];
   /** How many messages a replica held at `stop()`, and how many it completed before its reader ended. */

@@ -1,9 +1,9 @@
 import { type ExceptionName, isException } from "../../../support/exceptions.ts";
-import { isAcknowledged, type ScriptRun, type ScriptSend } from "../history.ts";
+import { isAcknowledged, type ProcessRecord, type ScriptRun, type ScriptSend } from "../history.ts";
 import { listedSubscriptions, scriptTopic } from "../messages.ts";
 import { links } from "../scenario.ts";
 import { type Analysis, pausedMs, seconds, slackMs, type Violation } from "./analysis.ts";
-import { hasWarnedOfTwoOwners } from "./health.ts";
+import { hasWarnedOfTwoOwners, warningsOf } from "./health.ts";
 
 /** Without a fault, a producer is ready this long after its first call, on any link, even with `admin`. */
 const creationMs = 12_000;
@@ -16,7 +16,7 @@ function* sendsOf({ history }: Analysis): Iterable<[ScriptRun, ScriptSend]> {
   }
 }
 
-/** An acknowledged message reaches each listed subscription. */
+/** An acknowledged message reaches each listed subscription, or only the shared ones if the topic's creator died. */
 export function* listedSubscriptionsReceiveMessages(analysis: Analysis): Iterable<Violation> {
   const { scenario, history } = analysis;
   for (const { name: subscription } of scenario.script ? listedSubscriptions(scenario.script) : []) {
@@ -36,7 +36,7 @@ function excuseLoss(
   { id, settledAt = 0 }: ScriptSend,
   subscription: string,
 ): ExceptionName | undefined {
-  const { scenario, history } = analysis;
+  const { scenario, history, hasFaults } = analysis;
   const [partition = scriptTopic] = history.scriptStored.filter((stored) => stored.id === id).map(({ topic }) => topic);
   const bug =
     history.losses.find((loss) => loss.subscription === subscription && loss.ids.has(id))?.cause ??
@@ -52,12 +52,41 @@ function excuseLoss(
   if (isSplit && run.process.events.some(({ type, at }) => type === "disconnected" && at <= settledAt)) {
     return "an outage sends clients to different owners";
   }
-  return undefined;
+  // A process that exits because it has run out of time or lost its broker is as good as dead. To its replica, so is a
+  // frozen one.
+  const hasDied = ({ wasKilled, close, process }: ScriptRun) =>
+    wasKilled ||
+    close?.timeoutMs === 0 ||
+    (hasFaults && wasCutOff(process, settledAt)) ||
+    pausedMs(process, run.process.startedAt, settledAt) > 0;
+  const isReported = warningsOf(run.process).some(
+    ({ code, message }) =>
+      code === "SUBSCRIPTION_MISSING" && message.includes(`exclusive subscription ${subscription} `),
+  );
+  const earlierRuns = history.scriptRuns.slice(0, history.scriptRuns.indexOf(run));
+  return isReported && earlierRuns.some((earlier) => hasDied(earlier) && !hasPublished(earlier, settledAt))
+    ? "the process died between the topic and its exclusive subscription"
+    : undefined;
 }
 
 /** Whether a send was acknowledged before `time`, which shows that the producer had been created. */
 function hasPublished({ sends }: ScriptRun, time: number): boolean {
   return sends.some((send) => isAcknowledged(send) && (send.settledAt ?? time) < time);
+}
+
+/** Whether a fault kept this very process from a broker before `time`. */
+function wasCutOff(
+  { events, linkDroppedAt, linkHungAt = Number.POSITIVE_INFINITY }: ProcessRecord,
+  time: number,
+): boolean {
+  const outage = /cannot reach broker|did not respond|upstream|token/;
+  return (
+    linkDroppedAt !== undefined ||
+    linkHungAt < time ||
+    events
+      .filter(({ at }) => at < time)
+      .some((event) => (event.type === "retrying" ? outage.test(event.error.message) : event.type === "disconnected"))
+  );
 }
 
 /** Each send settles in time, with a true outcome. It fails only for a reason that the script or a fault gave it. */
