@@ -5,6 +5,7 @@ import type { TopicInlineSchema } from "../schema/inline-schema.ts";
 import { createSchemaStore, type SchemaStore } from "../schema/store.ts";
 import type { AcceptedMessage, TopicRetention } from "../types.ts";
 import type { IntentSettings } from "./intents.ts";
+import type { StoredCursors } from "./stored-cursors.ts";
 
 /** The state of a reliable topic that survives an unload: its messages and subscription cursors. */
 export interface TopicLog {
@@ -43,7 +44,7 @@ export interface TopicRecord {
    * The subscription cursors that are persisted in the cluster metadata. They lag behind the cursors in the log, but
    * survive if the log is lost.
    */
-  readonly storedCursors: Map<string, bigint>;
+  readonly storedCursors: StoredCursors;
   /**
    * The subscriptions whose checkpoints were stored when the topic was unloaded. These subscriptions are still listed
    * after they are deleted.

@@ -3,6 +3,7 @@ import { requireKnownType } from "../schema/inline-schema.ts";
 import type { ClusterContext } from "../state/cluster-context.ts";
 import type { IntentSettings } from "../state/intents.ts";
 import { type ClusterMetadata, namespaceOf, type TopicRecord } from "../state/metadata.ts";
+import { StoredCursors } from "../state/stored-cursors.ts";
 import { hasFeature } from "../versions/features.ts";
 import type { RequestedProducer } from "./producer-request.ts";
 
@@ -42,7 +43,7 @@ export function createTopicRecord(
     log: undefined,
     acceptedMessages: [],
     policies: new Map(),
-    storedCursors: new Map(),
+    storedCursors: new StoredCursors(),
     storedCheckpoints: new Set(),
     usedSubscriptions: new Set(),
     subscriptionTypes: new Map(),

@@ -85,3 +85,25 @@ test.each([
   await admin.replayDlq({ topic, subscription: "s", dlqTopic: "/default/dead", maxMessages: 1 });
   expect(broker.messages(topic)).toMatchObject([{ text: "order", key }]);
 });
+
+test("a name with a trailing slash shares the stored cursor, and overwrites it only if it has advanced", async () => {
+  await using broker = await startBroker({ generation: "0.15", faults: ["cursor-is-stored-late"] });
+  await broker.createTopic(topic);
+  async function open(subscription: string) {
+    await eventually(() => broker.topics()[0]?.servedBy.length, 1);
+    const consumer = await subscriber({ topic, subscription, over: connection(broker.urls[0]) });
+    return { consumer, stream: consumer.receive() };
+  }
+  for (const text of ["first", "second"]) {
+    const { consumer, stream } = await open("billing");
+    await broker.publish(topic, text);
+    await consumer.ack(...(await stream.count(1)));
+    if (text === "second") {
+      await eventually((await open("billing/")).stream.texts, ["second"]);
+    }
+    await broker.moveTopic(topic, 0);
+  }
+  const { stream } = await open("billing");
+  await broker.publish(topic, "third");
+  await eventually(stream.texts, ["third"]);
+});
