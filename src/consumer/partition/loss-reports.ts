@@ -45,6 +45,11 @@ export function republishAdvice({ from, to }: PublishTimeRange): string {
   return `republish the unhandled messages sent ${start ? `from ${start} to` : "up to"} ${end ?? new Date().toJSON()}`;
 }
 
+/** Returns the advice for messages that a lagging subscription has skipped, which are still in the broker's log. */
+export function skippedBacklogAdvice(range: PublishTimeRange): string {
+  return `${republishAdvice(range)} (on Danube 0.15, see "Recover a skipped backlog" in docs/recovery.md)`;
+}
+
 export function mergeLosses(a: Loss, b: Loss): Loss {
   return { count: a.count + b.count, from: Math.min(a.from, b.from), to: Math.max(a.to, b.to) };
 }

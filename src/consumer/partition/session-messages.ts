@@ -7,7 +7,7 @@ import { reportIfDropped } from "./dropped-messages.ts";
 import type { SessionView } from "./interfaces.ts";
 import { createLeases } from "./leases.ts";
 import { Ledger, type LedgerListener } from "./ledger.ts";
-import { LossThrottle, republishAdvice } from "./loss-reports.ts";
+import { LossThrottle, skippedBacklogAdvice } from "./loss-reports.ts";
 import { type GapListener, OffsetGaps } from "./offset-gaps.ts";
 import type { Workaround } from "./workarounds/workaround.ts";
 
@@ -32,7 +32,7 @@ export function createMessageState(
     const newBrokerCase = "expired and canceled messages";
     const cause = `Danube 0.16 and earlier retain only the newest 256 messages for ${oldBrokerCase}, and later versions skip ${newBrokerCase}`;
     const condition = options.recoversGaps ? "unless a topic move recovers them (see status().missed), " : "";
-    driver.events.warn("MESSAGES_MISSED", `${problem} (${cause}); ${condition}${republishAdvice(loss)}`);
+    driver.events.warn("MESSAGES_MISSED", `${problem} (${cause}); ${condition}${skippedBacklogAdvice(loss)}`);
   });
   const gapListener: GapListener = {
     onMissed(loss, isUncertain) {

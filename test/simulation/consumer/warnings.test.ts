@@ -100,6 +100,7 @@ scenario("MESSAGES_MISSED: counts the messages that the broker skipped for a dis
   const { handled } = await second.run(() => {}, { forMs: 3_000 });
   expect(handled).toBeLessThan(600);
   await warning("MESSAGES_MISSED");
+  expect(app.warnings()[0]?.message).toContain('"Recover a skipped backlog" in docs/recovery.md');
   const missed = app.warnings().map(({ message }) => Number(/skipped (\d+) message/.exec(message)?.[1]));
   expect(second.status().missed).toBe(missed.reduce((sum, count) => sum + count, 0));
   expect(handled + second.status().missed).toBe(600);
