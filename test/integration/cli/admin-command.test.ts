@@ -52,11 +52,24 @@ async function subscribedTopic(subscription: string): Promise<string> {
 }
 
 /** Serves `text` until the test ends, and returns its URL. */
-async function serveMetrics(text: string): Promise<string> {
-  const server = createServer((_, response) => response.end(text));
+async function serveMetrics(...texts: string[]): Promise<string> {
+  const server = createServer((_, response) => response.end(texts.length > 1 ? texts.shift() : texts[0]));
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => void server.close());
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}/metrics`;
+}
+
+type Counts = readonly [lag: number, published: number, deliveries: number, redeliveries?: number];
+
+/** Formats a broker's metrics for the subscription `billing`. */
+function metricsOf(topic: string, [lag, published, deliveries, redeliveries = 0]: Counts, brokerId = "1"): string {
+  const labels = `broker="${brokerId}",topic="${topic}"`;
+  return `# TYPE danube_subscription_lag_messages gauge
+danube_subscription_lag_messages{${labels},subscription="billing"} ${lag}
+danube_topic_messages_in_total{${labels}} ${published}
+danube_consumer_messages_out_total{${labels},subscription="billing"} ${deliveries}
+danube_subscription_redelivery_total{${labels},subscription="billing"} ${redeliveries}
+`;
 }
 
 describe("topics", () => {
@@ -211,20 +224,34 @@ describe("subscriptions", () => {
 
   test("subscriptions backlog reads the consumer lag from broker metrics", async () => {
     const topic = await subscribedTopic("billing");
-    const lag = (topicName: string, subscription: string, value: number) =>
-      `danube_subscription_lag_messages{broker="1",topic="${topicName}",subscription="${subscription}"} ${value}\n`;
-    const url = await serveMetrics(
-      `# TYPE danube_subscription_lag_messages gauge\n${lag("/default/other", "billing", 3)}${lag(topic, "billing", 12)}`,
-    );
-    const lagging = { topic, subscription: "billing", backlog: 12 };
+    const unknown = await subscribedTopic("other");
+    const url = await serveMetrics(metricsOf(unknown, [3, 33, 30]) + metricsOf(topic, [12, 32, 20]));
+    const lagging = { topic, subscription: "billing", backlog: 12, published: 32, delivered: 20 };
     expect(await json("subscriptions", "backlog", topic, "--metrics", url)).toEqual([lagging]);
 
-    const unknown = await subscribedTopic("other");
-    expect(await outputOf("subscriptions", "backlog", unknown, "--metrics", url)).toMatch(/other +\?$/);
+    expect(await outputOf("subscriptions", "backlog", unknown, "--metrics", url)).toMatch(/other +\? +33 +0$/);
+    const noCounts = await outputOf("subscriptions", "backlog", topic, "--metrics", await serveMetrics(""));
+    expect(noCounts).toMatch(/billing +\? +\? +\?$/);
     expect(await failure("subscriptions", "backlog", topic)).toMatchObject({ code: "UNSUPPORTED" });
     const unreachableUrl = `http://127.0.0.1:${await refusingPort()}/metrics`;
     const expectedError = { code: "UNAVAILABLE", message: expect.stringContaining(unreachableUrl) };
     expect(await failure("subscriptions", "backlog", topic, "--metrics", unreachableUrl)).toMatchObject(expectedError);
+  });
+
+  test.each<[string, number | null, ...Counts[]]>([
+    ["is caught up", 0, [0, 20, 20]],
+    ["holds a window that was redelivered", 50, [50, 70, 60, 30]],
+    ["falls behind during the command", 150, [50, 120, 20], [150, 220, 20]],
+    ["catches up during the command", 150, [250, 220, 20], [150, 220, 120]],
+    ["is behind, and has never acknowledged", null, [0, 24_580, 0]],
+    ["is behind, and has not acknowledged its first message", null, [0, 500, 100]],
+    ["may hold all of its few messages", null, [0, 10, 10]],
+    ["has nothing left after skipped messages", null, [20_000, 20_020, 276]],
+    ["has an outdated lag", null, [6, 2_020, 15]],
+  ])("subscriptions backlog: a subscription that %s has the backlog %s", async (_, backlog, ...readings) => {
+    const topic = await subscribedTopic("billing");
+    const url = await serveMetrics(...readings.map((counts) => metricsOf(topic, counts)));
+    expect(await json("subscriptions", "backlog", topic, "--metrics", url)).toMatchObject([{ backlog }]);
   });
 
   test("subscriptions backlog ignores the last value of a partition's former owner", async () => {
@@ -236,10 +263,9 @@ describe("subscriptions", () => {
     const { partitions } = (await json("topics", "describe", topic)) as TopicDescription;
     expect(new Set(partitions.map(({ broker }) => broker)).size).toBe(2);
     const lines = partitions.flatMap(({ broker }) =>
-      partitions.map((partition) => {
-        const labels = `broker="${broker}",topic="${partition.topic}",subscription="billing"`;
-        return `danube_subscription_lag_messages{${labels}} ${partition.broker === broker ? 500 : 0}`;
-      }),
+      partitions.map((partition) =>
+        metricsOf(partition.topic, partition.broker === broker ? [500, 520, 20] : [0, 20, 20], broker),
+      ),
     );
     const url = await serveMetrics(lines.join("\n"));
     const backlogs = await json("subscriptions", "backlog", topic, "--metrics", url);
