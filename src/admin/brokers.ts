@@ -2,6 +2,7 @@ import { BrokerAdmin, type BrokerInfo, TopicAdmin } from "../../gen/danube_admin
 import { DanubeError } from "../errors.ts";
 import { checkBoolean, checkNonEmptyString, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
+import { unloadCaution } from "../protocol/unload-advice.ts";
 import type { AdminBrokers, TopicSummary, UnloadResult } from "./admin.ts";
 import { checkNotBlocked } from "./blocked-topics.ts";
 import type { AdminCalls } from "./calls.ts";
@@ -13,8 +14,7 @@ const { listBrokerTopics, unloadTopic } = TopicAdmin.method;
 
 /** A deliberately invalid namespace name, used as a filter that matches no topics. */
 const noNamespace = "/";
-const orderAdvice =
-  "activate this broker, unload all that precede it in brokers.list(), activate those, and unload this one again";
+const orderAdvice = `activate this broker, unload all that precede it in brokers.list(), activate those, and unload this one again; ${unloadCaution}`;
 
 export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
   const { call } = calls;

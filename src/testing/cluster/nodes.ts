@@ -89,9 +89,10 @@ export class BrokerNodes {
     this.#assign(record, nextOwner);
   }
 
-  /** Moves a reliable topic to another broker. A non-reliable topic is left without an owner. */
+  /** Moves a reliable topic to another broker. It loses its owner if it is non-reliable, or the others are drained. */
   unload(record: TopicRecord): Promise<void> {
-    return this.move(record, record.reliable ? (this.#findLeastLoaded(record.owner) ?? record.owner) : undefined);
+    const nextOwner = this.running().length > 1 ? this.#findLeastLoaded(record.owner) : record.owner;
+    return this.move(record, record.reliable ? nextOwner : undefined);
   }
 
   /** Unloads a topic from every broker that serves it, without assigning another owner. */
