@@ -12,6 +12,10 @@ const commands: CommandGroup["commands"] = {
     summary: "stream messages from a topic to standard output",
     load: () => import("./consume.ts").then((module) => module.consume),
   },
+  "dead-letters": {
+    summary: "replay the messages that consumers failed to handle",
+    load: () => import("./dead-letters.ts").then((module) => module.deadLetters),
+  },
   bench: {
     summary: "measure broker throughput and latency",
     load: () => import("./bench.ts").then((module) => module.bench),

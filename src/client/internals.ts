@@ -9,7 +9,7 @@ import type { ClientSetup } from "./setup.ts";
 /** A registered symbol, because frameworks bundle the package more than once and share a client between the copies. */
 const internalsKey: unique symbol = Symbol.for("@danube-messaging/client/internals");
 
-/** What `lazyProducer` and `registerSchema` need from a client. They are functions, so that bundlers can omit them. */
+/** What `lazyProducer` and similar exports need from a client. They are functions, so that bundlers can omit them. */
 export interface ClientInternals {
   readonly options: { createTimeoutMs: number; sendTimeoutMs: number; maxMessageBytes: number };
   readonly warn: EventLog["warn"];
@@ -19,18 +19,26 @@ export interface ClientInternals {
   findScope(): ClientScope | undefined;
   /** Creates the producer behind a lazy producer, in the caller's scope. */
   createForLazyProducer<T>(options: ProducerOptions<T>): Promise<InternalProducer<T>>;
+  /** Whether a subscription of a topic or partition would receive a message that is sent now. */
+  hasSubscription(topic: string, subscription: string): Promise<boolean>;
 }
 
 /** Returns the client for the application: with its internals, and wrapped by its telemetry. */
 export function exposeClient(
   danube: Danube,
-  { options, state, telemetry }: ClientSetup,
-  methods: Omit<ClientInternals, "options" | "warn">,
+  { build, options, state, telemetry }: ClientSetup,
+  methods: Omit<ClientInternals, "options" | "warn" | "hasSubscription">,
 ): Danube {
   // Logging a client prints its internals, and the other options include its secrets.
   const { createTimeoutMs, sendTimeoutMs, maxMessageBytes } = options;
   const limits = { createTimeoutMs, sendTimeoutMs, maxMessageBytes };
-  const internals: ClientInternals = { ...methods, options: limits, warn: state.events.warn };
+  const internals: ClientInternals = {
+    ...methods,
+    options: limits,
+    warn: state.events.warn,
+    hasSubscription: (topic, name) =>
+      build.hasSubscription(methods.currentScope().cluster, topic, name, createTimeoutMs),
+  };
   const client = { ...danube, [internalsKey]: internals };
   const exposed = telemetry ? telemetry.instrument(client) : client;
   // A telemetry wrapper may list the public methods instead of copying the client.

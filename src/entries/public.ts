@@ -5,6 +5,7 @@
 export { DanubeError, isDanubeError } from "../errors.ts";
 export { lazyProducer } from "../client/lazy-producer.ts";
 export { registerSchema } from "../client/register-schema.ts";
+export { replayDeadLetters } from "../client/replay-dead-letters.ts";
 export { cacheIn } from "../producer/cache/external-cache.ts";
 export { reliable } from "../protocol/dispatch.ts";
 export { json } from "../schema/json/json.ts";
@@ -65,6 +66,7 @@ export type { CloseOptions, Order, ProducerOptions, ProducerSubscription, SendOp
 export type { Producer, ProducerStatus } from "../producer/types.ts";
 export type { LazyProducer } from "../client/lazy-producer.ts";
 export type { RegisterSchemaOptions } from "../client/register-schema.ts";
+export type { ReplayDeadLettersOptions, ReplayDeadLettersResult } from "../client/replay-dead-letters.ts";
 export type { Resend } from "../producer/options.ts";
 export type { Route, RoutedMessage } from "../producer/routing.ts";
 export type { WritableOptions } from "../producer/writable.ts";

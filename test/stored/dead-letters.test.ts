@@ -106,6 +106,18 @@ test("dead letters with x-danube-js-original-id have the IDs of their messages",
   expect((await take(failed, 2)).map(({ deadLetter }) => deadLetter?.id)).toEqual(ids);
 });
 
+test("a message with x-danube-js-replay-for is handled only by the subscription that it names", async () => {
+  const { schemas, messages } = stored<StoredTopic>("dead-letters/replay-for.json");
+  const { broker, danube } = await createFixture();
+  await restoreSchemas(danube, schemas);
+  const topic = "/default/documents";
+  const render = await danube.subscribe({ topic, subscription: "render", create });
+  await danube.subscribe({ topic, subscription: "index" });
+  await restore(broker, ...messages);
+  expect((await take(render, 1)).map(({ json }) => json())).toEqual([{ id: 1 }]);
+  await broker.acknowledged(topic, "index");
+});
+
 test("retains new dead letters in the subscription with the stored name", async () => {
   const { subscriptions } = stored<{ subscriptions: string[] }>("dead-letters/basic.json");
   const { broker, danube, admin } = await createFixture();

@@ -58,7 +58,10 @@ describe("stored checkpoint owners", () => {
     const { broker, admin, checkpoints } = await subscribed(topic);
     await broker.createTopic(deadLetter.topic);
     await restore(broker, deadLetter);
-    await admin.subscriptions.replayDeadLetters(replayed.topic, "index", { deadLetterTopic: deadLetter.topic });
+    await admin.subscriptions.replayDeadLetters(replayed.topic, "index", {
+      deadLetterTopic: deadLetter.topic,
+      allSubscriptions: true,
+    });
     expect(await checkpoints()).toStrictEqual([{ page: 70 }, undefined]);
   });
 });

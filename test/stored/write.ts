@@ -82,6 +82,10 @@ async function writeDeadLetters(): Promise<void> {
   // A replayed message has the checkpoint and its owner.
   await admin.subscriptions.replayDeadLetters(topic, "render", { deadLetterTopic: deadLetter });
   saveJson("tasks/checkpoint-owners.json", { replayed: messagesOf(topic)[1] });
+  saveJson("dead-letters/replay-for.json", {
+    schemas: await versionsOf("documents"),
+    messages: messagesOf(topic).slice(1),
+  });
 }
 
 async function writeDeduplication(): Promise<void> {

@@ -108,6 +108,7 @@ const clientRows: Row[] = [
   ["RequestOptions", async ({ danube }) => (await danube.createRequester({ topic })).request("order", bad())],
   ["RegisterOptions", ({ danube }) => danube.schemas.register("s", bad({ type: "string" }))],
   ["RegisterSchemaOptions", ({ danube }) => main.registerSchema(danube, main.text("s"), bad())],
+  ["ReplayDeadLettersOptions", ({ danube }) => main.replayDeadLetters(danube, topic, bad())],
   ["CheckOptions", ({ danube }) => danube.schemas.check("s", bad({ type: "string" }))],
   ["TopicSchemaOptions", ({ danube }) => danube.schemas.configureTopic(topic, bad({ subject: "s", policy: "none" }))],
   ["ValidationOptions", ({ danube }) => danube.schemas.validationPolicy(topic, bad({ policy: "none" }))],

@@ -37,7 +37,7 @@ async function loadNode(path: string[], entry: WithSummary): Promise<CommandNode
     summary,
     commands: [],
     options,
-    takesNames: names.includes("TOPIC"),
+    takesNames: names.some((name) => name.endsWith("TOPIC")),
     takesFiles: names.some((name) => name.includes("FILE")),
   };
 }

@@ -19,7 +19,7 @@ export async function completeNames(root: CommandGroup, line: string): Promise<s
   const argumentName = /^(-s|--subscription)$/.test(args.at(-1) ?? "")
     ? "SUBSCRIPTION"
     : command?.arguments?.[positionals.length];
-  if (argumentName !== "TOPIC" && argumentName !== "SUBSCRIPTION") {
+  if (!argumentName?.endsWith("TOPIC") && argumentName !== "SUBSCRIPTION") {
     return [];
   }
   const { withAdmin } = await import("../admin/connection.ts");

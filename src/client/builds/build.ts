@@ -1,3 +1,4 @@
+import type { hasSubscription } from "../../consumer/provisioning/subscription-presence.ts";
 import type { Consumers, ConsumersOptions } from "../../consumer/subscribe.ts";
 import type { ClientContext } from "../../context.ts";
 import type { CreateProtocol } from "../../protocol/detecting-protocol.ts";
@@ -18,5 +19,6 @@ export interface Build {
   readonly createConsumers: (context: ClientContext, options: ConsumersOptions) => Consumers;
   readonly createRequesters: typeof createRequesters;
   readonly createHealth: typeof createHealth;
+  readonly hasSubscription: typeof hasSubscription;
   readonly cancel: typeof cancel;
 }

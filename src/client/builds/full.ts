@@ -1,3 +1,4 @@
+import { hasSubscription } from "../../consumer/provisioning/subscription-presence.ts";
 import { type ConsumersOptions, createConsumers } from "../../consumer/subscribe.ts";
 import { createMultiVersionProtocol } from "../../protocol/detecting-protocol.ts";
 import { createSchemas } from "../../registry/create-schemas.ts";
@@ -19,6 +20,7 @@ export function fullBuild(transports: TransportTable, serverFeatures: ServerFeat
     createConsumers: (context, options) => createConsumers(context, { ...options, ...serverFeatures }),
     createRequesters,
     createHealth,
+    hasSubscription,
     cancel,
   };
 }

@@ -48,6 +48,7 @@ export function publishOnlyBuild(transports: TransportTable, fullEntry: string):
       close: () => undefined,
     }),
     createHealth: ({ ready }) => ({ ready, health: () => unsupported("health") }),
+    hasSubscription: async () => unsupported("subscribe"),
     cancel: async () => unsupported("cancel"),
   };
 }

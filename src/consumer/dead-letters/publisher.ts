@@ -6,7 +6,6 @@ import { delay } from "../../lib/timers.ts";
 import { briefErrorText } from "../../lib/user-callbacks.ts";
 import type { Producers } from "../../producer/create-producer.ts";
 import type { Producer } from "../../producer/types.ts";
-import type { Codec } from "../../schema/encode.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { type Delivery, publicId } from "../delivery.ts";
 import type { Message } from "../message.ts";
@@ -16,6 +15,7 @@ import { waitForResets } from "../provisioning/create-subscription.ts";
 import { ignoreExclusiveConflict } from "../provisioning/subscription-setup.ts";
 import type { Subscribe } from "../subscription.ts";
 import { deadLetterAttributes } from "./attributes.ts";
+import { createPassThroughCodec, deadLetterSubscription } from "./letter-topic.ts";
 
 /** Implements the `deadLetter` option. */
 export interface DeadLetterPublisher<T> {
@@ -24,8 +24,6 @@ export interface DeadLetterPublisher<T> {
   close?(): Promise<void>;
 }
 
-/** The name of the subscription that retains dead letters. It must exist before the first dead letter is published. */
-const subscriptionName = "dead-letters";
 /**
  * The name of the consumer that creates the dead-letter subscription. The name is constant because brokers never remove
  * consumer names.
@@ -55,7 +53,7 @@ export function createDeadLetterPublisher<T>(
     return client
       .subscribe({
         topic,
-        subscription: subscriptionName,
+        subscription: deadLetterSubscription,
         name: consumerName,
         create: { dispatch: "reliable" },
         signal,
@@ -79,12 +77,12 @@ export function createDeadLetterPublisher<T>(
     try {
       prepared ??= createSubscription(signal);
       await prepared;
-      const name = `${consumerName}-${subscriptionName}`;
-      const schema = createPassThroughCodec(message);
+      const name = `${consumerName}-${deadLetterSubscription}`;
+      const schema = createPassThroughCodec(message.schemaId, message.schemaVersion);
       // Without a dispatch, the producer would adopt a topic that is recreated as non-reliable.
       const dispatch = temporary ? undefined : "reliable";
       const options = { topic, name, schema, dispatch, order: "none", signal } as const;
-      const retaining = { name: subscriptionName, create: createSubscription };
+      const retaining = { name: deadLetterSubscription, create: createSubscription };
       const { producer } = await client.producers.create(options, { purpose: "dead letters", subscription: retaining });
       return producer;
     } catch (error) {
@@ -116,7 +114,7 @@ export function createDeadLetterPublisher<T>(
       cancelReportTimer ??= delay(reportCount, reportIntervalMs);
       if (++total === 1) {
         const problem = `message ${publicId(delivery)} failed (${latestReason}) and was dead-lettered to ${topic}`;
-        const hint = `its subscription "${subscriptionName}" keeps the letters for a replay, and reading it removes them`;
+        const hint = `its subscription "${deadLetterSubscription}" keeps the letters for "danube dead-letters replay", and reading it removes them`;
         const limit =
           'Danube 0.17 and earlier keep only 256, so let a "deadLetter" function store them if more can fail';
         events.warn("DEAD_LETTERED", `${problem}; ${hint}; ${limit}`);
@@ -129,10 +127,4 @@ export function createDeadLetterPublisher<T>(
       reportCount();
     },
   };
-}
-
-/** A pass-through codec that preserves the message's schema ID and version. */
-function createPassThroughCodec({ schemaId, schemaVersion = 0 }: DeliveredMessage): Codec<Uint8Array> {
-  const tagFields = schemaId !== undefined && { schemaTag: { schemaId, version: schemaVersion } };
-  return { subject: undefined, encode: (payload) => payload, ...tagFields };
 }

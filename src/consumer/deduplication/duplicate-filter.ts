@@ -1,5 +1,6 @@
 import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { attribute } from "../../wire/attributes.ts";
+import { readRecipient } from "../../wire/replay-recipient.ts";
 import type { Delivery, DeliverySource } from "../delivery.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
 import { HandledIds } from "./handled-ids.ts";
@@ -29,6 +30,7 @@ export interface RequestDeduplication {
  * Filters duplicates of messages sent with `deduplicate` or a `deduplicationId`, across all subscriptions of the same
  * name in this process. A duplicate of a handled message is acknowledged. If the original is still being handled, the
  * duplicate is held until the outcome is known. A duplicate of a parked message is delivered, and supersedes it.
+ * The replay of another subscription's dead letter is a duplicate too.
  */
 export class DuplicateFilter {
   /** Number of duplicates discarded. */
@@ -65,18 +67,23 @@ export class DuplicateFilter {
 
   admit(delivery: Delivery): void {
     const { source, message } = delivery;
+    const isForOthers = attribute.recipient in message.attributes && this.#isForOthers(delivery);
     // Remove the deduplication IDs, so that a message that forwards these attributes is not treated as a duplicate.
     if (attribute.generatedId in message.attributes) {
       delete message.attributes[attribute.generatedId];
     }
     if (attribute.customId in message.attributes) {
       delete message.attributes[attribute.customId];
+      delete message.attributes[attribute.recipient];
     }
     const isNew = delivery.attempts === 0;
     const id = this.#isClosed || (this.#isPaused && isNew) ? undefined : this.#handledIds.keyOf(delivery);
     const claim = id && this.#claims.get(id);
     if (delivery.isLost) {
       source.discard(delivery);
+    } else if (isForOthers) {
+      this.count++;
+      source.markHandled(delivery);
     } else if (this.#blockedSources.includes(source)) {
       this.waiting.add(delivery);
     } else if (id && this.#handledIds.has(delivery, id) && !this.#replays.has(delivery)) {
@@ -169,6 +176,13 @@ export class DuplicateFilter {
     for (const delivery of unclaimed) {
       this.admit(delivery);
     }
+  }
+
+  #isForOthers({ message, source, customId }: Delivery): boolean {
+    const { subscription } = this.#options;
+    const recipient = readRecipient(message.attributes, source.topic, customId);
+    // A name with a trailing slash shares the cursor of the name without it, which an acknowledgement would move.
+    return recipient !== undefined && recipient !== subscription && !subscription.endsWith("/");
   }
 
   /** Acknowledges the parked message with this ID, if any. `successor` must be handled or parked. */

@@ -12,7 +12,7 @@ export interface PendingProducer {
  * The part of a client within which promises and timers can be shared: the whole client, or one request of a Worker.
  */
 export interface ClientScope {
-  readonly cluster: Pick<Cluster, "events" | "tokenOutage" | "brokers" | "retries">;
+  readonly cluster: Cluster;
   /** The client lists these producers in `status()`, and waits for them in `close()`. */
   readonly pending: Set<PendingProducer>;
 }

@@ -66,7 +66,7 @@ test("the replay keeps a letter until its topic exists again", async () => {
   await send("order", { attributes: { "x-original-topic": topic, "x-original-subscription": "billing" } });
   expect((await run(replay, broker.urls, 1)).join()).toContain("TOPIC_NOT_FOUND");
 
-  await broker.createTopic(topic);
+  await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
   startProgram(replay, { DANUBE_URL: broker.urls.join() });
   await broker.acknowledged(deadLetter, "dead-letters", polling.timeout);
   expect(broker.messages(topic).map(({ text }) => text)).toEqual(["order"]);
@@ -100,10 +100,10 @@ async function rejectedBy(subscriptions: string[]) {
   return broker;
 }
 
-test("a message that two subscriptions have rejected is replayed once", async () => {
+test("a message that two subscriptions have rejected is replayed once for each", async () => {
   const broker = await rejectedBy(["billing", "mail"]);
-  expect((await run(replay, broker.urls)).at(-1)).toBe("1 replayed");
-  expect(broker.messages(topic)).toHaveLength(2);
+  expect((await run(replay, broker.urls)).at(-1)).toBe("2 replayed");
+  expect(broker.messages(topic)).toHaveLength(3);
 });
 
 test("a letter whose schema version has been deleted is replayed without it", async () => {
@@ -158,7 +158,8 @@ test("overlapping runs replay a failing message at most once each", async () => 
 test("letters with the same ID are all replayed if anything else differs", async () => {
   const { broker, danube } = await createFixture();
   const otherTopic = "/default/refunds";
-  await Promise.all([topic, otherTopic].map((name) => broker.createTopic(name)));
+  const subscriptions = [{ name: "billing" }, { name: "mail" }];
+  await Promise.all([topic, otherTopic].map((name) => danube.createProducer({ topic: name, subscriptions })));
   const { send } = await danube.createProducer({ topic: deadLetter, subscriptions: [{ name: "dead-letters" }] });
   const letter = ({ from = topic, id = "o-1", subscription = "billing" } = {}) => ({
     "x-original-topic": from,
@@ -173,7 +174,8 @@ test("letters with the same ID are all replayed if anything else differs", async
   await send("order", { attributes: letter({ from: otherTopic }) });
   await send("order", { attributes: letter({ id: "o-2" }) });
   await send("order", { attributes: letter({ subscription: "mail" }) });
+  await send("order", { attributes: letter() });
 
-  expect((await run(replay, broker.urls)).at(-1)).toBe("6 replayed");
-  expect([topic, otherTopic].map((name) => broker.messages(name).length)).toEqual([5, 1]);
+  expect((await run(replay, broker.urls)).at(-1)).toBe("7 replayed");
+  expect([topic, otherTopic].map((name) => broker.messages(name).length)).toEqual([6, 1]);
 });

@@ -41,7 +41,11 @@ async function withDeadLetter(sim: Simulation, generation: "0.15" | "0.19" = "0.
     await letters.run(({ bytes, deadLetter }) => to(bytes, { attributes: deadLetter?.attributes }), singleAttempt);
   }
   const replay = (name = "render") =>
-    admin.subscriptions.replayDeadLetters(topic, name, { deadLetterTopic: deadLetter });
+    admin.subscriptions.replayDeadLetters(topic, name, {
+      deadLetterTopic: deadLetter,
+      allSubscriptions: true,
+      keepIds: false,
+    });
   return { ...fixture, render, index, republish, replay };
 }
 

@@ -12,12 +12,14 @@ const origin = (topic: string, subscription = "billing") => ({
 
 async function start() {
   const context = await createFixture({ faults: ["replay-drops-key-and-schema"] });
-  const { broker, admin } = context;
+  const { broker, admin, danube } = context;
   const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   await broker.createTopic(deadLetterTopic);
   return {
     ...context,
+    createSubscribed: (topic: string, partitions?: number) =>
+      danube.createProducer({ topic, partitions, subscriptions: [{ name: "billing" }, { name: "audit" }] }),
     warnings: () => warn.mock.calls.flat(),
     textsOf: (topic: string) => broker.messages(topic).map(({ text }) => text),
     replay: (topic: string, options: ReplayOptions = {}, subscription = "billing") =>
@@ -26,8 +28,8 @@ async function start() {
 }
 
 test.each([undefined, "ada"])("replays only the dead letters of its topic and subscription (key %s)", async (key) => {
-  const { broker, replay, textsOf, warnings } = await start();
-  await Promise.all([orders, refunds].map((topic) => broker.createTopic(topic)));
+  const { broker, createSubscribed, replay, textsOf, warnings } = await start();
+  await Promise.all([orders, refunds].map((topic) => createSubscribed(topic)));
   const publish = (text: string, attributes: Record<string, string>) =>
     broker.publish(deadLetterTopic, text, { key, attributes });
   await publish("order 1", origin(orders));
@@ -51,8 +53,8 @@ test.each([undefined, "ada"])("replays only the dead letters of its topic and su
 });
 
 test("replays each dead letter to its own partition, and reports every partition's offset on failure", async () => {
-  const { broker, danube, replay, textsOf } = await start();
-  await danube.createProducer({ topic: orders, dispatch: "reliable", partitions: 2 });
+  const { broker, createSubscribed, replay, textsOf } = await start();
+  await createSubscribed(orders, 2);
   const parts = [`${orders}-part-0`, `${orders}-part-1`] as const;
   for (const [i, topic] of [parts[1], parts[0], parts[1]].entries()) {
     await broker.publish(deadLetterTopic, `order ${i}`, { attributes: origin(topic) });
@@ -77,13 +79,13 @@ test("without ReadPayload, rejects with PERMISSION_DENIED and replays nothing", 
   expect([textsOf(orders), warnings()]).toEqual([[], []]);
 });
 
-test("without Produce, has the broker replay a dead letter with a checkpoint, and warns", async () => {
+test("without Produce, allSubscriptions has the broker replay a dead letter with a checkpoint, and warns", async () => {
   const { broker, replay, textsOf, warnings } = await start();
   await broker.createTopic(orders);
   const attributes = { ...origin(orders), "x-danube-checkpoint-b64": btoa("70") };
   await Promise.all([1, 2].map(() => broker.publish(deadLetterTopic, "job", { attributes })));
   broker.fault({ rpc: "CreateProducer", ...denied });
-  await replay(orders);
+  await replay(orders, { allSubscriptions: true });
   expect([textsOf(orders), warnings()]).toEqual([["job", "job"], [expect.stringContaining("checkpoints")]]);
 });
 
@@ -100,7 +102,7 @@ test.each(["none", "enforce"] as const)(
     await danube.schemas.configureTopic(topic, { subject: "documents", policy: validation });
     const render = await danube.subscribe({ topic, subscription: "render", schema });
     await restore(broker, ...messages);
-    await replay(topic, {}, "render");
+    await replay(topic, { allSubscriptions: validation === "enforce" }, "render");
     const [message] = await take(render, 1);
     expect([message?.payload, message?.checkpoint?.json()]).toEqual([{ id: 1 }, { page: 70 }]);
     expect(message?.key).toBe(validation === "none" ? "ada" : undefined);
@@ -109,8 +111,8 @@ test.each(["none", "enforce"] as const)(
 );
 
 test.each([
-  { keepIds: undefined, ids: 3 },
-  { keepIds: true, ids: 1 },
+  { keepIds: false, ids: 3 },
+  { keepIds: undefined, ids: 1 },
   { keepIds: true, ids: 1, partitions: 2 },
   { keepIds: true, ids: 1, deduplicate: true },
   { keepIds: true, ids: 1, deduplicationId: "order 1" },
@@ -139,8 +141,21 @@ test("warns if it cannot keep IDs without Produce", async () => {
   const attributes = { ...origin(orders), "x-original-topic-offset": "0", "x-danube-js-original-id": `0 ${orders} a` };
   await broker.publish(deadLetterTopic, "order", { attributes });
   broker.fault({ rpc: "CreateProducer", ...denied });
-  await replay(orders, { keepIds: true });
+  await replay(orders, { allSubscriptions: true });
   expect([textsOf(orders), warnings()]).toEqual([["order"], [expect.stringContaining("get new IDs")]]);
+});
+
+test("replays nothing that it cannot address to the subscription", async () => {
+  const { broker, createSubscribed, replay, textsOf } = await start();
+  await broker.createTopic(orders);
+  await broker.publish(deadLetterTopic, "order", { attributes: origin(orders) });
+  await expect(replay(orders)).rejects.toMatchObject(
+    failure("TOPIC_NOT_FOUND", /subscription billing .*next offset is 0/),
+  );
+  await createSubscribed(orders);
+  broker.fault({ rpc: "CreateProducer", ...denied });
+  await expect(replay(orders)).rejects.toMatchObject(failure("PERMISSION_DENIED", /"allSubscriptions"/));
+  expect(textsOf(orders)).toEqual([]);
 });
 
 test("rejects a keepIds that is not a boolean", async () => {
