@@ -48,7 +48,7 @@ async function commands(): Promise<void> {
     ...blocks
       .join("")
       .matchAll(
-        /(?:\bdanube|@danube-messaging\/client) (produce|consume|bench|broker|quickstart|(?:schema|topics|subscriptions|namespaces) \w+)\b([^#|\n]*)/g,
+        /(?:\bdanube|@danube-messaging\/client) (produce|consume|bench|broker|quickstart|(?:schema|topics|subscriptions|namespaces|dead-letters) \w+)\b([^#|\n]*)/g,
       ),
   ];
   const mismatches: string[] = [];
