@@ -162,6 +162,9 @@ export class DuplicateFilter {
   pause(isClosed: boolean): void {
     this.#isPaused = true;
     this.#isClosed ||= isClosed;
+    if (isClosed) {
+      this.#replays.close();
+    }
     this.#admitWaiting();
     for (const { holder, delivery } of this.#claims.values()) {
       if (holder === this && (isClosed || delivery.attempts === 0)) {

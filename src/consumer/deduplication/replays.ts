@@ -4,8 +4,8 @@ import { createSequenceSet } from "./sequence-set.ts";
 
 /** The offsets whose acknowledgement a broker has accepted, by subscription and partition. Uses up to about 4 MiB. */
 const acknowledgedOffsets = createSequenceSet(16_384);
-/** The latest publish time of those messages, by subscription. */
-const publishTimes = new Map<string, { latest: number }>();
+/** The latest publish time of the messages that closed consumers have acknowledged, by subscription. */
+const publishTimes = new Map<string, number>();
 const maxSubscriptions = 16_384;
 
 /**
@@ -14,24 +14,35 @@ const maxSubscriptions = 16_384;
  */
 export class Replays {
   readonly #name: string;
-  readonly #publishTime: { latest: number };
+  #latestPublishTime = 0;
+  #isClosed = false;
   /**
-   * Only a subscription without consumers can be rewound, so a replayed message was acknowledged before this consumer
-   * started. A newer one that repeats an offset comes from a takeover, a broker that has lost its cursor, or a new log.
+   * Only a subscription without consumers can be rewound, so a replayed message was acknowledged by a consumer that had
+   * closed when this one started. Other messages that repeat an offset come from a takeover, a broker that has lost its
+   * cursor, or a new log.
    */
   readonly #replayableUntil: number;
 
   constructor(topic: string, subscription: string) {
     this.#name = `${topic} ${subscription}`;
-    this.#publishTime = publishTimes.get(this.#name) ?? { latest: Number.NEGATIVE_INFINITY };
-    this.#replayableUntil = this.#publishTime.latest;
-    setBounded(publishTimes, this.#name, this.#publishTime, maxSubscriptions);
+    this.#replayableUntil = publishTimes.get(this.#name) ?? Number.NEGATIVE_INFINITY;
   }
 
   /** Called when the broker has accepted the acknowledgement of a message. */
   confirm({ source, message }: Delivery): void {
     acknowledgedOffsets.add(`${this.#name} ${source.partition}`, offsetOf(message));
-    this.#publishTime.latest = Math.max(this.#publishTime.latest, message.publishTime);
+    this.#latestPublishTime = Math.max(this.#latestPublishTime, message.publishTime);
+    // The last acknowledgements are confirmed while the consumer is closing.
+    if (this.#isClosed) {
+      this.close();
+    }
+  }
+
+  /** Lets later consumers receive this one's messages again. */
+  close(): void {
+    this.#isClosed = true;
+    const latest = Math.max(this.#latestPublishTime, publishTimes.get(this.#name) ?? 0);
+    setBounded(publishTimes, this.#name, latest, maxSubscriptions);
   }
 
   has({ source, message }: Delivery): boolean {

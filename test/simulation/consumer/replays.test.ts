@@ -68,3 +68,21 @@ scenario("a resend is no replay, although a new log reuses an acknowledged offse
   expect(cluster.messages(topic)).toHaveLength(1);
   expect(await consume(danube)).toEqual([]);
 });
+
+scenario("a takeover is no replay, although the broker repeats an acknowledged message", async (sim) => {
+  const { app, danube } = await setUp(sim, { generation: "0.15" });
+  const { send } = await danube.createProducer({ topic, dispatch: "reliable" });
+  const handled: number[] = [];
+  const start = async () => {
+    const orders = await danube.subscribe({ topic, subscription: "billing", type: "exclusive" });
+    orders.run(({ text }) => sim.sleep(100).then(() => handled.push(Number(text())))).catch(() => {});
+  };
+  await start();
+  const numbers = [...Array(20).keys()];
+  await Promise.all(numbers.map((number) => send(String(number))));
+  // The old consumer acknowledges a message while its redelivery is on the way to the new one.
+  app.link.shape({ rttMs: 200 });
+  await start();
+  await sim.sleep(10_000);
+  expect(handled).toEqual(numbers);
+});
