@@ -16,7 +16,9 @@ test("round-trips arbitrary bytes through produce and consume --raw", async () =
   const lines = input.toString("latin1").split("\n").length - 1;
   const ended = shell(`danube consume ${topic} --raw --count ${lines} > ${copy}/out`, environment());
   await subscribed(topic);
-  expect(await shell(`danube produce ${topic} --quiet < ${copy}/in`, environment())).toMatchObject({ code: 0 });
+  expect(await shell(`danube produce ${topic} --encoding binary --quiet < ${copy}/in`, environment())).toMatchObject({
+    code: 0,
+  });
   expect((await ended).code).toBe(0);
   expect((await readFile(join(copy, "out"))).equals(input)).toBe(true);
   await rm(copy, { recursive: true });
