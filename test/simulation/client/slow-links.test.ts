@@ -215,9 +215,12 @@ describe("failures during a transfer", () => {
   scenario.slow.each(transportNames)("%s does not let a hung topic block a healthy one", async (sim, transport) => {
     const broker: BrokerOptions = { generation: "0.15", faults: ["unread-stream-blocks-topic"] };
     const { cluster, app, create } = await setUp(sim, slow, transports[transport], broker);
-    const [healthy, hung] = await Promise.all([create(), create({ topic: "/default/hung" })]);
+    const [healthy, hung] = await Promise.all([
+      create({ deduplicate: false }),
+      create({ topic: "/default/hung", deduplicate: false }),
+    ]);
     await subscriber({ over: connectGrpc(sim, cluster.urls[0]), topic: "/default/hung", subscription: "s" });
-    // Otherwise the longest wait varies between 2.1 and 2.9 s with the round trips of the setup.
+    // Otherwise the longest wait varies between 2.1 and 2.9 s with the round trips of the setup, and the sizes.
     await sim.sleep(1_000);
     // The topic hangs after a few dozen messages.
     sendAll(hung, 40, 1).catch(() => {});

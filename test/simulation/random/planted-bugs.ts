@@ -72,8 +72,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   "last-partition-lacks-subscriptions": {
     file: "consumer/provisioning/subscription-setup.ts",
-    original: "partitions: missing }",
-    replacement: "partitions: missing.slice(0, Math.max(1, missing.length - 1)) }",
+    original: "{ ...consumer, partitions }",
+    replacement: "{ ...consumer, partitions: partitions.slice(0, Math.max(1, partitions.length - 1)) }",
   },
   "owner-is-never-forgotten": {
     file: "cluster/errors/recovery.ts",
@@ -144,8 +144,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   "created-subscription-is-reported-as-missing": {
     file: "consumer/provisioning/subscription-setup.ts",
-    original: "const release = hold(key, maxLockMs);",
-    replacement: "const release = hold(key, maxLockMs); warnOfMissing(cluster, options, spec);",
+    original: "await create(spec, missing)",
+    replacement: "warnOfMissing(cluster, topic, spec); await create(spec, missing)",
   },
   "key-shared-consumer-does-not-drain": {
     file: "consumer/open-subscription.ts",
