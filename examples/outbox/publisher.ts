@@ -1,18 +1,17 @@
 // Stores the orders that it receives in POST requests, and relays them in the background.
 
-import { Buffer } from "node:buffer";
 import { createServer, type IncomingMessage } from "node:http";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@danube-messaging/client";
-import { brokers, Order, token } from "./config.ts";
+import { brokers, token } from "./config.ts";
 import { logError, runService } from "./lifecycle.ts";
 import { readStatus, saveOrder } from "./outbox.ts";
 import { isBadData } from "./postgres.ts";
 import { relay } from "./relay.ts";
+import { readInput } from "./request.ts";
 
 const { PORT = 8080 } = process.env;
-const maxBodyBytes = 1024 * 1024;
 const danube = connect({ brokers, token });
 
 // Not awaited, because PM2 can load this file with require().
@@ -39,8 +38,9 @@ type Reply = { status: number; body?: string };
 /** The caller can safely repeat a request that fails. */
 async function respond(request: IncomingMessage): Promise<Reply> {
   if (request.method === "POST") {
-    const order = await readOrder(request).catch(() => 400);
-    return { status: typeof order === "number" ? order : await saveOrder(order).then(() => 202) };
+    const input = await readInput(request).catch(() => 400);
+    if (typeof input === "number") return { status: input };
+    return (await saveOrder(input)) ? { status: 202 } : { status: 409, body: "a different order has this ID\n" };
   }
   if (!["GET", "HEAD", "OPTIONS"].includes(request.method ?? "")) {
     return { status: 405 };
@@ -51,15 +51,4 @@ async function respond(request: IncomingMessage): Promise<Reply> {
   }
   // Accepting an order needs no broker, and the relay recovers by itself, so the probes always pass.
   return { status: 200 };
-}
-
-/** Rejects if the body is not an order. Discards the rest of a large body, so that its caller gets the response. */
-async function readOrder(request: IncomingMessage): Promise<Order | 413> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of request) {
-    size += chunk.length;
-    if (size <= maxBodyBytes) chunks.push(chunk);
-  }
-  return size > maxBodyBytes ? 413 : Order.parse(JSON.parse(new TextDecoder().decode(Buffer.concat(chunks))));
 }

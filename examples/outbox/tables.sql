@@ -1,7 +1,7 @@
 -- Apply this with your migration tool. If replicas created the tables, simultaneous starts would fail.
 
 -- In the publisher's database:
-CREATE TABLE orders (id TEXT PRIMARY KEY, customer TEXT, total NUMERIC);
+CREATE TABLE orders (id TEXT PRIMARY KEY, customer TEXT, total NUMERIC, digest TEXT);
 CREATE TABLE outbox (
   position BIGSERIAL UNIQUE,
   id TEXT PRIMARY KEY,

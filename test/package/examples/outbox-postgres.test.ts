@@ -40,14 +40,15 @@ async function setUp(sqlFile?: string) {
     const waiting = await postgres.query("SELECT id FROM outbox WHERE error IS NULL ORDER BY position");
     expect(waiting.map(({ id }) => id)).toEqual(unconfirmed);
     const order = { id: "waiting", customer: "Zoë 😀", total: String(0.1 + 0.2) };
-    expect(await postgres.query("SELECT * FROM orders")).toEqual(expect.arrayContaining([order]));
+    expect(await postgres.query("SELECT id, customer, total FROM orders")).toEqual(expect.arrayContaining([order]));
 
     await start("deploy");
     const [{ post, metrics }] = await Promise.all([start("publisher"), start("consumer")]);
     expect(await post("new")).toBe(202);
     await expect.poll(metrics, patience).toBe("outbox_oldest_age_seconds 0\noutbox_failed_orders 1\n");
     expect(await invoices()).toEqual(["confirmed", "new", ...unconfirmed].sort());
-    expect(await post("confirmed")).toBe(202);
+    const repeat = (changes = {}) => post("waiting", { customer: "Zoë 😀", total: 0.1 + 0.2, ...changes });
+    expect([await repeat(), await repeat({ total: 13 }), await repeat({ customer: "c" })]).toEqual([202, 409, 409]);
     expect(await postgres.query("SELECT id FROM outbox")).toEqual([{ id: "failed" }]);
   }
   return { postgres, env, start, invoices, expectStoredOrders };

@@ -1,6 +1,7 @@
 // Stands in for examples/outbox/outbox.ts, because PostgreSQL cannot run in simulated time.
 
 import type { DatabaseSync } from "node:sqlite";
+import type { Order } from "../../../examples/outbox/config.ts";
 import type * as real from "../../../examples/outbox/outbox.ts";
 
 export function outboxOn(database: DatabaseSync, now: () => number): typeof real {
@@ -11,10 +12,11 @@ export function outboxOn(database: DatabaseSync, now: () => number): typeof real
     async saveOrder(order) {
       await query(
         "INSERT INTO outbox (id, payload, created_at) VALUES (?, ?, ?)",
-        order.id,
+        (order as Order).id,
         JSON.stringify(order),
         now(),
       );
+      return true;
     },
     takeDue: ({ window, limit, intervalMs, sentBefore = Number.POSITIVE_INFINITY }) =>
       query(
