@@ -15,8 +15,8 @@ import {
   token,
   topic,
 } from "./config.ts";
-import { isDatabaseDown, saveInvoice } from "./database.ts";
-import { logEvent, respondToProbe, runService } from "./lifecycle.ts";
+import { checkDatabase, isDatabaseDown, saveInvoice } from "./database.ts";
+import { logEvent, respondToProbe, runService, waitForDatabase } from "./lifecycle.ts";
 import { readEachPartition } from "./loops.ts";
 
 const { PORT = 8081, CONSUMER_NAME: name } = process.env;
@@ -36,6 +36,8 @@ createServer((request, response) => {
 
 // Not awaited, because PM2 can load this file with require().
 void runService(danube, async (stopping) => {
+  // Until then, this replica is not ready, and takes no orders from those that work.
+  await waitForDatabase(checkDatabase, stopping);
   void receipts.ready();
   const options = { topic, subscription, name, schema, deadLetter, admin, signal: stopping };
   await readEachPartition(danube, partitions, options, (orders, partition) => {

@@ -3,6 +3,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import process from "node:process";
 import { setTimeout } from "node:timers";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Danube, DanubeError, DanubeEvent } from "@danube-messaging/client";
 
 /** Runs `main` with a signal that aborts on SIGINT or SIGTERM. Then closes the client, and ends the process. */
@@ -23,6 +24,19 @@ export async function runService(danube: Danube, main: (stopping: AbortSignal) =
     await danube.close({ timeoutMs: 5_000 });
     // PM2 or a database connection would keep the process alive. The delay lets the last responses and logs go out.
     setTimeout(() => process.exit(), 1_000).unref();
+  }
+}
+
+/** Repeats `check` until it passes or `signal` aborts, so that a release with the wrong database never becomes ready. */
+export async function waitForDatabase(check: () => Promise<unknown>, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    try {
+      await check();
+      return;
+    } catch (error) {
+      logError("waiting for the database", error);
+      await sleep(5_000);
+    }
   }
 }
 

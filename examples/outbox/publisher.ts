@@ -5,14 +5,15 @@ import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@danube-messaging/client";
 import { brokers, token } from "./config.ts";
-import { logError, runService } from "./lifecycle.ts";
+import { logError, runService, waitForDatabase } from "./lifecycle.ts";
 import { readStatus, saveOrder } from "./outbox.ts";
-import { isBadData } from "./postgres.ts";
+import { checkTable, isBadData } from "./postgres.ts";
 import { relay } from "./relay.ts";
 import { readInput } from "./request.ts";
 
 const { PORT = 8080 } = process.env;
 const danube = connect({ brokers, token });
+let hasReachedDatabase = false;
 
 // Not awaited, because PM2 can load this file with require().
 void runService(danube, async (stopping) => {
@@ -29,6 +30,8 @@ void runService(danube, async (stopping) => {
   });
   server.listen(Number(PORT), () => console.log("accepting orders"));
 
+  await waitForDatabase(() => checkTable("orders"), stopping);
+  hasReachedDatabase = !stopping.aborted;
   await relay(danube, stopping);
   await Promise.race([new Promise((resolve) => server.close(resolve)), sleep(15_000)]);
 });
@@ -49,6 +52,6 @@ async function respond(request: IncomingMessage): Promise<Reply> {
     const { oldestMs, failed } = await readStatus();
     return { status: 200, body: `outbox_oldest_age_seconds ${oldestMs / 1_000}\noutbox_failed_orders ${failed}\n` };
   }
-  // Accepting an order needs no broker, and the relay recovers by itself, so the probes always pass.
-  return { status: 200 };
+  // Accepting an order needs no broker. A later outage of the database affects every replica, so they all stay ready.
+  return { status: hasReachedDatabase || request.url === "/live" ? 200 : 503 };
 }

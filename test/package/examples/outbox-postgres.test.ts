@@ -7,7 +7,7 @@ import { startBroker } from "@danube-messaging/client/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { startProgram } from "../../support/example-project.ts";
 import { freePort } from "../../support/external-programs.ts";
-import { startPostgres } from "../../support/postgres.ts";
+import { type Postgres, startPostgres } from "../../support/postgres.ts";
 
 const patience = { timeout: 90_000, interval: 200 };
 
@@ -18,19 +18,28 @@ async function startDatabase(sqlFile = "examples/outbox/tables.sql") {
   return postgres;
 }
 
+/** Creates the role `shop`, which has only table grants, and returns its URL. */
+async function createRole(postgres: Postgres): Promise<string> {
+  await postgres.query(
+    "CREATE ROLE shop LOGIN; GRANT SELECT, INSERT, UPDATE, DELETE ON orders, outbox, invoices TO shop",
+  );
+  return postgres.url.replace("postgres@", "shop@");
+}
+
 async function setUp(sqlFile?: string) {
   const [postgres, broker] = await Promise.all([startDatabase(sqlFile), startBroker()]);
   onTestFinished(() => broker.close());
   const env = { DANUBE_URL: broker.urls.join(), DANUBE_ADMIN_URL: broker.adminUrl, DATABASE_URL: postgres.url };
 
-  async function start(name: string) {
+  async function start(name: string, variables = {}) {
     const PORT = String(await freePort());
-    const program = startProgram([`examples/outbox/${name}.ts`], { ...env, PORT });
+    const program = startProgram([`examples/outbox/${name}.ts`], { ...env, ...variables, PORT });
     await program.prints({ deploy: "is ready", publisher: "accepting", consumer: "waiting" }[name] ?? "");
     const url = `http://127.0.0.1:${PORT}`;
     const post = async (id: string, fields: object = {}) =>
       (await fetch(url, { method: "POST", body: JSON.stringify({ id, customer: "c", total: 1, ...fields }) })).status;
-    return Object.assign(program, { post, metrics: async () => (await fetch(`${url}/metrics`)).text() });
+    const probes = () => Promise.all(["live", "ready"].map(async (path) => (await fetch(`${url}/${path}`)).status));
+    return Object.assign(program, { post, probes, metrics: async () => (await fetch(`${url}/metrics`)).text() });
   }
   const invoices = async () =>
     (await postgres.query("SELECT order_id FROM invoices")).map(({ order_id }) => order_id).sort();
@@ -68,21 +77,94 @@ test("every order is billed through a restart and a read-only spell, and only ba
   await postgres.start();
   expect(await post("b")).toBe(202);
 
-  await postgres.query("ALTER DATABASE postgres SET default_transaction_read_only = on");
-  const consumer = await start("consumer");
+  const consumer = await start("consumer", { DATABASE_URL: await createRole(postgres) });
+  await expect.poll(invoices, patience).toEqual(["a", "b"]);
+  await postgres.query("ALTER ROLE shop SET default_transaction_read_only = on");
+  await postgres.query("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE usename = 'shop'");
+  expect(await post("c")).toBe(202);
   await consumer.prints("read-only transaction");
-  await postgres.query("BEGIN READ WRITE; ALTER DATABASE postgres RESET default_transaction_read_only; COMMIT");
+  await postgres.query("ALTER ROLE shop RESET default_transaction_read_only");
   await postgres.stop();
   await postgres.start();
 
   await expect.poll(metrics, patience).toBe("outbox_oldest_age_seconds 0\noutbox_failed_orders 1\n");
-  expect(await invoices()).toEqual(["a", "b"]);
+  expect(await invoices()).toEqual(["a", "b", "c"]);
   const failed = [{ id: "refund", error: expect.stringContaining("check constraint") }];
   expect(await postgres.query("SELECT id, error FROM outbox")).toEqual(failed);
   expect(await Promise.all([publisher.kill("SIGTERM"), consumer.kill("SIGTERM")])).toEqual([
     [0, null],
     [0, null],
   ]);
+});
+
+test("the programs work behind PgBouncer with only table grants, and the server ends a blocked query", async () => {
+  const { postgres, start, invoices } = await setUp();
+  await createRole(postgres);
+  const variables = { DATABASE_URL: await postgres.startPooler("shop") };
+  await start("deploy");
+  const [publisher] = await Promise.all([start("publisher", variables), start("consumer", variables)]);
+  expect(await publisher.post("a")).toBe(202);
+  await expect.poll(invoices, patience).toEqual(["a"]);
+
+  await postgres.query(`CREATE FUNCTION hang() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(600); END';
+    CREATE TRIGGER hang BEFORE INSERT ON orders EXECUTE FUNCTION hang()`);
+  expect(await publisher.post("b")).toBe(503);
+  const sleeping = () => postgres.query("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'");
+  await expect.poll(sleeping, patience).toEqual([]);
+});
+
+test("a replica is ready once it may write to its tables, and stays ready in an outage", async () => {
+  const { postgres, start } = await setUp();
+  const variables = { DATABASE_URL: await createRole(postgres) };
+  await postgres.query("ALTER ROLE shop SET default_transaction_read_only = on");
+  await start("deploy");
+  const replicas = await Promise.all([start("publisher", variables), start("consumer", variables)]);
+  const probes = async () => (await Promise.all(replicas.map(({ probes }) => probes()))).flat();
+  const haveTriedTwice = () => replicas.every(({ output }) => output.split("waiting for the database").length > 2);
+  await vi.waitUntil(haveTriedTwice, patience);
+  expect(await probes()).toEqual([200, 503, 200, 503]);
+
+  await postgres.query("ALTER ROLE shop RESET default_transaction_read_only");
+  await expect.poll(probes, patience).toEqual([200, 200, 200, 200]);
+  await postgres.stop();
+  expect(await replicas[0].post("a")).toBe(503);
+  expect(await probes()).toEqual([200, 200, 200, 200]);
+});
+
+test("without the standby, at most ten commits wait, and no attempt counts as stored", async () => {
+  const { postgres, env, start } = await setUp();
+  await using standby = await postgres.startStandby();
+  await start("deploy");
+  const { post } = await start("publisher");
+  expect(await post("before")).toBe(202);
+  await standby.stop();
+
+  const waiting = "FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
+  for (const round of "abc") {
+    const statuses = await Promise.all(Array.from({ length: 10 }, (_, i) => post(`${round}${i}`)));
+    expect(new Set(statuses)).toEqual(new Set([503]));
+  }
+  expect((await postgres.query(`SELECT 1 ${waiting}`)).length).toBeLessThanOrEqual(10);
+
+  // Either function leaves a commit that only the primary has, which the next attempt finds.
+  const saveInvoice = `import { saveInvoice } from "./examples/outbox/database.ts";
+    await saveInvoice({ id: "x", customer: "c", total: 1 }, new AbortController().signal); process.exit();`;
+  for (const end of ["pg_terminate_backend", "pg_cancel_backend", "pg_terminate_backend"]) {
+    const billing = startProgram(["--input-type=module", "--eval", saveInvoice], env);
+    let results: unknown;
+    void Promise.all([post("x"), billing.ended]).then((values) => (results = values));
+    await vi.waitUntil(() => postgres.query(`SELECT ${end}(pid) ${waiting}`).then(() => results), patience);
+    expect(results, end).toEqual([503, [1, null]]);
+    expect(billing.output).toContain("the database cannot store invoices");
+  }
+  expect(await postgres.query("SELECT id FROM orders JOIN invoices ON id = order_id")).toEqual([{ id: "x" }]);
+
+  await standby.start();
+  await expect.poll(() => post("x"), patience).toBe(202);
+  await postgres.stop();
+  await standby.query("SELECT pg_promote()");
+  const accepted = await standby.query("SELECT id FROM outbox WHERE id IN ('before', 'x') ORDER BY id");
+  expect(accepted).toEqual([{ id: "before" }, { id: "x" }]);
 });
 
 test("relays share one window and one limit, and probe with the new and the longest-waiting orders", async () => {

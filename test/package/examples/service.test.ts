@@ -87,6 +87,19 @@ test.for(runtimes)("%s: the service bills each order once, and outlasts a locked
   expect(await publisher.result).toEqual(success);
 });
 
+test("a consumer is not ready until it can use its database", async () => {
+  const { env, start } = await setUp("node");
+  await (await start("deploy")).result;
+  writeFileSync(env.DATABASE_FILE, "This file is not a database.");
+  const { statusOf, stderr } = await start("consumer", "stderr");
+  await expect
+    .poll(() => stderr().match(/waiting for the database/g)?.length, { timeout: timeoutMs })
+    .toBeGreaterThan(1);
+  expect([await statusOf("/live"), await statusOf("/ready")]).toEqual([200, 503]);
+  writeFileSync(env.DATABASE_FILE, "");
+  await expect.poll(() => statusOf("/ready"), { timeout: timeoutMs }).toBe(200);
+});
+
 test("the replay recovers every order of a bad release, whose log shows no credentials", async () => {
   const { broker, env, start, release } = await setUp("node", { faults: "0.15.1" });
   await (await start("deploy")).result;

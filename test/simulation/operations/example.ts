@@ -29,13 +29,14 @@ export function startExample(app: Application, host: Host): RunningExample {
   const imports = {
     "@danube-messaging/client": { json: app.modules.json, connect: host.connect },
     "@danube-messaging/client/admin": { connectAdmin: app.modules.connectAdmin },
-    "./database.ts": host.database,
+    "./database.ts": { checkDatabase: async () => {}, ...host.database },
     "node:fs/promises": { readFile: async () => host.readTokenFile() },
     "node:http": { createServer: (listener: typeof onRequest) => ({ listen: () => (onRequest = listener) }) },
     "node:process": process,
     "node:timers": {
       setTimeout: (callback: () => void, ms: number) => ({ unref: () => app.sleep(ms).then(callback) }),
     },
+    "node:timers/promises": { setTimeout: (ms: number) => app.sleep(ms) },
     zod,
   };
   // The application records the warnings as events.
