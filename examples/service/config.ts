@@ -16,11 +16,12 @@ export const namespace = "store";
 export const topic = "/store/orders";
 export const subscription = "billing";
 
+/** What consumers receive, after the transforms and defaults of the schema. */
 export type Order = { id: string; customer: string; total: number };
-export const Order: z.ZodType<Order, Order> = z.object({
+export const Order: z.ZodType<Order> = z.object({
   id: z.string().regex(/^[\w-]{1,64}$/),
   customer: z.string().min(1),
   total: z.number(),
 });
 /** Only the deployment job registers it, so that no replica can bypass its check. */
-export const schema: Schema<Order> = json("store-orders-value", { schema: Order, register: false });
+export const schema: Schema<unknown, Order> = json("store-orders-value", { schema: Order, register: false });

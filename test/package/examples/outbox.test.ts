@@ -13,7 +13,7 @@ test.for(runtimes)("%s: the demo bills every order of a killed broker", { concur
   expect(output).toMatch(/300 orders, 300 invoices, [1-9]\d* resends/);
 });
 
-test("both services have the same lifecycle.ts, so that each folder can be copied alone", () => {
-  const [outbox, service] = ["outbox", "service"].map((name) => readFileSync(`examples/${name}/lifecycle.ts`, "utf8"));
+test.for(["lifecycle.ts", "request.ts"])("both services have the same %s, so that each can be copied alone", (file) => {
+  const [outbox, service] = ["outbox", "service"].map((name) => readFileSync(`examples/${name}/${file}`, "utf8"));
   expect(outbox).toBe(service);
 });

@@ -73,7 +73,10 @@ test.for(runtimes)("%s: the service bills each order once, and outlasts a locked
   await broker.acknowledged("/store/orders", "billing", timeoutMs);
   expect([await first.statusOf("/ready"), await first.statusOf("/live")]).toEqual([200, 200]);
   first.child.kill("SIGINT");
-  expect(await first.result).toEqual({ code: 0, stderr: expect.stringMatching(/^handler-failed early: .*is locked/) });
+  expect(await first.result).toEqual({
+    code: 0,
+    stderr: expect.stringMatching(/^handler-failed early\.\w+: .*is locked/),
+  });
 
   await start("consumer");
   await Promise.all([post("early", 1), post("refund", -1), post("late", 2)]);
@@ -81,8 +84,10 @@ test.for(runtimes)("%s: the service bills each order once, and outlasts a locked
   const invoices = database.prepare("SELECT order_id FROM invoices").all();
   expect(invoices.map(({ order_id }) => order_id)).toEqual(["early", "late"]);
   const replay = await (await start("replay")).result;
-  expect(replay).toEqual({ code: 1, stderr: expect.stringContaining("dead letter refund failed again") });
-  expect(database.prepare("SELECT id FROM dead_letters").all()).toMatchObject([{ id: "refund" }]);
+  expect(replay).toEqual({ code: 1, stderr: expect.stringMatching(/dead letter refund\.\w+ failed again/) });
+  expect(database.prepare("SELECT id FROM dead_letters").all()).toMatchObject([
+    { id: expect.stringMatching(/^refund\./) },
+  ]);
   publisher.child.kill("SIGTERM");
   expect(await publisher.result).toEqual(success);
 });
@@ -100,6 +105,62 @@ test("a consumer is not ready until it can use its database", async () => {
   await expect.poll(() => statusOf("/ready"), { timeout: timeoutMs }).toBe(200);
 });
 
+test.for(runtimes)("%s: the consumer receives each transform, bigint and string boolean once", async (runtime) => {
+  const { broker, env, start, release } = await setUp(runtime);
+  const fields = "total: z.number().transform((euros) => euros * 100), account: z.bigint(), gift: z.stringbool(),";
+  release("config.ts", "total: z.number(),", fields);
+  release("billing.ts", "await saveInvoice(", "console.error(String([payload.account + 1n, payload.gift])); $&");
+  await (await start("deploy")).result;
+  const [consumer, { statusOf }] = await Promise.all([start("consumer"), start("publisher")]);
+  const body = '{"id":"o-1","customer":"c","total":12.5,"account":9007199254740993,"gift":"no"}';
+  expect(await statusOf("/orders", { method: "POST", body })).toBe(202);
+  await broker.acknowledged("/store/orders", "billing", timeoutMs);
+  using database = new DatabaseSync(env.DATABASE_FILE);
+  expect(database.prepare("SELECT total FROM invoices").all()).toMatchObject([{ total: 1250 }]);
+  await expect.poll(consumer.stderr).toBe("9007199254740994,false\n");
+});
+
+test("a repeated order is billed once, and a different order with its ID becomes a dead letter", async () => {
+  const { broker, env, start } = await setUp("node");
+  await (await start("deploy")).result;
+  const [first, { statusOf }] = await Promise.all([start("consumer"), start("publisher")]);
+  async function post(order: object) {
+    expect(await statusOf("/orders", { method: "POST", body: JSON.stringify(order) })).toBe(202);
+    await broker.acknowledged("/store/orders", "billing", timeoutMs);
+  }
+  using database = new DatabaseSync(env.DATABASE_FILE, { timeout: 5_000 });
+  database.exec("INSERT INTO invoices VALUES ('/store/orders billing-eu o-1', 'o-1', 7)");
+  await post({ id: "o-1", customer: "ada", total: 10 });
+  // A new process remembers no message IDs, so only the database can recognize the repeated order.
+  first.child.kill("SIGTERM");
+  await first.result;
+  await start("consumer");
+  await post({ total: 10, customer: "ada", id: "o-1" });
+  await post({ id: "o-1", customer: "bob", total: 10 });
+  expect(database.prepare("SELECT total FROM invoices").all()).toMatchObject([{ total: 7 }, { total: 10 }]);
+  expect(database.prepare("SELECT key, reason FROM dead_letter_details").all()).toMatchObject([
+    { key: "bob", reason: "Error: a different order with the ID o-1 already has an invoice" },
+  ]);
+});
+
+test("a consumer takes no orders while its table has other columns", async () => {
+  const { broker, env, start } = await setUp("node");
+  await (await start("deploy")).result;
+  using database = new DatabaseSync(env.DATABASE_FILE, { timeout: 5_000 });
+  database.exec("CREATE TABLE invoices (order_id TEXT, total REAL)");
+  await broker.publish("/store/orders", JSON.stringify({ id: "o-1", customer: "c", total: 1 }), { key: "c" });
+  const [{ statusOf, stderr }, stopped] = await Promise.all([start("consumer", "stderr"), start("consumer", "stderr")]);
+  stopped.child.kill("SIGTERM");
+  expect((await stopped.result).code).toBe(0);
+  expect(stderr()).toMatch(/waiting for the database: .*has 2 columns/);
+  expect([await statusOf("/ready"), await statusOf("/live")]).toEqual([503, 200]);
+
+  database.exec("DROP TABLE invoices");
+  await broker.acknowledged("/store/orders", "billing", timeoutMs);
+  expect(database.prepare("SELECT order_id FROM invoices").all()).toMatchObject([{ order_id: "o-1" }]);
+  await expect.poll(() => statusOf("/ready")).toBe(200);
+});
+
 test("the replay recovers every order of a bad release, whose log shows no credentials", async () => {
   const { broker, env, start, release } = await setUp("node", { faults: "0.15.1" });
   await (await start("deploy")).result;
@@ -115,7 +176,7 @@ test("the replay recovers every order of a bad release, whose log shows no crede
   await broker.acknowledged("/store/orders", "billing", timeoutMs);
   consumer.child.kill("SIGTERM");
   const { stderr } = await consumer.result;
-  expect(stderr).toMatch(/dead-lettered o-299: Error: no tax\n +at bill .*caused by RangeError: no rate/s);
+  expect(stderr).toMatch(/dead-lettered o-299\.\w+: Error: no tax\n +at bill .*caused by RangeError: no rate/s);
   expect(stderr).not.toContain("hunter2");
 
   rollBack();
