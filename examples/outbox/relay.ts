@@ -10,16 +10,7 @@ import {
   type Subscription,
 } from "@danube-messaging/client";
 import { connectAdmin } from "@danube-messaging/client/admin";
-import {
-  adminUrl,
-  type Order,
-  receiptPartitions,
-  receiptSubscription,
-  receiptTopic,
-  schema,
-  token,
-  topic,
-} from "./config.ts";
+import { adminUrl, receiptPartitions, receiptSubscription, receiptTopic, schema, token, topic } from "./config.ts";
 import { logError } from "./lifecycle.ts";
 import { readEachPartition, repeat } from "./loops.ts";
 import { markConfirmed, markFailed, takeDue } from "./outbox.ts";
@@ -40,7 +31,7 @@ let lostBefore = 0;
 /** Resolves when `signal` aborts. No failure ends it, because the publisher must keep accepting orders. */
 export async function relay(danube: Danube, signal: AbortSignal): Promise<void> {
   // Does not validate a row again. It can come from a newer release, whose orders this one's schema would reject.
-  const stored = json<Order>(schema.subject as string, { register: false });
+  const stored = json(schema.subject as string, { register: false });
   const orders = lazyProducer(danube, { topic, schema: stored, create: false, sendTimeoutMs: resendAfterMs });
   const name = process.env["CONSUMER_NAME"];
   const options = { topic: receiptTopic, subscription: receiptSubscription, name, admin, signal };
@@ -50,7 +41,7 @@ export async function relay(danube: Danube, signal: AbortSignal): Promise<void> 
   ]);
 }
 
-async function sendOrders(orders: LazyProducer<Order>): Promise<void> {
+async function sendOrders(orders: LazyProducer<unknown>): Promise<void> {
   // Without any receipts, the orders take turns to probe the way, because more copies would pile up on the brokers.
   const isSilent = Date.now() - lastReceiptAt > silentAfterMs;
   const selection = isSilent ? { limit: 5 } : { limit: window, sentBefore: lostBefore };

@@ -208,7 +208,7 @@ test("from-sqlite.ts carries the stored SQLite tables over, and can be repeated"
   await expectStoredOrders(["unconfirmed", "sent", "waiting", "a-nul"]);
 });
 
-test("the programs continue with the stored PostgreSQL tables", async () => {
-  const { expectStoredOrders } = await setUp("test/stored/databases/outbox.sql");
+test.for(["outbox.sql", "outbox-digests.sql"])("the programs continue with the stored tables of %s", async (file) => {
+  const { expectStoredOrders } = await setUp(`test/stored/databases/${file}`);
   await expectStoredOrders(["unconfirmed", "sent", "waiting"]);
 });
