@@ -4,7 +4,6 @@ import { readRecipient } from "../../wire/replay-recipient.ts";
 import type { Delivery, DeliverySource } from "../delivery.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
 import { HandledIds } from "./handled-ids.ts";
-import { Replays } from "./replays.ts";
 
 /**
  * Unhandled messages by deduplication key. Each entry records the subscription that is handling the message and the
@@ -43,7 +42,6 @@ export class DuplicateFilter {
   #parked: Map<string, Delivery> | undefined;
   readonly #options: Pick<ResolvedSubscribeOptions, "topic" | "subscription" | "type">;
   readonly #handledIds: HandledIds;
-  readonly #replays: Replays;
   readonly #claims: Claims;
   readonly #deliver: (delivery: Delivery) => void;
   /**
@@ -61,7 +59,6 @@ export class DuplicateFilter {
     this.#options = options;
     this.#claims = requestState?.claims ?? processClaims;
     this.#handledIds = new HandledIds(options.topic, options.subscription, cluster, requestState?.unconfirmed);
-    this.#replays = new Replays(options.topic, options.subscription);
     this.#deliver = deliver;
   }
 
@@ -86,7 +83,7 @@ export class DuplicateFilter {
       source.markHandled(delivery);
     } else if (this.#blockedSources.includes(source)) {
       this.waiting.add(delivery);
-    } else if (id && this.#handledIds.has(delivery, id) && !this.#replays.has(delivery)) {
+    } else if (id && this.#handledIds.has(delivery, id)) {
       // A message that was parked has been counted as received.
       this.count += isNew ? 1 : 0;
       source.markHandled(delivery);
@@ -123,12 +120,9 @@ export class DuplicateFilter {
     this.#release(id, delivery);
   }
 
-  /** Called when the broker has accepted the acknowledgement of a message. */
+  /** Called in Workers when the broker has accepted the acknowledgement of a message. */
   confirm(delivery: Delivery): void {
-    if (delivery.generatedId !== undefined || delivery.customId !== undefined) {
-      this.#handledIds.confirm(delivery);
-      this.#replays.confirm(delivery);
-    }
+    this.#handledIds.confirm(delivery);
   }
 
   /** Releases the claim on a message that `run` has parked. */
@@ -162,9 +156,6 @@ export class DuplicateFilter {
   pause(isClosed: boolean): void {
     this.#isPaused = true;
     this.#isClosed ||= isClosed;
-    if (isClosed) {
-      this.#replays.close();
-    }
     this.#admitWaiting();
     for (const { holder, delivery } of this.#claims.values()) {
       if (holder === this && (isClosed || delivery.attempts === 0)) {

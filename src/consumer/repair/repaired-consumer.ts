@@ -45,7 +45,6 @@ export function createRepairedConsumer(
     listener: {
       onDelivery,
       onSettled: (delivery) => backfill.onSettled(delivery),
-      onAckConfirmed: (delivery) => listener.onAckConfirmed?.(delivery),
       onNewConsumer: () => listener.onNewConsumer?.(),
       onEvent,
     },
