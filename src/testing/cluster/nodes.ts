@@ -91,7 +91,8 @@ export class BrokerNodes {
 
   /** Moves a reliable topic to another broker. It loses its owner if it is non-reliable, or the others are drained. */
   unload(record: TopicRecord): Promise<void> {
-    const nextOwner = this.running().length > 1 ? this.#findLeastLoaded(record.owner) : record.owner;
+    const hasOthers = this.running().some(({ broker }) => broker.index !== record.owner);
+    const nextOwner = hasOthers ? this.#findLeastLoaded(record.owner) : record.owner;
     return this.move(record, record.reliable ? nextOwner : undefined);
   }
 
