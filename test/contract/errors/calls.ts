@@ -79,7 +79,8 @@ export async function acknowledging(
   isDelivered = false,
 ): Promise<Attempt> {
   const topic = context.topic();
-  const { send } = await context.other().createProducer({ topic, dispatch: "reliable" });
+  // Otherwise, this process would discard the redelivery that shows whether the Ack had an effect.
+  const { send } = await context.other().createProducer({ topic, dispatch: "reliable", deduplicate: false });
   const subscription = await subscribing(context.connect(tampers), { topic });
   await send("the message");
   context.armed();
