@@ -1,12 +1,13 @@
-// Builds dist/ for npm: ES modules compiled by tsc and bundled by Rollup, and their declarations. npm runs this as
-// `prepare`, including for installs from git. It is plain JavaScript because Bun runs it under node_modules, where Node
-// does not strip types, and because older Node versions cannot strip types at all.
+// Builds dist/ for npm and dist/deno/ for Deno: ES modules compiled by tsc and bundled by Rollup, and their declarations.
+// npm runs this as `prepare`, including for installs from git. It is plain JavaScript because Bun runs it under
+// node_modules, where Node does not strip types, and because older Node versions cannot strip types at all.
 import { spawnSync } from "node:child_process";
 import { chmodSync, copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { dirname, join, relative } from "node:path/posix";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
+import { writeDenoPackage } from "./deno-package.js";
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 const { exports, devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
@@ -17,6 +18,9 @@ run("typescript", "bin/tsc", ["-p", "tsconfig.build.json", "--noCheck"]);
 run("rollup", "dist/bin/rollup", ["--config", "--silent"]);
 rmSync("dist/modules", { recursive: true });
 chmodSync("dist/src/cli/main.js", 0o755);
+
+// JSR rejects the global declarations that npm's package gets below.
+writeDenoPackage("dist/deno");
 
 copyFileSync("src/globals.d.ts", "dist/src/globals.d.ts");
 for (const { types, default: built } of Object.values(exports)) {
@@ -30,16 +34,24 @@ for (const { types, default: built } of Object.values(exports)) {
 
 /** Runs the executable of a dev dependency. @param {string} from @param {string} file @param {string[]} options */
 function run(from, file, options) {
-  const installed = join("node_modules", from, file);
-  // This points to npm if Bun was itself started by an npm script.
-  const runner = process.env["npm_execpath"] ?? "";
-  const bun = basename(runner).startsWith("bun") ? runner : "bun";
-  // Bun does not install the dev dependencies of a package from git.
-  const [command, ...args] = existsSync(installed)
-    ? [process.execPath, installed]
-    : [bun, "x", "--package", `${from}@${devDependencies[from]}`, basename(file)];
+  const [command, ...args] = commandFor(from, file);
   const { status, error } = spawnSync(command, [...args, ...options], { stdio: "inherit" });
   if (status !== 0) {
     throw new Error(`${basename(file)} exited with code ${status}`, { cause: error });
   }
+}
+
+/** Deno and Bun can build without the dev dependencies, and download only this one. @param {string} from @param {string} file */
+function commandFor(from, file) {
+  const installed = join("node_modules", from, file);
+  const pinned = `${from}@${devDependencies[from]}`;
+  // `deno task` and `bun run` start this script with Node if it is installed. The runner is npm if an npm script started Bun.
+  const runner = process.versions["deno"] ? process.execPath : (process.env["npm_execpath"] ?? "");
+  if (basename(runner).startsWith("deno")) {
+    return [runner, "run", "--allow-all", "--no-config", `npm:${pinned}/${basename(file)}`];
+  }
+  if (existsSync(installed)) {
+    return [process.execPath, installed];
+  }
+  return [basename(runner).startsWith("bun") ? runner : "bun", "x", "--package", pinned, basename(file)];
 }

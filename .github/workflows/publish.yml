@@ -67,4 +67,5 @@ jobs:
       - *checkout
       - *node
       - run: npm ci
-      - run: npx deno publish
+      # `npm ci` has built this package. The root deno.json would publish the sources.
+      - run: npx deno publish --config dist/deno/deno.json

@@ -24,6 +24,7 @@ export async function checkNpmPublish(version: string = readManifest().version):
   }
 }
 
+/** Needs `dist/`. */
 export async function checkJsrPublish(): Promise<void> {
-  await runCommand("deno", ["publish", "--dry-run", "--allow-dirty", "--quiet"]);
+  await runCommand("deno", ["publish", "--dry-run", "--allow-dirty", "--quiet", "--config", "dist/deno/deno.json"]);
 }

@@ -1,21 +1,24 @@
 // Follows the commands of docs/install.md, from the clone to a frozen install on another machine.
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { globSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, posix, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { readJsrManifest } from "../../scripts/checks/manifests.ts";
 import { pack } from "../../scripts/pack.ts";
 import { executableOf } from "../../scripts/runtimes.ts";
 import { codeWith } from "../support/doc-blocks.ts";
 import { serveJsr } from "./install-recipes/jsr.ts";
-import { createMachine, type Machine } from "./install-recipes/machine.ts";
+import { createMachine, type Machine, pathWith, pathWithOnly } from "./install-recipes/machine.ts";
 import { exampleCopy, gitRecipe, recipeFor } from "./install-recipes/manual.ts";
-import { createOrigin, lockedVersion, type Revision } from "./install-recipes/origin.ts";
+import { createPrebuiltOrigin, createSourceOrigin, lockedVersion, type Revision } from "./install-recipes/origin.ts";
 import { serve } from "./installation.ts";
 import { installProgram, installRuntime } from "./versions/install.ts";
 
+const { name, exports } = readJsrManifest();
 const folder = mkdtempSync(join(tmpdir(), "danube-recipes-"));
-const origin = await createOrigin(join(folder, "origin"));
+const prebuiltOrigin = await createPrebuiltOrigin(join(folder, "prebuilt"));
+const sourceOrigin = await createSourceOrigin(join(folder, "source"));
 const [npmRegistry, jsr] = [await serve(await pack(folder)), await serveJsr()];
 const registries = { npm_config_registry: npmRegistry.url, BUN_CONFIG_REGISTRY: npmRegistry.url, JSR_URL: jsr.url };
 
@@ -45,20 +48,23 @@ describe.concurrent.each(installers)("%s %s", (installer, version) => {
   const runtime = installer === "npm" ? "node" : installer;
   const recipe = () => recipeFor(runtime, version);
   const start = { deno: "deno run --allow-net", bun: "bun --no-install", node: "node" }[runtime];
-  let bin: string;
+  const origin = installer === "deno" ? sourceOrigin : prebuiltOrigin;
+  let path: string;
 
   beforeAll(async () => {
-    bin = await binOf(installer, version);
-    expect(await createMachine(folder, bin).sh(".", `${installer} --version`)).toContain(version);
+    const bin = await binOf(installer, version);
+    // Deno must build the client without Node.
+    path = installer === "deno" ? await pathWithOnly(bin, folder) : pathWith(bin);
+    expect(await createMachine(folder, path).sh(".", `${installer} --version`)).toContain(version);
   }, 600_000);
 
   /** Clones the first commit, and creates a project that does not have the client yet. */
   async function createLaptop(): Promise<Machine> {
-    const laptop = createMachine(folder, bin);
+    const laptop = createMachine(folder, path);
     await laptop.sh(".", `git clone --quiet ${origin.url} danube-client`);
     await laptop.sh("danube-client", `git reset --quiet --hard ${origin.commits.first}\n${recipe().create}`);
-    // `bun init` and GitHub's template for Node ignore tarballs.
-    await laptop.sh("shop", "git init --quiet && printf 'node_modules\\n*.tgz\\n' > .gitignore");
+    // `bun init` and GitHub's template for Node ignore tarballs and dist.
+    await laptop.sh("shop", "git init --quiet && printf 'node_modules\\ndist\\n*.tgz\\n' > .gitignore");
     await laptop.sh("shop", `cp "${resolve("test/package/main.mjs")}" .`);
     return laptop;
   }
@@ -82,7 +88,7 @@ describe.concurrent.each(installers)("%s %s", (installer, version) => {
   }
 
   test("a project installs without the clone, upgrades, and switches to the registry", async () => {
-    const [laptop, server] = [await createLaptop(), createMachine(folder, bin)];
+    const [laptop, server] = [await createLaptop(), createMachine(folder, path)];
     await laptop.sh("shop", recipe().copy);
     expect(await publish(laptop)).toBe("first");
     expect(await deploy(laptop, server)).toBe("first");
@@ -94,7 +100,7 @@ describe.concurrent.each(installers)("%s %s", (installer, version) => {
 
     await laptop.sh("shop", recipe().switchToRegistry, registries);
     expect(await publish(laptop, registries)).toBeUndefined();
-    expect(await deploy(laptop, createMachine(folder, bin), registries)).toBeUndefined();
+    expect(await deploy(laptop, createMachine(folder, path), registries)).toBeUndefined();
   });
 
   if (installer === "npm") {
@@ -104,7 +110,41 @@ describe.concurrent.each(installers)("%s %s", (installer, version) => {
       expect(await publish(laptop)).toBe("first");
       await laptop.sh("shop", gitRecipe(origin.url, origin.commits.second));
       expect(await publish(laptop)).toBe("second");
-      expect(await deploy(laptop, createMachine(folder, bin))).toBe("second");
+      expect(await deploy(laptop, createMachine(folder, path))).toBe("second");
+    });
+  }
+
+  if (installer === "deno") {
+    test("the machines have no Node", async () => {
+      await expect(createMachine(folder, path).sh(".", "node --version")).rejects.toThrow("code 127");
+    });
+
+    test("a project gets built modules with types and doc comments, and keeps them if a build fails", async () => {
+      const laptop = await createLaptop();
+      await laptop.sh("shop", recipe().copy);
+      const copy = join(laptop.home, "shop/third_party/danube-client");
+      expect(globSync("**/*.ts", { cwd: copy, exclude: ["**/*.d.ts"] })).toEqual([]);
+
+      const check = (call: string) =>
+        laptop.sh("shop", `echo 'import { connect } from "${name}"; ${call}' > call.ts && deno check call.ts`);
+      await check('connect("localhost").createProducer({ topic: "orders" });');
+      await expect(check('connect("localhost").createProducer({ topic: 7 });')).rejects.toThrow(
+        "Type 'number' is not assignable to type 'string'",
+      );
+      expect(await laptop.sh("shop", `deno doc ${copy}/src/entries/main.js`)).toContain("Creates a client.");
+
+      await laptop.sh("danube-client", "echo 'export {' >> src/entries/main.ts");
+      await expect(laptop.sh("shop", recipe().copy)).rejects.toThrow("tsc exited with code");
+      expect(await publish(laptop)).toBe("first");
+    });
+
+    test("a project that links a copy of the sources runs, and passes deno check", async () => {
+      const laptop = await createLaptop();
+      const archive = "archive --prefix=third_party/danube-client/ HEAD deno.json src gen data LICENSE";
+      await laptop.sh("shop", `git -C ../danube-client ${archive} | tar -xf -`);
+      expect(await publish(laptop)).toBe("first");
+      const imports = Object.keys(exports).map((entry) => `import "${posix.join(name, entry)}";`);
+      await laptop.sh("shop", `echo '${imports.join("\n")}' > everything.ts && deno check everything.ts`);
     });
   }
 

@@ -6,17 +6,21 @@ import type { AddressInfo } from "node:net";
 import { readJsrManifest } from "../../../scripts/checks/manifests.ts";
 import { lockedVersion } from "./origin.ts";
 
-/** Serves this checkout's sources as JSR would. Deno uses the registry that `JSR_URL` specifies. */
+const built = "dist/deno";
+
+/** Serves this checkout's built package as JSR would. Deno uses the registry that `JSR_URL` specifies. */
 export async function serveJsr(): Promise<{ url: string; close(): void }> {
-  const { name, version, exports, imports } = readJsrManifest();
-  const dependencies = Object.keys(imports).filter((key) => imports[key]?.startsWith("npm:"));
+  const { name, version, exports, imports } = readJsrManifest(built);
   // `deno publish` resolves the import map in the same way.
-  const bareImport = new RegExp(`(?<=from "|import\\(")(${dependencies.join("|")})(?=["/])`, "g");
+  const bareImport = new RegExp(`(?<=(?:from |import\\()["'])(${Object.keys(imports).join("|")})(?=["'/])`, "g");
 
   const responses = new Map<string, string>();
   const manifest: Record<string, { size: number; checksum: string }> = {};
-  for (const file of globSync("{src,gen}/**/*.ts")) {
-    const source = readFileSync(file, "utf8").replace(bareImport, (name) => `npm:${name}@${lockedVersion(name)}`);
+  for (const file of globSync(["{src,gen}/**/*.{js,ts}", "data/*"], { cwd: built })) {
+    const source = readFileSync(`${built}/${file}`, "utf8").replace(
+      bareImport,
+      (name) => `npm:${name}@${lockedVersion(name)}`,
+    );
     const checksum = `sha256-${createHash("sha256").update(source).digest("hex")}`;
     manifest[`/${file}`] = { size: Buffer.byteLength(source), checksum };
     responses.set(`/${name}/${version}/${file}`, source);

@@ -1,6 +1,6 @@
 import { mkdirSync, mkdtempSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { environment, run } from "../../../scripts/run.ts";
+import { environment, run, runOrThrow } from "../../../scripts/run.ts";
 import { pinnedDate } from "../../support/example-project.ts";
 import { gitIdentity } from "./origin.ts";
 
@@ -11,13 +11,25 @@ export interface Machine {
   sh(folder: string, script: string, env?: Record<string, string>): Promise<string>;
 }
 
-/** The programs in `bin` take precedence. */
-export function createMachine(parent: string, bin: string): Machine {
+/** A search path in which the programs in `bin` take precedence. */
+export function pathWith(bin: string): string {
+  return `${bin}${delimiter}${environment()["PATH"]}`;
+}
+
+/** A search path with only the programs in `bin`, git and a few POSIX tools, which it links in `parent`. */
+export async function pathWithOnly(bin: string, parent: string): Promise<string> {
+  const tools = mkdtempSync(join(parent, "tools-"));
+  const link = 'for name in git sh cat cp mkdir mv rm sed tar; do ln -s "$(command -v $name)" .; done';
+  await runOrThrow("sh", ["-ec", link], { cwd: tools });
+  return `${bin}${delimiter}${tools}`;
+}
+
+export function createMachine(parent: string, path: string): Machine {
   const home = mkdtempSync(join(parent, "machine-"));
   mkdirSync(join(home, "tmp"));
   const settings = {
     ...gitIdentity,
-    PATH: `${bin}${delimiter}${environment()["PATH"]}`,
+    PATH: path,
     TMPDIR: join(home, "tmp"),
     DENO_DIR: join(home, "cache/deno"),
     BUN_INSTALL_CACHE_DIR: join(home, "cache/bun"),

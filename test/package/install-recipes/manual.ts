@@ -29,7 +29,8 @@ export function recipeFor(runtime: Runtime, version: string): Recipe {
 
   // The versions suite runs the quickstart.
   const create = find(section, /```sh\n(.*?)```/s).replace(/^.* quickstart$/m, "");
-  const copy = withFlags(find(section, /^Copy the client.*?```sh\n(.*?)```/ms));
+  const build = isBefore(version, "2.9.0") ? find(text, /`([^`]+)` instead of `deno task build`/) : "deno task build";
+  const copy = withFlags(find(section, /^Copy the client.*?```sh\n(.*?)```/ms)).replace("deno task build", build);
   const row = find(text, new RegExp(`^\\| ${titles[runtime]} \\| (.*)`, "m"));
   const fromRegistry = withFlags(find(row, /run `(.*?)`/i));
   const [writeConfig, unlink] =

@@ -22,7 +22,7 @@ export async function createNpmProject(folder: string): Promise<string> {
 /** Copies the package files of a fresh clone to `danube-client` in `folder`. */
 export function createClone(folder: string): string {
   const clone = join(folder, "danube-client");
-  const files = globSync(["{src,gen}/**/*.ts", "data/*", "scripts/build.js", "*.{json,js,md}", "LICENSE"]);
+  const files = globSync(["{src,gen}/**/*.ts", "data/*", "scripts/*.js", "*.{json,js,md}", "LICENSE"]);
   for (const file of files) {
     cpSync(file, join(clone, file));
   }
@@ -36,9 +36,7 @@ export function createDenoProject(folder: string, npmProject: string, version: s
   for (const file of globSync("*.mjs", { cwd: npmProject })) {
     cpSync(join(npmProject, file), join(project, file));
   }
-  for (const file of globSync(["deno.json", "{src,gen}/**/*.ts", "data/*"])) {
-    cpSync(file, join(project, "third_party/danube-client", file));
-  }
+  cpSync("dist/deno", join(project, "third_party/danube-client"), { recursive: true });
   writeFileSync(join(project, "deno.json"), denoConfig(version));
   return project;
 }

@@ -279,7 +279,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   }
 
   if (runtime === "deno" && isOldestOrNewest) {
-    // Deno type-checks the sources of a linked package, with its own TypeScript and Node types and the user's options.
+    // Deno reads the declarations of a linked package, with its own TypeScript and Node types and the user's options.
     test('every entry point and the examples in the docs pass "deno check"', { timeout: 600_000 }, async () => {
       const { name, exports } = readJsrManifest();
       const entryPoints = Object.keys(exports).map((path) => posix.join(name, path));

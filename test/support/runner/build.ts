@@ -4,7 +4,14 @@ import { fileURLToPath } from "node:url";
 import type { Plugin } from "vitest/config";
 import { runOrThrow } from "../../../scripts/run.ts";
 
-const inputs = ["{src,gen}/**/*.ts", "package*.json", "tsconfig*.json", "rollup.config.js", "scripts/build.js"];
+const inputs = [
+  "{src,gen}/**/*.ts",
+  "package*.json",
+  "tsconfig*.json",
+  "rollup.config.js",
+  "scripts/*.js",
+  "deno.json",
+];
 /** A file that the build writes after the bundles. */
 const lateOutput = "dist/src/globals.d.ts";
 

@@ -49,7 +49,7 @@ function projectOf(
   // Vite must transform the sources for coverage, for the mocks in setup files, and on the shared server.
   const transformsSources = coverage || suite.test.setupFiles !== undefined || runtime !== "deno";
   return {
-    // Node and Bun get the built package from npm. Deno gets the sources from JSR. Projects without Vite options of
+    // Node and Bun get the built package from npm. Deno projects can link the sources. Projects without Vite options of
     // their own share one server, which transforms each module only once.
     ...(runtime === "deno" && { resolve: { alias: packageAlias(true) } }),
     test: {
