@@ -243,6 +243,67 @@ test.each<[string, (count: () => boolean) => StandardSchema]>([
   expect(validations).toBeLessThan(10);
 });
 
+test.each<[string, (count: () => boolean) => StandardSchema]>([
+  [
+    "Zod",
+    (count) => {
+      const Node: z.ZodType = z.lazy(() =>
+        z.union([z.object({ or: Node }), z.object({ not: Node }), z.object({ leaf: z.number().refine(count) })]),
+      );
+      return Node;
+    },
+  ],
+  [
+    "Valibot",
+    (count) => {
+      const leaf = v.object({ leaf: v.pipe(v.number(), v.check(count)) });
+      const Node: v.GenericSchema = v.lazy(() => v.union([leaf, v.object({ not: Node })]));
+      return Node;
+    },
+  ],
+  [
+    "ArkType",
+    (count) =>
+      scope({
+        leaf: { leaf: type.number.narrow(count), "+": "delete" },
+        not: { not: "node", "leaf?": "never", "+": "delete" },
+        node: "leaf | not",
+      }).export().node,
+  ],
+])("%s: a recursive union without a discriminator is not validated again at each level", (_, create) => {
+  let validations = 0;
+  const schema = create(() => ++validations > 0);
+  const nest = (leaf: object) => Array.from({ length: 40 }).reduce((not) => ({ not }), leaf);
+  schema["~standard"].validate(nest({ leaf: 1 }));
+  const perValidation = validations;
+  expect(stored(schema, nest({ leaf: 1, secret: "x" }))).toBe(JSON.stringify(nest({ leaf: 1 })));
+  expect(validations).toBeLessThan(10 * perValidation);
+});
+
+test.each<[string, z.ZodType | v.GenericSchema]>([
+  ["optional", z.string().optional()],
+  ["default", z.string().default("a")],
+  ["lazy union", z.lazy(() => z.union([z.number(), z.string().optional()]))],
+  ["Valibot optional", v.optional(v.string())],
+  ["Valibot nullish", v.nullish(v.string())],
+  ["Valibot exact optional", v.exactOptional(v.string())],
+  ["Valibot fallback", v.fallback(v.string(), "a")],
+])("a missing %s member does not rule out its branch of a union", (_, note) => {
+  const schema =
+    note instanceof z.ZodType
+      ? z.union([z.object({ a: z.number(), note }), z.object({ b: z.number() })])
+      : v.union([v.object({ a: v.number(), note }), v.object({ b: v.number() })]);
+  expect(JSON.parse(stored(schema, { a: 1, b: 2 }))).toEqual({ a: 1 });
+});
+
+test("calls a recursive preprocess function a few times for each level", () => {
+  let calls = 0;
+  const Node: z.ZodType = z.lazy(() => z.preprocess((node) => ++calls && node, z.object({ next: Node.optional() })));
+  const nest = (members: object) => Array.from({ length: 12 }).reduce((next) => ({ next, ...members }), {});
+  expect(stored(Node, nest({ secret: "x" }))).toBe(JSON.stringify(nest({})));
+  expect(calls).toBeLessThan(10 * 12);
+});
+
 test("does not try the keys of a dictionary one by one", () => {
   let calls = 0;
   const toList = (row: Row) => ++calls && Object.keys(Object(row["stock"]));

@@ -7,7 +7,7 @@ import {
   arrayStripper,
   deferred,
   type Guard,
-  literalsGuard,
+  membersGuard,
   objectStripper,
   type Stripper,
   unionStripper,
@@ -87,10 +87,10 @@ function guardOf(node: ArkNode): Guard {
     const first = node.inner.in ?? node.inner.morphs[0];
     return first?.kind ? guardOf(first) : undefined;
   }
-  return literalsGuard(() =>
+  return membersGuard(() =>
     ((node.kind === "alias" ? node.resolution : node).inner.structure?.props ?? [])
-      .filter(({ kind, value }) => kind === "required" && value.kind === "unit" && isJsonPrimitive(value.unit))
-      .map(({ key, value }) => [key, [value.unit]]),
+      .filter(({ kind }) => kind === "required")
+      .map(({ key, value }) => [key, value.kind === "unit" && isJsonPrimitive(value.unit) ? [value.unit] : undefined]),
   );
 }
 

@@ -2,7 +2,7 @@
 // strips. This module finds them by running the function without them.
 
 import type { StandardSchema } from "../standard-schema.ts";
-import { type Container, findDifferences, isContainer } from "../values.ts";
+import { type Container, findDifferences, isContainer, type Path, valueAt } from "../values.ts";
 import { inSequence, intersectionStripper, ownMember, type Stripper, strip } from "./strippers.ts";
 
 /** Limits the attempts for one message, since each attempt validates the whole value. */
@@ -31,9 +31,17 @@ export function probingStripper(first: StandardSchema, next: Stripper): Stripper
     }
     const differencesFor = (input: unknown): string[] | undefined => {
       const result = check(first, input);
-      return result.violation === undefined
-        ? findDifferences(expected, strip(next, result.value, check)).map(String)
-        : undefined;
+      if (result.violation !== undefined) {
+        return undefined;
+      }
+      // Stripping again at each level of a recursive value takes exponential time.
+      const isStrippedMarker = (path: Path): boolean =>
+        valueAt(result.value, path) === marker &&
+        valueAt(expected, path) === undefined &&
+        valueAt(output, path) !== undefined;
+      return findDifferences(expected, result.value).every(isStrippedMarker)
+        ? []
+        : findDifferences(expected, strip(next, result.value, check)).map(String);
     };
     const noise = new Set<string>();
     let roundsLeft = noiseRounds;

@@ -20,12 +20,15 @@ export interface Branch {
 
 export type Guard = ((value: Container) => boolean) | undefined;
 
-/** Requires the members that have a fixed value. `list` is called at the first use, since a schema can be recursive. */
-export function literalsGuard(list: () => [key: string, allowed: readonly unknown[]][]): NonNullable<Guard> {
-  let literals: ReturnType<typeof list> | undefined;
+/** A member that an object must have, and its allowed values if they are fixed. */
+export type RequiredMember = [key: string, allowed: readonly unknown[] | undefined];
+
+/** Requires the listed members. `list` is called at the first use, since a schema can be recursive. */
+export function membersGuard(list: () => RequiredMember[]): NonNullable<Guard> {
+  let required: RequiredMember[] | undefined;
   return (value) => {
-    literals ??= list().filter(([, allowed]) => !allowed.includes(undefined));
-    return literals.every(([key, allowed]) => allowed.includes(value[key]));
+    required ??= list();
+    return required.every(([key, allowed]) => (allowed ? allowed.includes(value[key]) : key in value));
   };
 }
 

@@ -10,7 +10,7 @@ import {
   type Guard,
   inSequence,
   intersectionStripper,
-  literalsGuard,
+  membersGuard,
   merge,
   objectStripper,
   type Stripper,
@@ -127,10 +127,10 @@ function guardOf(node: ValibotNode): Guard {
   }
   return (
     node.entries &&
-    literalsGuard(() =>
+    membersGuard(() =>
       Object.entries(node.entries)
-        .filter(([, member]) => member.type === "literal" && !("fallback" in member))
-        .map(([key, { literal }]) => [key, [literal]]),
+        .filter(([, member]) => !/^(optional|exact_optional|nullish)$/.test(member.type) && !("fallback" in member))
+        .map(([key, { type, literal }]) => [key, type === "literal" ? [literal] : undefined]),
     )
   );
 }

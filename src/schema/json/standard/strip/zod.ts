@@ -8,7 +8,7 @@ import {
   type Guard,
   inSequence,
   intersectionStripper,
-  literalsGuard,
+  membersGuard,
   objectStripper,
   type Stripper,
   strip,
@@ -88,17 +88,44 @@ function guardOf({ _zod: { def } }: ZodNode): Guard {
     case "record":
       return (value) => !Array.isArray(value);
     case "object": {
-      const hasLiterals = literalsGuard(() =>
+      const hasMembers = membersGuard(() =>
         Object.entries(def.shape)
-          .filter(([, { _zod }]) => _zod.def.type === "literal" || _zod.def.type === "enum")
-          .map(([key, { _zod }]) => [key, [...(_zod.values ?? [undefined])]]),
+          .filter(([, member]) => isRequired(member))
+          .map(([key, member]) => [key, literalsOf(member)]),
       );
-      return (value) => !Array.isArray(value) && hasLiterals(value);
+      return (value) => !Array.isArray(value) && hasMembers(value);
     }
     case "pipe":
       return guardOf(def.in);
     default:
       return undefined;
+  }
+}
+
+function literalsOf({ _zod: { def, values } }: ZodNode): unknown[] | undefined {
+  return values && (def.type === "literal" || def.type === "enum") ? [...values] : undefined;
+}
+
+/** Whether a member certainly cannot be missing. Zod's `optin` does not show that a function may supply its value. */
+function isRequired(node: ZodNode, ancestors: readonly ZodNode[] = []): boolean {
+  const { def } = node._zod;
+  const isPartRequired = (part: ZodNode): boolean =>
+    !ancestors.includes(part) && isRequired(part, [...ancestors, node]);
+  switch (def.type) {
+    case "lazy":
+      return isPartRequired(def.getter());
+    case "union":
+      return def.options.every(isPartRequired);
+    case "pipe":
+      return isPartRequired(def.in);
+    case "nullable":
+    case "readonly":
+      return isPartRequired(def.innerType);
+    case "literal":
+    case "enum":
+      return literalsOf(node)?.includes(undefined) === false;
+    default:
+      return !def.coerce && /^(string|number|boolean|null|date|bigint|object|record|array|tuple)$/.test(def.type);
   }
 }
 
