@@ -5,6 +5,12 @@ import { fail, type Table } from "./columns.ts";
 /** How cells are separated and quoted. */
 export type Dialect = Pick<Table, "separator" | "quotes">;
 
+interface Cell {
+  readonly value: string;
+  /** The cell as it is written, with its quotes. */
+  readonly source: string;
+}
+
 /** Far more than spreadsheets and databases allow. Without a limit, a line of separators would exhaust the heap. */
 const maxColumns = 100_000;
 
@@ -22,7 +28,7 @@ export function mayBeUnquoted({ separator, quotes }: Dialect): boolean {
 
 /** Reads the values of a record's cells. Throws if the record is malformed. */
 export function readCells(record: string, dialect: Dialect): string[] {
-  return splitUnquoted(record, dialect) ?? parseCells(record, dialect).map(({ value }) => value);
+  return splitUnquoted(record, dialect) ?? readQuoted(record, dialect).map(({ value }) => value);
 }
 
 /** Like {@link readCells}, but returns no cells for a malformed record, which is reported when it is converted. */
@@ -36,7 +42,7 @@ export function tryReadCells(record: string, dialect: Dialect): string[] {
 
 /** Splits a record into its cells as they are written, with their quotes. Throws if the record is malformed. */
 export function splitCells(record: string, dialect: Dialect): string[] {
-  return splitUnquoted(record, dialect) ?? parseCells(record, dialect).map(({ source }) => source);
+  return splitUnquoted(record, dialect) ?? readQuoted(record, dialect).map(({ source }) => source);
 }
 
 /** Splits a record unless it has a quoted cell. Starting the parser costs more than converting a row. */
@@ -49,8 +55,34 @@ function splitUnquoted(record: string, dialect: Dialect): string[] | undefined {
   return isQuoted ? undefined : limitColumns(cells);
 }
 
+function readQuoted(record: string, dialect: Dialect): Cell[] {
+  return limitColumns(splitSimplyQuoted(record, dialect) ?? parseCells(record, dialect));
+}
+
+/** Splits a record if its quotes only enclose whole cells. Escapes, padding and errors are left to the parser. */
+function splitSimplyQuoted(record: string, { separator = ",", quotes }: Dialect): Cell[] | undefined {
+  const parts = record.split('"', 2 * maxColumns);
+  if (quotes === "none" || parts.length % 2 === 0 || /[\\\n]/.test(record)) {
+    return undefined;
+  }
+  // A lone quote stands for each quoted cell, which may contain separators.
+  const outline = parts.filter((_, i) => i % 2 === 0).join('"');
+  const cells = outline.split(separator, maxColumns + 1);
+  if (cells.filter((cell) => cell === '"').length !== (parts.length - 1) / 2) {
+    return undefined;
+  }
+  let quotedCount = 0;
+  return cells.map((cell) => {
+    const value = cell === '"' ? (parts[2 * quotedCount++ + 1] as string) : cell;
+    return { value, source: cell === '"' ? `"${value}"` : cell };
+  });
+}
+
 /** Checks whether text ends inside a quoted cell, and whether its quotes are valid up to there. */
 export function classifyQuoting(text: string, dialect: Dialect): "complete" | "open" | "malformed" {
+  if (splitSimplyQuoted(text, dialect)) {
+    return "complete";
+  }
   try {
     parse(text, recordOptions(text, dialect));
     return "complete";
@@ -84,10 +116,10 @@ function unescapeCell(source: string): string {
     .replace(/\\(["\\])/g, "$1");
 }
 
-function parseCells(record: string, dialect: Dialect): { value: string; source: string }[] {
+function parseCells(record: string, dialect: Dialect): Cell[] {
   const data = Buffer.from(record);
   const { separator = "," } = dialect;
-  const cells: { value: string; source: string }[] = [];
+  const cells: Cell[] = [];
   let byteIndex = 0;
   let index = 0;
   // The parser trims unquoted cells too, so those are taken from the record.

@@ -1,8 +1,11 @@
-import { describe, expect, test } from "vitest";
+import { parse } from "csv-parse/sync";
+import { describe, expect, test, vi } from "vitest";
 import type { Table } from "../../../../src/cli/produce/columns.ts";
-import { readCells } from "../../../../src/cli/produce/csv-cells.ts";
+import { classifyQuoting, readCells, splitCells } from "../../../../src/cli/produce/csv-cells.ts";
 import { readCsvRecords } from "../../../../src/cli/produce/csv-records.ts";
 import { decodeUtf8 } from "../../../../src/cli/produce/lines.ts";
+
+vi.mock("csv-parse/sync", { spy: true });
 
 /** Returns the text of each record, or the message of its problem. */
 async function read(text: string, chunkBytes: number, { table = {} as Table, skipLines = 0 } = {}) {
@@ -79,6 +82,17 @@ test.each<[string, string[], Table?]>([
   ['1\t"Weird Al" Yankovic', ["1", '"Weird Al" Yankovic'], { separator: "\t" }],
 ])("reads the cells of %j", (record, cells, table = {}) => {
   expect(readCells(record, table)).toEqual(cells);
+});
+
+test("does not start the parser for quotes that only enclose whole cells", () => {
+  vi.mocked(parse).mockClear();
+  const record = '"Doe, Jo", 5,"",,"a"';
+  expect(classifyQuoting(record, {})).toBe("complete");
+  expect(readCells(record, {})).toEqual(["Doe, Jo", " 5", "", "", "a"]);
+  expect(splitCells(record, {})).toEqual(['"Doe, Jo"', " 5", '""', "", '"a"']);
+  expect(parse).not.toHaveBeenCalled();
+  expect(readCells('"a""b"', {})).toEqual(['a"b']);
+  expect(parse).toHaveBeenCalledOnce();
 });
 
 test.each(['1,"27" screen"', '1,"a"b', '1,"a', '1,"27\\", wide"'])("rejects the malformed record %j", (record) => {
