@@ -24,6 +24,9 @@
 //   npm run bench -- features     CPU time per message of schemas, an interceptor, telemetry, requests and the README's
 //                                 example, at 1 and 50 kB, compared with raw bytes, hand-written code and nats.js; a
 //                                 round has a fixed number of messages; --rows matches names like "send, 1 kB: Zod"
+//   npm run bench -- paths        CPU time of stripping, validation in consumers, a CSV import and a replay of dead
+//                                 letters, at the usual size and at ten times that; a growth above 10 is faster than
+//                                 the input's; the CLI runs in the benchmark's process, so its start is not included
 //
 //   --rounds N          number of rounds (default: 5 for rates, 3 for wan, otherwise 10)
 //   --seconds N         duration of each row in each round (default: 10 for wan, otherwise 2)
@@ -37,8 +40,8 @@
 //                       "broker: h2load, 64 in flight"; rust matches the names of our rows; cold matches
 //                       "RUNTIME, TRANSPORT"; wan matches cells, such as "8 Mbit/s, 32 KiB" or
 //                       "import: key, sorted, 8 partitions, 20 ms, 100 B"
-//   --against FOLDER    alternate with the library of another built checkout, for rates, consume, features and cold; the
-//                       imports of wan accept several folders, separated by commas
+//   --against FOLDER    alternate with the library of another built checkout, for rates, consume, features, paths and cold;
+//                       the imports of wan accept several folders, separated by commas
 //
 // Set DANUBE_TEST_URL=http://host:6650,… to use external brokers. The embedded broker is limited by JavaScript speed.
 //
@@ -86,6 +89,7 @@ import { benchConsume } from "./consume.ts";
 import { benchFeatures } from "./features/features.ts";
 import { benchIdle } from "./idle.ts";
 import { benchMemory } from "./memory.ts";
+import { benchPaths } from "./paths/paths.ts";
 import { benchRates } from "./rates.ts";
 import { benchRequests } from "./request.ts";
 import { printRoundTrips } from "./round-trips.ts";
@@ -153,6 +157,8 @@ if (extraArgs.length > 0 || !areNumbersValid || !areNamesValid || !rows) {
   process.exitCode = (await benchScale(rounds, json)) ? 0 : 1;
 } else if (benchmark === "features") {
   await benchFeatures({ against, rounds, json, rows });
+} else if (benchmark === "paths") {
+  await benchPaths({ against, rounds, json, rows });
 } else if (benchmark === "telemetry") {
   await benchTelemetry({ rounds, seconds, json });
 } else {
@@ -181,7 +187,7 @@ function printUsage(): void {
   ];
   const list = options.map((option) => `[--${option}]`).join(" ");
   console.error(
-    `usage: npm run bench -- [rates | rust | consume | request | wan | cold | round-trips | memory | idle | scale | telemetry | features] ${list} [--json]`,
+    `usage: npm run bench -- [rates | rust | consume | request | wan | cold | round-trips | memory | idle | scale | telemetry | features | paths] ${list} [--json]`,
   );
   process.exitCode = 2;
 }

@@ -2,15 +2,16 @@ import process from "node:process";
 import { connect as connectNats, type NatsConnection } from "@nats-io/transport-node";
 import * as api from "@opentelemetry/api";
 import type { Danube } from "../../src/entries/main.ts";
-import { entryOf, otherCheckoutName } from "../checkout.ts";
+import { otherCheckoutName } from "../checkout.ts";
 import { withNats } from "../nats.ts";
 import { formatRunInfo, getRunInfo, runRounds } from "../rounds.ts";
-import type { Measurement, Row } from "../row.ts";
+import type { Row } from "../row.ts";
 import { withBroker } from "../servers.ts";
 import { print, summarizeRows } from "../table.ts";
 import { createTracerProvider, startOpenTelemetry } from "../telemetry.ts";
+import { measureBatches } from "./measure.ts";
 import { createOrder } from "./orders.ts";
-import { createPrograms, type Library, type Program } from "./programs.ts";
+import { createPrograms, loadLibrary, type Program } from "./programs.ts";
 import { consuming, natsWorkload, requesting, requestingByHand, sending, type Workload } from "./workloads.ts";
 
 interface Settings {
@@ -95,24 +96,7 @@ async function runTable(table: Table, settings: Settings, brokers: string[], nat
   await Promise.all(clients.map((danube) => danube.close()));
 }
 
-async function loadLibrary(root: string): Promise<Library> {
-  const load = (name: string) => import(new URL(`${name}.ts`, entryOf(root, "deno")).href);
-  return Object.assign({}, ...(await Promise.all(["main", "avro", "otel"].map(load))));
-}
-
 function toRow(name: string, workload: Workload, { batchSize, batches }: Table): Row {
-  async function run(): Promise<Measurement> {
-    let [micros, ms] = [0, 0];
-    for (let i = 0; i < batches; i++) {
-      await workload.prepare?.(batchSize);
-      const [cpu, startedAt] = [process.cpuUsage(), performance.now()];
-      await workload.run(batchSize);
-      const { user, system } = process.cpuUsage(cpu);
-      micros += user + system;
-      ms += performance.now() - startedAt;
-    }
-    const count = batches * batchSize;
-    return { perSecond: (1_000 * count) / ms, cpuMicros: micros / count };
-  }
+  const run = () => measureBatches(workload, batchSize, batches);
   return { server: "broker", name, inFlight: 0, baselines: ["bytes", `${name}, by hand`, `${name}, nats.js`], run };
 }

@@ -1,6 +1,8 @@
 // One message in two sizes, and its schema in each format.
 
+import { type Type, type } from "arktype";
 import type avsc from "avsc";
+import * as v from "valibot";
 import { z } from "zod";
 
 export function createOrder(kilobytes: number): object {
@@ -58,6 +60,26 @@ export const zodOrder: z.ZodType = orderIn<z.ZodType>({
   array: z.array,
   record: (_, fields) => z.object(fields),
 });
+
+export const valibotOrder: v.GenericSchema = orderIn<v.GenericSchema>({
+  string: v.string(),
+  integer: v.pipe(v.number(), v.integer()),
+  number: v.number(),
+  oneOf: v.picklist,
+  optional: v.optional,
+  array: v.array,
+  record: (_, fields) => v.object(fields),
+});
+
+export const arkOrder = orderIn<unknown>({
+  string: "string",
+  integer: "number.integer",
+  number: "number",
+  oneOf: (values) => type.enumerated(...values),
+  optional: (definition) => [definition, "?"],
+  array: (items) => [items, "[]"],
+  record: (_, fields) => type.raw({ ...fields, "+": "delete" }),
+}) as Type;
 
 export const jsonOrder: object = orderIn<object>({
   string: { type: "string" },

@@ -5,9 +5,15 @@ import avsc from "avsc";
 import type * as avro from "../../src/entries/avro.ts";
 import type * as main from "../../src/entries/main.ts";
 import type * as otel from "../../src/entries/otel.ts";
+import { entryOf } from "../checkout.ts";
 import { avroOrder, createOrder, jsonOrder, readmeOrder, zodOrder } from "./orders.ts";
 
 export type Library = typeof main & typeof avro & typeof otel;
+
+export async function loadLibrary(root: string): Promise<Library> {
+  const load = (name: string) => import(new URL(`${name}.ts`, entryOf(root, "deno")).href);
+  return Object.assign({}, ...(await Promise.all(["main", "avro", "otel"].map(load))));
+}
 
 export interface Codec {
   encode(value: unknown): Uint8Array;

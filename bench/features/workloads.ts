@@ -1,6 +1,6 @@
 import { AckPolicy, jetstream, jetstreamManager, StorageType } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Danube, Message, Producer } from "../../src/entries/main.ts";
+import type { Danube, Message, Producer, Subscription } from "../../src/entries/main.ts";
 import { traceHandler, traceSends } from "./manual-telemetry.ts";
 import { zodOrder } from "./orders.ts";
 import { jsonCodec, type Program } from "./programs.ts";
@@ -13,7 +13,7 @@ export interface Workload {
 
 const sendsInFlight = 64;
 const requestsInFlight = 8;
-const newTopic = () => `/default/bench-${crypto.randomUUID()}`;
+export const newTopic = (): string => `/default/bench-${crypto.randomUUID()}`;
 
 function repeat(count: number, concurrency: number, action: () => Promise<unknown>): Promise<unknown> {
   let started = 0;
@@ -42,16 +42,20 @@ export async function consuming(danube: Danube, { key: _, ...program }: Program)
   const subscription = await danube.subscribe<unknown>({ topic, subscription: "billing", schema });
   const read = (message: Message<unknown>) => (codec ? codec.decode(message.bytes) : message.payload);
   const handler = isTracedByHand ? traceHandler(topic, read) : read;
-  return {
-    prepare,
-    async run(limit) {
-      const { handled } = await subscription.run(handler, { limit, forMs: 60_000 });
-      await subscription.flush();
-      if (handled !== limit) {
-        throw new Error(`expected ${limit} messages from ${topic}, handled ${handled}`);
-      }
-    },
-  };
+  return { prepare, run: (limit) => handleAll(subscription, handler, limit) };
+}
+
+/** Handles and acknowledges `limit` messages, and throws if they do not arrive. */
+export async function handleAll<T>(
+  subscription: Subscription<T>,
+  handler: (message: Message<T>) => unknown,
+  limit: number,
+): Promise<void> {
+  const { handled } = await subscription.run(handler, { limit, forMs: 60_000 });
+  await subscription.flush();
+  if (handled !== limit) {
+    throw new Error(`expected ${limit} messages, handled ${handled}`);
+  }
 }
 
 async function serve(danube: Danube, topic: string, handler: (message: Message) => unknown): Promise<void> {
