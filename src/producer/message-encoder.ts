@@ -1,7 +1,8 @@
 import { StreamMessage } from "../../gen/danube/danube_api_wire.ts";
-import { writeUint32 } from "../lib/bytes.ts";
+import { utf8, writeUint32 } from "../lib/bytes.ts";
 import { prefixBytes } from "../transport/broker-transport.ts";
-import { utf8Length, varintLength, writeText, writeVarint } from "../wire/bytes.ts";
+import { attribute } from "../wire/attributes.ts";
+import { utf8Length, varintLength, writeAscii, writeText, writeVarint } from "../wire/bytes.ts";
 
 // A hand-written encoder for SendMessage requests. SendMessage is called for every message, and a generic encoder would
 // dominate the cost of sending. The tests in test/unit/producer compare the output with that of protobuf-es.
@@ -10,6 +11,8 @@ import { utf8Length, varintLength, writeText, writeVarint } from "../wire/bytes.
 export interface MessageFields {
   readonly payloadLength: number;
   readonly attributes: Readonly<Record<string, string>>;
+  /** The value of the ID attribute, in ASCII. It is kept apart, because most messages have no other attribute. */
+  readonly generatedId: string | undefined;
   readonly key: string | undefined;
   /** Sequence number within one `createProducer` session, starting at 1. */
   readonly sequence: number;
@@ -42,15 +45,18 @@ interface EncodedAddress {
 /** Computes the encoded size of a message without encoding it. The broker's size limit applies to this value. */
 export function encodedSize(fields: MessageFields, address: MessageAddress): number {
   const { id, name, schema } = encodedAddress(address);
-  const { payloadLength, attributes, key, sequence, publishTime } = fields;
+  const { payloadLength, attributes, generatedId, key, sequence, publishTime } = fields;
   let size = id.length + name.length + schema.length + varintFieldSize(sequence) + varintFieldSize(publishTime);
   if (payloadLength > 0) {
     size += 1 + lengthPrefixedSize(payloadLength);
   }
   if (attributes !== noAttributes) {
-    for (const attribute of Object.keys(attributes)) {
-      size += 1 + lengthPrefixedSize(attributeSize(attribute, attributes[attribute] as string));
+    for (const attributeName of attributeNames(fields)) {
+      size += 1 + lengthPrefixedSize(attributeSize(attributeName, attributes[attributeName] as string));
     }
+  }
+  if (generatedId !== undefined) {
+    size += 1 + lengthPrefixedSize(generatedIdSize(generatedId));
   }
   if (key !== undefined) {
     size += 1 + lengthPrefixedSize(utf8Length(key));
@@ -71,7 +77,7 @@ export function writeRequest(
   payload: Uint8Array,
   address: MessageAddress,
 ): void {
-  const { attributes, key, sequence, publishTime } = fields;
+  const { attributes, generatedId, key, sequence, publishTime } = fields;
   const { id, name, schema } = encodedAddress(address);
   bytes[0] = 0;
   writeUint32(bytes, 1, requestSize(bytes));
@@ -95,15 +101,22 @@ export function writeRequest(
   bytes.set(name, offset);
   offset += name.length;
   if (attributes !== noAttributes) {
-    for (const attribute of Object.keys(attributes)) {
-      const value = attributes[attribute] as string;
+    for (const attributeName of attributeNames(fields)) {
+      const value = attributes[attributeName] as string;
       bytes[offset++] = 0x3a;
-      offset = writeVarint(bytes, offset, attributeSize(attribute, value));
+      offset = writeVarint(bytes, offset, attributeSize(attributeName, value));
       bytes[offset++] = 0x0a;
-      offset = writeText(bytes, offset, attribute);
+      offset = writeText(bytes, offset, attributeName);
       bytes[offset++] = 0x12;
       offset = writeText(bytes, offset, value);
     }
+  }
+  if (generatedId !== undefined) {
+    bytes[offset++] = 0x3a;
+    offset = writeVarint(bytes, offset, generatedIdSize(generatedId));
+    bytes.set(generatedIdPrefix, offset);
+    offset = writeVarint(bytes, offset + generatedIdPrefix.length, generatedId.length);
+    offset = writeAscii(bytes, offset, generatedId);
   }
   if (schema.length > 0) {
     bytes.set(schema, offset);
@@ -159,6 +172,26 @@ function varintFieldSize(value: number): number {
 /** Returns the encoded size of a map entry, which is a nested message whose key and value are always written. */
 function attributeSize(name: string, value: string): number {
   return 2 + lengthPrefixedSize(utf8Length(name)) + lengthPrefixedSize(utf8Length(value));
+}
+
+/** A generated ID replaces one that was copied from another message. */
+function attributeNames({ attributes, generatedId }: MessageFields): string[] {
+  const names = Object.keys(attributes);
+  return generatedId !== undefined && attribute.generatedId in attributes
+    ? names.filter((name) => name !== attribute.generatedId)
+    : names;
+}
+
+/** The start of the ID's map entry: the key, and the tag of the value. */
+const generatedIdPrefix = Uint8Array.of(
+  0x0a,
+  attribute.generatedId.length,
+  ...utf8.encode(attribute.generatedId),
+  0x12,
+);
+
+function generatedIdSize(generatedId: string): number {
+  return generatedIdPrefix.length + lengthPrefixedSize(generatedId.length);
 }
 
 function lengthPrefixedSize(length: number): number {

@@ -33,14 +33,18 @@ export function writeText(bytes: Uint8Array, start: number, text: string): numbe
   const length = utf8Length(text);
   const offset = writeVarint(bytes, start, length);
   if (length === text.length && length < 64) {
-    // For short ASCII strings, this loop is faster than TextEncoder.
-    for (let i = 0; i < length; i++) {
-      bytes[offset + i] = text.charCodeAt(i);
-    }
-  } else {
-    utf8.encodeInto(text, bytes.subarray(offset));
+    return writeAscii(bytes, offset, text);
   }
+  utf8.encodeInto(text, bytes.subarray(offset));
   return offset + length;
+}
+
+/** Writes ASCII text without a length. For short strings, this is faster than TextEncoder. Returns the next offset. */
+export function writeAscii(bytes: Uint8Array, start: number, text: string): number {
+  for (let i = 0; i < text.length; i++) {
+    bytes[start + i] = text.charCodeAt(i);
+  }
+  return start + text.length;
 }
 
 /** Returns the UTF-8 length of `text` in bytes. The result is correct only if `text` has no lone surrogates. */

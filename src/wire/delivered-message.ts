@@ -70,9 +70,12 @@ interface CacheEntry<V> {
   readonly value: V;
 }
 
-/** Direct-mapped caches, indexed by one byte of the encoded value. Only a few producers are active at a time. */
+type NameCache = (CacheEntry<string> | undefined)[];
+
+/** Direct-mapped caches of encoded values. Only a few producers and attribute names are in use at a time. */
 const originCache: (CacheEntry<Omit<MsgID, "topicOffset">> | undefined)[] = new Array(256).fill(undefined);
-const nameCache: (CacheEntry<string> | undefined)[] = new Array(256).fill(undefined);
+const producerNames: NameCache = new Array(256).fill(undefined);
+const attributeNames: NameCache = new Array(256).fill(undefined);
 
 /** The offset after the varint that `readVarint` last read. */
 let varintEnd = 0;
@@ -168,16 +171,37 @@ function readId(encoded: Uint8Array, start: number, end: number): MsgID {
   return id;
 }
 
-function readName(encoded: Uint8Array, start: number, end: number): string {
-  const slot = encoded[end - 1] as number;
-  const cached = nameCache[slot];
+function readName(cache: NameCache, encoded: Uint8Array, start: number, end: number): string {
+  // Many names have the same ending, such as "-id".
+  const slot = ((encoded[end - 1] as number) + 31 * (end - start)) % cache.length;
+  const cached = cache[slot];
   if (cached && cached.bytes.length === end - start && startsWith(encoded, start, end, cached.bytes)) {
     return cached.value;
   }
-  const name = encoded.slice(start, end);
+  const name = copyBytes(encoded.subarray(start, end));
   const value = stringField.read(name, "");
-  nameCache[slot] = { bytes: name, value };
+  cache[slot] = { bytes: name, value };
   return value;
+}
+
+/** Adds a map entry to `attributes`. Only a short name followed by a short value takes the fast path. */
+function readAttribute(encoded: Uint8Array, start: number, end: number, attributes: Record<string, string>): void {
+  const nameEnd = endOfShortField(encoded, start, 0x0a);
+  if (nameEnd >= 0 && endOfShortField(encoded, nameEnd, 0x12) === end) {
+    const name = readName(attributeNames, encoded, start + 2, nameEnd);
+    // An assignment to an inherited name, such as `__proto__`, might not create a property.
+    if (!(name in attributes)) {
+      attributes[name] = stringField.read(encoded.subarray(nameEnd + 2, end), "");
+      return;
+    }
+  }
+  attributesField.read(encoded.subarray(start, end), attributes);
+}
+
+/** Returns the offset after the field at `start`, or -1 unless it has this tag and a one-byte length. */
+function endOfShortField(encoded: Uint8Array, start: number, tag: number): number {
+  const length = encoded[start + 1] as number;
+  return encoded[start] === tag && length < 0x80 ? start + 2 + length : -1;
 }
 
 /** Decodes a message on the fast path. Returns `undefined` if the message requires the generated decoder. */
@@ -217,10 +241,10 @@ function decodeFast(encoded: Uint8Array): DeliveredMessage | undefined {
         result.publishTime = value;
         break;
       case 0x2a:
-        result.producerName = value === 0 ? "" : readName(encoded, start, end);
+        result.producerName = value === 0 ? "" : readName(producerNames, encoded, start, end);
         break;
       case 0x3a:
-        attributesField.read(encoded.subarray(start, end), result.attributes);
+        readAttribute(encoded, start, end, result.attributes);
         break;
       case 0x40:
         result.schemaId = BigInt(value);

@@ -38,6 +38,7 @@ const characters = [
 const fields = (options: Partial<MessageFields> = {}): MessageFields => ({
   payloadLength: 0,
   attributes: {},
+  generatedId: undefined,
   key: undefined,
   sequence: 1,
   publishTime: 0,
@@ -71,7 +72,7 @@ function referenceEncode(encoded: EncodedMessage): Uint8Array {
     payload: payloadOf(encoded),
     publishTime: BigInt(fields.publishTime),
     producerName: address.producerName,
-    attributes: { ...fields.attributes },
+    attributes: { ...fields.attributes, ...(fields.generatedId && { "x-deduplication-id": fields.generatedId }) },
     ...(fields.key !== undefined && { routingKey: fields.key }),
     ...(address.schema && { schemaId: address.schema.schemaId, schemaVersion: address.schema.version }),
   });
@@ -104,6 +105,7 @@ describe("encodeMessage", () => {
       const payload = Uint8Array.from({ length: random.pick(lengths) }, (_, i) => pattern[i % pattern.length] ?? 0);
       const options = {
         attributes: attributes(random),
+        generatedId: random.pick([undefined, "0123456789abcdef-1-1790000000000"]),
         key: random.pick([undefined, "", text(random)]),
         sequence: Math.min(Number.MAX_SAFE_INTEGER, Number(uint64(random))),
         publishTime: random.pick([0, 1, 127, 128, 1_790_000_000_000, Number.MAX_SAFE_INTEGER]),
@@ -144,6 +146,13 @@ describe("encodeMessage", () => {
     const destination = { topic: "", producerName: "", producerId: 0n, brokerUrl: "", schema: undefined };
     const encoded = message({ sequence: 0 }, destination);
     expect([...encoded.request.subarray(5)]).toEqual([...referenceEncode(encoded)]);
+  });
+
+  test("writes one ID attribute, in which a generated ID replaces a copied one", () => {
+    const attributes = { a: "1", "x-deduplication-id": "copied" };
+    const encoded = message({ attributes, generatedId: "0123456789abcdef-1-0" });
+    expect([...encoded.request.subarray(5)]).toEqual([...referenceEncode(encoded)]);
+    expect(read(message({ attributes })).attributes).toEqual(attributes);
   });
 
   test("encodes attributes with special names such as __proto__", () => {

@@ -219,3 +219,25 @@ test("keeps a leading byte order mark in keys and attributes", () => {
   const { output } = receiveMessages;
   expect(output.decode(output.encode(message))).toMatchObject(message);
 });
+
+test.each([
+  ["without a value", [0x0a, 1, 97]],
+  ["without a name", [0x12, 1, 97]],
+  ["whose value comes first", [0x12, 1, 97, 0x0a, 1, 98]],
+  ["with two values", [0x0a, 1, 97, 0x12, 1, 98, 0x12, 1, 99]],
+  ["with an unknown field", [0x0a, 1, 97, 0x1a, 1, 98]],
+  ["whose name has a two-byte length", [0x0a, 0x80, 1, ...Array(127).fill(97), 0x12, 0x12, 17, ...Array(17).fill(98)]],
+])("decodes an attribute %s like the generated decoder", (_, entry) => {
+  const length = entry.length < 0x80 ? [entry.length] : [entry.length, 1];
+  const bytes = Uint8Array.of(0x3a, ...length, ...entry);
+  expect(receiveMessages.output.decode(bytes).attributes).toEqual(currentWire.StreamMessage.decode(bytes).attributes);
+});
+
+test("decodes names from a Buffer that the socket reuses", () => {
+  const { output } = receiveMessages;
+  const buffer = Buffer.from(output.encode({ producerName: "a-x", attributes: { "a-y": "1" } }));
+  output.decode(buffer);
+  const next = { producerName: "b-x", attributes: { "b-y": "1" } };
+  buffer.set(output.encode(next));
+  expect(output.decode(buffer)).toMatchObject(next);
+});
