@@ -4,7 +4,7 @@ import type { HandlerContext } from "../subscription.ts";
  * Lets our own wrappers of a handler watch its attempt. They must not read `context.signal`, because that marks the
  * handler as one that may return early.
  */
-interface AttemptView {
+export interface AttemptView {
   readonly signal: AbortSignal;
   /** See `InFlightMessage.isInterrupted`. */
   isInterrupted(): boolean;

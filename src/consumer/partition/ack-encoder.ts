@@ -1,4 +1,5 @@
 import { ack, MsgID } from "../../../gen/danube/danube_api_wire.ts";
+import { createBufferPool } from "../../lib/buffer-pool.ts";
 import { writeUint32 } from "../../lib/bytes.ts";
 import { prefixBytes } from "../../transport/broker-transport.ts";
 import { frameMessage } from "../../transport/grpc/messages.ts";
@@ -17,6 +18,9 @@ interface Origin {
 
 /** Maximum number of cached origins. Most topics have few producers. */
 const maxOrigins = 100;
+/** Requests share slabs, because an ArrayBuffer costs more than the encoding. They are left to the garbage collector. */
+const slabBytes = 4_096;
+const pool = /* @__PURE__ */ createBufferPool(slabBytes, 0);
 
 /** Returns a function that encodes the Ack request for a message, including the gRPC frame prefix. */
 export function createAckEncoder(subscriptionName: string): (message: DeliveredMessage) => Uint8Array {
@@ -46,7 +50,8 @@ export function createAckEncoder(subscriptionName: string): (message: DeliveredM
     const { encoded } = originOf(msgId);
     const idLength = encoded.length + varintFieldLength(offset);
     const length = varintFieldLength(request) + 1 + varintLength(idLength) + idLength + name.length;
-    const bytes = new Uint8Array(prefixBytes + length);
+    const size = prefixBytes + length;
+    const bytes = size > slabBytes ? new Uint8Array(size) : pool.allocate(size).bytes;
     writeUint32(bytes, 1, length);
     let pos = writeField(bytes, prefixBytes, 0x08, request);
     bytes[pos++] = 0x12;

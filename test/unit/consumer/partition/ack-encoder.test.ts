@@ -33,3 +33,12 @@ test("encodes acks correctly when its producer cache overflows or the message ID
   }
   expect(written(delivered(5, { msgId: undefined }))).toBeUndefined();
 });
+
+test.each([1, 3_000, 5_000])("keeps earlier acks intact with a subscription name of %i bytes", (length) => {
+  const subscriptionName = "s".repeat(length);
+  const messages = Array.from({ length: 200 }, (_, offset) => delivered(offset));
+  const acks = messages.map(createAckEncoder(subscriptionName));
+  expect(acks.map((encoded) => ack.input.decode(encoded.subarray(5)))).toEqual(
+    messages.map(({ requestId, msgId }) => ({ requestId, msgId, subscriptionName })),
+  );
+});
