@@ -6,7 +6,9 @@ import {
   StreamMessageSchema,
 } from "../../gen/danube/danube_api_pb.ts";
 import { CallFailure } from "../../src/transport/call-failure.ts";
+import { attribute } from "../../src/wire/attributes.ts";
 import * as Code from "../../src/wire/code.ts";
+import { formatGeneratedId } from "../../src/wire/deduplication-id.ts";
 
 // Brokers that keep no state per producer or message, for tests that measure the heap or the garbage collector. They
 // never fail. All other tests use the embedded broker or the simulation.
@@ -26,14 +28,16 @@ const windowSize = 10;
 const payloadBytes = 1_024;
 
 /**
- * Creates brokers that serve every topic, and one consumer with an endless supply of messages.
+ * Creates brokers that serve every topic, and one consumer at a time with an endless supply of messages.
  *
  * @param owners The URL of each topic's broker. By default, every broker owns every topic.
  * @param delay Delays each response. By default, until the next event loop turn, like a real connection.
+ * @param messagesPerProducer Number of messages after which another default producer takes over.
  */
 export function memoryBrokers(
   owners: ReadonlyMap<string, string> = new Map(),
   delay: () => Promise<void> = nextTurn(),
+  messagesPerProducer: number = Number.MAX_SAFE_INTEGER,
 ): MemoryBrokers {
   const counts = new Map<string, number>();
   let subscribedTopic = "";
@@ -66,9 +70,9 @@ export function memoryBrokers(
 
   async function* deliver(signal: AbortSignal): AsyncGenerator<StreamMessage> {
     signal.addEventListener("abort", () => onAck());
-    for (let offset = 0; !signal.aborted; ) {
+    for (let offset = counts.get("Ack") ?? 0; !signal.aborted; ) {
       if (offset < (counts.get("Ack") ?? 0) + windowSize) {
-        yield messageAt(subscribedTopic, offset++);
+        yield messageAt(subscribedTopic, offset++, messagesPerProducer);
       } else {
         await new Promise<void>((resolve) => (onAck = resolve));
       }
@@ -106,13 +110,16 @@ export function memoryBrokers(
   };
 }
 
-function messageAt(topicName: string, offset: number): StreamMessage {
+function messageAt(topicName: string, offset: number, messagesPerProducer: number): StreamMessage {
+  const producer = Math.floor(offset / messagesPerProducer) + 1;
+  const sequence = (offset % messagesPerProducer) + 1;
   return create(StreamMessageSchema, {
-    requestId: BigInt(offset),
-    msgId: { producerId: 1n, topicName, brokerAddr: "a", topicOffset: BigInt(offset) },
+    requestId: BigInt(sequence),
+    msgId: { producerId: BigInt(producer), topicName, brokerAddr: "a", topicOffset: BigInt(offset) },
     payload: new TextEncoder().encode(String(offset).padStart(payloadBytes)),
     publishTime: 1n,
-    producerName: "p",
+    producerName: `p${producer}`,
+    attributes: { [attribute.generatedId]: formatGeneratedId(producer.toString(16).padStart(16, "0"), sequence, 1) },
   });
 }
 

@@ -32,9 +32,14 @@ export async function heldByTenths(messages: number): Promise<number[]> {
   return held;
 }
 
-/** Consumes and acknowledges `messages` messages in a loop. Returns the retained bytes after each tenth. */
-export async function heldByTenthsReceived(messages: number): Promise<number[]> {
-  const broker = memoryBrokers(new Map([["/default/memory", "http://memory:1"]]));
+const consumedTopic = new Map([["/default/memory", "http://memory:1"]]);
+
+/**
+ * Consumes and acknowledges `messages` messages in a loop, which `producers` producers send one after another. Returns
+ * the retained bytes after each tenth.
+ */
+export async function heldByTenthsReceived(messages: number, producers = 1): Promise<number[]> {
+  const broker = memoryBrokers(consumedTopic, undefined, Math.ceil(messages / producers));
   const danube = connect({ brokers: "http://memory:1", transport: broker.transport });
   const subscription = await danube.subscribe({ topic: "/default/memory", subscription: "s" });
   const held: number[] = [];
@@ -53,6 +58,25 @@ export async function heldByTenthsReceived(messages: number): Promise<number[]> 
   if (handled < messages - 1 || broker.calls("Ack") < messages - 1) {
     throw new Error(`${handled} of ${messages} messages were handled, and ${broker.calls("Ack")} acknowledged`);
   }
+  return held;
+}
+
+/**
+ * Opens `count` subscriptions with different names, one after another. Each handles one message, and is closed with
+ * others in its queue. Returns the retained bytes after each tenth.
+ */
+export async function heldByTenthsSubscribed(count: number): Promise<number[]> {
+  const danube = connect({ brokers: "http://memory:1", transport: memoryBrokers(consumedTopic).transport });
+  const held: number[] = [];
+  for (let i = 1; i <= count; i++) {
+    const subscription = await danube.subscribe({ topic: "/default/memory", subscription: `s${i}` });
+    await subscription.run(() => {}, { limit: 1 });
+    await subscription.close();
+    if (i % (count / 10) === 0) {
+      held.push(await heldBytes());
+    }
+  }
+  await danube.close();
   return held;
 }
 

@@ -3,6 +3,7 @@ import {
   growth,
   heldByTenths,
   heldByTenthsReceived,
+  heldByTenthsSubscribed,
   idleProducers,
   idleSubscriptions,
   leftByClosedProducers,
@@ -22,6 +23,19 @@ test("memory usage stays flat over 50,000 sends", async () => {
 test("memory usage stays flat over 50,000 received messages", async () => {
   const held = await heldByTenthsReceived(50_000);
   expect(growth(held), `bytes held after each tenth: ${held.join(", ")}`).toBeLessThanOrEqual(1.05);
+});
+
+test("memory usage stays flat over messages from 100,000 short-lived producers", async () => {
+  // The duplicate filter is full after the second tenth.
+  const held = await heldByTenthsReceived(100_000, 100_000);
+  expect(growth(held), `bytes held after each tenth: ${held.join(", ")}`).toBeLessThanOrEqual(1.05);
+});
+
+test("a closed subscription leaves less than 2 KiB, although it had messages in its queue", async () => {
+  // What remains is its handled IDs and its epoch, whose numbers are limited.
+  const held = await heldByTenthsSubscribed(3_000);
+  const bytesEach = ((held.at(-1) as number) - (held[1] as number)) / 2_400;
+  expect(bytesEach, `bytes held after each tenth: ${held.join(", ")}`).toBeLessThan(2_048);
 });
 
 test("10,000 idle producers on 1,000 topics use less than 4 KiB each", async () => {
