@@ -1,7 +1,7 @@
 import { cargoBuild } from "./cargo.ts";
 import { type Connect, loadConnect, toOtherCheckoutRow } from "./checkout.ts";
 import { batchesRow, consumerRow } from "./consumer-rows.ts";
-import { type Feeder, withFeeder } from "./feed.ts";
+import { type Feeder, startFeeder } from "./feed.ts";
 import { measureLatencies, printLatencies } from "./latency.ts";
 import { withNats } from "./nats.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
@@ -34,24 +34,23 @@ export async function benchConsume(options: ConsumeOptions): Promise<void> {
       skipped.push(`Rust client: not run: ${rust.missing}`);
     }
     const path = "path" in rust ? rust.path : undefined;
-    const withBrokerRows = (callback: (rows: Row[]) => Promise<void>) =>
-      broker
-        ? withFeeder(broker.brokers, (feeder) => callback(brokerRows(broker, feeder, path, otherConnect)))
-        : callback([]);
-    await withBrokerRows((rows) => {
-      if (!plain) {
-        return compare(rows, servers, options, skipped, path);
+    // Each checkout consumes what its own producer sends by default.
+    using feeder = broker && (await startFeeder(broker.brokers, "."));
+    using otherFeeder = broker && options.against ? await startFeeder(broker.brokers, options.against) : undefined;
+    const other = otherConnect && otherFeeder && { connect: otherConnect, feeder: otherFeeder };
+    const rows = broker && feeder ? brokerRows(broker, feeder, path, other) : [];
+    if (!plain) {
+      return await compare(rows, servers, options, skipped, path);
+    }
+    await withNats((nats) => {
+      if (!nats) {
+        skipped.push("nats.js: not run: nats-server is not installed");
       }
-      return withNats((nats) => {
-        if (!nats) {
-          skipped.push("nats.js: not run: nats-server is not installed");
-        }
-        const clientRow = { ...consumerRow(plain, "socket", undefined), baselines: nats ? [nats.name] : [] };
-        const otherRows = otherConnect
-          ? [toOtherCheckoutRow(consumerRow(plain, "socket", undefined, 1, otherConnect))]
-          : [];
-        return compare([...rows, clientRow, ...otherRows, ...(nats ? [nats] : [])], servers, options, skipped, path);
-      });
+      const clientRow = { ...consumerRow(plain, "socket", undefined), baselines: nats ? [nats.name] : [] };
+      const otherRows = otherConnect
+        ? [toOtherCheckoutRow(consumerRow(plain, "socket", undefined, 1, otherConnect))]
+        : [];
+      return compare([...rows, clientRow, ...otherRows, ...(nats ? [nats] : [])], servers, options, skipped, path);
     });
   });
 }
@@ -60,7 +59,7 @@ function brokerRows(
   server: Server,
   feeder: Feeder,
   path: string | undefined,
-  otherConnect: Connect | undefined,
+  other: { connect: Connect; feeder: Feeder } | undefined,
 ): Row[] {
   const loopRows = [1, 8].flatMap((partitions) => {
     const label = partitions === 1 ? "1 partition" : `${partitions} partitions`;
@@ -68,11 +67,11 @@ function brokerRows(
     const clientRow: Row = { ...consumerRow(server, label, feeder, partitions), baselines: [rustRowName] };
     return [
       clientRow,
-      ...(otherConnect ? [toOtherCheckoutRow(consumerRow(server, label, feeder, partitions, otherConnect))] : []),
+      ...(other ? [toOtherCheckoutRow(consumerRow(server, label, other.feeder, partitions, other.connect))] : []),
       ...(path ? [rustConsumerRow(path, server, rustRowName, feeder, partitions)] : []),
     ];
   });
-  const otherBatches = otherConnect ? [toOtherCheckoutRow(batchesRow(server, feeder, otherConnect))] : [];
+  const otherBatches = other ? [toOtherCheckoutRow(batchesRow(server, other.feeder, other.connect))] : [];
   return [...loopRows, { ...batchesRow(server, feeder), baselines: [] }, ...otherBatches];
 }
 

@@ -6,10 +6,17 @@ import type { Server } from "./servers.ts";
 import { startShapedLink } from "./shaped-link.ts";
 import { type Load, payload, uniqueTopic } from "./workloads.ts";
 
-/** For a server that generates its own messages. */
-const noFeed: Feed = { start() {}, recordAck() {}, end() {} };
+/** The `message.id` of a message that carries a generated ID. */
+const generatedIdPattern = /^[0-9a-f]{16}-\d+$/;
 
-/** A row that consumes a topic in a loop. The feeder publishes the messages; without one, the server generates them. */
+/** Sends the message that the plain server repeats. */
+async function feedOnce(danube: Danube, topic: string): Promise<Feed> {
+  await using producer = await danube.createProducer({ topic, dispatch: "reliable" });
+  await producer.send(payload);
+  return { start() {}, recordAck() {}, end() {} };
+}
+
+/** A row that consumes a topic in a loop. The feeder publishes the messages; without one, the server repeats one. */
 export function consumerRow(
   { name: server, brokers }: Server,
   name: string,
@@ -26,14 +33,14 @@ export function consumerRow(
     async run(seconds) {
       danube ??= connectClient({ brokers });
       const topic = uniqueTopic();
-      const feed = (await feeder?.feed(topic, partitions)) ?? noFeed;
+      const feed = await (feeder?.feed(topic, partitions) ?? feedOnce(danube, topic));
       const subscription = await danube.subscribe({
         topic,
         subscription: "bench",
         create: { dispatch: "reliable" },
       });
       feed.start();
-      return measure(startConsuming(subscription, feed), seconds);
+      return measure(startConsuming(subscription, feed, connectClient === connect), seconds);
     },
   };
 }
@@ -54,7 +61,7 @@ export function batchesRow({ name: server, brokers }: Server, feeder: Feeder, co
       const feed = await feeder.feed(topic, 1);
       const subscription = await danube.subscribe({ topic, subscription: "bench" });
       feed.start();
-      return await measure(startConsuming(subscription, feed, readBatches), seconds);
+      return await measure(startConsuming(subscription, feed, connectClient === connect, readBatches), seconds);
     },
   };
 }
@@ -71,12 +78,15 @@ async function readBatches(subscription: Subscription, handle: (message: Message
   }
 }
 
-function startConsuming(subscription: Subscription, feed: Feed, read = readMessages): Load {
+/** With `expectsIds`, fails if the messages have spared the consumer the cost of deduplication. */
+function startConsuming(subscription: Subscription, feed: Feed, expectsIds: boolean, read = readMessages): Load {
   let acknowledged = 0;
   let bytes = 0;
+  let lastId = "";
   const ended = read(subscription, (message) => {
     // Read the payload, as a real handler would.
     bytes += message.payload.length;
+    lastId = message.id;
     acknowledged++;
     feed.recordAck();
   });
@@ -90,6 +100,9 @@ function startConsuming(subscription: Subscription, feed: Feed, read = readMessa
       await ended;
       if (bytes < acknowledged * payload.length) {
         throw new Error(`unexpected payload size: received ${bytes} bytes in ${acknowledged} messages`);
+      }
+      if (expectsIds && acknowledged > 0 && !generatedIdPattern.test(lastId)) {
+        throw new Error(`expected a message with a generated ID, received "${lastId}"`);
       }
     },
   };

@@ -19,38 +19,36 @@ export interface Feed {
 }
 
 /** The process that publishes for consumers: `feeder.ts`. */
-export interface Feeder {
+export interface Feeder extends Disposable {
   /** The listen address, as `host:port`. */
   readonly address: string;
   /** Resolves when the topic has been created. */
   feed(topic: string, partitions: number): Promise<Feed>;
 }
 
-export async function withFeeder<T>(brokers: readonly string[], callback: (feeder: Feeder) => Promise<T>): Promise<T> {
+/** Starts a feeder that publishes with the library in the folder `checkout`. */
+export async function startFeeder(brokers: readonly string[], checkout: string): Promise<Feeder> {
   const stdio = ["ignore", "pipe", "inherit"] as ["ignore", "pipe", "inherit"];
-  const child = spawn("node", ["bench/feeder.ts", ...brokers], { env: environment(), stdio });
-  try {
-    const port = await new Promise<number>((resolve, reject) => {
-      child.stdout.once("data", (chunk: Buffer) => resolve(Number(chunk.toString())));
-      child.once("error", reject);
-      child.once("exit", (code) => reject(new Error(`the feeder exited with code ${code}`)));
-    });
-    return await callback({
-      address: `127.0.0.1:${port}`,
-      async feed(topic, partitions) {
-        const socket = connect(port, "127.0.0.1").setNoDelay(true);
-        await new Promise((resolve, reject) => {
-          socket.once("data", resolve);
-          socket.once("error", reject);
-          socket.once("end", () => reject(new Error(`cannot create topic ${topic}`)));
-          socket.write(`${topic} ${partitions}\n`);
-        });
-        return createFeed(socket);
-      },
-    });
-  } finally {
-    child.kill("SIGTERM");
-  }
+  const child = spawn("node", ["bench/feeder.ts", checkout, ...brokers], { env: environment(), stdio });
+  const port = await new Promise<number>((resolve, reject) => {
+    child.stdout.once("data", (chunk: Buffer) => resolve(Number(chunk.toString())));
+    child.once("error", reject);
+    child.once("exit", (code) => reject(new Error(`the feeder exited with code ${code}`)));
+  });
+  return {
+    address: `127.0.0.1:${port}`,
+    async feed(topic, partitions) {
+      const socket = connect(port, "127.0.0.1").setNoDelay(true);
+      await new Promise((resolve, reject) => {
+        socket.once("data", resolve);
+        socket.once("error", reject);
+        socket.once("end", () => reject(new Error(`cannot create topic ${topic}`)));
+        socket.write(`${topic} ${partitions}\n`);
+      });
+      return createFeed(socket);
+    },
+    [Symbol.dispose]: () => void child.kill("SIGTERM"),
+  };
 }
 
 function createFeed(socket: Socket): Feed {

@@ -1,14 +1,16 @@
-// Publishes messages for consumer benchmarks, in a separate process: node bench/feeder.ts BROKER…. Prints its port.
+// Publishes messages for consumer benchmarks, in a separate process: node bench/feeder.ts CHECKOUT BROKER…. Uses a
+// default producer of that checkout, and prints its port.
 //
 // A consumer connects and writes "TOPIC PARTITIONS\n". The feeder responds with one byte once the topic exists. After
 // that, each byte from the consumer requests one batch of `batchSize` messages (see `feed.ts`).
 import { createServer, type Socket } from "node:net";
 import process from "node:process";
-import { connect } from "../src/entries/main.ts";
+import { loadConnect } from "./checkout.ts";
 import { batchSize } from "./feed.ts";
 import { payload } from "./workloads.ts";
 
-const danube = connect({ brokers: process.argv.slice(2) });
+const [checkout = ".", ...brokers] = process.argv.slice(2);
+const danube = (await loadConnect(checkout))({ brokers });
 
 async function feed(socket: Socket, line: string): Promise<void> {
   const [topic = "", partitions] = line.split(" ");

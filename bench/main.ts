@@ -15,7 +15,8 @@
 //                                 single-file bundle
 //   npm run bench -- round-trips  sequential calls until the first message is acknowledged, for each kind of producer
 //   npm run bench -- memory       checks that memory stays flat over 1,000,000 sent and received messages
-//                                 (--messages); exits with 1 if it grows
+//                                 (--messages), also with short-lived producers and subscriptions; exits with 1 if
+//                                 it grows; --rows matches "sent", "received", "producers" and "subscriptions"
 //   npm run bench -- idle         memory and calls of 10,000 idle producers and 10,000 idle subscriptions; producers
 //                                 release the memory used for sending within two minutes (use --seconds 130)
 //   npm run bench -- scale        cost of a send with 10,000 topics on 1,000 in-memory brokers, compared with 100
@@ -49,7 +50,8 @@
 //
 // Rates use one producer, one connection, 1 KiB payloads and reliable dispatch. Each server runs in a separate process:
 // the broker, and a plain gRPC server that responds immediately (bench/rust, requires cargo). With the plain server,
-// the bottleneck is the client, or the cores that it shares with the server. The rows are:
+// the bottleneck is the client, or the cores that it shares with the server. Producers keep the default `deduplicate`,
+// and the baselines and the Rust client send the same ID attribute. The rows are:
 //
 //   default order, kept going   only ready() is awaited; order "partition" keeps one message in flight
 //   3 partitions, kept going    only ready() is awaited, with one message in flight in each of three partitions
@@ -74,7 +76,7 @@
 // The broker's window (dispatch.max_unacked_messages, default 10) determines the bottleneck. The plain server has a
 // window of 1,000 and sends as fast as messages are acknowledged. If nats-server is installed, that row is compared
 // with nats.js, which reads an in-memory stream and acknowledges each message. Latency is measured with one message in
-// flight.
+// flight. With --against, each checkout consumes the messages of its own default producer.
 //
 // Cold start time is reported as measured by the parent process ("seen") and by the process itself ("own"), whose clock
 // starts later. Node and Bun load dist/, and Deno loads src/. An uncounted first run warms files and caches.
@@ -150,7 +152,7 @@ if (extraArgs.length > 0 || !areNumbersValid || !areNamesValid || !rows) {
 } else if (benchmark === "round-trips") {
   await printRoundTrips(json);
 } else if (benchmark === "memory") {
-  process.exitCode = (await benchMemory(messages, json)) ? 0 : 1;
+  process.exitCode = (await benchMemory(messages, rows, json)) ? 0 : 1;
 } else if (benchmark === "idle") {
   await benchIdle(seconds, json);
 } else if (benchmark === "scale") {

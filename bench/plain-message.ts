@@ -7,7 +7,10 @@ import {
   StreamMessageSchema,
 } from "../gen/danube/danube_api_pb.ts";
 import { type ConnectOptions, connect } from "../src/entries/main.ts";
+import { createSequenceState } from "../src/producer/handle.ts";
 import { createNodeConnectTransport } from "../src/transport/node/transport.ts";
+import { attribute } from "../src/wire/attributes.ts";
+import { formatGeneratedId } from "../src/wire/deduplication-id.ts";
 import { payload as defaultPayload, uniqueTopic } from "./workloads.ts";
 
 /** A message for the baselines, which call SendMessage without this client. */
@@ -23,9 +26,8 @@ export async function prepareMessage(
   payload: Uint8Array = defaultPayload,
 ): Promise<PlainMessage> {
   const topic = uniqueTopic();
-  const name = "bench";
   const danube = connect(options);
-  await danube.createProducer({ topic, name, dispatch: "reliable" });
+  const { name } = await danube.createProducer({ topic, dispatch: "reliable" });
   const owner = danube.status().owners.find((entry) => entry.topic === topic);
   if (!owner) {
     throw new Error(`no owner found for ${topic}`);
@@ -36,13 +38,15 @@ export async function prepareMessage(
     // Brokers return the same ID for the same producer name.
     const request = { producerName: name, topicName: topic, dispatchStrategy: DispatchStrategy.Reliable };
     const { message: created } = await transport.unary(createProducer, undefined, 10_000, undefined, request);
-    // The same fields that the client's producers send.
+    // The same fields that a default producer sends. The sequence number has the typical length of a run's.
+    const [sequence, publishTime] = [100_000, Date.now()];
     const message = create(StreamMessageSchema, {
-      requestId: 1n,
+      requestId: BigInt(sequence),
       msgId: { producerId: created.producerId, topicName: topic, brokerAddr: owner.brokerUrl },
       payload,
-      publishTime: BigInt(Date.now()),
+      publishTime: BigInt(publishTime),
       producerName: name,
+      attributes: { [attribute.generatedId]: formatGeneratedId(createSequenceState().session, sequence, publishTime) },
     });
     const { message: response } = await transport.unary(sendMessage, undefined, 10_000, undefined, message);
     return { ownerUrl: owner.url, message, response };

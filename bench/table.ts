@@ -78,7 +78,7 @@ function findBaselines({ server, name, inFlight, baselines }: Row, rows: readonl
 export function print(title: string, result: readonly Line[]): void {
   console.log(`\n${title.padEnd(40)}${"msg/s".padStart(10)}${"CPU µs/msg".padStart(13)}   ratios: msg/s (CPU)`);
   for (const { name, perSecond, cpuMicros, beside } of result) {
-    const columns = `${formatInteger(perSecond).padStart(10)}${formatInteger(cpuMicros).padStart(13)}`;
+    const columns = `${formatInteger(perSecond).padStart(10)}${cpuMicros.toFixed(1).padStart(13)}`;
     const comparisons = beside.map(
       (entry) => `${entry.perSecond.toFixed(2)} (${entry.cpuMicros.toFixed(2)}) of "${entry.of}"`,
     );

@@ -13,7 +13,7 @@ import {
 import { connect, type Producer, type Telemetry } from "../src/entries/main.ts";
 import { openTelemetry } from "../src/entries/otel.ts";
 import { consumerRow } from "./consumer-rows.ts";
-import { type Feeder, withFeeder } from "./feed.ts";
+import { type Feeder, startFeeder } from "./feed.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import { measure, type Row } from "./row.ts";
 import { type Server, withBroker } from "./servers.ts";
@@ -58,31 +58,30 @@ export async function benchTelemetry({ rounds, seconds, json }: RunSettings & { 
     ["1 % of the traces recorded", createTelemetry(0.01)],
     ["all traces recorded", createTelemetry(1)],
   ];
-  await withBroker((server) =>
-    withFeeder(server.brokers, async (feeder) => {
-      const runInfo = { ...getRunInfo({ rounds, seconds }), server: server.description };
-      const rows = variants.flatMap(([name, telemetry]) => [
-        publishRow(server, name, telemetry),
-        consumeRow(server, name, telemetry, feeder),
-      ]);
-      const measurements = await runRounds(rows, rounds, seconds);
-      const result = rows.map(({ name }, i) => ({
-        name,
-        cpuMicros: median(measurements.map((round) => round[i]?.cpuMicros ?? 0)),
-        // Rows of the same kind are two apart, and those without telemetry come first.
-        ratio: median(measurements.map((round) => (round[i]?.cpuMicros ?? 0) / (round[i % 2]?.cpuMicros ?? 0))),
-      }));
-      if (json) {
-        console.log(JSON.stringify({ ...runInfo, rows: result }));
-        return;
-      }
-      console.log(formatRunInfo(runInfo));
-      console.log("Client CPU time per message, and ratio to the row without telemetry");
-      for (const { name, cpuMicros, ratio } of result) {
-        console.log(`  ${name.padEnd(44)}${cpuMicros.toFixed(1).padStart(8)} µs  ${ratio.toFixed(2)}`);
-      }
-    }),
-  );
+  await withBroker(async (server) => {
+    using feeder = await startFeeder(server.brokers, ".");
+    const runInfo = { ...getRunInfo({ rounds, seconds }), server: server.description };
+    const rows = variants.flatMap(([name, telemetry]) => [
+      publishRow(server, name, telemetry),
+      consumeRow(server, name, telemetry, feeder),
+    ]);
+    const measurements = await runRounds(rows, rounds, seconds);
+    const result = rows.map(({ name }, i) => ({
+      name,
+      cpuMicros: median(measurements.map((round) => round[i]?.cpuMicros ?? 0)),
+      // Rows of the same kind are two apart, and those without telemetry come first.
+      ratio: median(measurements.map((round) => (round[i]?.cpuMicros ?? 0) / (round[i % 2]?.cpuMicros ?? 0))),
+    }));
+    if (json) {
+      console.log(JSON.stringify({ ...runInfo, rows: result }));
+      return;
+    }
+    console.log(formatRunInfo(runInfo));
+    console.log("Client CPU time per message, and ratio to the row without telemetry");
+    for (const { name, cpuMicros, ratio } of result) {
+      console.log(`  ${name.padEnd(44)}${cpuMicros.toFixed(1).padStart(8)} µs  ${ratio.toFixed(2)}`);
+    }
+  });
 }
 
 function publishRow({ name: server, brokers }: Server, name: string, telemetry: Telemetry | undefined): Row {

@@ -70,10 +70,9 @@ export async function requesting(danube: Danube, payload: Uint8Array): Promise<W
   return { run: (count) => repeat(count, requestsInFlight, () => request(payload)) };
 }
 
-/** Two sends and two deliveries with a correlation ID, but without deadlines or deduplication. */
+/** Two sends and two deliveries with a correlation ID, but without deadlines. */
 export async function requestingByHand(danube: Danube, payload: Uint8Array): Promise<Workload> {
-  const createProducer = () =>
-    danube.createProducer({ topic: newTopic(), dispatch: "reliable", order: "none", deduplicate: false });
+  const createProducer = () => danube.createProducer({ topic: newTopic(), dispatch: "reliable", order: "none" });
   const [requests, replies] = await Promise.all([createProducer(), createProducer()]);
   const pending = new Map<string | undefined, () => void>();
   await serve(danube, requests.topic, ({ attributes }) => replies.send("done", { attributes }));

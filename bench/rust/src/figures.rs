@@ -1,12 +1,15 @@
 //! Helpers shared by the benchmarks of the Rust client.
 
 use std::{
+    collections::HashMap,
     error::Error,
     sync::atomic::{AtomicU64, Ordering::Relaxed},
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
 use tokio::time::sleep;
+
+use crate::generated_id;
 
 pub type Failure = Box<dyn Error + Send + Sync>;
 
@@ -22,6 +25,12 @@ pub async fn measure(messages: &AtomicU64, seconds: f64) -> String {
     let cpu_used = cpu_micros() - cpu;
     let took = start.elapsed().as_secs_f64();
     format!(r#"{{"perSecond":{},"cpuMicros":{}}}"#, counted / took, cpu_used / counted)
+}
+
+/// Returns the attributes that a default producer of the TypeScript client sends.
+pub fn attributes(sequence: u64) -> Option<HashMap<String, String>> {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+    Some(HashMap::from([(generated_id::NAME.into(), generated_id::format("0123456789abcdef", sequence, now))]))
 }
 
 /// Generates incompressible bytes with xorshift.

@@ -1,6 +1,6 @@
-//! A gRPC server that responds to producers immediately, without storage or validation. Consumers receive the same
-//! message repeatedly, as fast as they acknowledge it. Throughput against this server shows the limit of the client, or
-//! of gRPC on this machine. All other calls return UNIMPLEMENTED.
+//! A gRPC server that responds to producers immediately, without storage or validation. Consumers receive the topic's
+//! first message repeatedly, as fast as they acknowledge it. Throughput against this server shows the limit of the
+//! client, or of gRPC on this machine. All other calls return UNIMPLEMENTED.
 //!
 //! plain-server [PORT [THREADS]]: prints its URL and runs until it is terminated. THREADS defaults to one per core.
 
@@ -8,14 +8,13 @@ use std::{
     env,
     error::Error,
     pin::Pin,
-    sync::{Arc, RwLock},
-    time::{SystemTime, UNIX_EPOCH},
+    sync::{Arc, OnceLock, RwLock},
 };
 
 use danube::{
     AckRequest, AckResponse, ConsumerRequest, ConsumerResponse, HealthCheckRequest, HealthCheckResponse,
-    MessageResponse, MsgId, ProducerRequest, ProducerResponse, ReceiveRequest,
-    StreamMessage, TopicLookupRequest, TopicLookupResponse, TopicPartitionsResponse,
+    MessageResponse, MsgId, ProducerRequest, ProducerResponse, ReceiveRequest, StreamMessage, TopicLookupRequest,
+    TopicLookupResponse, TopicPartitionsResponse,
     consumer_service_server::{ConsumerService, ConsumerServiceServer},
     discovery_server::{Discovery, DiscoveryServer},
     health_check_response::ClientStatus,
@@ -30,6 +29,7 @@ use tonic::{
     transport::{Server, server::TcpIncoming},
 };
 
+mod generated_id;
 mod danube {
     tonic::include_proto!("danube");
 }
@@ -49,6 +49,19 @@ struct Topic {
     name: String,
     /// Remaining flow-control credit of the consumer.
     window: Semaphore,
+    first_message: OnceLock<StreamMessage>,
+}
+
+/// Returns `first` as its producer would have sent it at another offset.
+fn repeat(first: &StreamMessage, topic_offset: u64) -> StreamMessage {
+    let mut message = first.clone();
+    message.request_id += topic_offset;
+    message.msg_id = message.msg_id.map(|id| MsgId { topic_offset, ..id });
+    if let Some(id) = message.attributes.get_mut(generated_id::NAME) {
+        let session = id.split('-').next().unwrap_or_default();
+        *id = generated_id::format(session, message.request_id, message.publish_time);
+    }
+    message
 }
 
 impl Plain {
@@ -94,14 +107,19 @@ impl ProducerService for Plain {
         let ProducerRequest { request_id, producer_name, topic_name, .. } = request.into_inner();
         let producer_id = self.id(&topic_name).unwrap_or_else(|| {
             let mut topics = self.topics.write().unwrap();
-            topics.push(Arc::new(Topic { name: topic_name, window: Semaphore::new(WINDOW) }));
+            let topic = Topic { name: topic_name, window: Semaphore::new(WINDOW), first_message: OnceLock::new() };
+            topics.push(Arc::new(topic));
             topics.len() as u64
         });
         Ok(Response::new(ProducerResponse { request_id, producer_id, producer_name }))
     }
 
     async fn send_message(&self, request: Request<StreamMessage>) -> Result<Response<MessageResponse>, Status> {
-        Ok(Response::new(MessageResponse { request_id: request.into_inner().request_id }))
+        let message = request.into_inner();
+        let request_id = message.request_id;
+        let topic = self.topic(message.msg_id.as_ref().map_or(0, |id| id.producer_id))?;
+        topic.first_message.get_or_init(|| message);
+        Ok(Response::new(MessageResponse { request_id }))
     }
 }
 
@@ -117,18 +135,13 @@ impl ConsumerService for Plain {
         &self,
         request: Request<ReceiveRequest>,
     ) -> Result<Response<Pin<Box<dyn Stream<Item = Result<StreamMessage, Status>> + Send>>>, Status> {
-        let producer_id = request.into_inner().consumer_id;
-        let topic = self.topic(producer_id)?;
-        let (broker_addr, payload) = (self.url.clone(), (0..1024).map(|i| i as u8).collect::<Vec<_>>());
-        let publish_time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+        let topic = self.topic(request.into_inner().consumer_id)?;
         let messages = tokio_stream::iter(0..).then(move |topic_offset| {
-            let (topic, payload, broker_addr) = (topic.clone(), payload.clone(), broker_addr.clone());
+            let topic = topic.clone();
             async move {
                 topic.window.acquire().await.map_err(|_| Status::cancelled("topic was closed"))?.forget();
-                let topic_name = topic.name.clone();
-                let msg_id = Some(MsgId { producer_id, topic_name, broker_addr, topic_offset });
-                let producer_name = "plain".into();
-                Ok(StreamMessage { msg_id, payload, publish_time, producer_name, ..Default::default() })
+                let first = topic.first_message.get().ok_or_else(|| Status::failed_precondition("topic is empty"))?;
+                Ok(repeat(first, topic_offset))
             }
         });
         Ok(Response::new(Box::pin(messages)))

@@ -13,10 +13,11 @@ use std::{
 };
 
 use danube_client::{DanubeClient, Producer};
-use figures::{Failure, measure, noise};
+use figures::{Failure, attributes, measure, noise};
 use tokio::task::JoinSet;
 
 mod figures;
+mod generated_id;
 
 #[tokio::main]
 async fn main() -> Result<(), Failure> {
@@ -33,7 +34,7 @@ async fn main() -> Result<(), Failure> {
         let (payload, acknowledged, stopped) = (payload.clone(), acknowledged.clone(), stopped.clone());
         loops.spawn(async move {
             while !stopped.load(Relaxed) {
-                producer.send(payload.clone(), None).await?;
+                producer.send(payload.clone(), attributes(acknowledged.load(Relaxed))).await?;
                 acknowledged.fetch_add(1, Relaxed);
             }
             Ok::<_, Failure>(())

@@ -18,10 +18,11 @@ use std::{
 };
 
 use danube_client::{Consumer, DanubeClient, SubType};
-use figures::{Failure, measure, noise};
+use figures::{Failure, attributes, measure, noise};
 use tokio::sync::mpsc;
 
 mod figures;
+mod generated_id;
 
 #[tokio::main]
 async fn main() -> Result<(), Failure> {
@@ -91,7 +92,7 @@ async fn latency(url: &str, topic: &str, seconds: f64, payload: Vec<u8>) -> Resu
     let until = Instant::now() + Duration::from_secs_f64(seconds);
     while Instant::now() < until {
         let sent = Instant::now();
-        producer.send(payload.clone(), None).await?;
+        producer.send(payload.clone(), attributes(took.len() as u64)).await?;
         let received = receipts.recv().await.ok_or("the stream ended")?;
         took.push(received.duration_since(sent).as_secs_f64() * 1e3);
     }
