@@ -6,7 +6,7 @@ import type { Row } from "./row.ts";
 
 export type Connect = typeof connect;
 
-/** Returns the main entry point of a checkout as published: compiled (npm) for Node and Bun, sources (JSR) for Deno. */
+/** Returns the main entry point of a checkout: the built module for Node and Bun, and the source for Deno. */
 export function entryOf(root: string, runtime: Runtime): string {
   const { exports } = JSON.parse(readFileSync(`${root}/${runtime === "deno" ? "deno" : "package"}.json`, "utf8"));
   const main = exports["."];

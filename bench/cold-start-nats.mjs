@@ -1,11 +1,8 @@
 // The nats.js equivalent of cold-start.mjs: cold-start-nats.mjs SERVERS SUBJECT. JetStream acknowledges the message.
-import process from "node:process";
+import { jetstream } from "@nats-io/jetstream";
+import { connect } from "@nats-io/transport-node";
 
-const [servers, subject] = process.argv.slice(2);
-const [{ connect }, { jetstream }] = await Promise.all([
-  import("@nats-io/transport-node"),
-  import("@nats-io/jetstream"),
-]);
+const [servers, subject] = globalThis.Deno?.args ?? process.argv.slice(2);
 const connection = await connect({ servers });
 await jetstream(connection).publish(subject, "hello");
 console.log(performance.now());

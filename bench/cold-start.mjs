@@ -1,10 +1,9 @@
-// Usage: cold-start.mjs ENTRY URL TRANSPORT TOPIC, where ENTRY is the entry point of the library. Prints the
-// milliseconds from process start to the first acknowledged message, as measured by the process. Written in JavaScript,
-// so that Node does no type stripping that users would not need.
-import process from "node:process";
+// Usage: cold-start.mjs URL TRANSPORT TOPIC. Prints the milliseconds from process start to the first acknowledged
+// message, as measured by the process. Written in JavaScript, so that Node does no type stripping that users would not
+// need.
+import { connect } from "@danube-messaging/client";
 
-const [entry, url, transport, topic] = process.argv.slice(2);
-const { connect } = await import(entry);
+const [url, transport, topic] = globalThis.Deno?.args ?? process.argv.slice(2);
 const danube = connect({ brokers: [url], transport, onEvent() {} });
 const { send } = await danube.createProducer({ topic, dispatch: "reliable" });
 await send("hello");

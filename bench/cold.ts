@@ -6,6 +6,14 @@ import { environment } from "../scripts/run.ts";
 import { commandOf, type Runtime, runtimes } from "../scripts/runtimes.ts";
 import type { TransportName } from "../src/entries/main.ts";
 import { entryOf } from "./checkout.ts";
+import {
+  installNats,
+  installNatsWithDeno,
+  installTarball,
+  linkDenoPackage,
+  linkSources,
+  programs,
+} from "./cold-projects.ts";
 import { natsSubject, withNats } from "./nats.ts";
 import { build, withBroker } from "./servers.ts";
 import { bundleSingleFile } from "./single-file.ts";
@@ -32,10 +40,21 @@ interface Sample {
 interface ColdRow {
   readonly name: string;
   readonly runtime: Runtime;
+  /** The working directory. */
+  readonly project: string;
   /** The script and its arguments, for each run. */
   args(): string[];
   /** The name of the row to compare with. */
   readonly baseline?: string | undefined;
+}
+
+/** The installations that one runtime is measured with. */
+interface Projects {
+  readonly client: string;
+  readonly nats: string;
+  readonly otherCheckout: string | undefined;
+  /** Other ways to install the client, by the label of their rows. */
+  readonly alternatives: Readonly<Record<string, string>>;
 }
 
 interface Result {
@@ -50,9 +69,12 @@ export async function benchColdStart(options: ColdOptions): Promise<void> {
   await build();
   const folder = mkdtempSync(join(tmpdir(), "danube-bench-"));
   try {
+    const projects = await install(folder, options.against);
     await withBroker(({ description, brokers: [url = ""] }) =>
       withNats(async (_, natsServers) => {
-        const rows = runtimes.flatMap((runtime) => firstMessageRows(runtime, url, natsServers, options));
+        const rows = runtimes.flatMap((runtime) =>
+          firstMessageRows(runtime, projects[runtime], url, natsServers, options),
+        );
         const selected = rows.filter(({ name }) => rowFilter.test(name));
         const firstMessage = await measure(selected, rounds);
         const imports = await measure(await importRows(folder), rounds);
@@ -73,36 +95,52 @@ export async function benchColdStart(options: ColdOptions): Promise<void> {
   }
 }
 
+async function install(folder: string, against: string | undefined): Promise<Record<Runtime, Projects>> {
+  const npm: Projects = {
+    client: await installTarball(folder, "."),
+    nats: await installNats(folder),
+    otherCheckout: against && (await installTarball(folder, against)),
+    alternatives: {},
+  };
+  const deno: Projects = {
+    client: await linkDenoPackage(folder, "."),
+    nats: await installNatsWithDeno(folder),
+    otherCheckout: against && (await linkDenoPackage(folder, against)),
+    alternatives: { "from the sources": await linkSources(folder, "."), "from npm": npm.client },
+  };
+  return { node: npm, bun: npm, deno };
+}
+
 function firstMessageRows(
   runtime: Runtime,
+  { client, nats, otherCheckout, alternatives }: Projects,
   url: string,
   natsServers: string | undefined,
-  { transports, against }: ColdOptions,
+  { transports }: ColdOptions,
 ): ColdRow[] {
-  const createRow = (label: string, args: () => string[], baseline?: string): ColdRow => ({
+  const createRow = (label: string, project: string, args: () => string[], baseline?: string): ColdRow => ({
     name: `${runtime}, ${label}`,
     runtime,
+    project,
     args,
     baseline: baseline && `${runtime}, ${baseline}`,
   });
   // The uncounted first round creates this topic. The stream of nats.js exists beforehand too.
   const existingTopic = uniqueTopic();
-  const publish =
-    (root: string, transport: TransportName, packagedFor = runtime, topic = () => existingTopic) =>
-    () => ["bench/cold-start.mjs", entryOf(root, packagedFor), url, transport, topic()];
-  const rows = [createRow("empty script", () => ["bench/cold-empty.mjs"])];
+  const rows = [createRow("empty script", nats, () => [programs.empty])];
   if (natsServers) {
-    rows.push(createRow("nats.js", () => ["bench/cold-start-nats.mjs", natsServers, natsSubject]));
+    rows.push(createRow("nats.js", nats, () => [programs.nats, natsServers, natsSubject]));
   }
   for (const transport of transports) {
-    const baseline = against ? `${transport}, other checkout` : "nats.js";
-    if (against) {
-      rows.push(createRow(`${transport}, other checkout`, publish(against, transport)));
+    const publish = (topic = existingTopic) => [programs.client, url, transport, topic];
+    const baseline = otherCheckout ? `${transport}, other checkout` : "nats.js";
+    if (otherCheckout) {
+      rows.push(createRow(baseline, otherCheckout, publish, "nats.js"));
     }
-    rows.push(createRow(transport, publish(".", transport), baseline));
-    rows.push(createRow(`${transport}, new topic`, publish(".", transport, runtime, uniqueTopic), transport));
-    if (runtime === "deno") {
-      rows.push(createRow(`${transport}, from npm`, publish(".", transport, "node"), baseline));
+    rows.push(createRow(transport, client, publish, baseline));
+    rows.push(createRow(`${transport}, new topic`, client, () => publish(uniqueTopic()), transport));
+    for (const [label, project] of Object.entries(alternatives)) {
+      rows.push(createRow(`${transport}, ${label}`, project, publish, baseline));
     }
   }
   return rows;
@@ -112,10 +150,11 @@ async function importRows(folder: string): Promise<ColdRow[]> {
   const entry = entryOf(".", "node");
   const singleFile = await bundleSingleFile(entry, join(folder, "client.mjs"));
   const script = "bench/cold-import.mjs";
+  const common = { runtime: "node", project: "." } as const;
   return [
-    { name: "node, no import", runtime: "node", args: () => [script] },
-    { name: "node, single file", runtime: "node", args: () => [script, singleFile] },
-    { name: "node, package", runtime: "node", args: () => [script, entry], baseline: "node, single file" },
+    { ...common, name: "node, no import", args: () => [script] },
+    { ...common, name: "node, single file", args: () => [script, singleFile] },
+    { ...common, name: "node, package", args: () => [script, entry], baseline: "node, single file" },
   ];
 }
 
@@ -130,11 +169,13 @@ async function measure(rows: readonly ColdRow[], rounds: number): Promise<Result
   return results.map(({ row: { name, baseline }, samples }) => ({ name, baseline, samples: samples.slice(1) }));
 }
 
-function runOnce({ runtime, args }: ColdRow): Promise<Sample> {
+function runOnce({ runtime, project, args }: ColdRow): Promise<Sample> {
   const [command, ...flags] = commandOf(runtime);
+  // Unlike Deno and Bun, Node has no compile cache by default.
+  const env = { ...environment(), NODE_COMPILE_CACHE: undefined };
   return new Promise((resolve, reject) => {
     const startedAt = performance.now();
-    const child = spawn(command, [...flags, ...args()], { env: environment(), stdio: ["ignore", "pipe", "inherit"] });
+    const child = spawn(command, [...flags, ...args()], { cwd: project, env, stdio: ["ignore", "pipe", "inherit"] });
     let sample: Sample | undefined;
     child.stdout.once("data", (chunk: Buffer) => {
       sample = { seen: performance.now() - startedAt, own: Number(chunk.toString()) };

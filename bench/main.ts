@@ -79,7 +79,10 @@
 // flight. With --against, each checkout consumes the messages of its own default producer.
 //
 // Cold start time is reported as measured by the parent process ("seen") and by the process itself ("own"), whose clock
-// starts later. Node and Bun load dist/, and Deno loads src/. An uncounted first run warms files and caches.
+// starts later. Each program runs in a temporary project, installed as docs/install.md describes, so cold needs the npm
+// registry. Node and Bun use the tarball, and Deno links dist/deno, which is the package for JSR. Two more rows show Deno
+// with the linked sources and with the tarball. nats.js comes from npm on all runtimes. An uncounted first run warms the
+// files, and the caches that a runtime has by default.
 //
 // Rows alternate in rounds, after an uncounted warm-up round, and each number is the median of its rounds. On shared
 // machines, numbers from different runs are not comparable, so compare the rows within one run.
