@@ -46,12 +46,12 @@ export function buildHuffmanCode(): HuffmanCode {
   let next = 0;
   for (let length = 1; length <= maxCodeLength; length++) {
     next <<= 1;
-    for (let symbol = 0; symbol <= endOfString; symbol++) {
-      if (encodedLengths.charCodeAt(symbol) - lengthCharOffset === length) {
-        codes[symbol] = next++;
-        lengths[symbol] = length;
-        symbols.push(symbol);
-      }
+    // This runs once, in the interpreter, where `indexOf` is much faster than a loop over all symbols.
+    const char = String.fromCharCode(lengthCharOffset + length);
+    for (let symbol = encodedLengths.indexOf(char); symbol >= 0; symbol = encodedLengths.indexOf(char, symbol + 1)) {
+      codes[symbol] = next++;
+      lengths[symbol] = length;
+      symbols.push(symbol);
     }
     ends.push(next);
     counts.push(symbols.length);
