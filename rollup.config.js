@@ -63,10 +63,22 @@ const unwrapWorkersImport = {
     code.replace(/__rewriteRelativeImportExtension\((.*)"cloudflare:" \+ "workers"\)/, '$1"" || "cloudflare:workers"'),
 };
 
+/**
+ * A single non-ASCII character, even in a comment, makes V8 decode the whole file slowly and store it as UTF-16. An escape
+ * would change the value of a `String.raw` template, so a chunk that has one is left alone.
+ */
+const escapeStartupChunks = {
+  name: "escape-startup-chunks",
+  renderChunk: (code, { name }) =>
+    name in startupChunks && !code.includes("String.raw")
+      ? code.replace(/[\u0080-\uffff]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`)
+      : null,
+};
+
 export default {
   input: Object.fromEntries([...entries.map(nameOf), versionCheck].map((name) => [name, `dist/modules/${name}.js`])),
   external: (id, importer, isResolved) => importer !== undefined && !isResolved && !id.startsWith("."),
-  plugins: [unwrapWorkersImport],
+  plugins: [unwrapWorkersImport, escapeStartupChunks],
   treeshake: { moduleSideEffects: (id) => nameOf(id) === versionCheck },
   // tsc's helpers reference the top-level `this`.
   context: "globalThis",
