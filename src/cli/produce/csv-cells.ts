@@ -62,13 +62,13 @@ function readQuoted(record: string, dialect: Dialect): Cell[] {
 /** Splits a record if its quotes only enclose whole cells. Escapes, padding and errors are left to the parser. */
 function splitSimplyQuoted(record: string, { separator = ",", quotes }: Dialect): Cell[] | undefined {
   const parts = record.split('"', 2 * maxColumns);
-  if (quotes === "none" || parts.length % 2 === 0 || /[\\\n]/.test(record)) {
+  if (quotes === "none" || parts.length % 2 === 0 || record.includes("\\")) {
     return undefined;
   }
   // A lone quote stands for each quoted cell, which may contain separators.
   const outline = parts.filter((_, i) => i % 2 === 0).join('"');
   const cells = outline.split(separator, maxColumns + 1);
-  if (cells.filter((cell) => cell === '"').length !== (parts.length - 1) / 2) {
+  if (outline.includes("\n") || cells.filter((cell) => cell === '"').length !== (parts.length - 1) / 2) {
     return undefined;
   }
   let quotedCount = 0;
@@ -82,6 +82,9 @@ function splitSimplyQuoted(record: string, { separator = ",", quotes }: Dialect)
 export function classifyQuoting(text: string, dialect: Dialect): "complete" | "open" | "malformed" {
   if (splitSimplyQuoted(text, dialect)) {
     return "complete";
+  }
+  if (splitSimplyQuoted(`${text}"`, dialect)) {
+    return "open";
   }
   try {
     parse(text, recordOptions(text, dialect));

@@ -90,6 +90,8 @@ test("does not start the parser for quotes that only enclose whole cells", () =>
   expect(classifyQuoting(record, {})).toBe("complete");
   expect(readCells(record, {})).toEqual(["Doe, Jo", " 5", "", "", "a"]);
   expect(splitCells(record, {})).toEqual(['"Doe, Jo"', " 5", '""', "", '"a"']);
+  expect(classifyQuoting('1,"a', {})).toBe("open");
+  expect(readCells('1,"a\nb"', {})).toEqual(["1", "a\nb"]);
   expect(parse).not.toHaveBeenCalled();
   expect(readCells('"a""b"', {})).toEqual(['a"b']);
   expect(parse).toHaveBeenCalledOnce();
