@@ -2,7 +2,8 @@ import { StreamMessage } from "../../gen/danube/danube_api_wire.ts";
 import { utf8, writeUint32 } from "../lib/bytes.ts";
 import { prefixBytes } from "../transport/broker-transport.ts";
 import { attribute } from "../wire/attributes.ts";
-import { utf8Length, varintLength, writeAscii, writeText, writeVarint } from "../wire/bytes.ts";
+import { utf8Length, varintLength, writeText, writeVarint } from "../wire/bytes.ts";
+import { generatedIdLength, writeGeneratedId } from "../wire/deduplication-id.ts";
 
 // A hand-written encoder for SendMessage requests. SendMessage is called for every message, and a generic encoder would
 // dominate the cost of sending. The tests in test/unit/producer compare the output with that of protobuf-es.
@@ -11,8 +12,8 @@ import { utf8Length, varintLength, writeAscii, writeText, writeVarint } from "..
 export interface MessageFields {
   readonly payloadLength: number;
   readonly attributes: Readonly<Record<string, string>>;
-  /** The value of the ID attribute, in ASCII. It is kept apart, because most messages have no other attribute. */
-  readonly generatedId: string | undefined;
+  /** The producer's session, if the message gets a generated ID in addition to `attributes`. */
+  readonly session: string | undefined;
   readonly key: string | undefined;
   /** Sequence number within one `createProducer` session, starting at 1. */
   readonly sequence: number;
@@ -45,7 +46,7 @@ interface EncodedAddress {
 /** Computes the encoded size of a message without encoding it. The broker's size limit applies to this value. */
 export function encodedSize(fields: MessageFields, address: MessageAddress): number {
   const { id, name, schema } = encodedAddress(address);
-  const { payloadLength, attributes, generatedId, key, sequence, publishTime } = fields;
+  const { payloadLength, attributes, session, key, sequence, publishTime } = fields;
   let size = id.length + name.length + schema.length + varintFieldSize(sequence) + varintFieldSize(publishTime);
   if (payloadLength > 0) {
     size += 1 + lengthPrefixedSize(payloadLength);
@@ -55,8 +56,8 @@ export function encodedSize(fields: MessageFields, address: MessageAddress): num
       size += 1 + lengthPrefixedSize(attributeSize(attributeName, attributes[attributeName] as string));
     }
   }
-  if (generatedId !== undefined) {
-    size += 1 + lengthPrefixedSize(generatedIdSize(generatedId));
+  if (session !== undefined) {
+    size += 1 + lengthPrefixedSize(generatedIdSize(generatedIdLength(session, sequence, publishTime)));
   }
   if (key !== undefined) {
     size += 1 + lengthPrefixedSize(utf8Length(key));
@@ -77,7 +78,7 @@ export function writeRequest(
   payload: Uint8Array,
   address: MessageAddress,
 ): void {
-  const { attributes, generatedId, key, sequence, publishTime } = fields;
+  const { attributes, session, key, sequence, publishTime } = fields;
   const { id, name, schema } = encodedAddress(address);
   bytes[0] = 0;
   writeUint32(bytes, 1, requestSize(bytes));
@@ -111,12 +112,13 @@ export function writeRequest(
       offset = writeText(bytes, offset, value);
     }
   }
-  if (generatedId !== undefined) {
+  if (session !== undefined) {
+    const length = generatedIdLength(session, sequence, publishTime);
     bytes[offset++] = 0x3a;
-    offset = writeVarint(bytes, offset, generatedIdSize(generatedId));
+    offset = writeVarint(bytes, offset, generatedIdSize(length));
     bytes.set(generatedIdPrefix, offset);
-    offset = writeVarint(bytes, offset + generatedIdPrefix.length, generatedId.length);
-    offset = writeAscii(bytes, offset, generatedId);
+    offset = writeVarint(bytes, offset + generatedIdPrefix.length, length);
+    offset = writeGeneratedId(bytes, offset, session, sequence, publishTime);
   }
   if (schema.length > 0) {
     bytes.set(schema, offset);
@@ -175,9 +177,9 @@ function attributeSize(name: string, value: string): number {
 }
 
 /** A generated ID replaces one that was copied from another message. */
-function attributeNames({ attributes, generatedId }: MessageFields): string[] {
+function attributeNames({ attributes, session }: MessageFields): string[] {
   const names = Object.keys(attributes);
-  return generatedId !== undefined && attribute.generatedId in attributes
+  return session !== undefined && attribute.generatedId in attributes
     ? names.filter((name) => name !== attribute.generatedId)
     : names;
 }
@@ -190,8 +192,8 @@ const generatedIdPrefix = Uint8Array.of(
   0x12,
 );
 
-function generatedIdSize(generatedId: string): number {
-  return generatedIdPrefix.length + lengthPrefixedSize(generatedId.length);
+function generatedIdSize(valueLength: number): number {
+  return generatedIdPrefix.length + lengthPrefixedSize(valueLength);
 }
 
 function lengthPrefixedSize(length: number): number {

@@ -1,3 +1,4 @@
+import { TurnoverMap } from "../../lib/turnover-map.ts";
 import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { attribute } from "../../wire/attributes.ts";
 import { readRecipient } from "../../wire/replay-recipient.ts";
@@ -9,10 +10,10 @@ import { HandledIds } from "./handled-ids.ts";
  * Unhandled messages by deduplication key. Each entry records the subscription that is handling the message and the
  * duplicates that each subscription holds.
  */
-type Claims = Map<string, { delivery: Delivery; holder: DuplicateFilter; waiters?: Waiters }>;
+type Claims = TurnoverMap<string, { delivery: Delivery; holder: DuplicateFilter; waiters?: Waiters }>;
 type Waiters = Map<DuplicateFilter, Set<Delivery>>;
 
-const processClaims: Claims = new Map();
+const processClaims: Claims = /* @__PURE__ */ new TurnoverMap();
 
 /** The deduplication state that a Worker request or Durable Object keeps to itself, because it can end at any time. */
 export interface RequestDeduplication {
@@ -66,7 +67,10 @@ export class DuplicateFilter {
     const { source, message } = delivery;
     const isForOthers = attribute.recipient in message.attributes && this.#isForOthers(delivery);
     // Remove the deduplication IDs, so that a message that forwards these attributes is not treated as a duplicate.
-    if (attribute.generatedId in message.attributes) {
+    if (hasOnlyGeneratedId(message.attributes)) {
+      // The usual case. `delete` is slow, and slows every later use of the object.
+      message.attributes = {};
+    } else if (attribute.generatedId in message.attributes) {
       delete message.attributes[attribute.generatedId];
     }
     if (attribute.customId in message.attributes) {
@@ -157,7 +161,7 @@ export class DuplicateFilter {
     this.#isPaused = true;
     this.#isClosed ||= isClosed;
     this.#admitWaiting();
-    for (const { holder, delivery } of this.#claims.values()) {
+    for (const { holder, delivery } of this.#claims.current.values()) {
       if (holder === this && (isClosed || delivery.attempts === 0)) {
         this.settle(delivery);
       }
@@ -206,4 +210,8 @@ export class DuplicateFilter {
       this.admit(delivery);
     }
   }
+}
+
+function hasOnlyGeneratedId(attributes: Readonly<Record<string, string>>): boolean {
+  return attribute.generatedId in attributes && Object.keys(attributes).length === 1;
 }
