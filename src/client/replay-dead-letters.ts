@@ -3,7 +3,6 @@ import type { DeadLetter } from "../consumer/dead-letters/attributes.ts";
 import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
 import type { Message } from "../consumer/message.ts";
 import { onAbort } from "../lib/abort.ts";
-import { toBase64 } from "../lib/bytes.ts";
 import { checkBoolean, checkFunction, checkIfDefined, checkOptions, checkSignal } from "../lib/check.ts";
 import { randomUuid } from "../lib/random-uuid.ts";
 import { delay } from "../lib/timers.ts";
@@ -135,6 +134,6 @@ function fingerprintOf(letter: Message, origin: DeadLetter, allSubscriptions: bo
   const { topic, subscription, id = letter.id, schema, attributes } = origin;
   const recipient = allSubscriptions ? undefined : subscription;
   // The hash only has to tell apart payloads that agree in everything else.
-  const payload = hashModulo(toBase64(letter.bytes), Number.MAX_SAFE_INTEGER);
+  const payload = hashModulo(letter.bytes, Number.MAX_SAFE_INTEGER);
   return JSON.stringify([topic, recipient, id, schema, letter.key, Object.entries(attributes).sort(), payload]);
 }
