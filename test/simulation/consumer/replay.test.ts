@@ -73,6 +73,18 @@ scenario("allSubscriptions replays a message once, to every subscription", async
   expect([billing.texts(), mail.texts(), audit.texts()]).toEqual([["a"], ["a"], ["a"]]);
 });
 
+scenario("replays two letters that differ only in their payload", async (sim) => {
+  const { send, serve, letters, replay } = await start(sim);
+  for (const [i, text] of ["wrong", "right"].entries()) {
+    // A new process does not remember the ID.
+    const { subscription } = await serve("billing", [text]);
+    await send(text, { deduplicationId: "order 1" });
+    await letters(i + 1);
+    await subscription.close();
+  }
+  expect(await replay()).toEqual({ ...finished, replayed: 2 });
+});
+
 scenario("a message that keeps failing in two subscriptions does not multiply", async (sim) => {
   const { send, serve, letters, replay } = await start(sim, { generation: "0.15" });
   await Promise.all([serve("billing", ["a"]), serve("mail", ["a"])]);
