@@ -296,6 +296,16 @@ test.each<[string, z.ZodType | v.GenericSchema]>([
   expect(JSON.parse(stored(schema, { a: 1, b: 2 }))).toEqual({ a: 1 });
 });
 
+test("a missing member that Zod 4.3 accepts for its optional output does not rule out its branch", () => {
+  const note = z.string().pipe(z.transform((text) => text || undefined).pipe(z.email().optional()));
+  // Later versions ignore a missing member's issues only if its input is optional too.
+  Object.defineProperty(note._zod, "optin", { value: "optional" });
+  const schema = z.union([z.object({ a: z.number(), note }), z.object({ b: z.number() })]);
+  expect(schema.parse({ a: 1, b: 2 })).toEqual({ a: 1 });
+  expect(stored(schema, { a: 1, b: 2 })).toBe('{"a":1}');
+  expect(stored(schema, { a: 1, secret: "x" })).toBe('{"a":1}');
+});
+
 test("calls a recursive preprocess function a few times for each level", () => {
   let calls = 0;
   const Node: z.ZodType = z.lazy(() => z.preprocess((node) => ++calls && node, z.object({ next: Node.optional() })));

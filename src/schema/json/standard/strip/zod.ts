@@ -18,6 +18,7 @@ import {
 export interface ZodNode extends StandardSchema {
   readonly _zod: {
     readonly def: Definition;
+    readonly optout?: string | undefined;
     readonly values?: ReadonlySet<unknown>;
     readonly propValues?: Readonly<Record<string, ReadonlySet<unknown>>>;
   };
@@ -117,7 +118,8 @@ function isRequired(node: ZodNode, ancestors: readonly ZodNode[] = []): boolean 
     case "union":
       return def.options.every(isPartRequired);
     case "pipe":
-      return isPartRequired(def.in);
+      // Zod 4.3 accepts a missing member if its output is optional, even if its input is not.
+      return node._zod.optout !== "optional" && isPartRequired(def.in);
     case "nullable":
     case "readonly":
       return isPartRequired(def.innerType);
