@@ -297,7 +297,8 @@ test.each<[string, z.ZodType | v.GenericSchema]>([
 });
 
 test("a missing member that Zod 4.3 accepts for its optional output does not rule out its branch", () => {
-  const note = z.string().pipe(z.transform((text) => text || undefined).pipe(z.email().optional()));
+  const blankToUndefined = z.string().transform((text) => text || undefined);
+  const note = blankToUndefined.pipe(z.email().optional());
   // Later versions ignore a missing member's issues only if its input is optional too.
   Object.defineProperty(note._zod, "optin", { value: "optional" });
   const schema = z.union([z.object({ a: z.number(), note }), z.object({ b: z.number() })]);
