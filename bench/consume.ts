@@ -1,6 +1,6 @@
 import { cargoBuild } from "./cargo.ts";
 import { type Connect, loadConnect, toOtherCheckoutRow } from "./checkout.ts";
-import { batchesRow, consumerRow } from "./consumer-rows.ts";
+import { batchesRow, consumerRow, handlerRow } from "./consumer-rows.ts";
 import { type Feeder, startFeeder } from "./feed.ts";
 import { measureLatencies, printLatencies } from "./latency.ts";
 import { withNats } from "./nats.ts";
@@ -71,8 +71,11 @@ function brokerRows(
       ...(path ? [rustConsumerRow(path, server, rustRowName, feeder, partitions)] : []),
     ];
   });
-  const otherBatches = other ? [toOtherCheckoutRow(batchesRow(server, other.feeder, other.connect))] : [];
-  return [...loopRows, { ...batchesRow(server, feeder), baselines: [] }, ...otherBatches];
+  const ownRows = [handlerRow, batchesRow].flatMap((createRow) => [
+    { ...createRow(server, feeder), baselines: [] },
+    ...(other ? [toOtherCheckoutRow(createRow(server, other.feeder, other.connect))] : []),
+  ]);
+  return [...loopRows, ...ownRows];
 }
 
 async function compare(

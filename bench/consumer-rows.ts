@@ -16,13 +16,14 @@ async function feedOnce(danube: Danube, topic: string): Promise<Feed> {
   return { start() {}, recordAck() {}, end() {} };
 }
 
-/** A row that consumes a topic in a loop. The feeder publishes the messages; without one, the server repeats one. */
+/** A row that consumes a topic. The feeder publishes the messages; without one, the server repeats one. */
 export function consumerRow(
   { name: server, brokers }: Server,
   name: string,
   feeder: Feeder | undefined,
   partitions = 1,
   connectClient: Connect = connect,
+  read = readMessages,
 ): Row {
   // One client for all rounds, as in an application. It does not keep the process alive.
   let danube: Danube | undefined;
@@ -40,9 +41,16 @@ export function consumerRow(
         create: { dispatch: "reliable" },
       });
       feed.start();
-      return measure(startConsuming(subscription, feed, connectClient === connect), seconds);
+      return measure(startConsuming(subscription, feed, connectClient === connect, read), seconds);
     },
   };
+}
+
+/** A row that consumes one partition with `run` instead of a loop. */
+export function handlerRow(server: Server, feeder: Feeder, connectClient?: Connect): Row {
+  return consumerRow(server, "handler", feeder, 1, connectClient, async (subscription, handle) => {
+    await subscription.run(handle);
+  });
 }
 
 /** A row that reads `batches()` over a distant link, where the rate depends on how much of the window a batch uses. */

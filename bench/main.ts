@@ -4,7 +4,8 @@
 //   npm run bench                 rates: messages per second, and client CPU time per message
 //   npm run bench -- rust         send rates compared with the Rust client, round by round
 //   npm run bench -- consume      messages received and acknowledged per second, compared with the Rust client and
-//                                 nats.js; also batches at a round trip of 20 ms, and the latency from send to the handler
+//                                 nats.js; also `run`, batches at a round trip of 20 ms, and the latency from send to
+//                                 the handler
 //   npm run bench -- request      request/reply, compared with a single send and its delivery, and with nats.js
 //   npm run bench -- wan          send rates on links of 1, 8 and 100 Mbit/s with messages of 1, 32 and 512 KiB, compared
 //                                 with h2load; then imports with each order, compared with --against;
