@@ -1,7 +1,10 @@
 import { checkInteger, checkOneOf, checkOptions } from "../lib/check.ts";
 import { defaultRetention } from "./retention.ts";
 
-/** Whether the broker stores messages until they are acknowledged. See `ProducerOptions.dispatch`. */
+/**
+ * Whether the broker stores unacknowledged messages. Danube 0.17 and earlier keep a backlog of only 256 per subscription
+ * and partition. See `ProducerOptions.dispatch`.
+ */
 export type Dispatch = "reliable" | "non-reliable";
 
 /** What a consumer knows about the dispatch of its topic. */
