@@ -13,6 +13,7 @@ import type { Producers } from "../producer/create-producer.ts";
 import { createWithIntent } from "../producer/setup/intents.ts";
 import { prefetchOwners } from "../producer/setup/prefetch.ts";
 import type { DispatchState } from "../protocol/dispatch.ts";
+import { deadLetterSubscription } from "./dead-letters/letter-topic.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 import type { Outage } from "./outage.ts";
 import { isBlocked, type PartitionConsumer } from "./partition/interfaces.ts";
@@ -201,6 +202,11 @@ export class PartitionSet {
   async #waitForTopic(signal: AbortSignal): Promise<TopicLayout> {
     const { cluster, producers } = this.#host.context;
     const { topic, subscription, create, createTimeoutMs } = this.#host.options;
+    // A replay has no "create" option, and a new dead-letter topic would have nothing to replay.
+    const hint =
+      subscription === deadLetterSubscription
+        ? "either the name is wrong, or no message has been dead-lettered to it yet"
+        : 'use "create" to create it';
     let hasWarned = false;
     function warn(detail: string): void {
       if (!hasWarned) {
@@ -243,13 +249,13 @@ export class PartitionSet {
         continue;
       }
       if (isConfirmedMissing && isOpening) {
-        warn(`does not exist; waiting up to ${createTimeoutMs / 1_000} s for it (use "create" to create it)`);
+        warn(`does not exist; waiting up to ${createTimeoutMs / 1_000} s for it (${hint})`);
       } else if (isConfirmedMissing) {
         warn(`was deleted; subscription ${subscription} is waiting for it to be recreated`);
       }
       await sleep(missingPollMs, signal);
     } while (!signal.aborted);
-    const fix = create ? "" : '; use "create" to create it';
+    const fix = create ? "" : `; ${hint}`;
     throw withDetails(new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist${fix}`), {
       options: ["create"],
     });
