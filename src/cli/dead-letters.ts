@@ -1,9 +1,12 @@
 import { checkTopic } from "../cluster/names/topic-name.ts";
+import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
 import { replayDeadLetters } from "../entries/main.ts";
 import { isDanubeError } from "../errors.ts";
+import { shellCommand } from "../lib/shell-command.ts";
 import { type Command, type CommandGroup, defineCommand, defineGroup, type WithSummary } from "./command.ts";
 import { connectClient, connectionOptions } from "./connection.ts";
 import { interruptedExitCode, watchInterrupt } from "./interrupt.ts";
+import { cliName } from "./invocation.ts";
 import { print, printError } from "./output.ts";
 import { withUsageErrors } from "./usage.ts";
 
@@ -30,10 +33,12 @@ A letter stays if its subscription is not found, or if its message fails again. 
       using interrupt = watchInterrupt();
       const { signal } = interrupt;
       const missing = new Set<string>();
+      const outcomes = new Set<string>();
       const result = await replayDeadLetters(danube, topic, {
         allSubscriptions: values["all-subscriptions"],
         signal,
         onLetter({ deadLetter, text }, outcome) {
+          outcomes.add(outcome);
           if (outcome === "kept") {
             missing.add(`${deadLetter?.subscription} of ${deadLetter?.topic}`);
           } else if (outcome === "removed") {
@@ -42,6 +47,9 @@ A letter stays if its subscription is not found, or if its message fails again. 
         },
       }).catch((error) => (isDanubeError(error) && error.code === "CANCELED" ? undefined : Promise.reject(error)));
       print(`${result?.replayed ?? 0} replayed`);
+      if (outcomes.size === 1 && outcomes.has("removed")) {
+        printError(`danube: ${describeWrongTopic(topic)}`);
+      }
       if (!result || signal.aborted) {
         return interruptedExitCode;
       }
@@ -58,6 +66,12 @@ A letter stays if its subscription is not found, or if its message fails again. 
     },
   }),
 };
+
+/** The original topic is easily passed by mistake, and its messages then seem to have been deleted. */
+function describeWrongTopic(topic: string): string {
+  const command = shellCommand(`${cliName} subscriptions unsubscribe`, [topic, deadLetterSubscription]);
+  return `no message of ${topic} was a dead letter, and its other subscriptions still receive them; if it is not the topic in your consumers' "deadLetter" option, delete the subscription that this command has created: ${command}`;
+}
 
 /** The `danube dead-letters` commands. */
 export const deadLetters: CommandGroup<Command> = defineGroup(

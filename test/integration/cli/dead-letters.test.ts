@@ -33,6 +33,25 @@ test("names a missing subscription, and keeps its letter for --all-subscriptions
   });
 }, 60_000);
 
+test.each([
+  ["only other messages", [], true],
+  ["a letter too", [{ "x-original-topic": topic, "x-original-subscription": "billing" }], false],
+])(
+  "suspects the wrong topic only if it finds no letter: %s",
+  async (_, letters, isSuspected) => {
+    const { broker, danube } = await createFixture({ generation: "0.15" });
+    await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
+    const { send } = await danube.createProducer({ topic: deadLetter, subscriptions: [{ name: "dead-letters" }] });
+    for (const attributes of [{}, ...letters]) {
+      await send("order", { attributes });
+    }
+    const { code, stderr } = await run(["dead-letters", "replay", deadLetter, "-b", broker.urls.join()]);
+    expect([code, stderr]).toEqual([0, expect.stringContaining("removed, because it is not a dead letter: order")]);
+    expect(stderr.includes(`danube subscriptions unsubscribe ${deadLetter} dead-letters`)).toBe(isSuspected);
+  },
+  60_000,
+);
+
 test("rejects an invalid topic name before connecting", async () => {
   const { code, stderr } = await run(["dead-letters", "replay", "dead-orders"]);
   expect([code, stderr]).toEqual([2, expect.stringContaining("/default/dead-orders")]);
