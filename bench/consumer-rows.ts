@@ -23,7 +23,7 @@ export function consumerRow(
   feeder: Feeder | undefined,
   partitions = 1,
   connectClient: Connect = connect,
-  read = readMessages,
+  read: typeof readMessages = readMessages,
 ): Row {
   // One client for all rounds, as in an application. It does not keep the process alive.
   let danube: Danube | undefined;
