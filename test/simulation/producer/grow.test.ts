@@ -89,6 +89,16 @@ describe("a retry completes an interrupted growth", () => {
     }
   });
 
+  scenario.each(["exclusive", "failover"] as const)("Danube 0.15, with a listed %s subscription", async (sim, type) => {
+    const { cluster, danube } = await setUp(sim, { generation: "0.15" });
+    await cluster.createTopic(topic, { partitions: 4 });
+    await (await danube.subscribe({ ...billing, type, partitions: [0, 1] })).close();
+    const { send } = await danube.createProducer({ ...grown, subscriptions: [{ name: "billing", type }] });
+    await Promise.all(numberedTexts(20).map((text) => send(text)));
+    expect(warningsOf(danube)).toEqual([]);
+    expect((await texts(await danube.subscribe({ ...billing, type }), 20)).sort()).toEqual(numberedTexts(20).sort());
+  });
+
   scenario("delivers what another producer has sent to a new partition in the meantime", async (sim) => {
     const { cluster, danube } = await setUp(sim);
     await cluster.createTopic(topic, { partitions: 2 });
