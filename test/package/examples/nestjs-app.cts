@@ -29,6 +29,7 @@ const recordDelay: DanubeHandlerOptions["retries"] = (error, attempt) => {
 };
 
 const asyncFilter = { catch: async (error: unknown) => throwError(() => error) };
+const loggingFilter = { async catch() {} };
 let innerSubscriptions = 0;
 
 @Controller()
@@ -58,6 +59,12 @@ class Intercepted {
   @EventPattern(["joined", "healthy"])
   third() {}
 
+  @EventPattern<string>("swallowed")
+  @UseFilters(loggingFilter)
+  swallowed() {
+    throw new RpcException("behind an interceptor");
+  }
+
   @MessagePattern("rethrown")
   @UseFilters({ catch: (error: unknown) => Promise.reject(error) })
   rethrown() {
@@ -72,6 +79,24 @@ class Plain {
   nested() {
     return of(new Observable(() => void innerSubscriptions++));
   }
+
+  @EventPattern<string>("logged")
+  @UseFilters(loggingFilter)
+  logged() {
+    throw new RpcException("only logged");
+  }
+
+  @MessagePattern("unanswered")
+  @UseFilters(loggingFilter)
+  unanswered() {
+    throw new RpcException("no answer");
+  }
+
+  @EventPattern(["generator", "last"])
+  async *generator() {}
+
+  @EventPattern<string>("last")
+  last() {}
 
   @EventPattern<string>("outage", { danube: { retries: recordDelay } })
   outage() {
@@ -98,9 +123,21 @@ async function main(): Promise<void> {
 
   // README calls
 
-  const events = ["filtered", "intercepted", "joined", "healthy", "nested", "outage"];
+  const events = [
+    "filtered",
+    "intercepted",
+    "joined",
+    "healthy",
+    "nested",
+    "outage",
+    "swallowed",
+    "logged",
+    "generator",
+    "last",
+  ];
   await Promise.all(events.map((pattern) => lastValueFrom(client.emit(pattern, 1))));
   const rethrown = await lastValueFrom(client.send("rethrown", 1)).catch((error) => error);
+  const unanswered = await lastValueFrom(client.send("unanswered", 1)).catch((error) => error);
   for (const name of [...events, "order-paid", "refunds", "visits"]) {
     await broker.acknowledged(`/default/${name}`, "billing", 30_000);
   }
@@ -110,7 +147,10 @@ async function main(): Promise<void> {
     letters.map((letter) => [letter["x-original-topic"], letter["x-failure-reason"]]),
   );
   const loggedRefunds = errors.filter((text) => text.includes("the amount must be positive")).length;
-  console.log("report", JSON.stringify({ deadLetters, rethrown, delays, loggedRefunds, innerSubscriptions }));
+  console.log(
+    "report",
+    JSON.stringify({ deadLetters, rethrown, unanswered, delays, loggedRefunds, innerSubscriptions }),
+  );
   await broker.close();
 }
 

@@ -45,7 +45,12 @@ async function runCommonJsApp(folder: string): Promise<unknown> {
     "/default/filtered": "Error: filtered",
     "/default/intercepted": "Error: only handler",
     "/default/joined": "Error: second handler",
+    "/default/swallowed": "Error: behind an interceptor",
+    "/default/logged": "Error: only logged",
+    "/default/generator": expect.stringContaining("returned a generator"),
+    "/default/last": expect.stringContaining("returned a generator"),
   });
+  expect(report.unanswered).toEqual({ status: "error", message: "no answer" });
   expect(report.rethrown).toEqual({ status: "error", message: "Internal server error" });
   expect(report.delays).toEqual([5_000, 100, false]);
   return report;

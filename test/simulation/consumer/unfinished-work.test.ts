@@ -86,6 +86,8 @@ describe("a handler's result", () => {
   scenario.each([
     ["an Observable", () => defer(async () => {}), /returned an Observable.*lastValueFrom/],
     ["a promise of an Observable", async () => defer(async () => {}), /returned an Observable/],
+    ["an async generator", async function* () {}, /returned a generator.*async function/],
+    ["a generator", function* () {}, /returned a generator/],
     ["an Effect of version 3", () => effect3, /returned an Effect.*Effect\.runPromise/],
     ["an Effect of version 4", () => ({ "~effect/Effect": {} }), /returned an Effect/],
   ] as const)("%s fails the attempt", async (sim, _, handler, message) => {
@@ -102,6 +104,7 @@ describe("a handler's result", () => {
     ["a Fiber, which is also an Effect", () => ({ ...effect3, [Symbol.for("effect/Fiber")]: {} })],
     ["a store", () => ({ subscribe() {} })],
     ["an array", () => [1]],
+    ["a stream", () => new ReadableStream()],
   ] as const)("%s is ignored", async (sim, _, handler) => {
     const { cluster, jobs } = await open(sim);
     await cluster.publish(topic, "job");

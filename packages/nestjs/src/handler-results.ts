@@ -32,6 +32,19 @@ function unwrap(value: unknown, handler?: MessageHandler): Observable<unknown> {
   return of(value);
 }
 
+/** Throws if one of a pattern's event handlers is a generator function, whose body Nest never runs. */
+export function rejectGenerators(value: unknown, handler?: MessageHandler): void {
+  if (/Generator]$/.test(Object.prototype.toString.call(value))) {
+    throw new TypeError(
+      "the event handler returned a generator, which NestJS does not run; use an async method instead",
+    );
+  }
+  if (handler?.next && isJoined(value)) {
+    rejectGenerators(value.current);
+    rejectGenerators(value.next, handler.next);
+  }
+}
+
 /** Whether a value has the form in which Nest joins the results of a pattern's event handlers. */
 function isJoined(value: unknown): value is { current: unknown; next: unknown } {
   return typeof value === "object" && value !== null && "current" in value && "next" in value;
