@@ -2,10 +2,21 @@
 // before the previous value has been written, so only the stack trace distinguishes the two. Delete this file when
 // runtimes tell a source whether its values were written.
 
+import { runtimeVersion } from "../../lib/runtime-version.ts";
+
 /** Matches the synchronous stack frames of `pipeline`, `Readable.from` and `ReadableStream.from`. */
 const streamFrame = /at (?!async ).*(pumpTo(Node|Web)\b|streams\/from\b|pullAlgorithm|CallPullIfNeeded)/;
 
-/** Matches RxJS's `from`. An operator that merely starts a loop has the same frame, but only in the first call. */
+/**
+ * Bun's streams have no named frames, so this matches a `pull` that no script has called. Only the first call counts,
+ * because a loop in any function of that name has no caller once it has awaited.
+ */
+const bunPullFrame = /at pull \(.*(\n.*\(native\b.*)*$/;
+
+/**
+ * Matches RxJS's `from` around a generator, which hides the interop method. An operator that merely starts a loop has
+ * the same frame, but only in the first call.
+ */
 const rxjsFrame = /at (?!async ).*observable.innerFrom/;
 
 /**
@@ -16,7 +27,10 @@ export const inspectedCalls = 2;
 
 /** Returns whether a stream is among the callers. The error must be created in `next()`. */
 export function isCalledByStream({ stack = "" }: Error, isFirstCall: boolean): boolean {
-  return streamFrame.test(stack) || (!isFirstCall && rxjsFrame.test(stack));
+  if (streamFrame.test(stack)) {
+    return true;
+  }
+  return isFirstCall ? runtimeVersion.Bun !== undefined && bunPullFrame.test(stack) : rxjsFrame.test(stack);
 }
 
 /**

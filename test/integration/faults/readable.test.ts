@@ -1,15 +1,25 @@
 import { createCipheriv } from "node:crypto";
 import { once } from "node:events";
 import { createServer, get, type IncomingMessage, type ServerResponse } from "node:http";
+import { createRequire } from "node:module";
 import { type AddressInfo, createConnection, createServer as createTcpServer } from "node:net";
+import { join } from "node:path";
 import * as streams from "node:stream";
 import { Duplex, PassThrough, Readable, Transform, Writable } from "node:stream";
 import { text as readText } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createGzip } from "node:zlib";
-import { connect, type Message, type SubscribeOptions } from "@danube-messaging/client";
+import {
+  connect,
+  type Message,
+  type SubscribeOptions,
+  type Subscription,
+  type Telemetry,
+} from "@danube-messaging/client";
+import { openTelemetry } from "@danube-messaging/client/otel";
 import { startBroker } from "@danube-messaging/client/testing";
+import * as api from "@opentelemetry/api";
 import { concatMap, from, lastValueFrom } from "rxjs";
 import { describe, expect, onTestFinished, test } from "vitest";
 
@@ -19,11 +29,12 @@ const topic = "/default/rows";
 const count = 8;
 const readAheadError = /^TypeError: a stream reads messages of \/default\/rows .* for await loop/;
 
-async function setUp(options?: Pick<SubscribeOptions, "ack">, published = count) {
+async function setUp(options?: Pick<SubscribeOptions, "ack">, published = count, telemetry?: Telemetry) {
   const broker = await startBroker();
   const warnings: string[] = [];
   const danube = connect({
     brokers: broker.urls,
+    telemetry,
     onEvent: (event) => event.type === "warning" && warnings.push(event.code),
   });
   onTestFinished(() => danube.close({ timeoutMs: 0 }).then(broker.close));
@@ -104,6 +115,11 @@ const safe: Record<string, Consume> = {
   "for await over a generator": (source, write) => loop(write)(generator(source)),
   "for await after pipeThrough": (source, write) => loop(write)(source.pipeThrough(new TransformStream())),
   "for await inside an RxJS operator": (source, write) => lastValueFrom(from([source]).pipe(concatMap(loop(write)))),
+  "for await in a function named pull": async function pull(source, write) {
+    for await (const row of source) {
+      await write(row);
+    }
+  },
   pipeTo: (source, write) => source.pipeTo(webWritable(write)),
   "pipeTo with Writable.toWeb": (source, write) => source.pipeTo(Writable.toWeb(writable(write, 1))),
   pipeThrough: (source, write) =>
@@ -141,6 +157,26 @@ const unsafe: Record<string, Consume> = {
       .pipeThrough(new CompressionStream("gzip"))
       .pipeTo(webWritable(write)),
   "RxJS's concatMap": (source, write) => lastValueFrom(from(source).pipe(concatMap(write))),
+  "RxJS around a generator": (source, write) => lastValueFrom(from(generator(source)).pipe(concatMap(write))),
+  "a stream's pull": (source, write) => {
+    const rows = source.values();
+    const stream = new ReadableStream({
+      async pull(controller) {
+        const { done, value } = await rows.next();
+        return done ? controller.close() : controller.enqueue(value);
+      },
+    });
+    return stream.pipeTo(webWritable(write));
+  },
+  "a loop in a stream's pull": (source, write) =>
+    new ReadableStream({
+      async pull(controller) {
+        for await (const row of source) {
+          controller.enqueue(row);
+        }
+        controller.close();
+      },
+    }).pipeTo(webWritable(write)),
   "Readable.fromWeb": (source, write) => pipeline(fromWeb(source), writable(write)),
   "Readable.fromWeb with a data listener": (source, write) =>
     once(
@@ -230,6 +266,43 @@ describe.each(Object.entries(unsafe))("%s", (_, consume) => {
     const { rows, warnings, error } = await consumeUntilFailure(consume, { ack: "manual" });
     expect([rows.status().handled, warnings]).toEqual([0, []]);
     expect(String(error)).not.toMatch(readAheadError);
+  });
+});
+
+describe.each([false, true])("a minified RxJS (telemetry: %s)", (hasTelemetry) => {
+  const require = createRequire(import.meta.url);
+  const rxjs = require(join(require.resolve("rxjs/package.json"), "../dist/bundles/rxjs.umd.min.js"));
+  const telemetry = hasTelemetry ? openTelemetry(api) : undefined;
+
+  describe.each<[string, (rows: Subscription) => unknown]>([
+    ["the subscription", (rows) => rows],
+    ["a copy of the subscription", (rows) => ({ ...rows })],
+    ["messages()", (rows) => rows.messages()],
+    ["batches()", (rows) => rows.batches({ limit: 1 })],
+    ["readable()", (rows) => rows.readable()],
+    ["readable().values()", (rows) => rows.readable().values()],
+  ])("over %s", (_, sourceOf) => {
+    test("is refused", async () => {
+      const { rows } = await setUp({}, count, telemetry);
+      const error = await rxjs.lastValueFrom(rxjs.from(sourceOf(rows))).catch(String);
+      expect([error, rows.status().handled]).toEqual([expect.stringMatching(readAheadError), 0]);
+    });
+
+    test("works with manual acknowledgement, and frees the subscription when it unsubscribes", async () => {
+      const { rows } = await setUp({ ack: "manual" }, count, telemetry);
+      const acknowledge = (value: Message | Message[]) => [value].flat()[0]?.ack();
+      await rxjs.lastValueFrom(rxjs.from(sourceOf(rows)).pipe(rxjs.take(3), rxjs.tap(acknowledge)));
+      await expect.poll(() => rows.run(({ ack }) => ack(), { limit: count - 3 })).toMatchObject({ reason: "limit" });
+      expect(rows.status().handled).toBe(count);
+    });
+  });
+
+  test("finds the interop method under a polyfilled symbol", async () => {
+    const observable = Symbol("observable");
+    Object.assign(Symbol, { observable });
+    onTestFinished(() => void Reflect.deleteProperty(Symbol, "observable"));
+    const { rows } = await setUp({}, 0, telemetry);
+    expect([observable in rows, "@@observable" in rows]).toEqual([true, true]);
   });
 });
 
