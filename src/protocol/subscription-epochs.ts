@@ -5,10 +5,15 @@ import { withoutPartition } from "../cluster/names/topic-name.ts";
 import { setBounded } from "../lib/bounded-collections.ts";
 import { now } from "../lib/time.ts";
 
+/** One period of a subscription. It is an object, so that state in a `WeakMap` is evicted together with it. */
+export interface Epoch {
+  readonly id: number;
+}
+
 /** Maximum number of tracked subscriptions. An eviction starts a new epoch, which at worst causes duplicates. */
 const maxSubscriptions = 16_384;
 /** Epochs by topic and subscription, ordered from least to most recently used. */
-const epochs = new Map<string, number>();
+const epochs = new Map<string, Epoch>();
 /** The epoch that began with the latest deletion of each topic. */
 const topicEpochs = new Map<string, { epoch: number; since: number }>();
 /** The epoch that began when an embedded broker last started on each port. */
@@ -16,12 +21,12 @@ const portEpochs = new Map<string, number>();
 let latestEpoch = 0;
 
 /**
- * Returns a number that identifies the subscription until {@link forgetSubscription} is called. `topic` must not
+ * Returns the epoch that identifies the subscription until {@link forgetSubscription} is called. `topic` must not
  * include a partition suffix.
  */
-export function epochOf(topic: string, subscription: string): number {
+export function epochOf(topic: string, subscription: string): Epoch {
   const key = `${topic} ${subscription}`;
-  const epoch = epochs.get(key) ?? ++latestEpoch;
+  const epoch = epochs.get(key) ?? { id: ++latestEpoch };
   setBounded(epochs, key, epoch, maxSubscriptions);
   return epoch;
 }

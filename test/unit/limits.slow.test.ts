@@ -125,7 +125,7 @@ test("a Worker request remembers 10,000 deduplication IDs whose Ack is unconfirm
 
 test("assigns a new epoch to a subscription that was evicted from the epoch cache", () => {
   const epochs = range(16_385).map((i) => epochOf(topic, `page ${i}`));
-  expect(epochs).not.toContain(epochOf(topic, "page 0"));
+  expect(epochs).not.toContainEqual(epochOf(topic, "page 0"));
   expect(epochOf(topic, "page 16384")).toBe(epochs.at(-1));
 });
 

@@ -1,17 +1,28 @@
+import { delay } from "../../lib/timers.ts";
 import { TurnoverMap } from "../../lib/turnover-map.ts";
 import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { attribute } from "../../wire/attributes.ts";
 import { readRecipient } from "../../wire/replay-recipient.ts";
-import type { Delivery, DeliverySource } from "../delivery.ts";
+import type { AckProgress, Delivery, DeliverySource } from "../delivery.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
 import { HandledIds } from "./handled-ids.ts";
 
-/**
- * Unhandled messages by deduplication key. Each entry records the subscription that is handling the message and the
- * duplicates that each subscription holds.
- */
-type Claims = TurnoverMap<string, { delivery: Delivery; holder: DuplicateFilter; waiters?: Waiters }>;
-type Waiters = Map<DuplicateFilter, Set<Delivery>>;
+/** An unhandled message, and the subscription that is handling it. */
+interface Claim {
+  readonly delivery: Delivery;
+  readonly holder: DuplicateFilter;
+  /** The duplicates that each subscription holds. */
+  waiters?: Map<DuplicateFilter, Set<Delivery>>;
+  /** Whether the broker has passed the message itself to another consumer, rather than a copy that was sent again. */
+  isRedelivered?: boolean;
+  cancelExpiry?: () => void;
+}
+
+/** Claims by deduplication key. */
+type Claims = TurnoverMap<string, Claim>;
+
+/** How long a consumer may finish a message that the broker has taken from it, before another one handles it too. */
+const claimGraceMs = 5_000;
 
 const processClaims: Claims = /* @__PURE__ */ new TurnoverMap();
 
@@ -29,8 +40,8 @@ export interface RequestDeduplication {
 /**
  * Filters duplicates of messages sent with `deduplicate` or a `deduplicationId`, across all subscriptions of the same
  * name in this process. A duplicate of a handled message is acknowledged. If the original is still being handled, the
- * duplicate is held until the outcome is known. A duplicate of a parked message is delivered, and supersedes it.
- * The replay of another subscription's dead letter is a duplicate too.
+ * duplicate is held until the outcome is known, or the claim expires. A duplicate of a parked message is delivered, and
+ * supersedes it. The replay of another subscription's dead letter is a duplicate too.
  */
 export class DuplicateFilter {
   /** Number of duplicates discarded. */
@@ -47,7 +58,7 @@ export class DuplicateFilter {
   readonly #deliver: (delivery: Delivery) => void;
   /**
    * Partitions whose messages are held back to preserve order, because the previous consumer is still handling the
-   * original of a duplicate.
+   * original of a duplicate, or a duplicate may be the result of a seek.
    */
   #blockedSources: DeliverySource[] = [];
 
@@ -80,6 +91,11 @@ export class DuplicateFilter {
     const isNew = delivery.attempts === 0;
     const id = this.#isClosed || (this.#isPaused && isNew) ? undefined : this.#handledIds.keyOf(delivery);
     const claim = id && this.#claims.get(id);
+    if (claim && claim.holder !== this) {
+      // This includes blocked messages, so that the waits for one consumer's claims do not add up.
+      claim.isRedelivered ||= claim.delivery.id === delivery.id;
+      claim.cancelExpiry ??= this.#scheduleExpiry(id, claim);
+    }
     if (delivery.isLost) {
       source.discard(delivery);
     } else if (isForOthers) {
@@ -88,9 +104,7 @@ export class DuplicateFilter {
     } else if (this.#blockedSources.includes(source)) {
       this.waiting.add(delivery);
     } else if (id && this.#handledIds.has(delivery, id)) {
-      // A message that was parked has been counted as received.
-      this.count += isNew ? 1 : 0;
-      source.markHandled(delivery);
+      this.#onHandledAgain(delivery);
     } else if (claim) {
       claim.waiters ??= new Map();
       claim.waiters.set(this, (claim.waiters.get(this) ?? new Set<Delivery>()).add(delivery));
@@ -168,6 +182,11 @@ export class DuplicateFilter {
     }
   }
 
+  /** Remembers which messages of a closed partition consumer only a seek can bring back. */
+  recordClose(progress: AckProgress): void {
+    this.#handledIds.recordClose(progress);
+  }
+
   /** Ends a pause, and claims the messages that were queued without a claim. */
   resume(unclaimed: readonly Delivery[]): void {
     this.#isPaused = false;
@@ -181,6 +200,46 @@ export class DuplicateFilter {
     const recipient = readRecipient(message.attributes, source.topic, customId);
     // A name with a trailing slash shares the cursor of the name without it, which an acknowledgement would move.
     return recipient !== undefined && recipient !== subscription && !subscription.endsWith("/");
+  }
+
+  /** Discards a duplicate of a handled message, unless the subscription may have been rewound. */
+  #onHandledAgain(delivery: Delivery): void {
+    const { source, attempts } = delivery;
+    const rewindCheck = attempts === 0 && this.#handledIds.checkForRewind(delivery);
+    if (rewindCheck) {
+      this.waiting.add(delivery);
+      this.#blockedSources.push(source);
+      void rewindCheck.then(() => {
+        for (const waiting of this.waiting) {
+          // A rewind changes the keys.
+          waiting.deduplicationKey = undefined;
+        }
+        this.#admitWaiting();
+      });
+    } else {
+      // A message that was parked has been counted as received.
+      this.count += attempts === 0 ? 1 : 0;
+      source.markHandled(delivery);
+    }
+  }
+
+  /**
+   * Ends a claim once its holder no longer owns the message, because the handler may hang, or never call `ack()`. A
+   * resend alone does not end it, so a long job still runs only once.
+   */
+  #scheduleExpiry(id: string, claim: Claim): () => void {
+    const { delivery } = claim;
+    return delay(() => {
+      if (!claim.isRedelivered && !delivery.isLost) {
+        claim.cancelExpiry = this.#scheduleExpiry(id, claim);
+        return;
+      }
+      this.#release(id, delivery);
+      if (delivery.attempts === 0 && this.#claims.get(id)) {
+        // Another consumer has claimed the message, so the former holder need not start it.
+        delivery.source.abandon(delivery);
+      }
+    }, claimGraceMs);
   }
 
   /** Acknowledges the parked message with this ID, if any. `successor` must be handled or parked. */
@@ -197,6 +256,7 @@ export class DuplicateFilter {
     const claim = this.#claims.get(id);
     if (claim?.delivery === delivery) {
       this.#claims.delete(id);
+      claim.cancelExpiry?.();
       for (const [waiter, duplicates] of claim.waiters ?? []) {
         // In a blocked partition, other messages wait behind the duplicates.
         waiter.#admitWaiting(waiter.#blockedSources.length > 0 ? waiter.waiting : duplicates);

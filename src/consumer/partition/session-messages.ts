@@ -82,12 +82,16 @@ export function createMessageState(
     shouldDelayAck: (delivery) => workarounds.some((workaround) => workaround.shouldDelayAck?.(delivery, ledger)),
     acknowledge(delivery) {
       driver.acknowledge(stream().owner, delivery.message, listener.onAckConfirmed?.bind(listener, delivery));
-      return !leases.isExpired(delivery);
+      return !stream().result && !leases.isExpired(delivery);
     },
     isLeased: (delivery) => !closing.isEnded && (stream().result ? undefined : !leases.isExpired(delivery)),
     onAbandoned: (delivery) => session.markLost(true, [delivery]),
     onLostDiscarded: () => void reportIfDropped(session, "takeover", 1),
     resolveDispatch: (signal, target) => session.resolveDispatch(signal, target),
+    brokerUrl: () => stream().owner.brokerUrl,
+    // Both calls were added in the same release.
+    supportsSeek: () =>
+      closing.withSignal((signal) => driver.supports(stream().owner, "ExtendVisibility", signal)).catch(() => true),
     onCapacity: (bytes) => stream().call?.release(bytes),
   };
   const ledger = new Ledger(options, ledgerListener, detector);

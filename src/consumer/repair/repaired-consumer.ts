@@ -103,6 +103,7 @@ export function createRepairedConsumer(
     unhandled: () => repairer.consumer.unhandled(),
     blockingDeliveries: (ms) => repairer.consumer.blockingDeliveries(ms),
     suspicions: () => watcher.suspicions(),
+    ackProgress: () => repairer.consumer.ackProgress(),
     flush: () => repairer.consumer.flush(),
     suspend: (resumed) => repairer.consumer.suspend(resumed),
     pause(resumed, isBusy) {

@@ -113,11 +113,9 @@ export const redeliveryCases: Case[] = [
     needsAdmin: true,
     needs: ["nack"],
     async run(context) {
-      const { subscribe } = await shortTimeoutTopic(context, "stuck");
+      const { subscribe, sendAll } = await shortTimeoutTopic(context, "stuck");
       const stuck = await subscribe("shared");
-      // Both consumers are in this process, where a message with an ID would wait for the first handler.
-      const { send } = await context.connect().createProducer({ topic: context.topic("stuck"), deduplicate: false });
-      await send("message");
+      await sendAll(["message"]);
       let finish = () => {};
       const running = stuck.run(() => new Promise<void>((resolve) => (finish = resolve)), { limit: 1 });
       const collector = collect([await subscribe("shared")]);

@@ -79,8 +79,7 @@ export async function acknowledging(
   isDelivered = false,
 ): Promise<Attempt> {
   const topic = context.topic();
-  // Otherwise, this process would discard the redelivery that shows whether the Ack had an effect.
-  const { send } = await context.other().createProducer({ topic, dispatch: "reliable", deduplicate: false });
+  const { send } = await context.other().createProducer({ topic, dispatch: "reliable" });
   const subscription = await subscribing(context.connect(tampers), { topic });
   await send("the message");
   context.armed();
@@ -91,8 +90,10 @@ export async function acknowledging(
     await send("the next one");
     const next = await subscribing(context.other(), { topic });
     for await (const message of next.messages({ limit: 1 })) {
-      if (message.text() !== (isDelivered ? "the next one" : "the message")) {
-        throw new Error(`the next consumer received an unexpected message: ${message.text()}`);
+      // This process has handled the first message, so it discards a redelivery.
+      const { duplicates } = next.status();
+      if (message.text() !== "the next one" || duplicates !== (isDelivered ? 0 : 1)) {
+        throw new Error(`the next consumer received "${message.text()}" after ${duplicates} redeliveries`);
       }
     }
   }

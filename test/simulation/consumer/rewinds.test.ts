@@ -1,0 +1,219 @@
+// A process handles again what another process's seek brings back, but still discards all other duplicates.
+
+import { describe, expect } from "vitest";
+import type { Handler, ProducerOptions, SubscribeOptions } from "../../../src/entries/main.ts";
+import type { BrokerFault, BrokerOptions } from "../../../src/entries/testing.ts";
+import { numberedTexts } from "../../support/collect.ts";
+import { ownerOf, setUp } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+const topic = "/default/events";
+const all = numberedTexts(6);
+
+async function open(sim: Simulation, broker: BrokerOptions = {}, { partitions }: Partial<ProducerOptions> = {}) {
+  const { cluster, app, danube } = await setUp(sim, broker);
+  await cluster.createTopic(topic, { dispatch: "reliable", partitions });
+  const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "index" }] });
+  const operator = sim.spawn().connectAdmin();
+
+  /** Subscribes, reads for a while, and closes. Returns what the handler has received. */
+  async function runOnce(handler?: Handler<Uint8Array>, options?: Partial<SubscribeOptions>): Promise<string[]> {
+    const subscription = await danube.subscribe({ topic, subscription: "index", ...options });
+    const texts: string[] = [];
+    await subscription.run((message, context) => texts.push(message.text()) && handler?.(message, context), {
+      forMs: 3_000,
+      retries: 0,
+    });
+    await subscription.close({ timeoutMs: 2_000 });
+    return texts;
+  }
+
+  async function sendAll(hasIds = false): Promise<void> {
+    for (const text of all) {
+      await send(text, hasIds ? { deduplicationId: text } : {});
+    }
+  }
+
+  const seek = (to: number | "beginning" = "beginning") => operator.subscriptions.seek(topic, "index", to);
+  return { cluster, app, danube, operator, send, sendAll, runOnce, seek };
+}
+
+const parking = (parked: string | undefined): Handler<Uint8Array> =>
+  function handle({ text }) {
+    if (text() === parked) {
+      throw new Error("no");
+    }
+  };
+
+describe("handles the messages again", () => {
+  scenario.each([
+    ["0.17", undefined, false],
+    ["0.19", 3, false],
+    ["0.19", 3, true],
+  ] as const)("after each seek (%s, partitions: %s, custom IDs: %s)", async (sim, generation, partitions, hasIds) => {
+    const { app, sendAll, runOnce, seek } = await open(sim, { generation }, { partitions });
+    await sendAll(hasIds);
+    for (let round = 0; round < 3; round++) {
+      expect((await runOnce()).toSorted()).toEqual(all);
+      expect(await runOnce()).toEqual([]);
+      await seek();
+    }
+    expect(app.warnings()).toEqual([]);
+  });
+
+  scenario("in order, and only once if they were stored twice", async (sim) => {
+    const { send, sendAll, runOnce, seek } = await open(sim);
+    await sendAll(true);
+    await sendAll(true);
+    expect(await runOnce()).toEqual(all);
+    await seek();
+    await send("new");
+    expect(await runOnce()).toEqual([...all, "new"]);
+  });
+
+  scenario("beyond a parked message, also after it has been handled", async (sim) => {
+    const { sendAll, runOnce, seek } = await open(sim);
+    await sendAll();
+    await runOnce(parking(all[0]));
+    await seek(3);
+    expect(await runOnce(parking(all[3]))).toEqual(all.slice(3));
+    expect(await runOnce()).toEqual([all[3]]);
+    await seek(5);
+    expect(await runOnce()).toEqual([all[5]]);
+  });
+
+  scenario("if the topic has also moved", async (sim) => {
+    const { operator, sendAll, runOnce, seek } = await open(sim, { brokers: 2 });
+    await sendAll();
+    await runOnce();
+    await operator.topics.unload(topic);
+    await seek();
+    expect(await runOnce()).toEqual(all);
+  });
+
+  scenario("if the broker does not say whether it can seek", async (sim) => {
+    const { cluster, sendAll, runOnce, seek } = await open(sim);
+    await sendAll();
+    await runOnce();
+    await seek();
+    cluster.fault({ rpc: "ExtendVisibility", code: 14 });
+    expect(await runOnce()).toEqual(all);
+  });
+
+  scenario("whichever of two consumers has closed last", async (sim) => {
+    const { send, runOnce, seek } = await open(sim);
+    const both = Promise.all([runOnce(() => sim.sleep(3_500)), sim.sleep(100).then(() => runOnce())]);
+    await sim.sleep(200);
+    await send("slow");
+    await send("fast");
+    expect(await both).toEqual([["slow"], ["fast"]]);
+    await seek(1);
+    expect(await runOnce()).toEqual(["fast"]);
+  });
+
+  scenario("and two consumers then share what they have handled", async (sim) => {
+    const { cluster, send, sendAll, runOnce, seek } = await open(sim, {}, { partitions: 2 });
+    await sendAll(true);
+    await runOnce();
+    await seek();
+    cluster.fault({ rpc: "ExtendVisibility", delayMs: 300 });
+    const both = Promise.all([0, 1].map((share) => runOnce(undefined, { partitions: { share, of: 2 } })));
+    await sim.sleep(1_000);
+    // The resends go to the other partition.
+    await send("offset");
+    await sendAll(true);
+    expect((await both).flat().toSorted()).toEqual([...all, "offset"]);
+  });
+});
+
+describe("discards after a close", () => {
+  scenario("a resend", async (sim) => {
+    const { sendAll, runOnce } = await open(sim);
+    await sendAll(true);
+    await runOnce();
+    await sendAll(true);
+    expect(await runOnce()).toEqual([]);
+  });
+
+  scenario("a retried send, which keeps its publish time", async (sim) => {
+    const { cluster, send, runOnce } = await open(sim);
+    cluster.fault({ rpc: "SendMessage", drop: "response" });
+    const stop = cluster.fault({ rpc: "SendMessage", code: 14, times: 1_000 });
+    const sent = send("a");
+    expect(await runOnce()).toEqual(["a"]);
+    stop();
+    await sent;
+    expect([await runOnce(), cluster.messages(topic).length]).toEqual([[], 2]);
+  });
+
+  scenario("what a move redelivers behind a parked message", async (sim) => {
+    const { cluster, send, sendAll, runOnce } = await open(sim, { brokers: 2 });
+    await sendAll();
+    await send("later");
+    await runOnce(parking(all[1]));
+    await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
+    expect(await runOnce()).toEqual([all[1]]);
+  });
+
+  scenario("a message whose handler has outlasted the close", async (sim) => {
+    const { danube, sendAll, runOnce } = await open(sim);
+    await sendAll();
+    const subscription = await danube.subscribe({ topic, subscription: "index" });
+    void subscription.run(({ text }) => sim.sleep(text() === all[1] ? 3_000 : 0), { concurrency: 2, order: "none" });
+    await sim.sleep(1_000);
+    await subscription.close({ timeoutMs: 100 });
+    await sim.sleep(3_000);
+    expect(await runOnce()).toEqual([]);
+  });
+
+  scenario.each([
+    ["refused", { code: 13, message: "Error acknowledging message" }],
+    ["unanswered", { delayMs: 60_000 }],
+  ])("a message whose acknowledgement was %s", async (sim, _, fault) => {
+    const { cluster, send, runOnce } = await open(sim);
+    await send("a");
+    const stop = cluster.fault({ rpc: "Ack", times: 1_000, ...fault });
+    expect(await runOnce()).toEqual(["a"]);
+    stop();
+    expect(await runOnce()).toEqual([]);
+  });
+
+  scenario("a message that was handled while its stream was down", async (sim) => {
+    const { cluster, app, danube, sendAll, runOnce } = await open(sim);
+    await sendAll();
+    const subscription = await danube.subscribe({ topic, subscription: "index" });
+    void subscription.run(({ text }) => sim.sleep(text() === all[1] ? 3_000 : 0), { concurrency: 2, order: "none" });
+    await sim.sleep(1_000);
+    const stop = cluster.fault({ rpc: "Subscribe", code: 14, times: 1_000 });
+    const stopReceiving = cluster.fault({ rpc: "ReceiveMessages", code: 14, times: 1_000 });
+    app.link.reset();
+    await sim.sleep(3_000);
+    await subscription.close();
+    stop();
+    stopReceiving();
+    expect(await runOnce()).toEqual([]);
+  });
+
+  scenario("a resend at an earlier offset of a new log", async (sim) => {
+    const { cluster, sendAll, runOnce } = await open(sim, { brokers: 2, faults: ["killed-broker-loses-log"] });
+    await sendAll(true);
+    await runOnce();
+    await cluster.kill(ownerOf(cluster, topic));
+    await runOnce();
+    await sendAll(true);
+    expect(await runOnce()).toEqual([]);
+  });
+
+  scenario("what a restarted Danube 0.15 redelivers", async (sim) => {
+    const faults: BrokerFault[] = ["killed-broker-loses-log", "cursor-is-stored-late", "restart-redelivers-old-log"];
+    const { cluster, sendAll, runOnce } = await open(sim, { generation: "0.15", brokers: 3, faults });
+    await sim.sleep(11_000);
+    await sendAll();
+    await runOnce();
+    const acks = cluster.calls("Ack");
+    await cluster.restart(ownerOf(cluster, topic));
+    expect(await runOnce()).toEqual([]);
+    expect(cluster.calls("Ack")).toBeGreaterThan(acks);
+  });
+});
