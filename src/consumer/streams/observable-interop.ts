@@ -1,8 +1,6 @@
 // RxJS's `from()` requests the next value as soon as it has emitted one, although operators such as `concatMap` only
 // queue it. It prefers the interop method of Observables to iteration, which identifies it even in a minified bundle.
 
-import type { LockstepSource } from "./lockstep-stream.ts";
-
 interface Observer<V> {
   next(value: V): void;
   error(reason: unknown): void;
@@ -10,7 +8,7 @@ interface Observer<V> {
 }
 
 /** Returns the properties through which RxJS subscribes to an iterable. `iterate` is called for each subscriber. */
-export function observableInterop<V>(iterate: () => LockstepSource<V>): object {
+export function observableInterop<V>(iterate: () => AsyncIterator<V> & { onReadAhead?(): void }): object {
   function subscribe(observer: Observer<V>): { unsubscribe(): void } {
     const values = iterate();
     values.onReadAhead?.();

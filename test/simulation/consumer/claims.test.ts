@@ -16,7 +16,7 @@ describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
       topic,
       dispatch,
       partitions,
-      route: partitions && (({ key }) => Number(key)),
+      route: partitions ? ({ key }) => Number(key) : undefined,
     });
     async function consume(options: Partial<SubscribeOptions>, handler: Handler<Uint8Array>, concurrency = 1) {
       const subscription = await fixture.danube.subscribe({ topic, subscription: "s", ...options });
