@@ -29,7 +29,7 @@ const commands: CommandGroup["commands"] = {
     load: () => import("./admin.ts").then((module) => module.topics),
   },
   subscriptions: {
-    summary: "inspect, create and delete subscriptions",
+    summary: "inspect, create, rewind and delete subscriptions",
     load: () => import("./admin.ts").then((module) => module.subscriptions),
   },
   namespaces: {

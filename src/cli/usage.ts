@@ -109,7 +109,7 @@ export function parseChoice<T extends string>(
   return text as T | undefined;
 }
 
-function displayName(option: string): string {
+export function displayName(option: string): string {
   return /^[A-Z]/.test(option) ? option : `--${option}`;
 }
 

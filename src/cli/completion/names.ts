@@ -3,10 +3,11 @@ import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import type { Command, CommandGroup } from "../command.ts";
 import { applyContext } from "../contexts.ts";
 import { resolveAliases } from "../official-cli.ts";
+import { namedPositions } from "../position.ts";
 
 /**
- * Returns the topic or subscription names that can complete the last word of a command line. Returns an empty array if
- * the brokers do not respond within a second.
+ * Returns the names of the topics, subscriptions or positions that can complete the last word of a command line. Returns
+ * an empty array if the brokers do not respond within a second.
  */
 export async function completeNames(root: CommandGroup, line: string): Promise<string[]> {
   const args = resolveAliases(line.trimStart().split(/\s+/).slice(1, -1));
@@ -19,6 +20,9 @@ export async function completeNames(root: CommandGroup, line: string): Promise<s
   const argumentName = /^(-s|--subscription)$/.test(args.at(-1) ?? "")
     ? "SUBSCRIPTION"
     : command?.arguments?.[positionals.length];
+  if (argumentName === "POSITION") {
+    return [...namedPositions];
+  }
   if (!argumentName?.endsWith("TOPIC") && argumentName !== "SUBSCRIPTION") {
     return [];
   }

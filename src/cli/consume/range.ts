@@ -6,7 +6,8 @@ import type { Message } from "../../consumer/message.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { Values } from "../options.ts";
 import { printError } from "../output.ts";
-import { parseDuration, parseInteger, UsageError } from "../usage.ts";
+import { parsePosition } from "../position.ts";
+import { parseInteger, UsageError } from "../usage.ts";
 
 export const rangeOptions = {
   from: {
@@ -35,22 +36,11 @@ export function parseRange(values: Values<typeof rangeOptions>, isTemporary: boo
       "--until-end requires --from, --last or --subscription: a new subscription starts at the end of the topic",
     );
   }
-  return { from: from === undefined ? undefined : parsePosition(from), last: parseInteger("last", last, 1), untilEnd };
-}
-
-function parsePosition(text: string): Position {
-  if (text === "beginning" || text === "next") {
-    return text;
-  }
-  if (/^[\d.]+(ms|s|m|h)?$/.test(text)) {
-    return /\d$/.test(text)
-      ? (parseInteger("from", text, 0) as number)
-      : new Date(Date.now() - (parseDuration("from", text) as number));
-  }
-  if (!/^\d{4}-\d\d-\d\d/.test(text) || Number.isNaN(Date.parse(text))) {
-    throw new UsageError("--from must be beginning, a timestamp (2026-12-01T10:00Z), an age (10m) or an offset");
-  }
-  return new Date(text);
+  return {
+    from: from === undefined ? undefined : parsePosition("from", from),
+    last: parseInteger("last", last, 1),
+    untilEnd,
+  };
 }
 
 /** Detects the end of the range for `--until-end`. */

@@ -88,14 +88,15 @@ test("completes topic and subscription names for the official CLI's commands", a
     tab() { COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMP_LINE="$*"; COMP_POINT=999; _danube; echo "\${COMPREPLY[@]}"; }
     tab danube produce --context local /d
     tab danube consume --context local /default/orders -s ""
-    tab danube subscriptions explain --context local /default/orders b`,
+    tab danube subscriptions explain --context local /default/orders b
+    tab danube subscriptions seek --context local /default/orders billing ""`,
     {
       DANUBE_CONFIG_DIR: folderWith({
         "contexts.toml": `current = "local"\n[contexts.local]\nendpoint = "${broker.adminUrl}"\n`,
       }),
     },
   );
-  expect(stdout).toBe("$(false)\nbilling\n/default/orders\nbilling\nbilling\n");
+  expect(stdout).toBe("$(false)\nbilling\n/default/orders\nbilling\nbilling\nbeginning next\n");
 });
 
 describe("when invoked as danube-js", () => {
