@@ -56,6 +56,7 @@ const layerOrder = [
   "protocol",
   "registry",
   "context.ts",
+  "replay",
   "admin",
   "producer",
   "consumer",

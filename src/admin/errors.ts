@@ -25,6 +25,7 @@ const rules: readonly ErrorRule<string>[] = [
   { calls: ["SetSubscriptionFailurePolicy"], status: FailedPrecondition, code: "DISPATCH_MISMATCH" },
   { calls: ["DeleteNamespace"], status: NotFound, text: /non empty/i, code: "TOPIC_CONFLICT", hint: "delete its topics first, and those of namespaces that start with this name, which brokers also count; stop their producers and consumers beforehand" },
   { calls: ["GetNamespacePolicies", "DeleteNamespace"], status: NotFound, code: "NAMESPACE_NOT_FOUND" },
+  { calls: ["GetSchema"], status: NotFound, code: "SCHEMA_NOT_FOUND" },
   { calls: ["DeleteRole"], status: FailedPrecondition, code: "PERMISSION_DENIED" },
   // No other broker is available to take over the topics.
   { status: FailedPrecondition, code: "UNAVAILABLE", action: "retry-limited" },

@@ -1,4 +1,5 @@
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
+import { partitionIndexOf, withoutPartition } from "../cluster/names/topic-name.ts";
 import { hasLoaded, opensLog } from "../cluster/operations/log-queries.ts";
 import { DanubeError } from "../errors.ts";
 import { now } from "../lib/time.ts";
@@ -26,6 +27,8 @@ const pollMs = 100;
 
 /** A topic or partition, with a way to call its owner. Any other broker would respond from its own local log. */
 export interface OwnedPartition extends TopicSummary {
+  /** Number of partitions of the whole topic, or 0 if it is not partitioned. */
+  partitions: number;
   invoke: RpcInvoker;
   /** Like `invoke`, with `resource` instead of the topic name in error messages. */
   invokerFor(resource: string): RpcInvoker;
@@ -39,6 +42,8 @@ export async function resolveOwners(calls: AdminCalls, topic: string): Promise<O
   if (parts.length === 0) {
     throw topicNotFoundError(topic);
   }
+  const whole = selectPartitions(withoutPartition(topic), topics);
+  const partitions = (partitionIndexOf(whole.at(-1)?.topic ?? "") ?? -1) + 1;
   const brokers = await listRegisteredBrokers(calls).catch((error) => {
     // A standalone broker reports no topic owners, so the broker list is not needed in that case.
     if (hasErrorCode(error, "PERMISSION_DENIED") && topics.every(({ broker }) => broker === undefined)) {
@@ -73,7 +78,7 @@ export async function resolveOwners(calls: AdminCalls, topic: string): Promise<O
         const invoke = calls.createInvoker(resource, url);
         return isStandalone ? invoke : guardLog(invoke, part.topic);
       }
-      return { ...part, invoke: invokerFor(part.topic), invokerFor };
+      return { ...part, partitions, invoke: invokerFor(part.topic), invokerFor };
     }),
   );
 }

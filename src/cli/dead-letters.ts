@@ -1,13 +1,15 @@
 import { checkTopic } from "../cluster/names/topic-name.ts";
 import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
-import { replayDeadLetters } from "../entries/main.ts";
+import { type ReplayDeadLettersOptions, type ReplayDeadLettersResult, replayDeadLetters } from "../entries/main.ts";
 import { isDanubeError } from "../errors.ts";
-import { shellCommand } from "../lib/shell-command.ts";
+import { detailsOf } from "../lib/error-details.ts";
 import { type Command, type CommandGroup, defineCommand, defineGroup, type WithSummary } from "./command.ts";
-import { connectClient, connectionOptions } from "./connection.ts";
+import { withCompanionAdmin } from "./companion-admin.ts";
+import { adminUrlOption, connectClient, connectionOptions } from "./connection.ts";
+import { toCliMessage } from "./error-messages.ts";
 import { interruptedExitCode, watchInterrupt } from "./interrupt.ts";
-import { cliName } from "./invocation.ts";
 import { print, printError } from "./output.ts";
+import { toSingleLine } from "./table.ts";
 import { withUsageErrors } from "./usage.ts";
 
 const replay: WithSummary<Command> = {
@@ -15,9 +17,9 @@ const replay: WithSummary<Command> = {
   ...defineCommand({
     name: "dead-letters replay",
     arguments: ["DEAD_LETTER_TOPIC"],
-    description: `Republish the letters that consumers with the "deadLetter" option have written, and remove them. Each message keeps its payload, key, attributes, schema and ID. Only the subscription that failed handles it again, but other client libraries receive it too.
+    description: `Republish the dead letters that consumers with the "deadLetter" option have written, and remove them. Each message keeps its payload, key, attributes, schema and ID. Only the subscription that failed handles it again, but other client libraries receive it too.
 
-A letter stays if its subscription is not found, or if its message fails again. The command ends when there has been nothing to replay for 5 s, or after one minute. It exits with 1 if letters remain.
+A dead letter stays if its subscription is not found, if its message fails again, or if its original topic is non-reliable and --consumers-running is not set. The command ends when there has been nothing to replay for 5 s, or after one minute. It exits with 1 if dead letters remain, if the broker may have skipped some, or if the topic is not a dead-letter topic.
 
   danube dead-letters replay /default/dead-orders`,
     options: {
@@ -25,52 +27,89 @@ A letter stays if its subscription is not found, or if its message fails again. 
         type: "boolean",
         help: "replay each message once to every subscription of its topic (default: only to those that failed)",
       },
+      "consumers-running": {
+        type: "boolean",
+        help: "also replay to non-reliable topics, which lose the messages unless their consumers are connected",
+      },
+      "skip-topic-check": {
+        type: "boolean",
+        help: `replay even if the topic's "dead-letters" subscription is not found, which creates a missing one`,
+      },
       ...connectionOptions,
+      ...adminUrlOption,
     },
     async run(values, [topic = ""]) {
       await withUsageErrors(() => checkTopic(topic));
       await using danube = await connectClient(values);
       using interrupt = watchInterrupt();
       const { signal } = interrupt;
-      const missing = new Set<string>();
-      const outcomes = new Set<string>();
-      const result = await replayDeadLetters(danube, topic, {
-        allSubscriptions: values["all-subscriptions"],
-        signal,
-        onLetter({ deadLetter, text }, outcome) {
-          outcomes.add(outcome);
-          if (outcome === "kept") {
-            missing.add(`${deadLetter?.subscription} of ${deadLetter?.topic}`);
-          } else if (outcome === "removed") {
-            printError(`danube: removed, because it is not a dead letter: ${text()}`);
-          }
-        },
-      }).catch((error) => (isDanubeError(error) && error.code === "CANCELED" ? undefined : Promise.reject(error)));
-      print(`${result?.replayed ?? 0} replayed`);
-      if (outcomes.size === 1 && outcomes.has("removed")) {
-        printError(`danube: ${describeWrongTopic(topic)}`);
-      }
+      const { "all-subscriptions": allSubscriptions, "consumers-running": consumersRunning } = values;
+      const { onLetter, printSummary } = createReport(allSubscriptions);
+      const start = (skipTopicCheck: boolean | undefined) =>
+        replayDeadLetters(danube, topic, { allSubscriptions, consumersRunning, skipTopicCheck, signal, onLetter });
+
+      // The admin API also knows a subscription that has had no consumer since its topic moved.
+      const isListed = () =>
+        withCompanionAdmin(values, async ({ topics }) =>
+          (await topics.describe(topic)).subscriptions.includes(deadLetterSubscription),
+        ).catch(() => false);
+
+      const result = await start(values["skip-topic-check"])
+        .catch(async (error) =>
+          detailsOf(error).isTopicUnconfirmed && (await isListed()) ? start(true) : Promise.reject(error),
+        )
+        .catch((error) => (isDanubeError(error) && error.code === "CANCELED" ? undefined : Promise.reject(error)))
+        .finally(printSummary);
       if (!result || signal.aborted) {
         return interruptedExitCode;
       }
-      const problems = [
-        result.kept > 0 &&
-          `${result.kept} kept, because these subscriptions were not found: ${[...missing].join(", ")}; start their consumers and run this again, or pass --all-subscriptions`,
-        result.hasFailedAgain && "some failed again; they and newer letters stay for the next run",
-        !result.isFinished && "the time limit of one minute was reached; run this again",
-      ].filter(Boolean);
+      const problems = describeProblems(result, topic);
       for (const problem of problems) {
         printError(`danube: ${problem}`);
       }
-      return problems.length > 0 ? 1 : 0;
+      return problems.length > 0 || result.kept > 0 ? 1 : 0;
     },
   }),
 };
 
-/** The original topic is easily passed by mistake, and its messages then seem to have been deleted. */
-function describeWrongTopic(topic: string): string {
-  const command = shellCommand(`${cliName} subscriptions unsubscribe`, [topic, deadLetterSubscription]);
-  return `no message of ${topic} was a dead letter, and its other subscriptions still receive them; if it is not the topic in your consumers' "deadLetter" option, delete the subscription that this command has created: ${command}`;
+/** Counts the outcomes as they happen, because a replay that fails has no result. */
+function createReport(allSubscriptions: boolean | undefined) {
+  const [replayed, kept] = [new Map<string, number>(), new Map<string, number>()];
+  const add = (counts: Map<string, number>, label: string) => counts.set(label, (counts.get(label) ?? 0) + 1);
+
+  const onLetter: ReplayDeadLettersOptions["onLetter"] = ({ deadLetter, text }, outcome, reason) => {
+    if (outcome === "replayed") {
+      add(replayed, `${allSubscriptions ? "every subscription" : deadLetter?.subscription} of ${deadLetter?.topic}`);
+    } else if (outcome === "removed") {
+      printError(`danube: removed, because it is not a dead letter: ${text()}`);
+    } else if (reason?.code === "TOPIC_NOT_FOUND") {
+      // The replay's error states the other reason.
+      add(kept, toCliMessage(reason));
+    }
+  };
+
+  function printSummary(): void {
+    for (const [recipient, count] of replayed) {
+      print(toSingleLine(`${recipient}: ${count}`));
+    }
+    print(`${[...replayed.values()].reduce((sum, count) => sum + count, 0)} replayed`);
+    for (const [reason, count] of kept) {
+      printError(`danube: ${count} kept: ${reason}`);
+    }
+  }
+
+  return { onLetter, printSummary };
+}
+
+function describeProblems(
+  { mayHaveLost, hasFailedAgain, isFinished }: ReplayDeadLettersResult,
+  topic: string,
+): string[] {
+  return [
+    mayHaveLost && `the broker may have skipped dead letters of ${topic}, which another run does not replay`,
+    hasFailedAgain && "some failed again; they and newer dead letters stay for the next run",
+    !isFinished && "the time limit of one minute was reached; run this again",
+  ].filter((problem) => problem !== false);
 }
 
 /** The `danube dead-letters` commands. */

@@ -20,7 +20,7 @@ export interface ClientInternals {
   /** Creates the producer behind a lazy producer, in the caller's scope. */
   createForLazyProducer<T>(options: ProducerOptions<T>): Promise<InternalProducer<T>>;
   /** Whether a subscription of a topic or partition would receive a message that is sent now. */
-  hasSubscription(topic: string, subscription: string): Promise<boolean>;
+  hasSubscription(topic: string, subscription: string, signal: AbortSignal): Promise<boolean>;
 }
 
 /** Returns the client for the application: with its internals, and wrapped by its telemetry. */
@@ -36,8 +36,8 @@ export function exposeClient(
     ...methods,
     options: limits,
     warn: state.events.warn,
-    hasSubscription: (topic, name) =>
-      build.hasSubscription(methods.currentScope().cluster, topic, name, createTimeoutMs),
+    hasSubscription: (topic, name, signal) =>
+      build.hasSubscription(methods.currentScope().cluster, topic, name, createTimeoutMs, signal),
   };
   const client = { ...danube, [internalsKey]: internals };
   const exposed = telemetry ? telemetry.instrument(client) : client;

@@ -1,15 +1,25 @@
 import { checkTopic } from "../cluster/names/topic-name.ts";
-import type { DeadLetter } from "../consumer/dead-letters/attributes.ts";
 import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
 import type { Message } from "../consumer/message.ts";
+import { DanubeError } from "../errors.ts";
 import { onAbort } from "../lib/abort.ts";
 import { checkBoolean, checkFunction, checkIfDefined, checkOptions, checkSignal } from "../lib/check.ts";
+import { detailsOf, withDetails } from "../lib/error-details.ts";
+import { hashModulo } from "../lib/hash.ts";
 import { randomUuid } from "../lib/random-uuid.ts";
 import { delay } from "../lib/timers.ts";
 import { callDetached } from "../lib/user-callbacks.ts";
-import { hashModulo } from "../producer/routing.ts";
+import {
+  createRepublisher,
+  noDeadLettersError,
+  type OriginalMessage,
+  type ReplayConnection,
+} from "../replay/republisher.ts";
+import { filterAttributesFor } from "../wire/control-attributes.ts";
+import { recipientAttribute } from "../wire/replay-recipient.ts";
+import { checkDeadLetterSubscription } from "./check-dead-letter-subscription.ts";
 import type { Danube } from "./danube.ts";
-import { LetterSender } from "./letter-sender.ts";
+import { createReplayConnection } from "./replay-connection.ts";
 
 /** Options for {@link replayDeadLetters}. */
 export interface ReplayDeadLettersOptions {
@@ -19,11 +29,21 @@ export interface ReplayDeadLettersOptions {
    */
   allSubscriptions?: boolean | undefined;
   /**
-   * Called when a letter has been `"replayed"`, `"kept"` because its subscription was not found, or `"removed"` because
-   * the message is not a dead letter.
+   * Confirms that the consumers are connected, which a replay to a non-reliable topic requires. Such a topic drops the
+   * messages otherwise, and brokers do not report whether it has a consumer. Default: `false`.
    */
-  onLetter?: ((letter: Message, outcome: "replayed" | "kept" | "removed") => void) | undefined;
-  /** Ends the replay after the current letter. */
+  consumersRunning?: boolean | undefined;
+  /**
+   * Replays even if the topic's `dead-letters` subscription is not found, and creates it if it is missing. After the
+   * topic has moved, it is found only on Danube 0.17 or later, with `ManageTopic`. Default: `false`.
+   */
+  skipTopicCheck?: boolean | undefined;
+  /**
+   * Called when a dead letter has been `"replayed"`, or `"kept"` for the given reason, and when a message has been
+   * `"removed"` because it is not a dead letter.
+   */
+  onLetter?: ((letter: Message, outcome: "replayed" | "kept" | "removed", reason?: DanubeError) => void) | undefined;
+  /** Ends the replay after the current dead letter. */
   signal?: AbortSignal | undefined;
 }
 
@@ -31,32 +51,42 @@ export interface ReplayDeadLettersOptions {
 export interface ReplayDeadLettersResult {
   /** Number of messages republished. */
   replayed: number;
-  /** Number of letters that stay for the next replay, because their subscription was not found. */
+  /** Number of dead letters that stay for the next replay, because their subscription was not found. */
   kept: number;
-  /** Whether a replayed message was dead-lettered again. Its letter and newer ones stay for the next replay. */
+  /**
+   * Whether the broker may have skipped dead letters, which no replay then delivers. Brokers do not report how many.
+   * The warning `BACKLOG_SUSPECT` states the cause.
+   */
+  mayHaveLost: boolean;
+  /** Whether a replayed message was dead-lettered again. That dead letter and newer ones stay for the next replay. */
   hasFailedAgain: boolean;
-  /** Whether the replay ran out of letters. If `false`, the time limit or `signal` has ended it. */
+  /** Whether the replay ran out of dead letters. If `false`, the time limit or `signal` has ended it. */
   isFinished: boolean;
 }
 
 /** The replay ends when it has found nothing to replay for this long. */
 const idleMs = 5_000;
-/** Ends a replay even if new letters keep coming, because brokers redeliver a waiting letter every 30 s, six times. */
+/** Ends a replay even if new dead letters keep coming, because brokers redeliver a waiting one every 30 s, six times. */
 const timeLimitMs = 60_000;
 /** Lists the latest runs that have sent a message, so that overlapping runs do not keep replaying each other's failures. */
 const runsAttribute = "replay-run";
 const maxRuns = 10;
 
 /**
- * Republishes the letters in the `dead-letters` subscription of a dead-letter topic, with their original payload, key,
+ * Republishes the messages in the `dead-letters` subscription of a dead-letter topic, with their original payload, key,
  * attributes, schema and `id`. Only the subscription that failed handles a message again, although other client
- * libraries receive it too. A letter is removed only after it has been republished, so a crash loses none.
+ * libraries receive it too. A dead letter is removed only after it has been republished, so a crash loses none.
  *
- * Resolves when there has been nothing to replay for 5 s, or after one minute. Requires `Consume` on the dead-letter
- * topic, and `Produce` and `Consume` on the original topics. Keeping a letter requires `Produce` on the dead-letter topic.
+ * Resolves when there has been nothing to replay for 5 s, or after one minute. Requires `Lookup`, `Produce` and
+ * `Consume` on the dead-letter topic and the original topics.
  *
- * Rejects with `TOPIC_NOT_FOUND` if a topic is missing, and with `SCHEMA_NOT_FOUND` if a letter's Avro schema version has
- * been deleted. That letter and newer ones stay. Rejects with a `TypeError` if an argument is invalid.
+ * Rejects with a `TypeError` if an argument is invalid, and with:
+ *
+ * - `DISPATCH_MISMATCH` if an original topic is not known to be reliable, unless `consumersRunning` is set. Its dead
+ *   letters stay, and those of other topics are replayed first.
+ * - `TOPIC_CONFLICT` if `topic` has no `dead-letters` subscription, or if none of its messages is a dead letter.
+ * - `TOPIC_NOT_FOUND` if a topic is missing, or `SCHEMA_NOT_FOUND` if a dead letter's Avro schema version has been
+ *   deleted. That dead letter and newer ones stay.
  *
  * @example
  * ```ts
@@ -69,35 +99,51 @@ export async function replayDeadLetters(
   options: ReplayDeadLettersOptions = {},
 ): Promise<ReplayDeadLettersResult> {
   checkTopic(topic);
-  checkOptions("the options of replayDeadLetters()", options, ["allSubscriptions", "onLetter", "signal"]);
-  const { allSubscriptions = false, onLetter, signal } = options;
-  checkBoolean("allSubscriptions", allSubscriptions);
+  checkOptions("the options of replayDeadLetters()", options, [
+    "allSubscriptions",
+    "consumersRunning",
+    "skipTopicCheck",
+    "onLetter",
+    "signal",
+  ]);
+  const { allSubscriptions = false, consumersRunning = false, skipTopicCheck = false, onLetter, signal } = options;
+  checkIfDefined(checkBoolean, { allSubscriptions, consumersRunning, skipTopicCheck });
   checkIfDefined(checkFunction, { onLetter });
   checkIfDefined(checkSignal, { signal });
 
-  const sender = new LetterSender(danube, allSubscriptions);
+  const connection = createReplayConnection(danube);
+  const republish = createRepublisher(connection, { allSubscriptions, consumersRunning, keepIds: true });
   const run = randomUuid();
   const fingerprints = new Set<string>();
   const keptIds = new Set<string>();
+  /** The refusals that need `consumersRunning`, one for each subscription. */
+  const nonReliable = new Map<string, DanubeError>();
   const finishedPartitions = new Set<number | undefined>();
   let hasFailedAgain = false;
+  let hasRemoved = false;
   const report: NonNullable<typeof onLetter> = (...args) => callDetached(() => onLetter?.(...args), "onLetter failed");
 
-  async function replay(letter: Message, origin: DeadLetter, runs: readonly string[]): Promise<void> {
-    const fingerprint = fingerprintOf(letter, origin, allSubscriptions);
+  async function replay(letter: Message, original: OriginalMessage, runs: readonly string[]): Promise<void> {
+    const fingerprint = fingerprintOf(letter, original, allSubscriptions);
     if (fingerprints.has(fingerprint)) {
       return;
     }
-    const attributes = { ...origin.attributes, [runsAttribute]: [...runs, run].slice(-maxRuns).join(" ") };
-    if (await sender.replay(letter, { ...origin, attributes })) {
+    const attributes = { ...original.attributes, [runsAttribute]: [...runs, run].slice(-maxRuns).join(" ") };
+    const refusal = await republish({ ...original, attributes });
+    if (!refusal) {
       fingerprints.add(fingerprint);
-      report(letter, "replayed");
-    } else {
-      keptIds.add(await sender.requeue(letter, { ...origin, attributes }));
-      report(letter, "kept");
+      return report(letter, "replayed");
     }
+    keptIds.add(await requeue(connection, letter, attributes));
+    if (refusal.code === "DISPATCH_MISMATCH") {
+      nonReliable.set(`${original.topic} ${original.subscription}`, refusal);
+    }
+    report(letter, "kept", refusal);
   }
 
+  if (!skipTopicCheck) {
+    await checkDeadLetterSubscription(danube, topic, signal);
+  }
   const letters = await danube.subscribe({ topic, subscription: deadLetterSubscription, signal });
   const stop = new AbortController();
   const stopListening = onAbort(signal, () => stop.abort());
@@ -105,35 +151,78 @@ export async function replayDeadLetters(
   let cancelIdle = waitForIdle();
   try {
     for await (const letter of letters.messages({ signal: stop.signal, forMs: timeLimitMs })) {
-      const { id, partition, deadLetter } = letter;
+      const { id, partition, key, bytes, deadLetter } = letter;
       const runs = deadLetter?.attributes[runsAttribute]?.split(" ") ?? [];
       if (runs.includes(run) || finishedPartitions.has(partition)) {
-        // A letter that has come back stays for the next run. So do newer ones, whose acknowledgement would wait for it.
+        // A dead letter that has come back stays for the next run. So do newer ones, whose acknowledgement would wait.
         hasFailedAgain ||= runs.includes(run) && !keptIds.has(id);
         finishedPartitions.add(partition);
         letter.nack({ delayMs: timeLimitMs });
       } else if (deadLetter) {
         cancelIdle();
-        await replay(letter, deadLetter, runs);
+        await replay(letter, { ...deadLetter, key, bytes }, runs);
         cancelIdle = waitForIdle();
       } else {
+        hasRemoved = true;
         report(letter, "removed");
       }
     }
     const isFinished = stop.signal.aborted && !signal?.aborted;
-    return { replayed: fingerprints.size, kept: keptIds.size, hasFailedAgain, isFinished };
+    const mayHaveLost = suspectsLoss(danube, topic);
+    const result = { replayed: fingerprints.size, kept: keptIds.size, mayHaveLost, hasFailedAgain, isFinished };
+    if (nonReliable.size > 0) {
+      throw combineRefusals([...nonReliable.values()], result);
+    }
+    if (hasRemoved && result.replayed + result.kept === 0 && !signal?.aborted) {
+      throw noDeadLettersError(topic);
+    }
+    return result;
   } finally {
     cancelIdle();
     stopListening?.();
-    await Promise.all([letters.close(), sender.close()]);
+    await Promise.all([letters.close(), connection.close()]);
   }
 }
 
-/** Equal for letters whose replays would be identical. An ID alone is not enough, because a correction can reuse it. */
-function fingerprintOf(letter: Message, origin: DeadLetter, allSubscriptions: boolean): string {
-  const { topic, subscription, id = letter.id, schema, attributes } = origin;
+/**
+ * Appends a copy of a dead letter to its own topic, and resolves with the copy's ID. One that stayed in place would
+ * block those behind it, and after six replays its subscription.
+ */
+async function requeue(connection: ReplayConnection, letter: Message, added: Record<string, string>): Promise<string> {
+  const { topic, partition, key, bytes, deadLetter } = letter;
+  const id = randomUuid();
+  const attributes = {
+    ...filterAttributesFor("deadLetter", letter.attributes),
+    ...added,
+    // Subscriptions that log the dead letters have already seen this one.
+    ...recipientAttribute(topic, id, deadLetterSubscription),
+  };
+  await connection.send({ topic, partition, id, key, bytes, attributes, schema: deadLetter?.schema });
+  return id;
+}
+
+/** The subscription is shared, so it cannot count its losses in `status().missed`. Call this before it closes. */
+function suspectsLoss(danube: Danube, deadLetterTopic: string): boolean {
+  return danube
+    .status()
+    .stalls.some(
+      ({ code, topic, subscription }) =>
+        code === "BACKLOG_SUSPECT" && topic === deadLetterTopic && subscription === deadLetterSubscription,
+    );
+}
+
+/** Lists every subscription, because `consumersRunning` vouches for them all. */
+function combineRefusals(refusals: DanubeError[], { replayed, kept, mayHaveLost }: ReplayDeadLettersResult): Error {
+  const progress = `replayed ${replayed} and kept ${kept} dead letters${mayHaveLost ? ", and the broker may have skipped others" : ""}`;
+  const message = [...refusals.map((refusal) => refusal.message), progress].join("; ");
+  return withDetails(new DanubeError("DISPATCH_MISMATCH", message), detailsOf(refusals[0]));
+}
+
+/** Equal for dead letters whose replays would be identical. An ID is not enough, because a correction can reuse it. */
+function fingerprintOf(letter: Message, original: OriginalMessage, allSubscriptions: boolean): string {
+  const { topic, subscription, id = letter.id, key, bytes, schema, attributes } = original;
   const recipient = allSubscriptions ? undefined : subscription;
   // The hash only has to tell apart payloads that agree in everything else.
-  const payload = hashModulo(letter.bytes, Number.MAX_SAFE_INTEGER);
-  return JSON.stringify([topic, recipient, id, schema, letter.key, Object.entries(attributes).sort(), payload]);
+  const payload = hashModulo(bytes, Number.MAX_SAFE_INTEGER);
+  return JSON.stringify([topic, recipient, id, schema, key, Object.entries(attributes).sort(), payload]);
 }

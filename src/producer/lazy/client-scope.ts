@@ -13,6 +13,8 @@ export interface PendingProducer {
  */
 export interface ClientScope {
   readonly cluster: Cluster;
+  /** Aborts when the client closes. */
+  readonly closing: AbortSignal;
   /** The client lists these producers in `status()`, and waits for them in `close()`. */
   readonly pending: Set<PendingProducer>;
 }

@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
+import type { BrokerGeneration } from "../../../src/entries/testing.ts";
 import { run } from "../../support/command.ts";
 import { createFixture, texts } from "../../support/fixture.ts";
 
 const topic = "/default/orders";
 const billing = { topic, subscription: "billing" };
 
-async function start(generation = "0.19", partitions?: number) {
+async function start(generation: BrokerGeneration = "0.19", partitions?: number) {
   const fixture = await createFixture({ generation });
   const { send } = await fixture.danube.createProducer({ topic, partitions, dispatch: "reliable", route: () => 0 });
   for (const text of ["a", "b", "c"]) {

@@ -179,3 +179,17 @@ test("letters with the same ID are all replayed if anything else differs", async
   expect((await run(replay, broker.urls)).at(-1)).toBe("7 replayed");
   expect([topic, otherTopic].map((name) => broker.messages(name).length)).toEqual([6, 1]);
 });
+
+test("the replay fails for a wrong topic, and for a non-reliable one without --consumers-running", async () => {
+  const { broker, danube } = await createFixture({ generation: "0.15" });
+  const create = { dispatch: "non-reliable" } as const;
+  const billing = await danube.subscribe({ topic, subscription: "billing", deadLetter, create });
+  await broker.publish(topic, "order");
+  await billing.run(() => Promise.reject("declined"), { retries: 0, limit: 1 });
+  expect((await run([...replay.slice(0, 1), topic], broker.urls, 1)).join()).toContain("TOPIC_CONFLICT");
+  expect((await run(replay, broker.urls, 1)).join()).toContain("DISPATCH_MISMATCH");
+  expect(await run([...replay, "--consumers-running"], broker.urls)).toEqual([
+    "billing: order (declined)",
+    "1 replayed",
+  ]);
+});

@@ -1,14 +1,14 @@
 import { expect } from "vitest";
 import type { Message, ReplayDeadLettersOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { setUp, shortWaitMs } from "../fixture.ts";
+import { denied, failure, setUp, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
 const deadLetter = "/default/dead-orders";
 const create = { dispatch: "reliable" } as const;
-const finished = { kept: 0, hasFailedAgain: false, isFinished: true };
+const finished = { kept: 0, mayHaveLost: false, hasFailedAgain: false, isFinished: true };
 
 async function start(sim: Simulation, options: BrokerOptions = {}, partitions?: number) {
   const fixture = await setUp(sim, options);
@@ -216,3 +216,144 @@ scenario.each([
     expect([billing.handled.map(({ id }) => id), audit.texts()]).toEqual([["order 1"], expected]);
   },
 );
+
+scenario.each([
+  [250, false],
+  [256, false],
+  [300, true],
+])("of %i dead letters, the result reports a loss: %s", async (sim, count, mayHaveLost) => {
+  const { send, serve, letters, replay } = await start(sim, { generation: "0.15", faults: ["lag-is-lost"] });
+  const orders = Array.from({ length: count }, (_, i) => `order ${i}`);
+  const billing = await serve("billing", [...orders]);
+  for (const [i, order] of orders.entries()) {
+    await send(order);
+    if (i % 50 === 49) {
+      await letters(i + 1);
+    }
+  }
+  await letters(count);
+  billing.fix();
+  expect(await replay()).toEqual({ ...finished, replayed: Math.min(count, 256), mayHaveLost });
+  expect(await replay()).toEqual({ ...finished, replayed: 0 });
+});
+
+scenario("reports a small loss behind the dead letters that were already dispatched", async (sim) => {
+  const { danube, replay, cluster, serve } = await start(sim, { generation: "0.15", faults: ["lag-is-lost"] });
+  await serve("billing");
+  // A real broker also fills the window of a subscription whose consumer has left.
+  const reader = await danube.subscribe({ topic: deadLetter, subscription: "dead-letters", create });
+  const attributes = { "x-original-topic": topic, "x-original-subscription": "billing" };
+  for (let i = 0; i < 270; i++) {
+    await cluster.publish(deadLetter, `order ${i}`, { attributes });
+  }
+  await sim.sleep(1_000);
+  await reader.close();
+  expect(await replay()).toEqual({ ...finished, replayed: 266, mayHaveLost: true });
+});
+
+scenario.each([
+  ["0.15", undefined],
+  ["0.15", 2],
+  ["0.17", undefined],
+  ["0.19", 2],
+] as const)("leaves a wrong topic as it was (Danube %s, %s partitions)", async (sim, generation, partitions) => {
+  const { serve, danube, admin, app, cluster } = await start(sim, { generation }, partitions);
+  await serve("billing");
+  if (generation === "0.17") {
+    // Without ManageTopic.
+    cluster.fault({ rpc: "ExplainConsumerStall", ...denied });
+    cluster.fault({ rpc: "ListSubscriptions", ...denied, times: 1 });
+  }
+  await expect(app.modules.replayDeadLetters(danube, topic)).rejects.toMatchObject(
+    failure("TOPIC_CONFLICT", /does not seem to be a dead-letter topic/),
+  );
+  expect((await admin.topics.describe(topic)).subscriptions).toEqual(["billing"]);
+});
+
+scenario.each(["0.15", "0.19"])(
+  "replays after the dead-letter topic has moved (Danube %s)",
+  async (sim, generation) => {
+    const { send, serve, letters, replay, admin } = await start(sim, { generation, brokers: 2 });
+    const billing = await serve("billing", ["a"]);
+    await send("a");
+    await letters(1);
+    await admin.topics.unload(deadLetter);
+    await sim.sleep(shortWaitMs);
+    billing.fix();
+    const skipTopicCheck = generation === "0.15";
+    if (skipTopicCheck) {
+      await expect(replay()).rejects.toMatchObject(failure("TOPIC_CONFLICT", /"skipTopicCheck"/));
+    }
+    expect(await replay({ skipTopicCheck })).toEqual({ ...finished, replayed: 1 });
+  },
+);
+
+scenario("fails if a topic with the subscription has only other messages", async (sim) => {
+  const { send, serve, letters, replay, danube } = await start(sim);
+  const other = await danube.createProducer({ topic: deadLetter, subscriptions: [{ name: "dead-letters" }] });
+  await other.send("payment");
+  await expect(replay()).rejects.toMatchObject(failure("TOPIC_CONFLICT", /no message .* is a dead letter/));
+  await other.send("payment");
+  const billing = await serve("billing", ["a"]);
+  await send("a");
+  await letters(3);
+  billing.fix();
+  expect(await replay()).toEqual({ ...finished, replayed: 1 });
+});
+
+/** Dead-letters 12 signups, which is more than the broker's window, and stops their consumer. */
+async function failSignups(sim: Simulation, { danube, letters }: Awaited<ReturnType<typeof start>>) {
+  const options = { topic: "/default/signups", subscription: "mail", deadLetter };
+  const { send } = await danube.createProducer({ topic: options.topic });
+  const signups = Array.from({ length: 12 }, (_, i) => `user ${i}`);
+  const failing = await sim.spawn().connect().subscribe(options);
+  void failing.run(() => Promise.reject("down"), { retries: 0 });
+  for (const [i, signup] of signups.entries()) {
+    await send(signup);
+    await letters(i + 1);
+  }
+  await failing.close();
+  return { options, signups };
+}
+
+scenario.each([
+  ["0.15", false],
+  ["0.15", true],
+  ["0.17", false],
+  ["0.19", false],
+] as const)(
+  "keeps the dead letters of a non-reliable topic until consumersRunning is set (Danube %s, allSubscriptions: %s)",
+  async (sim, generation, allSubscriptions) => {
+    const fixture = await start(sim, { generation });
+    const { send, serve, letters, replay, cluster, danube } = fixture;
+    const { options, signups } = await failSignups(sim, fixture);
+    const billing = await serve("billing", ["a"]);
+    await send("a");
+    await letters(13);
+    billing.fix();
+    // Six deliveries of one message would block the subscription.
+    for (let run = 0; run < 7; run++) {
+      await expect(replay({ allSubscriptions })).rejects.toMatchObject(
+        failure("DISPATCH_MISMATCH", /subscription mail .*"consumersRunning"; replayed \d and kept 12 /),
+      );
+    }
+    expect([billing.texts(), cluster.messages(options.topic).length]).toEqual([["a"], 12]);
+
+    const mailed: string[] = [];
+    void (await danube.subscribe(options)).run(({ text }) => mailed.push(text()));
+    expect(await replay({ allSubscriptions, consumersRunning: true })).toEqual({ ...finished, replayed: 12 });
+    expect(mailed).toEqual(signups);
+  },
+);
+
+scenario("a dispatch that the broker does not report counts as non-reliable", async (sim) => {
+  const { send, serve, letters, replay } = await start(sim, { generation: "0.4" });
+  const billing = await serve("billing", ["a"]);
+  await send("a");
+  await letters(1);
+  billing.fix();
+  await expect(replay()).rejects.toMatchObject(failure("DISPATCH_MISMATCH", /not known to be reliable/));
+  expect(billing.texts()).toEqual([]);
+  await replay({ consumersRunning: true });
+  expect(billing.texts()).toEqual(["a"]);
+});

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
+import { replay as replayLog } from "../../../src/admin/replay.ts";
 import type { ReplayOptions } from "../../../src/entries/admin.ts";
 import { json } from "../../../src/entries/main.ts";
 import { createFixture, denied, failure } from "../../support/fixture.ts";
@@ -42,9 +43,9 @@ test.each([undefined, "ada"])("replays only the dead letters of its topic and su
   await publish("order 4", origin(orders));
   await publish("refund", origin(refunds));
 
-  expect(await replay(orders, { limit: 2 })).toEqual([{ topic: orders, replayed: 2, next: 122 }]);
-  expect(await replay(orders, { from: 122 })).toEqual([{ topic: orders, replayed: 2, next: 126 }]);
-  expect(await replay(orders, { from: 126 })).toEqual([{ topic: orders, replayed: 0, next: 126 }]);
+  expect(await replay(orders, { limit: 2 })).toEqual([{ topic: orders, replayed: 2, missed: 0, next: 122 }]);
+  expect(await replay(orders, { from: 122 })).toEqual([{ topic: orders, replayed: 2, missed: 0, next: 126 }]);
+  expect(await replay(orders, { from: 126 })).toEqual([{ topic: orders, replayed: 0, missed: 0, next: 126 }]);
   await replay(orders, {}, "audit");
   await replay(refunds);
   expect(textsOf(orders)).toEqual(["order 1", "order 2", "order 3", "order 4", "audit"]);
@@ -59,12 +60,49 @@ test("replays each dead letter to its own partition, and reports every partition
   for (const [i, topic] of [parts[1], parts[0], parts[1]].entries()) {
     await broker.publish(deadLetterTopic, `order ${i}`, { attributes: origin(topic) });
   }
-  expect(await replay(orders)).toEqual(parts.map((topic, i) => ({ topic, replayed: i + 1, next: 3 })));
+  expect(await replay(orders)).toEqual(parts.map((topic, i) => ({ topic, replayed: i + 1, missed: 0, next: 3 })));
   expect(parts.map(textsOf)).toEqual([["order 1"], ["order 0", "order 2"]]);
 
-  await broker.publish(deadLetterTopic, "no origin");
-  await expect(replay(orders)).rejects.toMatchObject(failure("TOPIC_CONFLICT", /part-0: replayed 1.*part-1: replayed/));
-  expect(parts.flatMap(textsOf)).not.toContain("no origin");
+  broker.fault({ rpc: "SendMessage", ...denied });
+  await expect(replay(orders)).rejects.toMatchObject(
+    failure("PERMISSION_DENIED", /part-0: replayed.*part-1: replayed/),
+  );
+});
+
+test("rejects a topic without dead letters, and skips other messages among dead letters", async () => {
+  const { broker, createSubscribed, replay, textsOf, warnings } = await start();
+  await createSubscribed(orders);
+  await broker.publish(deadLetterTopic, "payment");
+  await expect(replay(orders)).rejects.toMatchObject(failure("TOPIC_CONFLICT", /no message .* is a dead letter/));
+  expect([textsOf(orders), warnings()]).toEqual([[], []]);
+
+  await broker.publish(deadLetterTopic, "order", { attributes: origin(orders) });
+  await replay(orders);
+  expect([textsOf(orders), warnings()]).toEqual([["order"], [expect.stringContaining("not dead letters")]]);
+});
+
+test.each([
+  { from: undefined, missed: 2 },
+  { from: 1, missed: 6 },
+  { from: 5, missed: 2 },
+])("counts the messages that retention has removed: %j", async ({ from, missed }) => {
+  // The embedded broker retains everything. This log starts at offset 5, and loses 6 and 7 during the replay.
+  const range = { hasMessages: true, minOffset: 5n, maxOffset: 8n, earliestPublishTime: 1n, latestPublishTime: 1n };
+  const invoke = async ({ name }: { name: string }, { startOffset }: { startOffset?: bigint }) =>
+    name === "PeekMessages"
+      ? { messages: [{ offset: startOffset === 5n ? 5n : 8n, attributes: origin(orders) }] }
+      : range;
+  const [target, source] = [orders, deadLetterTopic].map((topic) => ({ topic, partitions: 0, invoke }) as never);
+  const request = {
+    subscription: "billing",
+    from,
+    limit: 10,
+    isBrokerWritten: false,
+    republish: async () => undefined,
+  };
+  expect(await replayLog([{ target: target as never, source }], request)).toEqual([
+    { topic: orders, replayed: 2, missed, next: 9 },
+  ]);
 });
 
 test("without ReadPayload, rejects with PERMISSION_DENIED and replays nothing", async () => {
@@ -79,14 +117,15 @@ test("without ReadPayload, rejects with PERMISSION_DENIED and replays nothing", 
   expect([textsOf(orders), warnings()]).toEqual([[], []]);
 });
 
-test("without Produce, allSubscriptions has the broker replay a dead letter with a checkpoint, and warns", async () => {
-  const { broker, replay, textsOf, warnings } = await start();
+test("without Produce, even allSubscriptions replays nothing", async () => {
+  const { broker, replay, textsOf } = await start();
   await broker.createTopic(orders);
-  const attributes = { ...origin(orders), "x-danube-checkpoint-b64": btoa("70") };
-  await Promise.all([1, 2].map(() => broker.publish(deadLetterTopic, "job", { attributes })));
+  await broker.publish(deadLetterTopic, "job", { attributes: origin(orders) });
   broker.fault({ rpc: "CreateProducer", ...denied });
-  await replay(orders, { allSubscriptions: true });
-  expect([textsOf(orders), warnings()]).toEqual([["job", "job"], [expect.stringContaining("checkpoints")]]);
+  await expect(replay(orders, { allSubscriptions: true })).rejects.toMatchObject(
+    failure("PERMISSION_DENIED", /next offset is 0/),
+  );
+  expect(textsOf(orders)).toEqual([]);
 });
 
 test.each(["none", "enforce"] as const)(
@@ -102,10 +141,14 @@ test.each(["none", "enforce"] as const)(
     await danube.schemas.configureTopic(topic, { subject: "documents", policy: validation });
     const render = await danube.subscribe({ topic, subscription: "render", schema });
     await restore(broker, ...messages);
-    await replay(topic, { allSubscriptions: validation === "enforce" }, "render");
+    if (validation === "enforce") {
+      await expect(replay(topic, {}, "render")).rejects.toMatchObject(failure("SCHEMA_REJECTED", /next offset is 0/));
+      await danube.schemas.validationPolicy(topic, { policy: "warn" });
+    }
+    await replay(topic, {}, "render");
     const [message] = await take(render, 1);
     expect([message?.payload, message?.checkpoint?.json()]).toEqual([{ id: 1 }, { page: 70 }]);
-    expect(message?.key).toBe(validation === "none" ? "ada" : undefined);
+    expect(message?.key).toBe("ada");
     expect(warnings()[0]).toContain("without a schema ID");
   },
 );
@@ -135,32 +178,19 @@ test.each([
   },
 );
 
-test("warns if it cannot keep IDs without Produce", async () => {
-  const { broker, replay, textsOf, warnings } = await start();
-  await broker.createTopic(orders);
-  const attributes = { ...origin(orders), "x-original-topic-offset": "0", "x-danube-js-original-id": `0 ${orders} a` };
-  await broker.publish(deadLetterTopic, "order", { attributes });
-  broker.fault({ rpc: "CreateProducer", ...denied });
-  await replay(orders, { allSubscriptions: true });
-  expect([textsOf(orders), warnings()]).toEqual([["order"], [expect.stringContaining("get new IDs")]]);
-});
-
 test("replays nothing that it cannot address to the subscription", async () => {
-  const { broker, createSubscribed, replay, textsOf } = await start();
+  const { broker, replay, textsOf } = await start();
   await broker.createTopic(orders);
   await broker.publish(deadLetterTopic, "order", { attributes: origin(orders) });
   await expect(replay(orders)).rejects.toMatchObject(
     failure("TOPIC_NOT_FOUND", /subscription billing .*next offset is 0/),
   );
-  await createSubscribed(orders);
-  broker.fault({ rpc: "CreateProducer", ...denied });
-  await expect(replay(orders)).rejects.toMatchObject(failure("PERMISSION_DENIED", /"allSubscriptions"/));
   expect(textsOf(orders)).toEqual([]);
 });
 
-test("rejects a keepIds that is not a boolean", async () => {
+test.each(["keepIds", "consumersRunning"])("rejects a %s that is not a boolean", async (option) => {
   const { replay } = await start();
-  await expect(replay(orders, { keepIds: "false" as never })).rejects.toThrow(/"keepIds" must be/);
+  await expect(replay(orders, { [option]: "false" })).rejects.toThrow(`"${option}" must be`);
 });
 
 test("looks up a dead-letter topic once for all partitions", async () => {

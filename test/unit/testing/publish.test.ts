@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { DanubeError } from "../../../src/errors.ts";
-import { hashModulo } from "../../../src/producer/routing.ts";
+import { hashModulo } from "../../../src/lib/hash.ts";
 import { startBroker, startUnrecordedBroker } from "../../../src/testing/start.ts";
 import { openReader } from "../../../src/testing/utilities/open-reader.ts";
 import { rejection } from "../../support/outcomes.ts";
