@@ -75,7 +75,7 @@ describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
 
   scenario("a resend stops waiting if its original is taken over later", async (sim) => {
     const { send, consume } = await open(sim, "reliable", 2);
-    const first = { type: "exclusive", partitions: [0] };
+    const first: Partial<SubscribeOptions> = { type: "exclusive", partitions: [0] };
     await consume(first, hang);
     const texts = await consume({ type: "exclusive", partitions: [1] }, () => {});
     await send("original", { deduplicationId: "1", key: "0" });
