@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { expect, test } from "vitest";
+import type { ExceptionName } from "../../support/exceptions.ts";
 import { check, describe } from "./check.ts";
 import { expectedFailures } from "./expected-failures/index.ts";
 import { plant } from "./planted-bugs.ts";
@@ -10,17 +11,21 @@ const folder = new URL("scenarios/", import.meta.url);
 const names = readdirSync(folder).map((file) => basename(file, ".json"));
 const load = (name: string): Scenario => JSON.parse(readFileSync(new URL(`${name}.json`, folder), "utf8"));
 
-const takeover = "takeover-starts-with-a-newer-message";
-const fixed = names.filter((name) => name !== takeover && !Object.hasOwn(expectedFailures, name));
+/** The scenarios of documented limits, each with the exception that it needs. */
+const documented: Record<string, ExceptionName> = {
+  "takeover-starts-with-a-newer-message": "takeover-starts-with-a-newer-message",
+  "creation-shares-lookup-from-before-unload": "a producer is being created when an unload ends",
+};
+const fixed = names.filter((name) => !Object.hasOwn(documented, name) && !Object.hasOwn(expectedFailures, name));
 
 test.each(fixed)("the bug %s stays fixed", async (name) => {
   expect(describe((await check(load(name))).violations)).toEqual([]);
 });
 
-test("the documented reordering at a takeover still occurs", async () => {
-  const { violations, exceptions } = await check(load(takeover));
+test.each(Object.entries(documented))("the documented limit %s still occurs", async (name, exception) => {
+  const { violations, exceptions } = await check(load(name));
   expect(describe(violations)).toEqual([]);
-  expect([...exceptions.keys()]).toContain(takeover);
+  expect([...exceptions.keys()]).toContain(exception);
 });
 
 for (const name of Object.keys(expectedFailures)) {
