@@ -4,6 +4,7 @@ export type AdminRpc =
   | "ListNamespaces"
   | "UnloadBroker"
   | "ActivateBroker"
+  | "GetClusterBalance"
   | "GetNamespacePolicies"
   | "CreateNamespace"
   | "DeleteNamespace"

@@ -5,7 +5,7 @@ import type { AdminServiceOptions } from "./cluster.ts";
 
 export function registerBrokerAdmin(
   router: ConnectRouter,
-  { clusterContext, cluster, intercept }: AdminServiceOptions,
+  { broker, clusterContext, cluster, intercept }: AdminServiceOptions,
 ): void {
   const { metadata, standalone, dispatch } = clusterContext;
 
@@ -16,12 +16,12 @@ export function registerBrokerAdmin(
   router.service(BrokerAdmin, {
     listBrokers: (_, context) =>
       intercept("ListBrokers", context, () => {
-        const running = cluster.brokers();
+        const leader = cluster.membership.leader();
         return {
-          brokers: running.map(({ index, url, adminUrl }) => ({
+          brokers: cluster.brokers().map(({ index, url, adminUrl }) => ({
             brokerId: String(index),
             brokerAddr: url,
-            brokerRole: standalone ? "None" : index === running[0]?.index ? "Cluster_Leader" : "Cluster_Follower",
+            brokerRole: standalone ? "None" : index === leader ? "Cluster_Leader" : "Cluster_Follower",
             adminAddr: adminUrl,
             metricsAddr: "",
             brokerStatus: cluster.drained.has(index) ? "drained" : "active",
@@ -64,6 +64,14 @@ export function registerBrokerAdmin(
       intercept("ActivateBroker", context, () => {
         cluster.drained.delete(Number(brokerId));
         return { success: true };
+      }),
+    getClusterBalance: (_, context) =>
+      intercept("GetClusterBalance", context, () => {
+        if (standalone) {
+          throw new ConnectError("cluster balance not available in standalone/edge mode", Code.Unimplemented);
+        }
+        const hasRanking = broker.index === cluster.membership.leader() && cluster.membership.hasRanking();
+        return { brokers: hasRanking ? cluster.brokers().map(({ index }) => ({ brokerId: BigInt(index) })) : [] };
       }),
   });
 }

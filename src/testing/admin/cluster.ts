@@ -1,12 +1,14 @@
 import type { Broker } from "../broker.ts";
 import type { RpcInterceptor } from "../server/middleware.ts";
 import type { ClusterContext } from "../state/cluster-context.ts";
+import type { Membership } from "../state/membership.ts";
 import type { TopicRecord } from "../state/metadata.ts";
 
 /** The cluster operations that the admin API needs. */
 export interface AdminCluster {
-  /** Lists the running brokers. */
+  /** Lists the registered brokers. */
   brokers(): { index: number; url: string; adminUrl: string }[];
+  readonly membership: Membership;
   /** Indexes of the drained brokers, which are not assigned any topics. */
   readonly drained: Set<number>;
   /** Moves a topic to another broker. */

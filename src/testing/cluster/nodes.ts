@@ -2,6 +2,7 @@ import { sleep } from "../../lib/timers.ts";
 import type { Broker } from "../broker.ts";
 import type { RequestHandler } from "../http2/exchange.ts";
 import type { Server } from "../server/server.ts";
+import { Membership } from "../state/membership.ts";
 import { type ClusterMetadata, isAssignedTo, type TopicRecord } from "../state/metadata.ts";
 import type { ClusterOptions } from "../state/options.ts";
 import { hasFeature } from "../versions/features.ts";
@@ -31,12 +32,14 @@ export class BrokerNodes {
   readonly drained: Set<number> = new Set();
   /** How long a topic rejects messages before it is unloaded. A real broker takes about a second for 40 MB. */
   drainMs = 20;
+  readonly membership: Membership;
   readonly #metadata: ClusterMetadata;
   readonly #options: ClusterOptions;
 
   constructor(metadata: ClusterMetadata, options: ClusterOptions) {
     this.#metadata = metadata;
     this.#options = options;
+    this.membership = new Membership(options, () => this.running().map(({ broker }) => broker.index));
   }
 
   at(index: number): BrokerNode {
@@ -89,11 +92,14 @@ export class BrokerNodes {
     this.#assign(record, nextOwner);
   }
 
-  /** Moves a reliable topic to another broker. It loses its owner if it is non-reliable, or the others are drained. */
+  /**
+   * Moves a reliable topic to another broker. It loses its owner if it is non-reliable, the others are drained, or the
+   * leader has not ranked them.
+   */
   unload(record: TopicRecord): Promise<void> {
     const hasOthers = this.running().some(({ broker }) => broker.index !== record.owner);
     const nextOwner = hasOthers ? this.#findLeastLoaded(record.owner) : record.owner;
-    return this.move(record, record.reliable ? nextOwner : undefined);
+    return this.move(record, record.reliable && this.membership.hasRanking() ? nextOwner : undefined);
   }
 
   /** Unloads a topic from every broker that serves it, without assigning another owner. */
@@ -163,6 +169,7 @@ export class BrokerNodes {
     if (standalone) {
       return;
     }
+    this.membership.onStopped(index);
     node.cancelFailover?.();
     node.cancelFailover = dispatch.timers.schedule(failoverMs, () => {
       // A suspended broker still has its topics loaded.

@@ -30,6 +30,7 @@ export const rpcNames: readonly string[] = Object.keys({
   ListNamespaces: true,
   UnloadBroker: true,
   ActivateBroker: true,
+  GetClusterBalance: true,
   GetNamespacePolicies: true,
   CreateNamespace: true,
   DeleteNamespace: true,
