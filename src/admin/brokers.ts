@@ -87,7 +87,7 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
         url: broker.brokerAddr,
         adminUrl: broker.adminAddr,
         metricsAddress: broker.metricsAddr,
-        leader: broker.brokerRole === "Cluster_Leader",
+        leader: isLeader(broker),
         status: broker.brokerStatus,
       }));
     },
@@ -122,4 +122,8 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
 
 export async function listRegisteredBrokers({ call }: AdminCalls): Promise<BrokerInfo[]> {
   return (await call(listBrokers, {}, "the cluster")).brokers;
+}
+
+export function isLeader({ brokerRole }: BrokerInfo): boolean {
+  return brokerRole === "Cluster_Leader";
 }

@@ -57,6 +57,8 @@ export interface AdminCalls {
   createInvoker(resource: string, url?: string, signal?: AbortSignal): RpcInvoker;
   /** Resolves an address that a broker advertises to the URL to connect to. */
   resolveUrl(address: string): Promise<string>;
+  /** Whether a broker responds at its advertised admin address. Unlike a call, a failure keeps the discovered URL. */
+  isReachable(broker: BrokerInfo, signal: AbortSignal): Promise<boolean>;
   readonly clientApi: ClientApi;
   close(): Promise<void>;
 }
@@ -114,8 +116,8 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     }
   }
 
-  const listBrokers = async (url: string) =>
-    (await call(toRpcMethod(BrokerAdmin.method.listBrokers), create(EmptySchema), "the cluster", url)).brokers;
+  const listBrokers = async (url: string, signal?: AbortSignal) =>
+    (await call(toRpcMethod(BrokerAdmin.method.listBrokers), create(EmptySchema), "the cluster", url, signal)).brokers;
 
   async function probeAdminUrl(url: string): Promise<string> {
     try {
@@ -211,6 +213,14 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     call: (method, request, resource, url, signal) =>
       createInvoker(resource, url, signal)(toRpcMethod(method), create(method.input, request)),
     clientApi: { brokers, attemptTimeoutMs: timeoutMs, closed: closing.signal },
+    async isReachable(broker, signal) {
+      try {
+        await listBrokers(resolve(adminAddressOf(broker), await getAdminUrl()), signal);
+        return true;
+      } catch {
+        return false;
+      }
+    },
     async resolveUrl(address) {
       const sourceUrl = await getAdminUrl();
       try {

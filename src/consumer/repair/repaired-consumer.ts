@@ -1,9 +1,9 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { noLongerNeeded } from "../../lib/abort.ts";
-import { now } from "../../lib/time.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import { awaitAdmin } from "../../protocol/optional-query.ts";
+import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import type { Delivery } from "../delivery.ts";
 import { FailoverReporter } from "../partition/failover-reporter.ts";
 import {
@@ -13,9 +13,10 @@ import {
   type PartitionOptions,
 } from "../partition/interfaces.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
-import { needsRepairs, type RepairContext } from "./context.ts";
+import type { RepairContext } from "./context.ts";
 import { Repairer } from "./repairer.ts";
 import { SubscriptionPolicy } from "./subscription-policy.ts";
+import { TopicMover } from "./topic-mover.ts";
 
 /**
  * A partition consumer that uses the admin API to work around the stalls of Danube 0.16 and earlier. A watcher compares
@@ -33,7 +34,8 @@ export function createRepairedConsumer(
     cluster.events.warn("ADMIN_FAILED", `${topic}: failed to ${operation}: ${errorText(error)}`);
   const closing = new AbortController();
   const context: RepairContext = { cluster, options, admin, closing: closing.signal, reportFailure };
-  const moveTopic = createTopicMover(context);
+  // Only a single consumer can see a gap in the offsets.
+  const mover = sharedStorage && isSingleConsumer(options.type) ? new TopicMover(context) : undefined;
   const policy = new SubscriptionPolicy(context);
   const consumerOptions: PartitionOptions = {
     ...options,
@@ -72,6 +74,7 @@ export function createRepairedConsumer(
         watcher.onAttached(event.isNewConsumer);
       }
       repairer.onAttached();
+      mover?.onAttached();
     } else if (event.type === "blocked" && isWatched() && isBlocked(repairer.consumer)) {
       // A consumer that only resubscribes stays attached, so no "attached" event would release its deliveries.
       repairer.onBlocked();
@@ -79,8 +82,8 @@ export function createRepairedConsumer(
       void watcher.stop();
     } else if (event.type === "lost") {
       backfill.onTakeover();
-    } else if (event.type === "missed" && event.isGap && sharedStorage) {
-      moveTopic().catch((error) => reportFailure("move the topic to recover missed messages", error));
+    } else if (event.type === "missed") {
+      mover?.onMissed(event);
     }
     listener.onEvent?.(event);
   }
@@ -95,6 +98,7 @@ export function createRepairedConsumer(
         }
       });
       await repairer.consumer.open(signal);
+      void mover?.watchBrokers();
     },
     status: () => repairer.consumer.status(),
     receivingSince: () => repairer.consumer.receivingSince(),
@@ -115,26 +119,5 @@ export function createRepairedConsumer(
       closed ??= repairer.close();
       return closed;
     },
-  };
-}
-
-const minMoveIntervalMs = 60_000;
-
-/**
- * Returns a function that moves the topic to another broker. Danube 0.16 and earlier skip messages for a lagging
- * consumer, but with shared storage the next owner delivers them.
- */
-function createTopicMover(context: RepairContext): () => Promise<void> {
-  const { closing } = context;
-  const { topicName: topic, subscription } = context.options;
-  let movedAt = Number.NEGATIVE_INFINITY;
-  return async () => {
-    if (!closing.aborted && now() - movedAt >= minMoveIntervalMs) {
-      movedAt = now();
-      if (await needsRepairs(context, closing)) {
-        await context.admin.topics.unload(topic);
-        context.cluster.events.emit({ type: "subscription-repaired", topic, subscription, how: "moved", late: 0 });
-      }
-    }
   };
 }
