@@ -42,7 +42,7 @@ export class ConfirmedAcks {
     // Another owner knows only the cursor, and redelivers everything from the first unacknowledged message onwards.
     return source.brokerUrl() === progress.brokerUrl
       ? !progress.pendingOffsets.includes(offset)
-      : progress.pendingOffsets.every((pending) => offset < pending);
+      : !progress.hasReplicas && progress.pendingOffsets.every((pending) => offset < pending);
   }
 
   #keyOf(partition: number | undefined): string {

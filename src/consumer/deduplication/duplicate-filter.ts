@@ -134,6 +134,7 @@ export class DuplicateFilter {
     if (delivery.customId === undefined ? delivery.isHandled : delivery.hasSucceeded) {
       this.#handledIds.add(delivery, id);
       this.#supersede(id, delivery);
+      this.#discardSuccessor(id, delivery);
     }
     this.#release(id, delivery);
   }
@@ -240,6 +241,15 @@ export class DuplicateFilter {
         delivery.source.abandon(delivery);
       }
     }, claimGraceMs);
+  }
+
+  /** If the claim on a handled message had expired, spares the consumer that has taken it but not started it yet. */
+  #discardSuccessor(id: string, handled: Delivery): void {
+    const claim = this.#claims.get(id);
+    if (claim && claim.delivery !== handled && claim.delivery.attempts === 0) {
+      claim.holder.count++;
+      claim.delivery.source.markHandled(claim.delivery);
+    }
   }
 
   /** Acknowledges the parked message with this ID, if any. `successor` must be handled or parked. */

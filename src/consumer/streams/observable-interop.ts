@@ -7,18 +7,20 @@ interface Observer<V> {
   complete(): void;
 }
 
-/** Returns the properties through which RxJS subscribes to an iterable. `iterate` is called for each subscriber. */
-export function observableInterop<V>(iterate: () => AsyncIterator<V> & { onReadAhead?(): void }): object {
-  function subscribe(observer: Observer<V>): { unsubscribe(): void } {
-    const values = iterate();
+type Source<V> = { [Symbol.asyncIterator](): AsyncIterator<V> & { onReadAhead?(): void } };
+
+/** Lets RxJS subscribe to an iterable. The method is not enumerable, because a copy may have another iterator. */
+export function withObservableInterop<T extends Source<unknown>>(iterable: T): T {
+  function subscribe(observer: Observer<unknown>): { unsubscribe(): void } {
+    const values = iterable[Symbol.asyncIterator]();
     values.onReadAhead?.();
     void emitAll(values, observer);
     return { unsubscribe: () => void values.return?.() };
   }
-  const method = () => ({ subscribe });
+  const method = { value: () => ({ subscribe }) };
   // RxJS uses the symbol only if a polyfill has defined it before RxJS was loaded.
   const { observable = "@@observable" } = Symbol as { observable?: symbol };
-  return { "@@observable": method, [observable]: method };
+  return Object.defineProperties(iterable, { "@@observable": method, [observable]: method });
 }
 
 async function emitAll<V>(values: AsyncIterator<V>, observer: Observer<V>): Promise<void> {

@@ -13,6 +13,11 @@ const streamFrame = /at (?!async ).*(pumpTo(Node|Web)\b|streams\/from\b|pullAlgo
  */
 const bunPullFrame = /at pull \(.*(\n.*\(native\b.*)*$/;
 
+/** Such a function looks the same if it awaits something before its loop, and nothing awaits the function. */
+export const falseAlarmHint: string = runtimeVersion.Bun
+  ? '; if the loop is in your own function "pull", rename that'
+  : "";
+
 /**
  * Matches RxJS's `from` around a generator, which hides the interop method. An operator that merely starts a loop has
  * the same frame, but only in the first call.

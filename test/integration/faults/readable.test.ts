@@ -276,7 +276,6 @@ describe.each([false, true])("a minified RxJS (telemetry: %s)", (hasTelemetry) =
 
   describe.each<[string, (rows: Subscription) => unknown]>([
     ["the subscription", (rows) => rows],
-    ["a copy of the subscription", (rows) => ({ ...rows })],
     ["messages()", (rows) => rows.messages()],
     ["batches()", (rows) => rows.batches({ limit: 1 })],
     ["readable()", (rows) => rows.readable()],
@@ -295,6 +294,12 @@ describe.each([false, true])("a minified RxJS (telemetry: %s)", (hasTelemetry) =
       await expect.poll(() => rows.run(({ ack }) => ack(), { limit: count - 3 })).toMatchObject({ reason: "limit" });
       expect(rows.status().handled).toBe(count);
     });
+  });
+
+  test("uses the iterator of a copy", async () => {
+    const { rows } = await setUp({}, 1, telemetry);
+    const copy = { ...rows, [Symbol.asyncIterator]: () => generator(Readable.from(["own"])) };
+    expect(await rxjs.firstValueFrom(rxjs.from(copy))).toBe("own");
   });
 
   test("finds the interop method under a polyfilled symbol", async () => {

@@ -61,6 +61,17 @@ describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
     expect(texts).toEqual(["b"]);
   });
 
+  scenario("does not start a message that the former consumer finishes while this one is busy", async (sim) => {
+    const { cluster, send, consume } = await open(sim);
+    await consume({ type: "exclusive" }, ({ text }) => (text() === "a" ? hang() : sim.sleep(8_000)), 2);
+    await send("a");
+    await send("b");
+    const texts = await consume({ type: "exclusive" }, () => sim.sleep(6_000));
+    await sim.sleep(20_000);
+    expect(texts).toEqual(["a"]);
+    await cluster.acknowledged(topic, "s");
+  });
+
   scenario("handles a resend after a takeover on a non-reliable topic", async (sim) => {
     const { send, consume } = await open(sim, "non-reliable");
     await consume({ type: "exclusive" }, hang);

@@ -1,7 +1,7 @@
 // A process handles again what another process's seek brings back, but still discards all other duplicates.
 
 import { describe, expect } from "vitest";
-import type { Handler, ProducerOptions, SubscribeOptions } from "../../../src/entries/main.ts";
+import type { Handler, Message, ProducerOptions, SubscribeOptions } from "../../../src/entries/main.ts";
 import type { BrokerFault, BrokerOptions } from "../../../src/entries/testing.ts";
 import { numberedTexts } from "../../support/collect.ts";
 import { ownerOf, setUp } from "../fixture.ts";
@@ -154,6 +154,18 @@ describe("discards after a close", () => {
     await runOnce(parking(all[1]));
     await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
     expect(await runOnce()).toEqual([all[1]]);
+  });
+
+  scenario("what a move redelivers behind the long job of a replica", async (sim) => {
+    const { cluster, danube, sendAll, runOnce } = await open(sim, { brokers: 2 });
+    const texts: string[] = [];
+    const busy = await danube.subscribe({ topic, subscription: "index" });
+    const handle = ({ text }: Message) => texts.push(text()) && sim.sleep(text() === all[0] ? 10_000 : 0);
+    void busy.run(handle, { concurrency: 4, order: "none" });
+    const [others] = await Promise.all([runOnce(), sim.sleep(500).then(() => sendAll())]);
+    await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
+    await sim.sleep(15_000);
+    expect([others.length, [...texts, ...others].toSorted()]).toEqual([3, all]);
   });
 
   scenario("a message whose handler has outlasted the close", async (sim) => {

@@ -79,6 +79,9 @@ test("rejects a topic without dead letters, and skips other messages among dead 
   await broker.publish(deadLetterTopic, "order", { attributes: origin(orders) });
   await replay(orders);
   expect([textsOf(orders), warnings()]).toEqual([["order"], [expect.stringContaining("not dead letters")]]);
+
+  await broker.publish(deadLetterTopic, "another payment");
+  expect(await replay(orders, { from: 2 })).toMatchObject([{ replayed: 0, next: 3 }]);
 });
 
 test.each([
