@@ -56,6 +56,7 @@ const layerOrder = [
   "protocol",
   "registry",
   "context.ts",
+  "backlog",
   "replay",
   "admin",
   "producer",

@@ -9,3 +9,10 @@ export function adminAddressOf({ adminAddr, brokerAddr }: Pick<BrokerInfo, "admi
   const [, clientHost = host] = /^(?:\w+:\/\/)?(.*?)(?::\d+)?\/?$/.exec(brokerAddr) ?? [];
   return `${host === "0.0.0.0" || host === "[::]" ? clientHost : host}${port}`;
 }
+
+/** Returns the URL of the Prometheus page that a broker advertises, if any. */
+export function advertisedMetricsUrl(broker: { url: string; metricsAddress: string } | undefined): string | undefined {
+  return broker?.metricsAddress
+    ? `http://${adminAddressOf({ adminAddr: broker.metricsAddress, brokerAddr: broker.url })}/metrics`
+    : undefined;
+}

@@ -1,11 +1,12 @@
 import { checkTopic } from "../cluster/names/topic-name.ts";
 import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
 import { type ReplayDeadLettersOptions, type ReplayDeadLettersResult, replayDeadLetters } from "../entries/main.ts";
-import { isDanubeError } from "../errors.ts";
+import { DanubeError, isDanubeError } from "../errors.ts";
 import { detailsOf } from "../lib/error-details.ts";
+import { bulkOptions, fullBacklogHint, isBacklogFull, toBulkSender } from "./bulk.ts";
 import { type Command, type CommandGroup, defineCommand, defineGroup, type WithSummary } from "./command.ts";
 import { withCompanionAdmin } from "./companion-admin.ts";
-import { adminUrlOption, connectClient, connectionOptions } from "./connection.ts";
+import { connectClient, connectionOptions } from "./connection.ts";
 import { toCliMessage } from "./error-messages.ts";
 import { interruptedExitCode, watchInterrupt } from "./interrupt.ts";
 import { print, printError } from "./output.ts";
@@ -19,7 +20,7 @@ const replay: WithSummary<Command> = {
     arguments: ["DEAD_LETTER_TOPIC"],
     description: `Republish the dead letters that consumers with the "deadLetter" option have written, and remove them. Each message keeps its payload, key, attributes, schema and ID. Only the subscription that failed handles it again, but other client libraries receive it too.
 
-A dead letter stays if its subscription is not found, if its message fails again, or if its original topic is non-reliable and --consumers-running is not set. The command ends when there has been nothing to replay for 5 s, or after one minute. It exits with 1 if dead letters remain, if the broker may have skipped some, or if the topic is not a dead-letter topic.
+A dead letter stays if its subscription is not found, if its message fails again, or if its original topic is non-reliable and --consumers-running is not set. The command ends when there has been nothing to replay for 5 s, or after one minute. It exits with 1 if dead letters remain, if the broker may have skipped some, if a subscription stays too far behind, or if the topic is not a dead-letter topic.
 
   danube dead-letters replay /default/dead-orders`,
     options: {
@@ -36,17 +37,18 @@ A dead letter stays if its subscription is not found, if its message fails again
         help: `replay even if the topic's "dead-letters" subscription is not found, which creates a missing one`,
       },
       ...connectionOptions,
-      ...adminUrlOption,
+      ...bulkOptions,
     },
     async run(values, [topic = ""]) {
       await withUsageErrors(() => checkTopic(topic));
-      await using danube = await connectClient(values);
+      await using danube = await connectClient(values, { metrics: values.metrics });
       using interrupt = watchInterrupt();
       const { signal } = interrupt;
       const { "all-subscriptions": allSubscriptions, "consumers-running": consumersRunning } = values;
       const { onLetter, printSummary } = createReport(allSubscriptions);
+      const options = { allSubscriptions, consumersRunning, signal, onLetter, ...toBulkSender(values) };
       const start = (skipTopicCheck: boolean | undefined) =>
-        replayDeadLetters(danube, topic, { allSubscriptions, consumersRunning, skipTopicCheck, signal, onLetter });
+        replayDeadLetters(danube, topic, { ...options, skipTopicCheck });
 
       // The admin API also knows a subscription that has had no consumer since its topic moved.
       const isListed = () =>
@@ -59,7 +61,8 @@ A dead letter stays if its subscription is not found, if its message fails again
           detailsOf(error).isTopicUnconfirmed && (await isListed()) ? start(true) : Promise.reject(error),
         )
         .catch((error) => (isDanubeError(error) && error.code === "CANCELED" ? undefined : Promise.reject(error)))
-        .finally(printSummary);
+        .finally(printSummary)
+        .catch((error) => Promise.reject(isBacklogFull(error) ? withResumeHint(error) : error));
       if (!result || signal.aborted) {
         return interruptedExitCode;
       }
@@ -71,6 +74,10 @@ A dead letter stays if its subscription is not found, if its message fails again
     },
   }),
 };
+
+function withResumeHint({ code, message }: DanubeError): DanubeError {
+  return new DanubeError(code, `${message}; the remaining dead letters are kept, so run this again ${fullBacklogHint}`);
+}
 
 /** Counts the outcomes as they happen, because a replay that fails has no result. */
 function createReport(allSubscriptions: boolean | undefined) {

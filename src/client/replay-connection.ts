@@ -1,22 +1,38 @@
 import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
 import { createPassThroughCodec } from "../consumer/dead-letters/letter-topic.ts";
 import { memoize } from "../lib/memoize.ts";
+import { type BulkSender, bulkOption } from "../producer/bulk.ts";
 import type { Producer } from "../producer/types.ts";
 import type { ReplayConnection } from "../replay/republisher.ts";
 import type { Danube } from "./danube.ts";
 import { internalsOf } from "./internals.ts";
 
 /** Connects one `replayDeadLetters` call through the client's producers. It sends one message at a time. */
-export function createReplayConnection(danube: Danube): ReplayConnection & { close(): Promise<unknown> } {
-  const { currentScope, hasSubscription, options, warn } = internalsOf(danube);
+export function createReplayConnection(
+  danube: Danube,
+  deadLetterTopic: string,
+  options: BulkSender,
+): ReplayConnection & { close(): Promise<unknown> } {
+  const { currentScope, hasSubscription, options: defaults, warn } = internalsOf(danube);
   const { cluster, closing } = currentScope();
-  const limits = { timeoutMs: options.createTimeoutMs, closing };
+  const limits = { timeoutMs: defaults.createTimeoutMs, closing };
   const producers: Producer<Uint8Array>[] = [];
   let currentPartition = 0;
 
   const producerFor = memoize(async (topic: string, schemaId: bigint | undefined, version: number | undefined) => {
     const schema = createPassThroughCodec(schemaId, version);
-    const producer = await danube.createProducer({ topic, create: false, route: () => currentPartition, schema });
+    const bulk: BulkSender = {
+      // The replay itself is the consumer of the dead letters that it keeps.
+      waitForConsumers: topic !== deadLetterTopic && options.waitForConsumers,
+      [bulkOption]: options[bulkOption] ?? {},
+    };
+    const producer = await danube.createProducer({
+      topic,
+      create: false,
+      route: () => currentPartition,
+      schema,
+      ...bulk,
+    });
     producers.push(producer);
     return producer;
   });

@@ -39,6 +39,11 @@ export interface ReplayDeadLettersOptions {
    */
   skipTopicCheck?: boolean | undefined;
   /**
+   * Whether the replay pauses while a subscription of the original topic is far behind, as a producer does. Where a
+   * producer would stop waiting, the replay rejects. Default: `true`.
+   */
+  waitForConsumers?: boolean | undefined;
+  /**
    * Called when a dead letter has been `"replayed"`, or `"kept"` for the given reason, and when a message has been
    * `"removed"` because it is not a dead letter.
    */
@@ -85,8 +90,8 @@ const maxRuns = 10;
  * - `DISPATCH_MISMATCH` if an original topic is not known to be reliable, unless `consumersRunning` is set. Its dead
  *   letters stay, and those of other topics are replayed first.
  * - `TOPIC_CONFLICT` if `topic` has no `dead-letters` subscription, or if none of its messages is a dead letter.
- * - `TOPIC_NOT_FOUND` if a topic is missing, or `SCHEMA_NOT_FOUND` if a dead letter's Avro schema version has been
- *   deleted. That dead letter and newer ones stay.
+ * - `TOPIC_NOT_FOUND` if a topic is missing, `SCHEMA_NOT_FOUND` if a dead letter's Avro schema version has been deleted,
+ *   or `BACKLOG_FULL` if a subscription is too far behind. That dead letter and newer ones stay.
  *
  * @example
  * ```ts
@@ -103,15 +108,21 @@ export async function replayDeadLetters(
     "allSubscriptions",
     "consumersRunning",
     "skipTopicCheck",
+    "waitForConsumers",
     "onLetter",
     "signal",
   ]);
   const { allSubscriptions = false, consumersRunning = false, skipTopicCheck = false, onLetter, signal } = options;
-  checkIfDefined(checkBoolean, { allSubscriptions, consumersRunning, skipTopicCheck });
+  checkIfDefined(checkBoolean, {
+    allSubscriptions,
+    consumersRunning,
+    skipTopicCheck,
+    waitForConsumers: options.waitForConsumers,
+  });
   checkIfDefined(checkFunction, { onLetter });
   checkIfDefined(checkSignal, { signal });
 
-  const connection = createReplayConnection(danube);
+  const connection = createReplayConnection(danube, topic, options);
   const republish = createRepublisher(connection, { allSubscriptions, consumersRunning, keepIds: true });
   const run = randomUuid();
   const fingerprints = new Set<string>();

@@ -12,7 +12,8 @@ import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
 import { isWorkerd } from "../lib/runtime-version.ts";
-import { nodeTransports } from "../transport/tables/node.ts";
+import { createGateProvider } from "../producer/backlog/gate-provider.ts";
+import { dial, nodeTransports } from "../transport/tables/node.ts";
 
 export * from "./public.ts";
 
@@ -32,5 +33,9 @@ export * from "./public.ts";
  */
 export function connect(options: (ConnectOptions & TelemetryOptions) | string | readonly string[]): Danube {
   const loadRepairs = () => import("../consumer/repair/repaired-consumer.ts");
-  return connectOnHost(options, fullBuild(nodeTransports, { loadRepairs, warnsOfUnsubscribedTopics: !isWorkerd }));
+  const build = fullBuild(nodeTransports, { loadRepairs, warnsOfUnsubscribedTopics: !isWorkerd });
+  return connectOnHost(
+    options,
+    isWorkerd ? build : { ...build, createGateProvider: createGateProvider.bind(undefined, dial) },
+  );
 }

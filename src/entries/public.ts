@@ -63,7 +63,7 @@ export type { Dispatch, Intent, ReliableDispatch, ReliableOptions } from "../pro
 export type { BinaryData } from "../schema/primitives.ts";
 export type { MessageId, Payload } from "../producer/message.ts";
 export type { CloseOptions, Order, ProducerOptions, ProducerSubscription, SendOptions } from "../producer/options.ts";
-export type { Producer, ProducerStatus } from "../producer/types.ts";
+export type { Producer, ProducerStatus, SubscriptionBacklog } from "../producer/types.ts";
 export type { LazyProducer } from "../client/lazy-producer.ts";
 export type { RegisterSchemaOptions } from "../client/register-schema.ts";
 export type { ReplayDeadLettersOptions, ReplayDeadLettersResult } from "../client/replay-dead-letters.ts";

@@ -27,7 +27,7 @@ export function delay(callback: () => void, ms: number): () => void {
 }
 
 /** Like {@link sleep}, but does not keep the process alive. */
-export async function sleepUnref(ms: number, signal: AbortSignal): Promise<void> {
+export async function sleepUnref(ms: number, signal?: AbortSignal): Promise<void> {
   const elapsed = new AbortController();
   const stop = delay(() => elapsed.abort(), ms);
   await untilAborted(elapsed.signal, signal);

@@ -24,6 +24,7 @@ const retryableByDefault: Record<DanubeErrorCode, boolean> = {
   UNAVAILABLE: true,
   CANCELED: false,
   CLOSED: false,
+  BACKLOG_FULL: false,
   QUEUE_FULL: true,
   UNSUPPORTED: false,
   HANDLER_FAILED: false,

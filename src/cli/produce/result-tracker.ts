@@ -1,5 +1,6 @@
 import { isDanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
+import { fullBacklogHint, isBacklogFull } from "../bulk.ts";
 import { describeError } from "../describe-error.ts";
 import { printError } from "../output.ts";
 import { formatCount, formatSummary, type Progress } from "../progress.ts";
@@ -16,6 +17,8 @@ export interface ResultTracker {
   /** Prints the summary. */
   printSummary(topic: string, interrupted: boolean): void;
   readonly isFailure: boolean;
+  /** Whether publishing stops at a failure. A slow consumer stops it in any case, because every later line would fail. */
+  readonly isFailingFast: boolean;
 }
 
 interface Failure {
@@ -30,6 +33,7 @@ export function createResultTracker(source: Source, progress: Progress, failFast
   const counts = { acknowledged: 0, bytes: 0, failed: 0, newest: fromLine - 1 };
   const failures: Failure[] = [];
   let hasSourceError = false;
+  let hasFullBacklog = false;
 
   function formatResumeHint(): string {
     const attempted = failures.filter(({ wasAttempted }) => wasAttempted).map(({ line }) => line);
@@ -54,14 +58,16 @@ export function createResultTracker(source: Source, progress: Progress, failFast
       progress.update(counts.acknowledged, counts.bytes, source.progressAt(counts.acknowledged + counts.failed));
     },
     recordFailure(line, error) {
+      hasFullBacklog ||= isBacklogFull(error);
       // The first failure cancels the remaining lines, so their errors are not printed.
-      if (!failFast || counts.failed === 0) {
+      const isFirst = failures.length === 0;
+      if (isFirst) {
         progress.clear();
         printError(`danube: ${unit} ${line}: ${describeError(error)}`);
       }
-      if (failFast) {
-        const wasAttempted = counts.failed === 0 || !isDanubeError(error) || error.outcome !== "not-sent";
-        failures.push({ line, wasAttempted });
+      if (tracker.isFailingFast) {
+        const isUnsent = isDanubeError(error) && error.outcome === "not-sent";
+        failures.push({ line, wasAttempted: !isUnsent || (isFirst && !hasFullBacklog) });
       }
       counts.failed++;
     },
@@ -80,9 +86,12 @@ export function createResultTracker(source: Source, progress: Progress, failFast
         interrupted && `interrupted after ${formatCount(tracker.lastReadLine, unit)}`,
       ];
       printError(`${name} to ${topic}: ${parts.filter(Boolean).join("; ")}`);
-      if (source.isResumable && (interrupted || hasSourceError || (failFast && counts.failed > 0))) {
-        printError(`danube: ${formatResumeHint()}`);
+      if (source.isResumable && (interrupted || hasSourceError || failures.length > 0)) {
+        printError(`danube: ${formatResumeHint()}${hasFullBacklog ? `, ${fullBacklogHint}` : ""}`);
       }
+    },
+    get isFailingFast() {
+      return failFast || hasFullBacklog;
     },
     get isFailure() {
       return hasSourceError || counts.failed > 0;

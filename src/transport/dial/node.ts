@@ -33,7 +33,7 @@ export const dialNode: Dial = (url, options = {}, rawListener) => {
   const onread: OnReadOpts = {
     buffer: new Uint8Array(readBufferBytes),
     callback(length, buffer) {
-      if (!hasReceived && isHttp1(buffer.subarray(0, length))) {
+      if (!hasReceived && isUnexpectedHttp1(buffer.subarray(0, length))) {
         return true;
       }
       // Buffer.prototype.slice does not copy.
@@ -45,9 +45,9 @@ export const dialNode: Dial = (url, options = {}, rawListener) => {
   };
 
   /** Inspects the first bytes received, and closes the connection if they are an HTTP/1 response. */
-  function isHttp1(bytes: Uint8Array): boolean {
+  function isUnexpectedHttp1(bytes: Uint8Array): boolean {
     hasReceived = true;
-    failure = http1Failure(url, bytes);
+    failure = options.isHttp1 ? undefined : http1Failure(url, bytes);
     if (failure) {
       socket?.destroy();
     }
@@ -77,7 +77,7 @@ export const dialNode: Dial = (url, options = {}, rawListener) => {
     if (emitsData) {
       // This also delivers any bytes that arrived together with a proxy's response.
       brokerSocket.on("data", (chunk: Uint8Array) => {
-        if (hasReceived || !isHttp1(chunk)) {
+        if (hasReceived || !isUnexpectedHttp1(chunk)) {
           listener.onBytes(chunk);
         }
       });

@@ -4,7 +4,10 @@ import { getCallerMessages, runAsCaller } from "../../../src/consumer/dispatch/c
 test.for([true, false])(
   "a run that a handler starts retains its message only until it is complete (%s)",
   async (isComplete) => {
-    const [outer, inner] = [{ isComplete: () => isComplete }, { isComplete: () => false }];
+    const [outer, inner] = [
+      { delivery: {} as never, isComplete: () => isComplete },
+      { delivery: {} as never, isComplete: () => false },
+    ];
     const messages = await runAsCaller({ messages: [outer] }, () =>
       runAsCaller({ messages: [inner] }, getCallerMessages),
     );

@@ -1,0 +1,84 @@
+import { brokerLimit } from "../../backlog/estimate.ts";
+import type { TopicProducer } from "../setup/registration.ts";
+import type { SubscriptionBacklog } from "../types.ts";
+import { type GateState, type Grant, type GrantSource, unreadGrant } from "./grant.ts";
+import { type MetricsSettings, MetricsSource } from "./metrics-source.ts";
+import { type GiveUpListener, pauseAt, SendPolicy } from "./send-policy.ts";
+
+export { MetricsReader } from "./metrics-reader.ts";
+
+/** The credit while there is nothing to wait for. It covers the next reading, so that sends need not wait for that. */
+const idleCredit = 64;
+/** While there is nothing to wait for, readings take about 3 % of a broker's thread, and are at least this far apart. */
+const idleBytesPerMs = 1_000;
+const minIdleMs = 250;
+/** During an upgrade, the topic may yet move to an old broker. */
+const newBrokerIdleMs = 10_000;
+/** While a subscription is behind, readings take at most a fifth. */
+const pollPauseRatio = 4;
+
+export interface PartitionMonitorOptions extends MetricsSettings {
+  readonly topicProducer: TopicProducer;
+  readonly listed: readonly string[];
+  readonly onGiveUp: GiveUpListener;
+  /** Called while an old broker's backlog is invisible, and may soon overflow. Set if the caller counts on the wait. */
+  readonly onInvisible: ((reason: string) => void) | undefined;
+}
+
+/** Turns the readings of a partition's current owner into grants. */
+export class PartitionMonitor implements GrantSource {
+  readonly #options: PartitionMonitorOptions;
+  #owner: { readonly producerId: bigint; readonly source: MetricsSource } | undefined;
+  #page: { readonly url: string; readonly policy: SendPolicy } | undefined;
+
+  constructor(options: PartitionMonitorOptions) {
+    this.#options = options;
+  }
+
+  async request(state: GateState, defer: () => Promise<void> | undefined): Promise<Grant> {
+    const { topicProducer, reader, listed, onGiveUp, onInvisible } = this.#options;
+    const { acknowledged, settled } = state;
+    const { requestCount } = reader;
+    await defer();
+    const producer = topicProducer.current();
+    if (!producer) {
+      // The sends look for the new owner.
+      return unreadGrant;
+    }
+    // A broker keeps a producer's ID for as long as the topic stays loaded.
+    if (this.#owner?.producerId !== producer.producerId) {
+      this.#owner = { producerId: producer.producerId, source: new MetricsSource(this.#options, producer.owner) };
+      this.#page = undefined;
+    }
+    const { source } = this.#owner;
+    const reading = await source.read(requestCount, acknowledged, state);
+    if (typeof reading === "string") {
+      if (source.version === "old" && state.started >= pauseAt) {
+        onInvisible?.(reading);
+      }
+      // Asking again is cheap, and a retry in the background may soon have found the page.
+      return { credit: idleCredit, idleMs: source.version === "new" ? newBrokerIdleMs : 0 };
+    }
+    if (this.#page?.url !== reading.url) {
+      this.#page = { url: reading.url, policy: new SendPolicy(listed, onGiveUp) };
+    }
+    const { text, tookMs } = reading.page;
+    const credit = this.#page.policy.decide(reading, state, state.started - settled);
+    if (credit === undefined) {
+      return { credit: idleCredit, idleMs: Math.max(minIdleMs, text.length / idleBytesPerMs) };
+    }
+    const isBehind = this.backlogs().some(({ isWaiting }) => isWaiting);
+    return { credit, pollMs: isBehind ? pollPauseRatio * tookMs : undefined };
+  }
+
+  giveUp(reason: string): void {
+    this.#page?.policy.giveUp(reason);
+  }
+
+  backlogs(): SubscriptionBacklog[] {
+    const { topic } = this.#options.topicProducer;
+    return Array.from(this.#page?.policy.subscriptions ?? [], ({ name, estimate, isLimiting }) => {
+      return { topic, subscription: name, messages: Math.min(brokerLimit, estimate.size), isWaiting: isLimiting };
+    });
+  }
+}

@@ -1,0 +1,168 @@
+// Decides how many messages a producer may send to one partition before it reads the broker's metrics again.
+
+import { BacklogEstimate, brokerLimit, gaugeDelayMs } from "../../backlog/estimate.ts";
+import type { SubscriptionSample } from "../../backlog/metrics-page.ts";
+import { witnessedSubscriptionOf } from "../../protocol/witness-name.ts";
+import type { GateState } from "./grant.ts";
+import type { Reading } from "./metrics-source.ts";
+
+/** The backlog at which sends wait. The other half is for producers that this one cannot see yet, or that do not wait. */
+export const pauseAt: number = brokerLimit / 2;
+/** The credit after a first reading. It then doubles, so that producers that start together notice each other. */
+const initialCredit = 16;
+/** Number of producers that may take the same room at once, before any of them sees the others' messages. */
+const maxRivals = 4;
+/** How long a subscription may receive nothing. The first is below the 20 s at which a stall is reported. */
+const patienceMs = { expected: 18_000, unknown: 2_000 };
+/** A larger page takes the broker so long that reading it every 128 sends would more than halve their rate. */
+const largePageBytes = 1024 * 1024;
+/** With one send for this many bytes of a large page, its readings take a twentieth of a fast producer's time. */
+const pageBytesPerSend = 512;
+
+/** Called when sends stop waiting for a subscription. */
+export type GiveUpListener = (subscription: string, backlog: number, reason: string) => void;
+
+interface Watched {
+  readonly name: string;
+  readonly estimate: BacklogEstimate;
+  /** The backlog up to which messages are sent. */
+  ceiling: number;
+  /** Whether the backlog is so close to the ceiling that sends proceed at the pace of its consumers. */
+  isLimiting: boolean;
+  /** Set from when sends stop waiting for the subscription until it has caught up. */
+  isIgnored: boolean;
+}
+
+export class SendPolicy {
+  readonly #listed: readonly string[];
+  readonly #onGiveUp: GiveUpListener;
+  #subscriptions = new Map<string, Watched>();
+  #previous: Reading["sample"] | undefined;
+  #maxCredit = initialCredit;
+
+  /** @param listed The producer's `subscriptions`. */
+  constructor(listed: readonly string[], onGiveUp: GiveUpListener) {
+    this.#listed = listed;
+    this.#onGiveUp = onGiveUp;
+  }
+
+  get subscriptions(): Iterable<Readonly<Watched>> {
+    return this.#subscriptions.values();
+  }
+
+  /**
+   * Returns how many messages may be sent, or `undefined` if there is no subscription to wait for.
+   *
+   * @param unseen Number of sends that the reading may lack.
+   */
+  decide({ sample, page, isTrusted }: Reading, state: GateState, unseen: number): number | undefined {
+    const published = sample.published - (this.#previous?.published ?? sample.published);
+    this.#previous = sample;
+    this.#update(sample.subscriptions, page.receivedAt, state.sent);
+    const rooms = [...this.#subscriptions.values()].flatMap((watched) =>
+      isTrusted ? (this.#roomOf(watched, page.receivedAt, state, unseen) ?? []) : cautiousCredit(watched.estimate.size),
+    );
+    if (rooms.length === 0) {
+      this.#maxCredit = initialCredit;
+      return undefined;
+    }
+    const room = Math.min(pauseAt, ...rooms);
+    // Every producer takes the share of the room that it had of the latest messages.
+    const share = Math.max(room * Math.min(1, state.sent / Math.max(1, published)), Math.min(initialCredit, room));
+    const isSteady = this.#maxCredit >= pauseAt && this.#active().every(({ estimate }) => keepsUp(estimate));
+    const skipsReadings = page.text.length > largePageBytes && isSteady && !state.isPaced();
+    const credit = Math.ceil(skipsReadings ? page.text.length / pageBytesPerSend : Math.min(this.#maxCredit, share));
+    this.#maxCredit = Math.max(2 * initialCredit, 2 * credit, isSteady ? pauseAt : 0);
+    return credit;
+  }
+
+  giveUp(reason: string): void {
+    for (const watched of this.#subscriptions.values()) {
+      if (watched.isLimiting) {
+        this.#ignore(watched, reason);
+      }
+    }
+  }
+
+  #update(samples: ReadonlyMap<string, SubscriptionSample>, time: number, sent: number): void {
+    const previous = this.#subscriptions;
+    this.#subscriptions = new Map();
+    for (const [name, sample] of samples) {
+      if (sample.isActive && !isOnlooker(name)) {
+        const watched = previous.get(name);
+        this.#subscriptions.set(name, watched ? follow(watched, sample, time) : watch(name, sample, time, sent));
+      }
+    }
+  }
+
+  /** Returns `undefined` if the subscription is ignored. */
+  #roomOf(watched: Watched, time: number, state: GateState, unseen: number): number | undefined {
+    const { name, estimate } = watched;
+    const isRelayBehind = estimate.size + unseen >= pauseAt / 2 && state.isRelayBehind();
+    const ceiling = isRelayBehind ? brokerLimit : watched.ceiling;
+    const room = Math.floor(ceiling - estimate.size - unseen);
+    watched.isLimiting =
+      !watched.isIgnored && room < initialCredit && estimate.size >= pauseAt / 2 && estimate.isCertain;
+    const isBlocking = watched.isLimiting && room <= 0;
+    const idleLimitMs = estimate.hasReceived || this.#listed.includes(name) ? patienceMs.expected : patienceMs.unknown;
+    if (isBlocking && time - estimate.progressedAt > idleLimitMs) {
+      this.#ignore(watched, `it has received nothing for ${idleLimitMs / 1_000} s`);
+    } else if (isBlocking && isRelayBehind && estimate.size >= brokerLimit) {
+      this.#ignore(watched, "the messages that this process consumes are piling up");
+    }
+    if (watched.isIgnored) {
+      return undefined;
+    }
+    if (room <= 0) {
+      return isBlocking ? 0 : cautiousCredit(estimate.size + unseen);
+    }
+    return keepsUp(estimate) ? room : Math.min(room, (brokerLimit - estimate.size - unseen) / maxRivals);
+  }
+
+  #ignore(watched: Watched, reason: string): void {
+    watched.isLimiting = false;
+    watched.isIgnored = true;
+    this.#onGiveUp(watched.name, watched.estimate.size, reason);
+  }
+
+  #active(): Watched[] {
+    return [...this.#subscriptions.values()].filter(({ isIgnored }) => !isIgnored);
+  }
+}
+
+function keepsUp({ hasReceived, size }: BacklogEstimate): boolean {
+  return hasReceived && size < initialCredit;
+}
+
+/** The credit for a backlog that may not exist. The next reading shows whether these messages are delivered. */
+function cautiousCredit(size: number): number {
+  return Math.max(1, Math.min(initialCredit, brokerLimit - size));
+}
+
+function watch(name: string, sample: SubscriptionSample, time: number, sent: number): Watched {
+  const estimate = new BacklogEstimate(sample, time, Math.min(sent, pauseAt / 2));
+  const ceiling = sample.delivered === 0 ? brokerLimit : Math.max(pauseAt, estimate.size);
+  return { name, estimate, ceiling, isLimiting: false, isIgnored: false };
+}
+
+function follow(watched: Watched, sample: SubscriptionSample, time: number): Watched {
+  const { estimate } = watched;
+  const delivered = sample.delivered - estimate.latest.delivered;
+  const keepsPace = delivered > 0 && delivered === sample.published - estimate.latest.published;
+  estimate.update(sample, time);
+  if (watched.isIgnored && keepsPace && !estimate.isComplete) {
+    // After a loss, nothing else shows that the subscription has caught up.
+    estimate.reset();
+  }
+  watched.isIgnored &&= estimate.size >= pauseAt / 2;
+  // A subscription without a running consumer, such as that of a nightly job, may use the broker's whole limit. Once it
+  // receives again, one message is sent for every two, so that no send has to wait for the whole excess.
+  const isIdle = estimate.isComplete && time - estimate.progressedAt > gaugeDelayMs;
+  watched.ceiling = isIdle ? brokerLimit : Math.max(pauseAt, watched.ceiling - Math.max(0, delivered) / 2);
+  return watched;
+}
+
+/** The temporary subscriptions of `danube consume` and of automatic repair only watch the topic. */
+function isOnlooker(name: string): boolean {
+  return name.startsWith("danube-consume-") || witnessedSubscriptionOf(name) !== undefined;
+}
