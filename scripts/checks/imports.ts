@@ -70,6 +70,7 @@ const layerOrder = [
   "testing/types.ts",
   "testing/http2",
   "testing/server",
+  "testing/metrics",
   "testing/schema",
   "testing/consumers",
   "testing/state",

@@ -11,7 +11,7 @@ export interface SubscriptionSample {
   readonly delivered: number;
   /** The broker's own gauge, if it has set one. */
   readonly lag: number | undefined;
-  /** Whether the subscription has a consumer, connected or not. Only its deletion or the topic's unload ends that. */
+  /** Whether the subscription has had a consumer. Only the topic's unload ends that, not a deletion. */
   readonly isActive: boolean;
 }
 

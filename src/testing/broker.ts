@@ -4,6 +4,7 @@ import { ErrorType } from "../../gen/danube_0_4/danube_api_pb.ts";
 import type { ConsumerEntry } from "./consumers/subscription.ts";
 import { panic } from "./lib/panic.ts";
 import { randomId } from "./lib/random-id.ts";
+import { MetricsRegistry } from "./metrics/registry.ts";
 import type { ClusterContext } from "./state/cluster-context.ts";
 import { isAssignedTo, type TopicRecord } from "./state/metadata.ts";
 import { canCreationRace, createWithoutLock } from "./topics/creation-race.ts";
@@ -20,6 +21,7 @@ import { hasFeature } from "./versions/features.ts";
 export interface Broker {
   readonly index: number;
   readonly loadedTopics: Map<string, Topic>;
+  readonly metrics: MetricsRegistry | undefined;
   /** The length of each log that a query has opened, by topic. Used only by the bug `log-query-opens-stale-log`. */
   readonly staleLogs: Map<string, number>;
   /** The topic name of each producer whose topic was deleted. A standalone broker does not unregister them. */
@@ -57,6 +59,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
   const producers = new Map<bigint, Topic>();
   const consumers = new Map<bigint, Topic>();
   const staleProducers = new Map<bigint, string>();
+  const metrics = options.metrics ? new MetricsRegistry(String(index)) : undefined;
   const staleLogs = new Map<string, number>();
   const topicsWithSecondLog = new WeakSet<Topic>();
 
@@ -66,7 +69,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
       staleLogs.delete(record.name);
       rewindLog(record, staleLength, "log-query-opens-stale-log", observer);
     }
-    const topic = loadedTopics.get(record.name) ?? loadTopic(record, clusterContext, index);
+    const topic = loadedTopics.get(record.name) ?? loadTopic(record, clusterContext, index, metrics);
     loadedTopics.set(record.name, topic);
     return topic;
   }
@@ -171,12 +174,14 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
     const producer: ProducerEntry = { id: randomId(), name, exclusive };
     topic.producers.set(producer.id, producer);
     producers.set(producer.id, topic);
+    metrics?.add("topic_active_producers", { topic: topic.record.name });
     return producer.id;
   }
 
   return {
     index,
     loadedTopics,
+    metrics,
     staleLogs,
     staleProducers,
     openLog(name) {

@@ -1,3 +1,4 @@
+import { text } from "node:stream/consumers";
 import type { Admin } from "../../src/entries/admin.ts";
 import type { Danube } from "../../src/entries/main.ts";
 import type { BrokerFault, BrokerOptions } from "../../src/entries/testing.ts";
@@ -64,4 +65,13 @@ export function connectGrpc(sim: Simulation, url: string | undefined): Connectio
   const app = sim.spawn();
   const transport = app.modules.createTransport(url as string);
   return createConnection(transport, { cut: () => app.link.reset(), sleep: (ms) => app.sleep(ms) });
+}
+
+/** Fetches a broker's metrics from a new process. */
+export async function fetchPage(sim: Simulation, url: string | undefined): Promise<string> {
+  const { hostname, port, pathname } = new URL(url as string);
+  const socket = sim.spawn().modules.net.connect({ host: hostname, port: Number(port) });
+  socket.write(`GET ${pathname} HTTP/1.1\r\nHost: ${hostname}\r\n\r\n`);
+  const response = await text(socket);
+  return response.slice(response.indexOf("\r\n\r\n") + 4);
 }

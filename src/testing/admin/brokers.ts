@@ -18,12 +18,12 @@ export function registerBrokerAdmin(
       intercept("ListBrokers", context, () => {
         const leader = cluster.membership.leader();
         return {
-          brokers: cluster.brokers().map(({ index, url, adminUrl }) => ({
+          brokers: cluster.brokers().map(({ index, url, adminUrl, metricsAddress = "" }) => ({
             brokerId: String(index),
             brokerAddr: url,
             brokerRole: standalone ? "None" : index === leader ? "Cluster_Leader" : "Cluster_Follower",
             adminAddr: adminUrl,
-            metricsAddr: "",
+            metricsAddr: metricsAddress,
             brokerStatus: cluster.drained.has(index) ? "drained" : "active",
           })),
         };

@@ -7,7 +7,7 @@ import type { TopicRecord } from "../state/metadata.ts";
 /** The cluster operations that the admin API needs. */
 export interface AdminCluster {
   /** Lists the registered brokers. */
-  brokers(): { index: number; url: string; adminUrl: string }[];
+  brokers(): { index: number; url: string; adminUrl: string; metricsAddress: string | undefined }[];
   readonly membership: Membership;
   /** Indexes of the drained brokers, which are not assigned any topics. */
   readonly drained: Set<number>;

@@ -1,7 +1,7 @@
 import { sleep } from "../../lib/timers.ts";
 import type { Broker } from "../broker.ts";
 import type { RequestHandler } from "../http2/exchange.ts";
-import type { Server } from "../server/server.ts";
+import type { Server } from "../server/tcp-server.ts";
 import { Membership } from "../state/membership.ts";
 import { type ClusterMetadata, isAssignedTo, type TopicRecord } from "../state/metadata.ts";
 import type { ClusterOptions } from "../state/options.ts";
@@ -18,11 +18,16 @@ export interface BrokerNode {
   readonly server: Server;
   /** The admin server, if the admin API has a separate port. */
   readonly admin: Server | undefined;
+  readonly metrics: Server | undefined;
   readonly handler: RequestHandler;
   killCount: number;
   /** Aborted when the broker is killed, and then replaced. */
   lifetime: AbortController;
   cancelFailover: (() => void) | undefined;
+}
+
+export function serversOf({ server, admin, metrics }: BrokerNode): Server[] {
+  return [server, admin, metrics].filter((candidate) => candidate !== undefined);
 }
 
 /** The brokers of a cluster: their failures, and the assignment of topics to them. */
@@ -118,10 +123,11 @@ export class BrokerNodes {
     node.killCount++;
     node.lifetime.abort();
     node.lifetime = new AbortController();
-    await Promise.all([node.server.stop(), node.admin?.stop()]);
+    await Promise.all(serversOf(node).map((server) => server.stop()));
     unloadAbruptly(node.broker);
     node.broker.staleLogs.clear();
     node.broker.staleProducers.clear();
+    node.broker.metrics?.reset();
     this.#scheduleFailover(node);
   }
 
@@ -131,7 +137,7 @@ export class BrokerNodes {
       await this.kill(index);
     }
     node.cancelFailover?.();
-    await Promise.all([node.server.start(), node.admin?.start()]);
+    await Promise.all(serversOf(node).map((server) => server.start()));
     const { standalone, version } = this.#options;
     for (const record of this.#metadata.topics.values()) {
       if (isAssignedTo(record, index) || (standalone && hasFeature(version, "servesAfterRestart"))) {
@@ -143,8 +149,9 @@ export class BrokerNodes {
   suspend(index: number): void {
     const node = this.at(index);
     if (node.server.isRunning()) {
-      node.server.suspend();
-      node.admin?.suspend();
+      for (const server of serversOf(node)) {
+        server.suspend();
+      }
       this.#scheduleFailover(node);
     }
   }
@@ -153,8 +160,9 @@ export class BrokerNodes {
     const node = this.at(index);
     if (node.server.isListening()) {
       node.cancelFailover?.();
-      node.server.resume();
-      node.admin?.resume();
+      for (const server of serversOf(node)) {
+        server.resume();
+      }
       for (const record of this.#metadata.topics.values()) {
         if (isAssignedTo(record, index)) {
           node.broker.load(record);

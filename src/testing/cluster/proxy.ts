@@ -1,7 +1,8 @@
 import { onAbort } from "../../lib/abort.ts";
 import { type Exchange, headerOf, type RequestHandler } from "../http2/exchange.ts";
 import { grpcHeaders } from "../server/grpc-response.ts";
-import { createHttp2Server, type Server } from "../server/server.ts";
+import { createHttp2Server } from "../server/server.ts";
+import type { Server } from "../server/tcp-server.ts";
 import type { BrokerNode } from "./nodes.ts";
 
 /** The error message that Envoy returns if it cannot reach a broker. Clients see the same error as in production. */

@@ -60,7 +60,7 @@ export async function joinTopic(
     signal.throwIfAborted();
   }
   const consumer = createConsumer(randomId(), consumerName, keyFilters, requiresStream);
-  consumers.push(consumer);
+  topic.addConsumer(subscription, consumer);
   return consumer.id;
 }
 

@@ -15,7 +15,7 @@ const optionNames = [
   "generation", "brokers", "mode", "port", "host", "advertisedHost", "enforceExclusive", "proxy", "connectUrl",
   "namespaces", "autoCreateTopics", "maxProducersPerTopic", "maxMessageSize", "tls", "tokens", "apiKeys", "failoverMs", "loadMs",
   "maxSubscriptionsPerTopic", "maxConsumersPerTopic", "maxConsumersPerSubscription", "maxUnackedMessages", "redeliveryMs", "faults",
-  "adminPort", "web",
+  "adminPort", "web", "metrics",
 ] as const satisfies (keyof BrokerOptions)[];
 
 /** Validated {@link BrokerOptions}, with defaults applied. */
@@ -26,6 +26,8 @@ export interface ClusterOptions {
   readonly port: number;
   /** Port of the admin API, or `undefined` if the admin API is served only on the client port. */
   readonly adminPort: number | undefined;
+  /** Port of the Prometheus page, or `undefined` if there is none. */
+  readonly metricsPort: number | undefined;
   /** The address to listen on. */
   readonly host: string;
   /** The host to use in the URLs that local clients connect to. */
@@ -79,6 +81,7 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
     standalone: mode === "standalone",
     port,
     adminPort: options.adminPort ?? (hasAdminPort(options.generation) ? 0 : undefined),
+    metricsPort: resolveMetricsPort(options.metrics),
     host: host.replace(/^\[(.*)\]$/, "$1"),
     urlHost,
     advertisedHost: advertisedHost === undefined ? urlHost : formatUrlHost("advertisedHost", advertisedHost),
@@ -111,6 +114,16 @@ function formatUrlHost(name: string, host: string): string {
 /** Replaces a wildcard address with the loopback address. */
 function toReachableHost(host: string): string {
   return !isUnspecified(`http://${host}`) ? host : host === "0.0.0.0" ? "127.0.0.1" : "[::1]";
+}
+
+function resolveMetricsPort(metrics: BrokerOptions["metrics"] = false): number | undefined {
+  if (typeof metrics === "boolean") {
+    return metrics ? 0 : undefined;
+  }
+  checkOptions('the "metrics" option', metrics, ["port"]);
+  const { port = 0 } = metrics;
+  checkInteger("metrics.port", port, 0, 65_535);
+  return port;
 }
 
 /** Validates the `web` option. Returns `undefined` if gRPC-Web is off. */

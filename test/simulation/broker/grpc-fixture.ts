@@ -1,16 +1,20 @@
 // Tests of a broker's timing, with plain gRPC calls. Set DANUBE_TEST_URL to a standalone broker to run them against it
-// in real time, which takes minutes:
+// in real time, which takes minutes. The tests of its metrics also need the admin API:
 //
-//   DANUBE_TEST_URL=http://127.0.0.1:6650 npm test -- simulation/broker
+//   DANUBE_TEST_URL=http://127.0.0.1:6650 DANUBE_TEST_ADMIN_URL=http://127.0.0.1:50051 npm test -- simulation/broker
+import { type Admin, connectAdmin } from "../../../src/entries/admin.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
 import { subscriber } from "../../support/grpc-consumers.ts";
+import { realBrokers } from "../../support/real-brokers.ts";
 import * as real from "../../unit/testing/consumers/fixture.ts";
-import { connectGrpc } from "../fixture.ts";
+import { connectGrpc, fetchPage } from "../fixture.ts";
 import { simulate } from "../harness/simulation.ts";
 
 export interface GrpcFixture
   extends Pick<typeof real, "connection" | "newTopicName" | "publisher" | "sleep" | "subscriber"> {
   now(): number;
+  connectAdmin(): Admin;
+  fetchPage(url: string): Promise<string>;
 }
 
 /** Runs `script` against a simulated broker that emulates `faults`, or against the real broker if there is one. */
@@ -19,10 +23,15 @@ export function withBroker(
   script: (fixture: GrpcFixture) => Promise<void>,
 ): Promise<void> {
   if (real.realUrl) {
-    return script({ ...real, now: () => performance.now() });
+    return script({
+      ...real,
+      now: () => performance.now(),
+      connectAdmin: () => connectAdmin({ url: String(realBrokers?.adminUrl) }),
+      fetchPage: async (url) => (await fetch(url)).text(),
+    });
   }
   return simulate(async (sim) => {
-    const { urls } = await sim.startCluster({ faults, redeliveryMs: 30_000 });
+    const { urls } = await sim.startCluster({ faults, redeliveryMs: 30_000, metrics: true });
     let topics = 0;
     const connection = () => connectGrpc(sim, urls[0]);
     const newTopicName = () => `/default/orders-${++topics}-`;
@@ -34,6 +43,8 @@ export function withBroker(
       subscriber: (options) => subscriber({ ...options, over: options.over ?? connection() }),
       sleep: (ms) => sim.sleep(ms),
       now: () => sim.now(),
+      connectAdmin: () => sim.spawn().connectAdmin(),
+      fetchPage: (url) => fetchPage(sim, url),
     });
   });
 }
