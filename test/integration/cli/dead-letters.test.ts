@@ -60,7 +60,7 @@ test("exits with 1 if the broker has skipped dead letters", async () => {
   await Promise.all(numberedTexts(300).map((text) => send(text, { attributes })));
   expect(await replayOn(broker, deadLetter)).toEqual({
     code: 1,
-    stdout: `billing of ${topic}: 256\n256 replayed\n`,
+    stdout: `billing of ${topic}: 266\n266 replayed\n`,
     stderr: expect.stringContaining(`may have skipped dead letters of ${deadLetter}`),
   });
 }, 60_000);

@@ -92,6 +92,19 @@ describe.concurrent("a standalone broker", () => {
       expect(await settled(topic)).toMatchObject({ in: 300, out: 266, lag: 290 });
     }));
 
+  test("the lag omits the messages that were lost before the first delivery", () =>
+    withMetrics(async ({ publisher, subscriber, settled }) => {
+      const { topic, send } = await publisher();
+      const left = (await subscriber({ topic })).receive();
+      await left.accepted;
+      left.leave();
+      await settled(topic);
+      await send(...numbered(300));
+      const consumer = await subscriber({ topic });
+      await acknowledge(consumer, consumer.receive(), 0, 200);
+      expect(await settled(topic)).toMatchObject({ in: 300, out: 210, lag: 56 });
+    }));
+
   test("the lag is outdated while the subscription waits for the next publish", () =>
     withMetrics(async ({ publisher, subscriber, settled }) => {
       const { topic, send } = await publisher();

@@ -233,7 +233,7 @@ scenario.each([
   }
   await letters(count);
   billing.fix();
-  expect(await replay()).toEqual({ ...finished, replayed: Math.min(count, 256), mayHaveLost });
+  expect(await replay()).toEqual({ ...finished, replayed: Math.min(count, 266), mayHaveLost });
   expect(await replay()).toEqual({ ...finished, replayed: 0 });
 });
 

@@ -27,19 +27,22 @@ test.concurrent.each(types)(
   },
 );
 
-test.concurrent("delivers only the newest 256 messages to a lagging subscription", { tags: "slow" }, async () => {
+test.concurrent.for([
+  ["an exclusive subscription receives only the newest 256", Type.Exclusive, numbered(256, 44)],
+  ["a shared subscription also receives its window of 10", Type.Shared, [...numbered(10), ...numbered(256, 44)]],
+] as const)("after 300 messages without a consumer, %s", { tags: "slow" }, async ([, type, expected]) => {
   const { topic, send } = await publisher();
-  const consumer = await subscriber({ topic });
+  const consumer = await subscriber({ topic, type });
   const stream = consumer.receive();
   await send("first");
   await consumer.ack(...(await stream.count(1)));
   stream.leave();
   await eventually(consumer.health, "CLOSE");
   await send(...numbered(300));
-  const resubscribed = await subscriber({ topic });
+  const resubscribed = await subscriber({ topic, type });
   const rest = resubscribed.receive();
-  for (let i = 0; i < 256; i++) {
+  for (let i = 0; i < expected.length; i++) {
     await resubscribed.ack(...(await rest.count(i + 1)).slice(i));
   }
-  expect(rest.texts()).toEqual(numbered(256, 44));
+  expect(rest.texts()).toEqual(expected);
 });
