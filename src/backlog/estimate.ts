@@ -28,6 +28,26 @@ function upperBound(sample: SubscriptionSample): number {
   return Math.max(0, Math.min(undelivered(sample), meaningfulLag(sample) ?? Number.POSITIVE_INFINITY));
 }
 
+/** Estimates a backlog from only two samples, between which the gauge was due to be set. */
+export function estimatedLag(before: SubscriptionSample, after: SubscriptionSample): number | undefined {
+  // More deliveries than messages show that the counters lack a backlog that has moved here with the topic.
+  if (undelivered(after) < 0) {
+    return meaningfulLag(after);
+  }
+  // The gauge stops while a subscription is blocked, or is key-shared and has no consumer.
+  const isGaugeFrozen =
+    after.published > before.published && after.delivered === before.delivered && after.lag === before.lag;
+  return isGaugeFrozen ? undelivered(after) : upperBound(after);
+}
+
+/** Returns the lag if the counters confirm it. The gauge must have been set between the two samples. */
+export function confirmedLag(before: SubscriptionSample, after: SubscriptionSample): number | undefined {
+  const lag = meaningfulLag(after);
+  const min = before.published - after.delivered;
+  const max = after.published - before.delivered + defaultWindowSize;
+  return lag !== undefined && lag >= min && lag <= max ? lag : undefined;
+}
+
 /** Follows one subscription's backlog through a series of samples. The counters give its changes, and the gauge its start. */
 export class BacklogEstimate {
   /** The part of the backlog that has built up during the series. It is 0 for a consumer that has caught up. */

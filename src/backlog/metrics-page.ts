@@ -25,14 +25,19 @@ export interface TopicSample {
 const relevantSeries =
   /^danube_(topic_(?:messages_in_total|active_producers)|consumer_messages_out_total|subscription_(?:redelivery_total|lag_messages|active_consumers))\{(.*)\} +(\S+)/;
 
-/** Returns the metrics of a topic or partition, or `undefined` if the broker has never served it. */
-export function sampleTopic(page: string, topic: string): TopicSample | undefined {
+/**
+ * Returns the metrics of a topic or partition, or `undefined` if the broker has never served it.
+ *
+ * @param owner If set, the series of brokers with another ID are skipped.
+ */
+export function sampleTopic(page: string, topic: string, owner?: string): TopicSample | undefined {
   const topicValues = new Map<string, number>();
   const subscriptionValues = new Map<string, Map<string, number>>();
   let broker: string | undefined;
   for (const line of linesWith(page, `topic="${topic}"`)) {
     const [, metric, labels = "", value] = relevantSeries.exec(line) ?? [];
-    if (metric !== undefined && Number.isFinite(Number(value))) {
+    const isOwners = owner === undefined || owner === (readLabel(labels, "broker") ?? owner);
+    if (metric !== undefined && Number.isFinite(Number(value)) && isOwners) {
       broker = readLabel(labels, "broker");
       const name = readLabel(labels, "subscription");
       const values = name === undefined ? topicValues : (subscriptionValues.get(name) ?? new Map<string, number>());

@@ -1,10 +1,7 @@
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { namespaces, subscriptions, topics } from "../../../src/cli/admin.ts";
 import type { Command } from "../../../src/cli/command.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
-import type { TopicDescription } from "../../../src/entries/admin.ts";
 import { connect, type Danube } from "../../../src/entries/main.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { run } from "../../support/command.ts";
@@ -49,27 +46,6 @@ async function subscribedTopic(subscription: string): Promise<string> {
   const topic = newTopic();
   await (await danube.subscribe({ topic, subscription, create: { dispatch: "reliable" } })).close();
   return topic;
-}
-
-/** Serves `text` until the test ends, and returns its URL. */
-async function serveMetrics(...texts: string[]): Promise<string> {
-  const server = createServer((_, response) => response.end(texts.length > 1 ? texts.shift() : texts[0]));
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  onTestFinished(() => void server.close());
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/metrics`;
-}
-
-type Counts = readonly [lag: number, published: number, deliveries: number, redeliveries?: number];
-
-/** Formats a broker's metrics for the subscription `billing`. */
-function metricsOf(topic: string, [lag, published, deliveries, redeliveries = 0]: Counts, brokerId = "1"): string {
-  const labels = `broker="${brokerId}",topic="${topic}"`;
-  return `# TYPE danube_subscription_lag_messages gauge
-danube_subscription_lag_messages{${labels},subscription="billing"} ${lag}
-danube_topic_messages_in_total{${labels}} ${published}
-danube_consumer_messages_out_total{${labels},subscription="billing"} ${deliveries}
-danube_subscription_redelivery_total{${labels},subscription="billing"} ${redeliveries}
-`;
 }
 
 describe("topics", () => {
@@ -222,54 +198,38 @@ describe("subscriptions", () => {
     expect(await outputOf(...policy)).not.toContain("takes effect");
   });
 
-  test("subscriptions backlog reads the consumer lag from broker metrics", async () => {
-    const topic = await subscribedTopic("billing");
-    const unknown = await subscribedTopic("other");
-    const url = await serveMetrics(metricsOf(unknown, [3, 33, 30]) + metricsOf(topic, [12, 32, 20]));
-    const lagging = { topic, subscription: "billing", backlog: 12, published: 32, delivered: 20 };
-    expect(await json("subscriptions", "backlog", topic, "--metrics", url)).toEqual([lagging]);
-
-    expect(await outputOf("subscriptions", "backlog", unknown, "--metrics", url)).toMatch(/other +\? +33 +0$/);
-    const noCounts = await outputOf("subscriptions", "backlog", topic, "--metrics", await serveMetrics(""));
-    expect(noCounts).toMatch(/billing +\? +\? +\?$/);
-    expect(await failure("subscriptions", "backlog", topic)).toMatchObject({ code: "UNSUPPORTED" });
-    const unreachableUrl = `http://127.0.0.1:${await refusingPort()}/metrics`;
-    const expectedError = { code: "UNAVAILABLE", message: expect.stringContaining(unreachableUrl) };
-    expect(await failure("subscriptions", "backlog", topic, "--metrics", unreachableUrl)).toMatchObject(expectedError);
-  });
-
-  test.each<[string, number | null, ...Counts[]]>([
-    ["is caught up", 0, [0, 20, 20]],
-    ["holds a window that was redelivered", 50, [50, 70, 60, 30]],
-    ["falls behind during the command", 150, [50, 120, 20], [150, 220, 20]],
-    ["catches up during the command", 150, [250, 220, 20], [150, 220, 120]],
-    ["is behind, and has never acknowledged", null, [0, 24_580, 0]],
-    ["is behind, and has not acknowledged its first message", null, [0, 500, 100]],
-    ["may hold all of its few messages", null, [0, 10, 10]],
-    ["has nothing left after skipped messages", null, [20_000, 20_020, 276]],
-    ["has an outdated lag", null, [6, 2_020, 15]],
-  ])("subscriptions backlog: a subscription that %s has the backlog %s", async (_, backlog, ...readings) => {
-    const topic = await subscribedTopic("billing");
-    const url = await serveMetrics(...readings.map((counts) => metricsOf(topic, counts)));
-    expect(await json("subscriptions", "backlog", topic, "--metrics", url)).toMatchObject([{ backlog }]);
-  });
-
-  test("subscriptions backlog ignores the last value of a partition's former owner", async () => {
-    await using cluster = await startBroker({ brokers: 2 });
-    await using client = connect({ brokers: cluster.urls });
-    vi.stubEnv("DANUBE_ADMIN_URL", cluster.adminUrl);
+  test("subscriptions backlog marks estimates and unknown figures", async () => {
+    await using server = await startBroker({ metrics: true });
+    await using client = connect({ brokers: server.urls });
+    vi.stubEnv("DANUBE_ADMIN_URL", server.adminUrl);
     const topic = newTopic();
-    await client.subscribe({ topic, subscription: "billing", create: { dispatch: "reliable", partitions: 2 } });
-    const { partitions } = (await json("topics", "describe", topic)) as TopicDescription;
-    expect(new Set(partitions.map(({ broker }) => broker)).size).toBe(2);
-    const lines = partitions.flatMap(({ broker }) =>
-      partitions.map((partition) =>
-        metricsOf(partition.topic, partition.broker === broker ? [500, 520, 20] : [0, 20, 20], broker),
-      ),
-    );
-    const url = await serveMetrics(lines.join("\n"));
-    const backlogs = await json("subscriptions", "backlog", topic, "--metrics", url);
-    expect(backlogs).toMatchObject([{ backlog: 500 }, { backlog: 500 }]);
+    const { send } = await client.createProducer({ topic, subscriptions: [{ name: "audit" }, { name: "billing" }] });
+    await outputOf("subscriptions", "policy", topic, "later", "--redeliveries", "9");
+    await Promise.all(Array.from({ length: 12 }, () => send("order")));
+    await using billing = await client.subscribe({ topic, subscription: "billing" });
+    void billing.run(() => {});
+    await server.acknowledged(topic, "billing");
+
+    const counts = { topic, published: 12, delivered: 0 };
+    expect(await json("subscriptions", "backlog", topic)).toEqual([
+      { ...counts, subscription: "audit", backlog: null, estimate: 12 },
+      { ...counts, subscription: "billing", backlog: 0, estimate: 0, delivered: 12 },
+      { ...counts, subscription: "later", backlog: null, estimate: null },
+    ]);
+    const table = await outputOf("subscriptions", "backlog", topic, "--metrics", String(server.metricsUrls[0]));
+    expect(table).toMatch(/audit +~12 +12 +0\n.*billing +0 +12 +12\n.*later +\? +12 +0$/);
+  });
+
+  test("subscriptions backlog says how to get metrics", async () => {
+    const args = ["subscriptions", "backlog", await subscribedTopic("billing")];
+    expect(await run(args)).toMatchObject({ code: 1, stderr: expect.stringContaining("--prom-exporter") });
+    const url = `http://127.0.0.1:${await refusingPort()}/metrics`;
+    const stderr = expect.stringMatching(`${url}: .*; set --metrics to use another URL`);
+    expect(await run([...args, "--metrics", url])).toMatchObject({ code: 1, stderr });
+    expect(await run([...args, "--metrics", "ftp://host"])).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("--metrics must"),
+    });
   });
 });
 

@@ -114,3 +114,13 @@ test('"schema register" exits on SIGINT while waiting for standard input', async
   // A shell reports this as exit code 130.
   expect(await ended).toEqual({ code: "SIGINT", stdout: "", stderr: "" });
 });
+
+test("the broker command serves metrics with --metrics-port", async () => {
+  const { child, ended } = start(["broker", "--port", "0", "--metrics-port", "0", "--json"]);
+  let output = "";
+  child.stdout.on("data", (text: string) => (output += text));
+  await expect.poll(() => output, { timeout: 20_000, interval: 5 }).toContain("\n");
+  expect(await (await fetch(JSON.parse(output).metricsUrls[0])).text()).toContain("danube_topic_messages_in_total");
+  child.kill("SIGINT");
+  expect(await ended).toMatchObject({ code: 0, stderr: "" });
+});

@@ -24,14 +24,12 @@ const files: Readonly<Record<string, string>> = {
   "payment.avsc": JSON.stringify({ type: "record", name: "Payment", fields: [{ name: "id", type: "string" }] }),
 };
 
-/** Returns the commands that use a broker, except `backlog`, because the embedded broker serves no metrics. */
+/** Returns the commands that use a broker. */
 export function commandsOf({ code }: Block): string[] {
   return code
     .replaceAll(/ +#.*$/gm, "")
     .split(/(?<![|&\\])\n/)
-    .filter((line) =>
-      /(^|\|)\s*danube (produce|consume|schema|topics|subscriptions|namespaces) (?!backlog)/.test(line),
-    );
+    .filter((line) => /(^|\|)\s*danube (produce|consume|schema|topics|subscriptions|namespaces) /.test(line));
 }
 
 /** Makes a command end soon, without a terminal or other tools. */

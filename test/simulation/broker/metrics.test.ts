@@ -219,6 +219,20 @@ describe.concurrent("a standalone broker", () => {
       expect(await settled(topic)).toEqual({ producers: 1, consumers: 1, in: 3, out: 2 });
     }));
 
+  test("the admin client finds the metrics, and confirms a backlog", () =>
+    withMetrics(async ({ publisher, subscriber, connectAdmin }) => {
+      const { topic, send } = await publisher();
+      const consumer = await subscriber({ topic, subscription: "shop/billing" });
+      const stream = consumer.receive();
+      await send(...numbered(50));
+      await acknowledge(consumer, stream, 0, 20);
+      await stream.count(30);
+      await using admin = connectAdmin();
+      expect(await admin.subscriptions.backlog(topic)).toEqual([
+        { topic, subscription: "shop/billing", backlog: 30, estimate: 30, published: 50, delivered: 30 },
+      ]);
+    }));
+
   test("escapes label values", () =>
     withMetrics(async ({ publisher, subscriber, page }) => {
       const { topic } = await publisher();
