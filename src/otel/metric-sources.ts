@@ -15,7 +15,7 @@ const counters = {
   duplicates: ["subscription.duplicate.messages", "{message}", "Number of duplicate messages discarded."],
 } as const;
 
-const gauges = {
+const upDownCounters = {
   queued: ["producer.queued.messages", "{message}", "Number of messages waiting to be sent."],
   inFlight: ["producer.in_flight.messages", "{message}", "Number of messages sent but not yet acknowledged."],
   unacknowledged: ["subscription.unacknowledged.messages", "{message}", "Number of unacknowledged received messages."],
@@ -23,8 +23,13 @@ const gauges = {
   partitions: ["subscription.partitions", "{partition}", "Number of subscription partitions, by state."],
 } as const;
 
+/** Values that several sources observe, and that therefore must not be summed. */
+const gauges = {
+  backlog: ["subscription.backlog.messages", "{message}", "Number of undelivered messages, as estimated by producers."],
+} as const;
+
 export interface Measurement {
-  name: keyof typeof counters | keyof typeof gauges;
+  name: keyof typeof counters | keyof typeof upDownCounters | keyof typeof gauges;
   value: number;
   attributes: Record<string, string>;
 }
@@ -35,7 +40,7 @@ export interface MetricSource {
 }
 
 /**
- * The registry of all metric sources in the application. Measurements with equal attributes are summed, because
+ * The registry of all metric sources in the application. Measurements with equal attributes are combined, because
  * OpenTelemetry would keep only one of them.
  */
 export interface MetricSources {
@@ -67,7 +72,7 @@ function createSources<Context>({ metrics }: OpenTelemetryApi<Context>): MetricS
   let isObserved = false;
 
   /**
-   * Stops reading a source. Keeps its counters and zeroes its gauges, because OpenTelemetry treats unreported values as
+   * Stops reading a source. Keeps its counters and zeroes the rest, because OpenTelemetry treats unreported values as
    * unchanged.
    */
   function finalize(entry: SourceEntry): void {
@@ -120,8 +125,11 @@ function observe(meter: Meter, collect: () => Measurement[]): void {
   for (const [name, [suffix, unit, description]] of Object.entries(counters)) {
     instruments.set(name, meter.createObservableCounter(`messaging.danube.${suffix}`, { unit, description }));
   }
-  for (const [name, [suffix, unit, description]] of Object.entries(gauges)) {
+  for (const [name, [suffix, unit, description]] of Object.entries(upDownCounters)) {
     instruments.set(name, meter.createObservableUpDownCounter(`messaging.danube.${suffix}`, { unit, description }));
+  }
+  for (const [name, [suffix, unit, description]] of Object.entries(gauges)) {
+    instruments.set(name, meter.createObservableGauge(`messaging.danube.${suffix}`, { unit, description }));
   }
   meter.addBatchObservableCallback(
     (result) => {
@@ -133,11 +141,12 @@ function observe(meter: Meter, collect: () => Measurement[]): void {
   );
 }
 
-/** Adds each measurement to the sum with the same name and attributes. */
+/** Adds each measurement to the sum with the same name and attributes. A gauge keeps its highest value instead. */
 function addMeasurements(sums: Map<string, Measurement>, measurements: readonly Measurement[]): void {
   for (const measurement of measurements) {
     const key = JSON.stringify([measurement.name, measurement.attributes]);
-    const previous = sums.get(key);
-    sums.set(key, previous ? { ...measurement, value: previous.value + measurement.value } : measurement);
+    const previous = sums.get(key)?.value ?? 0;
+    const value = measurement.name in gauges ? Math.max(previous, measurement.value) : previous + measurement.value;
+    sums.set(key, { ...measurement, value });
   }
 }

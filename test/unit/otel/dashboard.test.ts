@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import * as api from "@opentelemetry/api";
 import { beforeAll, expect, test } from "vitest";
-import { connect } from "../../../src/entries/main.ts";
+import { connect, type Danube } from "../../../src/entries/main.ts";
 import { openTelemetry } from "../../../src/entries/otel.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 import { startSdk } from "./sdk.ts";
@@ -30,12 +30,22 @@ const labelsIn = (text: string) =>
 
 beforeAll(async () => {
   const sdk = startSdk();
-  await using broker = await startBroker();
-  await using danube = connect({ brokers: broker.urls, telemetry: openTelemetry(api) });
+  await using broker = await startBroker({ metrics: true });
   const topic = "/default/dashboard";
+  const telemetry = openTelemetry(api);
+  // A real stall would take too long.
+  const stalls = [{ code: "RUN_FAILED" as const, topic, subscription: "billing", message: "" }];
+  const instrument = (client: Danube) =>
+    telemetry.instrument({ ...client, status: () => ({ ...client.status(), stalls }) });
+  await using danube = connect({
+    brokers: broker.urls,
+    metrics: broker.metricsUrls,
+    telemetry: { ...telemetry, instrument },
+  });
   const orders = await danube.subscribe({ topic, subscription: "billing", create: { dispatch: "reliable" } });
   const { send } = await danube.createProducer({ topic });
-  await send("a");
+  // Enough for the producer to read the backlog.
+  await Promise.all(Array.from({ length: 20 }, () => send("a")));
   await expect(send("x".repeat(5_000_000))).rejects.toThrow();
   await orders.run(() => {}, { limit: 1 });
   await orders.flush();

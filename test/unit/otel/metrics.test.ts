@@ -107,7 +107,10 @@ test("records the age of a message only on the first handler attempt", async () 
 test("sets the stall metric to 1 during a stall and to 0 afterwards", () => {
   const stall = { code: "RUN_FAILED", topic: "/default/orders", subscription, message: "" };
   const stalls = [stall];
-  const readings = new ClientMetrics({ status: () => ({ counters: {}, stalls }) } as unknown as Danube, (name) => name);
+  const readings = new ClientMetrics(
+    { status: () => ({ counters: {}, stalls, producers: [] }) } as unknown as Danube,
+    (name) => name,
+  );
   const read = () => readings.read().filter(({ name }) => name === "stalls");
   const attributes = expect.objectContaining({ "messaging.danube.stall.code": "RUN_FAILED" });
   expect(read()).toContainEqual({ name: "stalls", value: 1, attributes });
@@ -160,4 +163,66 @@ test("ending a source takes no longer when there are many others", () => {
   using deref = vi.spyOn(WeakRef.prototype, "deref");
   sources.forEach(registry.end);
   expect(stringify.mock.calls.length + deref.mock.calls.length).toBeLessThanOrEqual(2 * sources.length);
+});
+
+const backlogOf = (name: string, partition = "") =>
+  `messaging_danube_subscription_backlog_messages{messaging_destination_subscription_name="${name}"${partition}}`;
+
+test("reports the backlog of each partition once for all producers, and 0 when they have closed", async () => {
+  const topic = "/default/backlog";
+  await using server = await startBroker({ metrics: true });
+  const options = { brokers: server.urls, metrics: server.metricsUrls };
+  await using first = connect({ ...options, telemetry: openTelemetry(api) });
+  await using second = connect({ ...options, telemetry: openTelemetry(api) });
+  const producers: { close(): Promise<void> }[] = [];
+  for (const danube of [first, first, second]) {
+    const name = `producer-${producers.length}`;
+    const producer = await danube.createProducer({
+      topic,
+      name,
+      partitions: 2,
+      route: () => 1,
+      subscriptions: [{ name: subscription }],
+    });
+    producers.push(producer);
+    await Promise.all(Array.from({ length: 20 }, () => producer.send("order")));
+  }
+  const estimates = () =>
+    [first, second].flatMap((danube) => danube.status().producers.map(({ backlogs }) => backlogs?.[0]?.messages ?? 0));
+  const series = backlogOf(subscription, ',messaging_destination_partition_id="1"');
+  expect(Math.min(...estimates())).toBeGreaterThan(0);
+  await expect.poll(async () => (await sdk.metrics(topic))[series] === Math.max(...estimates())).toBe(true);
+  expect(await sdk.exported()).toContain("# TYPE messaging_danube_subscription_backlog_messages gauge");
+
+  await second.close();
+  await Promise.all(producers.map((producer) => producer.close()));
+  expect((await sdk.metrics(topic))[series]).toBe(0);
+});
+
+test("the subscriptions that producers see add a limited number of series", async () => {
+  const topic = "/default/many-names";
+  const names = [
+    `tail-${crypto.randomUUID()}`,
+    `tail-${crypto.randomUUID()}`,
+    ...Array.from({ length: 200 }, (_, i) => `pod-${i}`),
+  ];
+  // One short-lived client for each name, as in a server that connects for each job.
+  for (const [messages, name] of names.entries()) {
+    const producers = [{ topic, backlogs: [{ topic, subscription: name, messages }] }];
+    const client = {
+      status: () => ({ counters: {}, stalls: [], producers }),
+      createProducer: async () => ({ topic }),
+      close() {},
+    };
+    const danube = openTelemetry(api).instrument(client as unknown as Danube);
+    await danube.createProducer({ topic });
+    await (name === "pod-199" ? clients.push(danube) : danube.close());
+  }
+  const backlogs = Object.entries(await sdk.metrics(topic)).filter(([series]) => series.includes("backlog"));
+  expect(backlogs).toHaveLength(51);
+  expect(Object.fromEntries(backlogs)).toMatchObject({
+    [backlogOf("tail-{uuid}")]: 0,
+    [backlogOf("pod-48")]: 0,
+    [backlogOf("{other}")]: 201,
+  });
 });
