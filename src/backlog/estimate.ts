@@ -61,6 +61,7 @@ export class BacklogEstimate {
   /** The number of undelivered messages at which `growth` is 0. */
   #floor: number;
   #latest: SubscriptionSample;
+  readonly #startedAt: number;
   #sampledAt: number;
   /** Since when `growth` has certainly not been small, and the gauge has had a value. */
   #behindSince: number;
@@ -74,6 +75,7 @@ export class BacklogEstimate {
     this.#floor = isNew ? sample.published - recentSends : undelivered(sample);
     this.#latest = { ...sample, lag: undefined };
     this.progressedAt = time;
+    this.#startedAt = time;
     this.#sampledAt = time;
     this.#behindSince = time;
     this.update(sample, time);
@@ -92,6 +94,17 @@ export class BacklogEstimate {
     return (this.#latest.lag ?? 0) <= brokerLimit + defaultWindowSize;
   }
 
+  /** Whether the gauge shows a backlog that is neither small, nor inflated by a loss. */
+  get isConfirmed(): boolean {
+    return this.isComplete && (this.#latest.lag ?? 0) >= smallBacklog;
+  }
+
+  /** How much `size` may lack, because the gauge does not yet show what was sent just before the series. */
+  get unknown(): number {
+    const mayBeStale = this.#sampledAt - this.#startedAt <= gaugeDelayMs && this.#latest.delivered > 0;
+    return mayBeStale ? undelivered(this.#latest) - this.size : 0;
+  }
+
   /** Whether the counters show that messages are waiting. The gauge alone cannot, because of parked messages. */
   get isCertain(): boolean {
     const { lag = 0 } = this.#latest;
@@ -107,7 +120,9 @@ export class BacklogEstimate {
     }
     // Between distant samples, the subscription may have caught up and fallen behind again.
     const mayHaveCaughtUp = previousGrowth < 2 * smallBacklog || (hasReceived && time - this.#sampledAt > gaugeDelayMs);
-    if (mayHaveCaughtUp || meaningfulLag(previous) === undefined) {
+    // A loss before the first acknowledgement leaves the gauge at 0 for good, even while a backlog is shrinking.
+    const isGaugeStuck = sample.lag === 0 && undelivered(sample) < undelivered(previous);
+    if (mayHaveCaughtUp || isGaugeStuck || meaningfulLag(previous) === undefined) {
       this.#behindSince = time;
     }
     this.hasReceived ||= hasReceived;

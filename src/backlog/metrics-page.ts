@@ -19,11 +19,15 @@ export interface TopicSample {
   /** The ID of the broker that serves the page. */
   readonly broker: string | undefined;
   readonly published: number;
+  /** Whether a producer has registered since the topic was loaded. A former owner keeps the topic's other values. */
+  readonly hasProducer: boolean;
+  /** Number of subscriptions that have had a consumer since the topic was loaded, and have not been deleted. */
+  readonly subscriptionCount: number | undefined;
   readonly subscriptions: ReadonlyMap<string, SubscriptionSample>;
 }
 
 const relevantSeries =
-  /^danube_(topic_(?:messages_in_total|active_producers)|consumer_messages_out_total|subscription_(?:redelivery_total|lag_messages|active_consumers))\{(.*)\} +(\S+)/;
+  /^danube_(topic_(?:messages_in_total|active_producers|active_subscriptions)|consumer_messages_out_total|subscription_(?:redelivery_total|lag_messages|active_consumers))\{(.*)\} +(\S+)/;
 
 /**
  * Returns the metrics of a topic or partition, or `undefined` if the broker has never served it.
@@ -59,7 +63,9 @@ export function sampleTopic(page: string, topic: string, owner?: string): TopicS
     isActive: (values.get("subscription_active_consumers") ?? 0) > 0,
   });
   const subscriptions = new Map(Array.from(subscriptionValues, ([name, values]) => [name, toSample(values)]));
-  return { broker, published, subscriptions };
+  const hasProducer = (topicValues.get("topic_active_producers") ?? 0) > 0;
+  const subscriptionCount = topicValues.get("topic_active_subscriptions");
+  return { broker, published, hasProducer, subscriptionCount, subscriptions };
 }
 
 /** Searches instead of splitting, because a broker with 500 topics sends megabytes. */

@@ -66,7 +66,7 @@ export class MetricsSource {
         continue;
       }
       const sample = sampleTopic(page.text, this.#owner.topic);
-      if (sample && this.#countsSends(url, sample, acknowledged, counts)) {
+      if (sample?.hasProducer && this.#countsSends(url, sample, acknowledged, counts)) {
         return { sample, page, url, isTrusted: this.#isTrusted };
       }
       this.#rejectedUntil.set(url, now() + retryAfterMs);

@@ -30,6 +30,8 @@ export class PartitionMonitor implements GrantSource {
   readonly #options: PartitionMonitorOptions;
   #owner: { readonly producerId: bigint; readonly source: MetricsSource } | undefined;
   #page: { readonly url: string; readonly policy: SendPolicy } | undefined;
+  /** Number of sends that had started at the latest reading. */
+  #startedAtReading = 0;
 
   constructor(options: PartitionMonitorOptions) {
     this.#options = options;
@@ -53,12 +55,13 @@ export class PartitionMonitor implements GrantSource {
     const { source } = this.#owner;
     const reading = await source.read(requestCount, acknowledged, state);
     if (typeof reading === "string") {
-      if (source.version === "old" && state.started >= pauseAt) {
+      if (source.version === "old" && state.started - this.#startedAtReading >= pauseAt) {
         onInvisible?.(reading);
       }
       // Asking again is cheap, and a retry in the background may soon have found the page.
       return { credit: idleCredit, idleMs: source.version === "new" ? newBrokerIdleMs : 0 };
     }
+    this.#startedAtReading = state.started;
     if (this.#page?.url !== reading.url) {
       this.#page = { url: reading.url, policy: new SendPolicy(listed, onGiveUp) };
     }

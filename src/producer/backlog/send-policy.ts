@@ -5,6 +5,7 @@ import type { SubscriptionSample } from "../../backlog/metrics-page.ts";
 import { witnessedSubscriptionOf } from "../../protocol/witness-name.ts";
 import type { GateState } from "./grant.ts";
 import type { Reading } from "./metrics-source.ts";
+import { SubscriptionRoster } from "./subscription-roster.ts";
 
 /** The backlog at which sends wait. The other half is for producers that this one cannot see yet, or that do not wait. */
 export const pauseAt: number = brokerLimit / 2;
@@ -36,6 +37,7 @@ interface Watched {
 export class SendPolicy {
   readonly #listed: readonly string[];
   readonly #onGiveUp: GiveUpListener;
+  readonly #roster = new SubscriptionRoster();
   #subscriptions = new Map<string, Watched>();
   #previous: Reading["sample"] | undefined;
   #maxCredit = initialCredit;
@@ -58,7 +60,7 @@ export class SendPolicy {
   decide({ sample, page, isTrusted }: Reading, state: GateState, unseen: number): number | undefined {
     const published = sample.published - (this.#previous?.published ?? sample.published);
     this.#previous = sample;
-    this.#update(sample.subscriptions, page.receivedAt, state.sent);
+    this.#update(this.#roster.update(sample), page.receivedAt, state.sent);
     const rooms = [...this.#subscriptions.values()].flatMap((watched) =>
       isTrusted ? (this.#roomOf(watched, page.receivedAt, state, unseen) ?? []) : cautiousCredit(watched.estimate.size),
     );
@@ -84,11 +86,11 @@ export class SendPolicy {
     }
   }
 
-  #update(samples: ReadonlyMap<string, SubscriptionSample>, time: number, sent: number): void {
+  #update(samples: Iterable<[string, SubscriptionSample]>, time: number, sent: number): void {
     const previous = this.#subscriptions;
     this.#subscriptions = new Map();
     for (const [name, sample] of samples) {
-      if (sample.isActive && !isOnlooker(name)) {
+      if (!isOnlooker(name)) {
         const watched = previous.get(name);
         this.#subscriptions.set(name, watched ? follow(watched, sample, time) : watch(name, sample, time, sent));
       }
@@ -98,11 +100,12 @@ export class SendPolicy {
   /** Returns `undefined` if the subscription is ignored. */
   #roomOf(watched: Watched, time: number, state: GateState, unseen: number): number | undefined {
     const { name, estimate } = watched;
-    const isRelayBehind = estimate.size + unseen >= pauseAt / 2 && state.isRelayBehind();
+    // Another producer may have started a moment earlier. The gauge soon shows that.
+    const size = estimate.size + (keepsUp(estimate) ? 0 : Math.min(estimate.unknown, pauseAt - 2 * initialCredit));
+    const isRelayBehind = size + unseen >= pauseAt / 2 && state.isRelayBehind();
     const ceiling = isRelayBehind ? brokerLimit : watched.ceiling;
-    const room = Math.floor(ceiling - estimate.size - unseen);
-    watched.isLimiting =
-      !watched.isIgnored && room < initialCredit && estimate.size >= pauseAt / 2 && estimate.isCertain;
+    const room = Math.floor(ceiling - size - unseen);
+    watched.isLimiting = !watched.isIgnored && room < initialCredit && size >= pauseAt / 2 && estimate.isCertain;
     const isBlocking = watched.isLimiting && room <= 0;
     const idleLimitMs = estimate.hasReceived || this.#listed.includes(name) ? patienceMs.expected : patienceMs.unknown;
     if (isBlocking && time - estimate.progressedAt > idleLimitMs) {
@@ -150,7 +153,7 @@ function follow(watched: Watched, sample: SubscriptionSample, time: number): Wat
   const delivered = sample.delivered - estimate.latest.delivered;
   const keepsPace = delivered > 0 && delivered === sample.published - estimate.latest.published;
   estimate.update(sample, time);
-  if (watched.isIgnored && keepsPace && !estimate.isComplete) {
+  if (watched.isIgnored && keepsPace && !estimate.isConfirmed) {
     // After a loss, nothing else shows that the subscription has caught up.
     estimate.reset();
   }

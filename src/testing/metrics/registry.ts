@@ -2,6 +2,7 @@
 const metricTypes = {
   topic_messages_in_total: "counter",
   topic_active_producers: "gauge",
+  topic_active_subscriptions: "gauge",
   consumer_messages_out_total: "counter",
   subscription_redelivery_total: "counter",
   subscription_active_consumers: "gauge",

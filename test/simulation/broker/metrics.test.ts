@@ -168,6 +168,21 @@ describe.concurrent("a standalone broker", () => {
       expect(await settled(topic)).toEqual({ producers: 1, consumers: 2, in: 5, out: 4, lag: 0 });
     }));
 
+  test("counts the subscriptions that have not been deleted", () =>
+    withMetrics(async ({ publisher, subscriber, page, sleep, connectAdmin }) => {
+      const { topic } = await publisher();
+      const count = async () =>
+        RegExp(`^danube_topic_active_subscriptions.*"${topic}"} (.*)`, "m").exec(await page())?.[1];
+      expect(await count()).toBeUndefined();
+      const stream = (await subscriber({ topic })).receive();
+      await sleep(200).then(stream.leave);
+      await sleep(500);
+      expect(await count()).toBe("1");
+      await using admin = connectAdmin();
+      await admin.subscriptions.unsubscribe(topic, "s");
+      expect(await count()).toBe("0");
+    }));
+
   test("a deleted topic keeps all its values", () =>
     withMetrics(async ({ publisher, subscriber, settled, connectAdmin }) => {
       const { topic, send } = await publisher();
