@@ -52,6 +52,7 @@ export function createGateProvider(dial: Dial, cluster: Cluster, options: Metric
       listBrokers: bulk?.listBrokers ?? (admin && (() => admin.brokers.list())),
       maxDiscoveryWaitMs: maxDiscoveryWaitMs[bulk ? "bulk" : "default"],
       listed: subscriptions.map(({ name }) => name),
+      isBulk: bulk !== undefined,
       onInvisible: bulk || metrics ? warnOfInvisibleBacklog : undefined,
     };
     let hasWarned = false;

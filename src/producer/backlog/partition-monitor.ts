@@ -3,7 +3,7 @@ import type { TopicProducer } from "../setup/registration.ts";
 import type { SubscriptionBacklog } from "../types.ts";
 import { type GateState, type Grant, type GrantSource, unreadGrant } from "./grant.ts";
 import { type MetricsSettings, MetricsSource } from "./metrics-source.ts";
-import { type GiveUpListener, pauseAt, SendPolicy } from "./send-policy.ts";
+import { pauseAt, SendPolicy, type SendPolicyOptions } from "./send-policy.ts";
 
 export { MetricsReader } from "./metrics-reader.ts";
 
@@ -17,10 +17,8 @@ const newBrokerIdleMs = 10_000;
 /** While a subscription is behind, readings take at most a fifth. */
 const pollPauseRatio = 4;
 
-export interface PartitionMonitorOptions extends MetricsSettings {
+export interface PartitionMonitorOptions extends MetricsSettings, SendPolicyOptions {
   readonly topicProducer: TopicProducer;
-  readonly listed: readonly string[];
-  readonly onGiveUp: GiveUpListener;
   /** Called while an old broker's backlog is invisible, and may soon overflow. Set if the caller counts on the wait. */
   readonly onInvisible: ((reason: string) => void) | undefined;
 }
@@ -38,7 +36,7 @@ export class PartitionMonitor implements GrantSource {
   }
 
   async request(state: GateState, defer: () => Promise<void> | undefined): Promise<Grant> {
-    const { topicProducer, reader, listed, onGiveUp, onInvisible } = this.#options;
+    const { topicProducer, reader, onInvisible } = this.#options;
     const { acknowledged, settled } = state;
     const { requestCount } = reader;
     await defer();
@@ -63,7 +61,7 @@ export class PartitionMonitor implements GrantSource {
     }
     this.#startedAtReading = state.started;
     if (this.#page?.url !== reading.url) {
-      this.#page = { url: reading.url, policy: new SendPolicy(listed, onGiveUp) };
+      this.#page = { url: reading.url, policy: new SendPolicy(this.#options) };
     }
     const { text, tookMs } = reading.page;
     const credit = this.#page.policy.decide(reading, state, state.started - settled);

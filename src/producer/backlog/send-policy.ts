@@ -20,8 +20,14 @@ const largePageBytes = 1024 * 1024;
 /** With one send for this many bytes of a large page, its readings take a twentieth of a fast producer's time. */
 const pageBytesPerSend = 512;
 
-/** Called when sends stop waiting for a subscription. */
-export type GiveUpListener = (subscription: string, backlog: number, reason: string) => void;
+export interface SendPolicyOptions {
+  /** The producer's `subscriptions`. */
+  readonly listed: readonly string[];
+  /** Whether the producer belongs to a command that would rather stop needlessly than lose a message. */
+  readonly isBulk: boolean;
+  /** Called when sends stop waiting for a subscription. */
+  onGiveUp(subscription: string, backlog: number, reason: string): void;
+}
 
 interface Watched {
   readonly name: string;
@@ -35,17 +41,14 @@ interface Watched {
 }
 
 export class SendPolicy {
-  readonly #listed: readonly string[];
-  readonly #onGiveUp: GiveUpListener;
+  readonly #options: SendPolicyOptions;
   readonly #roster = new SubscriptionRoster();
   #subscriptions = new Map<string, Watched>();
   #previous: Reading["sample"] | undefined;
   #maxCredit = initialCredit;
 
-  /** @param listed The producer's `subscriptions`. */
-  constructor(listed: readonly string[], onGiveUp: GiveUpListener) {
-    this.#listed = listed;
-    this.#onGiveUp = onGiveUp;
+  constructor(options: SendPolicyOptions) {
+    this.#options = options;
   }
 
   get subscriptions(): Iterable<Readonly<Watched>> {
@@ -92,7 +95,10 @@ export class SendPolicy {
     for (const [name, sample] of samples) {
       if (!isOnlooker(name)) {
         const watched = previous.get(name);
-        this.#subscriptions.set(name, watched ? follow(watched, sample, time) : watch(name, sample, time, sent));
+        // In a young topic, the earlier messages are probably those of the run that the command is resuming.
+        const isResuming = this.#options.isBulk && sample.published - sent <= brokerLimit;
+        const recentSends = isResuming ? sample.published : Math.min(sent, pauseAt / 2);
+        this.#subscriptions.set(name, watched ? follow(watched, sample, time) : watch(name, sample, time, recentSends));
       }
     }
   }
@@ -107,7 +113,8 @@ export class SendPolicy {
     const room = Math.floor(ceiling - size - unseen);
     watched.isLimiting = !watched.isIgnored && room < initialCredit && size >= pauseAt / 2 && estimate.isCertain;
     const isBlocking = watched.isLimiting && room <= 0;
-    const idleLimitMs = estimate.hasReceived || this.#listed.includes(name) ? patienceMs.expected : patienceMs.unknown;
+    const idleLimitMs =
+      estimate.hasReceived || this.#options.listed.includes(name) ? patienceMs.expected : patienceMs.unknown;
     if (isBlocking && time - estimate.progressedAt > idleLimitMs) {
       this.#ignore(watched, `it has received nothing for ${idleLimitMs / 1_000} s`);
     } else if (isBlocking && isRelayBehind && estimate.size >= brokerLimit) {
@@ -125,7 +132,7 @@ export class SendPolicy {
   #ignore(watched: Watched, reason: string): void {
     watched.isLimiting = false;
     watched.isIgnored = true;
-    this.#onGiveUp(watched.name, watched.estimate.size, reason);
+    this.#options.onGiveUp(watched.name, watched.estimate.size, reason);
   }
 
   #active(): Watched[] {
@@ -142,8 +149,8 @@ function cautiousCredit(size: number): number {
   return Math.max(1, Math.min(initialCredit, brokerLimit - size));
 }
 
-function watch(name: string, sample: SubscriptionSample, time: number, sent: number): Watched {
-  const estimate = new BacklogEstimate(sample, time, Math.min(sent, pauseAt / 2));
+function watch(name: string, sample: SubscriptionSample, time: number, recentSends: number): Watched {
+  const estimate = new BacklogEstimate(sample, time, recentSends);
   const ceiling = sample.delivered === 0 ? brokerLimit : Math.max(pauseAt, estimate.size);
   return { name, estimate, ceiling, isLimiting: false, isIgnored: false };
 }
