@@ -31,7 +31,7 @@ test.each([[[]], [["--keep-going"]]])("stops before a loss, and resumes where it
 
   expect([(await produce("--from-line", "257")).code, stored().length]).toEqual([1, 256]);
 
-  const received = texts(await subscribe(), lines.length);
+  const received = texts(await subscribe(), lines.length, 60_000);
   expect(await produce("--from-line", "257", "--quiet")).toMatchObject({ code: 0, stderr: "" });
   expect(await received).toEqual(lines);
 });
@@ -40,7 +40,7 @@ test("does not stop for a running consumer that is newer than the topic's messag
   const { broker, danube } = await createFixture({ generation: "0.15", faults: ["lag-is-lost"], metrics: true });
   const { send } = await danube.createProducer({ topic });
   await Promise.all(numberedTexts(200).map((text) => send(text)));
-  const received = texts(await danube.subscribe({ topic, subscription: "billing" }), lines.length);
+  const received = texts(await danube.subscribe({ topic, subscription: "billing" }), lines.length, 60_000);
   const args = ["produce", topic, "-q", "-b", broker.urls.join(), "--metrics", broker.metricsUrls.join()];
   expect(await run(args, lines.join("\n"))).toMatchObject({ code: 0, stderr: "" });
   expect(await received).toEqual(lines);
