@@ -165,7 +165,7 @@ export class BacklogGate implements SendGate, GateState {
     this.#creditStartsAt = now() + (idleMs ?? 0);
     this.#isIdle = idleMs !== undefined;
     const isBehind = pollMs !== undefined;
-    this.#readAt = isBehind ? -1 : credit >> 2;
+    this.#readAt = isBehind ? -1 : credit >> (this.#isIdle ? 1 : 2);
     const backoffMs = Math.min(maxPollMs, credit === 0 ? 2 * this.#pollMs : this.#pollMs / 2);
     this.#pollMs = isBehind ? Math.max(minPollMs, pollMs, backoffMs) : 0;
     if (this.#failure !== undefined) {

@@ -15,6 +15,11 @@ export interface Grant {
 /** Applies without a reading. A short-lived producer that uses less than three quarters of it never reads the metrics. */
 export const unreadGrant: Grant = { credit: 8 };
 
+/** Applies while there is nothing to wait for. Its credit covers the next reading, so that sends need not wait for that. */
+export function idleGrant(idleMs: number): Grant {
+  return { credit: 64, idleMs };
+}
+
 /** A partition's sends. */
 export interface GateState {
   readonly started: number;

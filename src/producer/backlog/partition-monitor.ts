@@ -1,21 +1,14 @@
 import { brokerLimit } from "../../backlog/estimate.ts";
 import type { TopicProducer } from "../setup/registration.ts";
 import type { SubscriptionBacklog } from "../types.ts";
-import { type GateState, type Grant, type GrantSource, unreadGrant } from "./grant.ts";
+import { type GateState, type Grant, type GrantSource, idleGrant, unreadGrant } from "./grant.ts";
 import { type MetricsSettings, MetricsSource } from "./metrics-source.ts";
 import { pauseAt, SendPolicy, type SendPolicyOptions } from "./send-policy.ts";
 
 export { MetricsReader } from "./metrics-reader.ts";
 
-/** The credit while there is nothing to wait for. It covers the next reading, so that sends need not wait for that. */
-const idleCredit = 64;
-/** While there is nothing to wait for, readings take about 3 % of a broker's thread, and are at least this far apart. */
-const idleBytesPerMs = 1_000;
-const minIdleMs = 250;
 /** During an upgrade, the topic may yet move to an old broker. */
 const newBrokerIdleMs = 10_000;
-/** While a subscription is behind, readings take at most a fifth. */
-const pollPauseRatio = 4;
 
 export interface PartitionMonitorOptions extends MetricsSettings, SendPolicyOptions {
   readonly topicProducer: TopicProducer;
@@ -57,19 +50,13 @@ export class PartitionMonitor implements GrantSource {
         onInvisible?.(reading);
       }
       // Asking again is cheap, and a retry in the background may soon have found the page.
-      return { credit: idleCredit, idleMs: source.version === "new" ? newBrokerIdleMs : 0 };
+      return idleGrant(source.version === "new" ? newBrokerIdleMs : 0);
     }
     this.#startedAtReading = state.started;
     if (this.#page?.url !== reading.url) {
       this.#page = { url: reading.url, policy: new SendPolicy(this.#options) };
     }
-    const { text, tookMs } = reading.page;
-    const credit = this.#page.policy.decide(reading, state, state.started - settled);
-    if (credit === undefined) {
-      return { credit: idleCredit, idleMs: Math.max(minIdleMs, text.length / idleBytesPerMs) };
-    }
-    const isBehind = this.backlogs().some(({ isWaiting }) => isWaiting);
-    return { credit, pollMs: isBehind ? pollPauseRatio * tookMs : undefined };
+    return this.#page.policy.decide(reading, state, state.started - settled);
   }
 
   giveUp(reason: string): void {

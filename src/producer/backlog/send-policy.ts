@@ -3,7 +3,7 @@
 import { BacklogEstimate, brokerLimit, gaugeDelayMs } from "../../backlog/estimate.ts";
 import type { SubscriptionSample } from "../../backlog/metrics-page.ts";
 import { witnessedSubscriptionOf } from "../../protocol/witness-name.ts";
-import type { GateState } from "./grant.ts";
+import { type GateState, type Grant, idleGrant } from "./grant.ts";
 import type { Reading } from "./metrics-source.ts";
 import { SubscriptionRoster } from "./subscription-roster.ts";
 
@@ -15,10 +15,17 @@ const initialCredit = 16;
 const maxRivals = 4;
 /** How long a subscription may receive nothing. The first is below the 20 s at which a stall is reported. */
 const patienceMs = { expected: 18_000, unknown: 2_000 };
-/** A larger page takes the broker so long that reading it every 128 sends would more than halve their rate. */
+/** The ceiling for a producer so fast that readings would take over a twentieth of its time, while consumers keep up. */
+const fastCeiling = brokerLimit - initialCredit;
+const fastReadingRatio = 20;
+/** A larger page stalls the broker for so long that regular readings would slow down every sender. */
 const largePageBytes = 1024 * 1024;
-/** With one send for this many bytes of a large page, its readings take a twentieth of a fast producer's time. */
-const pageBytesPerSend = 512;
+const largePageIdleMs = 20_000;
+/** While there is nothing to wait for, readings take about 3 % of a broker's thread, and are at least this far apart. */
+const idleBytesPerMs = 1_000;
+const minIdleMs = 250;
+/** While a subscription is behind, readings take at most a fifth. */
+const pollPauseRatio = 4;
 
 export interface SendPolicyOptions {
   /** The producer's `subscriptions`. */
@@ -44,7 +51,7 @@ export class SendPolicy {
   readonly #options: SendPolicyOptions;
   readonly #roster = new SubscriptionRoster();
   #subscriptions = new Map<string, Watched>();
-  #previous: Reading["sample"] | undefined;
+  #previous: { readonly published: number; readonly time: number } | undefined;
   #maxCredit = initialCredit;
 
   constructor(options: SendPolicyOptions) {
@@ -55,30 +62,36 @@ export class SendPolicy {
     return this.#subscriptions.values();
   }
 
-  /**
-   * Returns how many messages may be sent, or `undefined` if there is no subscription to wait for.
-   *
-   * @param unseen Number of sends that the reading may lack.
-   */
-  decide({ sample, page, isTrusted }: Reading, state: GateState, unseen: number): number | undefined {
+  /** @param unseen Number of sends that the reading may lack. */
+  decide({ sample, page, isTrusted }: Reading, state: GateState, unseen: number): Grant {
     const published = sample.published - (this.#previous?.published ?? sample.published);
-    this.#previous = sample;
+    const intervalMs = page.receivedAt - (this.#previous?.time ?? Number.NEGATIVE_INFINITY);
+    this.#previous = { published: sample.published, time: page.receivedAt };
     this.#update(this.#roster.update(sample), page.receivedAt, state.sent);
+    const isSteady = this.#maxCredit >= pauseAt && this.#active().every(({ estimate }) => keepsUp(estimate));
+    const isFast = isSteady && intervalMs < fastReadingRatio * page.tookMs;
+    for (const watched of isFast ? this.#active() : []) {
+      watched.ceiling = Math.max(watched.ceiling, fastCeiling);
+    }
     const rooms = [...this.#subscriptions.values()].flatMap((watched) =>
       isTrusted ? (this.#roomOf(watched, page.receivedAt, state, unseen) ?? []) : cautiousCredit(watched.estimate.size),
     );
     if (rooms.length === 0) {
       this.#maxCredit = initialCredit;
-      return undefined;
     }
-    const room = Math.min(pauseAt, ...rooms);
+    if (page.text.length > largePageBytes && !state.isPaced() && (isSteady || rooms.length === 0)) {
+      return idleGrant(largePageIdleMs);
+    }
+    if (rooms.length === 0) {
+      return idleGrant(Math.max(minIdleMs, page.text.length / idleBytesPerMs));
+    }
+    const room = Math.min(isFast ? fastCeiling : pauseAt, ...rooms);
     // Every producer takes the share of the room that it had of the latest messages.
     const share = Math.max(room * Math.min(1, state.sent / Math.max(1, published)), Math.min(initialCredit, room));
-    const isSteady = this.#maxCredit >= pauseAt && this.#active().every(({ estimate }) => keepsUp(estimate));
-    const skipsReadings = page.text.length > largePageBytes && isSteady && !state.isPaced();
-    const credit = Math.ceil(skipsReadings ? page.text.length / pageBytesPerSend : Math.min(this.#maxCredit, share));
+    const credit = Math.ceil(Math.min(this.#maxCredit, share));
     this.#maxCredit = Math.max(2 * initialCredit, 2 * credit, isSteady ? pauseAt : 0);
-    return credit;
+    const isBehind = this.#active().some(({ isLimiting }) => isLimiting);
+    return { credit, pollMs: isBehind ? pollPauseRatio * page.tookMs : undefined };
   }
 
   giveUp(reason: string): void {
@@ -160,8 +173,10 @@ function follow(watched: Watched, sample: SubscriptionSample, time: number): Wat
   const delivered = sample.delivered - estimate.latest.delivered;
   const keepsPace = delivered > 0 && delivered === sample.published - estimate.latest.published;
   estimate.update(sample, time);
-  if (watched.isIgnored && keepsPace && !estimate.isConfirmed) {
-    // After a loss, nothing else shows that the subscription has caught up.
+  // Only its pace shows that a subscription has caught up, if the counters include a backlog that does not exist. That
+  // happens after a loss, and on a small scale because the counters of a page are from slightly different times.
+  const isDoubtful = delivered >= initialCredit && (estimate.size < pauseAt / 2 || !estimate.isComplete);
+  if (keepsPace && !estimate.isConfirmed && (watched.isIgnored || isDoubtful)) {
     estimate.reset();
   }
   watched.isIgnored &&= estimate.size >= pauseAt / 2;

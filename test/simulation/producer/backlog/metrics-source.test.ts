@@ -25,6 +25,7 @@ function forward(
   sim: Simulation,
   url: string | undefined,
   change = (response: string): string | undefined => response,
+  delayMs = 0,
 ) {
   const { net } = sim.spawn().modules;
   return serve(sim, (socket) => {
@@ -33,7 +34,7 @@ function forward(
     upstream.on("data", (chunk) => (response += chunk));
     upstream.on("end", () => {
       const changed = change(response.replace(/^content-length.*\r\n/im, ""));
-      return changed === undefined || socket.end(changed);
+      return changed === undefined || sim.sleep(delayMs).then(() => socket.end(changed));
     });
     upstream.write("GET /metrics HTTP/1.1\r\nHost: broker\r\nConnection: close\r\n\r\n");
   });
@@ -162,6 +163,27 @@ describe("readings are rare", () => {
     await importer[how](1_500);
     expect(requests.length).toBeLessThanOrEqual(max);
     expect(requests.length).toBeGreaterThan(max / 2);
+  });
+
+  scenario("for a very fast producer, which still notices a sudden stop", async (sim) => {
+    const { cluster, produce, consume } = await start(sim, { port: 6_650 });
+    const requests = forward(sim, cluster.metricsUrls[0], String, 4);
+    const [importer, billing] = [await produce({}, byDefault), await consume("billing", 0, { type: "exclusive" })];
+    await importer.loop(2_000);
+    expect(requests.length).toBeLessThan(17);
+    billing.ms = 300;
+    await importer.loop(400);
+    expect([await billing.missing(), importer.warnings()]).toEqual([0, []]);
+    expect(importer.longestWaitMs()).toBeLessThan(2_000);
+  });
+
+  scenario("after a page whose counters are from different times", async (sim) => {
+    const { cluster, produce, consume } = await start(sim, { port: 6_650 });
+    const skew = (page: string) => page.replace(/(?<=messages_out_total.* )\d+/, (count) => String(Number(count) + 50));
+    const requests = forward(sim, cluster.metricsUrls[0], (page) => (requests.length === 6 ? skew(page) : page));
+    const [importer] = [await produce({}, byDefault), await consume("billing")];
+    await importer.loop(1_500);
+    expect(requests.length).toBeLessThan(25);
   });
 
   scenario("a slow consumer is still noticed on a large page", async (sim) => {
