@@ -26,6 +26,7 @@ export const exceptions = {
   "the newest message is acknowledged last": "consuming.md#graceful-shutdown",
   "a lag of about 256 messages looks like a loss, before 0.17": "errors.md#warnings",
   "deduplication state is not shared between processes": "consuming.md#duplicates-and-idempotency",
+  "a restart while replicas are closed looks like a seek": "reliability.md#deduplication",
   "key-shared subscriptions warn of broker bugs": "known-issues.md#key-shared-subscriptions",
   "an at-most-once send fails on a dropped connection": "reliability.md#reconnection-and-backoff",
   "expired messages are skipped": "tasks.md#time-to-live",

@@ -1,51 +1,75 @@
 // A seek in another process is invisible to this one, which would discard everything that it brings back. A seek requires
-// the consumers to be closed, so each close records what the broker has confirmed. Those messages cannot return by
-// themselves.
+// the consumers to be closed, so each close records where the broker should continue. After a move or a restart, it also
+// repeats acknowledged messages, but it starts with an unacknowledged one.
 
+import { setBounded } from "../../lib/bounded-collections.ts";
 import type { Epoch } from "../../protocol/subscription-epochs.ts";
 import { type AckProgress, type Delivery, offsetOf } from "../delivery.ts";
 
-/** The progress at the latest close, by epoch, and then by cluster and partition. */
-const closes = new WeakMap<Epoch, Map<string, AckProgress>>();
+interface Close extends Omit<AckProgress, "pendingOffsets"> {
+  /** Includes those of earlier closes, until they are redelivered. */
+  readonly pendingOffsets: Map<number, true>;
+  /** Whether nothing has yet shown that the cursor stayed where this close left it. */
+  mayBeRewound: boolean;
+}
+
+/** Matches the largest delivery window. Offsets accumulate if other processes handle their messages. */
+const maxPendingOffsets = 10_000;
+
+/** The latest closes by epoch, cluster and partition. */
+const closes = new WeakMap<Epoch, Map<string, Map<number | undefined, Close>>>();
 
 /** The acknowledgements that a cluster had confirmed when this process last closed a subscription. */
 export class ConfirmedAcks {
-  readonly #partitions: Map<string, AckProgress>;
-  readonly #cluster: string;
+  readonly #partitions: Map<number | undefined, Close>;
 
   constructor(epoch: Epoch, cluster: string) {
-    this.#partitions = closes.get(epoch) ?? new Map();
-    this.#cluster = cluster;
-    closes.set(epoch, this.#partitions);
+    const clusters = closes.get(epoch) ?? new Map();
+    this.#partitions = clusters.get(cluster) ?? new Map();
+    closes.set(epoch, clusters.set(cluster, this.#partitions));
   }
 
   record(progress: AckProgress): void {
-    const key = this.#keyOf(progress.partition);
-    // The latest consumer may have handled only old messages, such as a parked one.
-    const previous = this.#partitions.get(key) ?? progress;
-    const offset = Math.max(previous.offset, progress.offset);
-    const publishTime = Math.max(previous.publishTime, progress.publishTime);
-    this.#partitions.set(key, { ...progress, offset, publishTime });
-  }
-
-  forget(partition: number | undefined): void {
-    this.#partitions.delete(this.#keyOf(partition));
-  }
-
-  includes({ message, source }: Delivery): boolean {
-    const progress = this.#partitions.get(this.#keyOf(source.partition));
-    const offset = offsetOf(message);
-    // A failover can restart the offsets, but a message that was sent again then has a later publish time.
-    if (!progress || offset > progress.offset || message.publishTime > progress.publishTime) {
-      return false;
+    const previous = this.#partitions.get(progress.partition);
+    const pendingOffsets = previous?.pendingOffsets ?? new Map<number, true>();
+    for (const offset of progress.pendingOffsets) {
+      setBounded(pendingOffsets, offset, true, maxPendingOffsets);
     }
-    // Another owner knows only the cursor, and redelivers everything from the first unacknowledged message onwards.
-    return source.brokerUrl() === progress.brokerUrl
-      ? !progress.pendingOffsets.includes(offset)
-      : !progress.hasReplicas && progress.pendingOffsets.every((pending) => offset < pending);
+    this.#partitions.set(progress.partition, {
+      ...progress,
+      // The latest consumer may have handled only old messages, such as a parked one.
+      offset: Math.max((previous ?? progress).offset, progress.offset),
+      publishTime: Math.max((previous ?? progress).publishTime, progress.publishTime),
+      pendingOffsets,
+      mayBeRewound: progress.isConfirmed,
+    });
   }
 
-  #keyOf(partition: number | undefined): string {
-    return `${this.#cluster} ${partition}`;
+  /** Rules out a seek since the latest close. */
+  dismiss(partition: number | undefined): void {
+    const close = this.#partitions.get(partition);
+    if (close) {
+      close.mayBeRewound = false;
+    }
+  }
+
+  /** Rules out a seek if the broker continues where it had stopped. Call this for each message that arrives. */
+  observe({ message, source }: Delivery): void {
+    const close = this.#partitions.get(source.partition);
+    if (!close) {
+      return;
+    }
+    const offset = offsetOf(message);
+    const wasPending = close.pendingOffsets.delete(offset);
+    // A failover can restart the offsets, but a message that was sent again then has a later publish time.
+    const isNew = offset > close.offset || message.publishTime > close.publishTime;
+    // A new owner starts with the first unacknowledged message, which may be that of a replica in another process.
+    const hasMoved = close.hasReplicas && source.brokerUrl() !== close.brokerUrl;
+    close.mayBeRewound &&= !(wasPending || isNew || hasMoved);
+  }
+
+  /** Whether only a seek explains that a handled message of this partition has returned. */
+  mayBeRewound(partition: number | undefined): boolean {
+    return this.#partitions.get(partition)?.mayBeRewound === true;
   }
 }

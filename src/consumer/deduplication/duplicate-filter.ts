@@ -90,6 +90,7 @@ export class DuplicateFilter {
     }
     const isNew = delivery.attempts === 0;
     const id = this.#isClosed || (this.#isPaused && isNew) ? undefined : this.#handledIds.keyOf(delivery);
+    this.#handledIds.confirmedAcks?.observe(delivery);
     const claim = id && this.#claims.get(id);
     if (claim && claim.holder !== this) {
       // This includes blocked messages, so that the waits for one consumer's claims do not add up.
@@ -185,7 +186,12 @@ export class DuplicateFilter {
 
   /** Remembers which messages of a closed partition consumer only a seek can bring back. */
   recordClose(progress: AckProgress): void {
-    this.#handledIds.recordClose(progress);
+    this.#handledIds.confirmedAcks?.record(progress);
+  }
+
+  /** Call this if a stream breaks. A restart or a move then explains repeated messages, and a seek does not. */
+  dismissRewind(partition: number | undefined): void {
+    this.#handledIds.dismissRewind(partition);
   }
 
   /** Ends a pause, and claims the messages that were queued without a claim. */

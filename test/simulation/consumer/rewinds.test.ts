@@ -18,11 +18,11 @@ async function open(sim: Simulation, broker: BrokerOptions = {}, { partitions }:
   const operator = sim.spawn().connectAdmin();
 
   /** Subscribes, reads for a while, and closes. Returns what the handler has received. */
-  async function runOnce(handler?: Handler<Uint8Array>, options?: Partial<SubscribeOptions>): Promise<string[]> {
+  async function runOnce(handler?: Handler<Uint8Array>, options?: Partial<SubscribeOptions>, forMs = 3_000) {
     const subscription = await danube.subscribe({ topic, subscription: "index", ...options });
     const texts: string[] = [];
     await subscription.run((message, context) => texts.push(message.text()) && handler?.(message, context), {
-      forMs: 3_000,
+      forMs,
       retries: 0,
     });
     await subscription.close({ timeoutMs: 2_000 });
@@ -84,10 +84,10 @@ describe("handles the messages again", () => {
   });
 
   scenario("if the topic has also moved", async (sim) => {
-    const { operator, sendAll, runOnce, seek } = await open(sim, { brokers: 2 });
+    const { cluster, sendAll, runOnce, seek } = await open(sim, { brokers: 2 });
     await sendAll();
     await runOnce();
-    await operator.topics.unload(topic);
+    await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
     await seek();
     expect(await runOnce()).toEqual(all);
   });
@@ -154,6 +154,98 @@ describe("discards after a close", () => {
     await runOnce(parking(all[1]));
     await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
     expect(await runOnce()).toEqual([all[1]]);
+  });
+
+  scenario("what a restart redelivers behind a parked message", async (sim) => {
+    const { cluster, sendAll, runOnce } = await open(sim);
+    await sendAll();
+    await runOnce(parking(all[1]));
+    await cluster.restart(0);
+    expect(await runOnce()).toEqual([all[1]]);
+  });
+
+  scenario("the rest of what a restart redelivers", async (sim) => {
+    const { cluster, danube, send, runOnce } = await open(sim);
+    for (const text of numberedTexts(40)) {
+      await send(text);
+    }
+    await runOnce(parking(all[0]));
+    await cluster.restart(0);
+    // This consumer closes before the broker has repeated everything.
+    const stop = cluster.fault({ rpc: "Ack", delayMs: 500, times: 1_000 });
+    const subscription = await danube.subscribe({ topic, subscription: "index" });
+    await subscription.run(() => {}, { limit: 1 });
+    await subscription.close();
+    stop();
+    const acks = cluster.calls("Ack");
+    expect(await runOnce()).toEqual([]);
+    expect(cluster.calls("Ack")).toBeGreaterThan(acks);
+  });
+
+  /** Another process holds the first message, and this one handles its share of the others. */
+  async function besideReplica(sim: Simulation, broker?: BrokerOptions) {
+    const fixture = await open(sim, broker);
+    const other = sim.spawn();
+    const replica = await other.connect().subscribe({ topic, subscription: "index" });
+    void replica.run(({ text }) => sim.sleep(text() === "first" ? 1e9 : 0), { concurrency: 4, order: "none" });
+    await fixture.send("first");
+    return { ...fixture, other };
+  }
+
+  scenario("what a move redelivers behind the long job of another process", async (sim) => {
+    const { cluster, other, sendAll, runOnce } = await besideReplica(sim, { brokers: 2 });
+    const [before] = await Promise.all([runOnce(), sim.sleep(500).then(() => sendAll())]);
+    other.kill();
+    await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
+    expect([...before, ...(await runOnce())].toSorted()).toEqual(["first", ...all]);
+  });
+
+  scenario.each(["open", "closed meanwhile"])(
+    "what a restart redelivers to a consumer that is %s",
+    async (sim, state) => {
+      const { cluster, danube, other, sendAll, runOnce } = await besideReplica(sim);
+      const texts: string[] = [];
+      const lasting = await danube.subscribe({ topic, subscription: "index" });
+      void lasting.run(({ text }) => void texts.push(text()));
+      await Promise.all([runOnce(({ text }) => void texts.push(text())), sim.sleep(500).then(() => sendAll())]);
+      await cluster.kill(0);
+      other.kill();
+      await sim.sleep(2_000);
+      if (state !== "open") {
+        await lasting.close();
+      }
+      await cluster.restart(0);
+      await runOnce(({ text }) => void texts.push(text()));
+      await sim.sleep(10_000);
+      expect(texts.toSorted()).toEqual(["first", ...all]);
+    },
+  );
+
+  scenario("what a restart redelivers to a consumer that has received nothing yet", async (sim) => {
+    const { cluster, other, sendAll, runOnce } = await besideReplica(sim);
+    const [before] = await Promise.all([runOnce(), sim.sleep(500).then(() => sendAll())]);
+    const texts = runOnce(undefined, {}, 10_000);
+    await sim.sleep(1_000);
+    await cluster.kill(0);
+    other.kill();
+    await cluster.restart(0);
+    expect([...before, ...(await texts)].toSorted()).toEqual(["first", ...all]);
+  });
+
+  scenario("a message whose handler has outlasted the close of an earlier consumer", async (sim) => {
+    const { danube, send, runOnce } = await open(sim);
+    const subscribe = () => danube.subscribe({ topic, subscription: "index" });
+    const [slow, fast] = [await subscribe(), await subscribe()];
+    void slow.run(() => sim.sleep(3_000));
+    void fast.run(() => {});
+    await send("slow");
+    await send("fast");
+    await sim.sleep(500);
+    await fast.stop();
+    await slow.close({ timeoutMs: 0 });
+    await fast.close();
+    await sim.sleep(3_000);
+    expect(await runOnce()).toEqual([]);
   });
 
   scenario("what a move redelivers behind the long job of a replica", async (sim) => {

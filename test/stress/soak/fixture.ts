@@ -15,6 +15,8 @@ export interface Fixture {
   /** Kills a broker, like `kill -9`. Omitted if brokers cannot be restarted. */
   kill?(i: number): Promise<void>;
   restart?(i: number): Promise<void>;
+  /** Number of times that a broker was killed or restarted. */
+  crashCount?(): number;
   /** Suspends a broker's process with SIGSTOP, until `resume`. */
   stop?(i: number): void;
   resume?(i: number): void;
@@ -69,11 +71,13 @@ export async function relaysTo(urls: readonly string[]): Promise<Pick<Fixture, "
 export async function createEmbeddedFixture(options: BrokerOptions = {}): Promise<Fixture> {
   const broker = await startBroker({ brokers: 3, failoverMs: 800, loadMs: 20, ...options });
   const relayed = await relaysTo(broker.urls.map((url) => broker.webUrl ?? url));
+  let crashCount = 0;
   return {
     ...relayed,
     embedded: broker,
-    kill: (i) => broker.kill(i),
-    restart: (i) => broker.restart(i),
+    kill: (i) => broker.kill(i).then(() => void crashCount++),
+    restart: (i) => broker.restart(i).then(() => void crashCount++),
+    crashCount: () => crashCount,
     unload: (topic) => broker.unloadTopic(topic),
     watch: async (topics) => ({
       received: () => topics.flatMap((topic) => broker.messages(topic).map(({ text }) => ({ topic, text }))),

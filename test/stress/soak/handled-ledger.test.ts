@@ -17,3 +17,21 @@ test.each([
   expect(excused).toEqual(row.excused);
   expect(violations).toHaveLength(row.violations);
 });
+
+test.each([
+  ["before", 1],
+  ["between", 0],
+  ["after", 1],
+])("only an unseen restart between two handlings excuses a duplicate: %s", (when, violations) => {
+  let time = 0;
+  const ledger = new HandledLedger(undefined, () => time++, true);
+  const message = { topic: "/default/orders", offset: 0, publishedAt: new Date(0), text: () => "0" } as Message;
+  for (const step of ["before", "first", "between", "second", "after"]) {
+    if (step === when) {
+      ledger.recordUnseenRestart();
+    } else if (step === "first" || step === "second") {
+      ledger.begin({ name: step }, message)(true);
+    }
+  }
+  expect(ledger.report(new Map([[message.topic, ["0"]]]), new Map()).violations).toHaveLength(violations);
+});

@@ -68,6 +68,7 @@ export class HandledLedger {
   readonly #firstOffsets = new Map<string, number>();
   readonly #violations: string[] = [];
   readonly #excused: HandlingReport["excused"] = {};
+  readonly #unseenRestarts: number[] = [];
   #handled = 0;
   #failures = 0;
 
@@ -82,6 +83,11 @@ export class HandledLedger {
   /** Number of distinct messages handled. */
   count(): number {
     return this.#handled;
+  }
+
+  /** Records that a broker has restarted while all of a subscription's replicas were closed. */
+  recordUnseenRestart(): void {
+    this.#unseenRestarts.push(this.#elapsed());
   }
 
   /** Records the start of a handler. Returns a function that records its end and whether it succeeded. */
@@ -175,8 +181,7 @@ export class HandledLedger {
     if (!newest || newest.offset <= message.offset || isFromNewLog) {
       this.#newest.set(orderKey, message);
     } else if (newest.handlings.some(({ consumer }) => this.#tookOverAfter(consumer, message))) {
-      const exception = "takeover-starts-with-a-newer-message";
-      this.#excused[exception] = (this.#excused[exception] ?? 0) + 1;
+      this.#excuse("takeover-starts-with-a-newer-message");
     } else if (!this.#bugs?.bugAt(message.topic, Date.now())) {
       this.#addViolation(message, `was handled out of order, behind offset ${newest.offset}`);
     }
@@ -185,6 +190,10 @@ export class HandledLedger {
   /** Whether the consumer took over, and its very first message was newer than this one. */
   #tookOverAfter({ name, isTakeover = false }: Consumer, { topic, offset }: MessageRecord): boolean {
     return isTakeover && (this.#firstOffsets.get(`${name} ${topic}`) ?? 0) > offset;
+  }
+
+  #excuse(exception: ExceptionName): void {
+    this.#excused[exception] = (this.#excused[exception] ?? 0) + 1;
   }
 
   #addViolation(message: MessageRecord, description: string): void {
@@ -230,7 +239,11 @@ export class HandledLedger {
           second &&
           (first.endedAt ?? 0) < (first.consumer.closedAt ?? second.startedAt)
         ) {
-          violations.push(`${nameOf(message)} was handled again: ${historyOf(message)}`);
+          if (this.#unseenRestarts.some((time) => first.startedAt <= time && time <= second.startedAt)) {
+            this.#excuse("a restart while replicas are closed looks like a seek");
+          } else {
+            violations.push(`${nameOf(message)} was handled again: ${historyOf(message)}`);
+          }
         }
         if (offset < (faultFreeFrom.get(topic) ?? Number.POSITIVE_INFINITY)) {
           continue;

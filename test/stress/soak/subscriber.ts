@@ -49,6 +49,8 @@ export async function startSubscriber(options: SubscriberOptions, readMode: Read
   const stopController = new AbortController();
   let stage: "troubled" | "calm" | "staying" = "troubled";
   let opened = 0;
+  let openCount = 0;
+  let crashCountAtClose = fixture.crashCount?.();
 
   /** Subscribes, occasionally aborting the call and retrying. */
   async function subscribe(random: Random): Promise<Subscription> {
@@ -78,6 +80,9 @@ export async function startSubscriber(options: SubscriberOptions, readMode: Read
     const isKeyShared = readMode.options.type === "key-shared";
     const consumer: Consumer = { name: `${readMode.name} ${++opened}`, isKeyShared, isTakeover };
     logLine(`${topic}: ${consumer.name} is open`);
+    if (openCount++ === 0 && readMode.consumers > 1 && fixture.crashCount?.() !== crashCountAtClose) {
+      ledger.recordUnseenRestart();
+    }
 
     async function handleBatch(messages: readonly Message[], signal?: AbortSignal): Promise<boolean> {
       const finishers = messages.map((message) => ledger.begin(consumer, message));
@@ -102,6 +107,8 @@ export async function startSubscriber(options: SubscriberOptions, readMode: Read
       const timeoutMs = stage === "troubled" ? random.pick([0, 300, undefined]) : undefined;
       consumer.isClosedCleanly = timeoutMs === undefined;
       consumer.closedAt = elapsed();
+      openCount--;
+      crashCountAtClose = fixture.crashCount?.();
       if (isKeyShared) {
         bugs?.trigger("key-shared-loses-messages");
       }
