@@ -49,7 +49,8 @@ test("recovers a skipped backlog twice, even if the handler calls ack()", option
   context.expect(warnings).toEqual([]);
 
   const orders = await danube.subscribe(billing);
-  context.expect(await orders.run(() => {}, { forMs: 5_000 })).toMatchObject({ handled: 2 * 256 });
+  // Each partition has kept the window that it had filled, and its newest messages.
+  context.expect(await orders.run(() => {}, { forMs: 5_000 })).toMatchObject({ handled: 2 * (10 + 256) });
   await orders.close();
   context.expect(warnings[0]).toContain('"Recover a skipped backlog" in docs/recovery.md');
 });
