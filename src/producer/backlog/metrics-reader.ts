@@ -89,6 +89,7 @@ export class MetricsReader {
         responseTimeoutMs: (endpoint.hasResponded ? 2 : 1) * responseTimeoutMs,
         maxBytes: maxPageBytes,
         signal: this.#closed,
+        isBackground: endpoint.failure !== undefined,
       });
       endpoint.hasResponded = true;
       endpoint.failure = undefined;

@@ -1,6 +1,7 @@
 import { onAbort } from "../../lib/abort.ts";
 import { concat, utf8 } from "../../lib/bytes.ts";
 import { expireAfter } from "../../lib/timeout.ts";
+import { delay } from "../../lib/timers.ts";
 import type { Dial } from "./byte-stream.ts";
 
 export interface GetOptions {
@@ -10,6 +11,8 @@ export interface GetOptions {
   readonly responseTimeoutMs: number;
   readonly maxBytes: number;
   readonly signal: AbortSignal | undefined;
+  /** Lets the process exit meanwhile. */
+  readonly isBackground?: boolean;
 }
 
 /**
@@ -22,18 +25,19 @@ export async function httpGet(dial: Dial, url: string, options: GetOptions): Pro
 }
 
 function exchange(dial: Dial, { origin, host, pathname, search }: URL, options: GetOptions): Promise<Uint8Array> {
-  const { proxy, connectTimeoutMs, responseTimeoutMs, maxBytes, signal } = options;
+  const { proxy, connectTimeoutMs, responseTimeoutMs, maxBytes, signal, isBackground } = options;
+  const startTimer = isBackground ? delay : expireAfter;
   return new Promise((resolve, reject) => {
     const chunks: Uint8Array[] = [];
     let size = 0;
-    let cancelTimeout = expireAfter(() => fail(`no connection within ${connectTimeoutMs} ms`), connectTimeoutMs);
+    let cancelTimeout = startTimer(() => fail(`no connection within ${connectTimeoutMs} ms`), connectTimeoutMs);
     const stream = dial(
       origin,
       { proxy, isHttp1: true },
       {
         onOpen() {
           cancelTimeout();
-          cancelTimeout = expireAfter(() => fail(`no response within ${responseTimeoutMs} ms`), responseTimeoutMs);
+          cancelTimeout = startTimer(() => fail(`no response within ${responseTimeoutMs} ms`), responseTimeoutMs);
         },
         onBytes(chunk) {
           size += chunk.length;
@@ -47,6 +51,7 @@ function exchange(dial: Dial, { origin, host, pathname, search }: URL, options: 
         },
       },
     );
+    stream.ref(!isBackground);
     const stopListening = onAbort(signal, () => fail("the request was canceled"));
     stream.write(utf8.encode(`GET ${pathname}${search} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`));
 

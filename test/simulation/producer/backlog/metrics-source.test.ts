@@ -139,6 +139,15 @@ danube_subscription_lag_messages{topic="${topic}",subscription="billing"} 256\n`
     expect(app.handles().referenced).toBe(0);
   });
 
+  scenario("and does not keep a finished script alive", async (sim) => {
+    const { produce } = await start(sim, conventional);
+    const { app, loop } = await produce({}, byDefault);
+    app.link.hang(metricsUrl);
+    await loop(300);
+    await sim.sleep(100);
+    expect(app.handles().referenced).toBe(0);
+  });
+
   scenario("and is reported once if the application has specified it", async (sim) => {
     const { produce } = await start(sim, conventional, 2);
     const importer = await produce({}, { metrics: metricsUrl });
