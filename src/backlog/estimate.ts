@@ -23,6 +23,11 @@ function meaningfulLag({ lag, delivered }: SubscriptionSample): number | undefin
   return lag === 0 && delivered <= defaultWindowSize ? undefined : lag;
 }
 
+/** Whether a running consumer's key filter would give this sample, as would a consumer that has never acknowledged. */
+export function mayBeFilter(sample: SubscriptionSample): boolean {
+  return sample.lag === 0 && meaningfulLag(sample) === undefined;
+}
+
 /** Returns the lower of the two signals. Both can be too high. */
 function upperBound(sample: SubscriptionSample): number {
   return Math.max(0, Math.min(undelivered(sample), meaningfulLag(sample) ?? Number.POSITIVE_INFINITY));

@@ -3,6 +3,7 @@ import { noLongerNeeded } from "../../lib/abort.ts";
 import { nextMicrotask } from "../../lib/event-loop.ts";
 import { now } from "../../lib/time.ts";
 import { sleepUnref } from "../../lib/timers.ts";
+import type { Input } from "../hooks.ts";
 import type { QueueEntry } from "../pipeline/queue-entry.ts";
 import type { GatedProducer, GatedSender, SendGate } from "../pipeline/send-gate.ts";
 import type { SubscriptionBacklog } from "../types.ts";
@@ -42,7 +43,9 @@ export class BacklogGate implements SendGate, GateState {
   #reading: AbortController | undefined;
   /** The pause before the next reading. */
   #pollMs = 0;
-  #isInputBehind: (() => boolean) | undefined;
+  /** Describe the latest send. */
+  #input: Input | undefined;
+  #isCancelable = false;
   /** Set once a bulk command has failed. No later message may overtake those that it must send again. */
   #failure: string | undefined;
 
@@ -59,9 +62,10 @@ export class BacklogGate implements SendGate, GateState {
 
   onQueued(entry: QueueEntry): void {
     const producer = this.#producer;
-    this.#isInputBehind = producer.captureInput?.(producer.options.topic);
+    this.#input = producer.captureInput?.(producer.options.topic);
+    this.#isCancelable = entry.isCancelable;
     this.#arrivals.onSend(producer.pendingCount(), this.isPaced());
-    this.#limit.add(entry);
+    this.#limit.add(entry, this.#input?.timeouts);
   }
 
   pass(entry: QueueEntry): boolean {
@@ -115,7 +119,11 @@ export class BacklogGate implements SendGate, GateState {
   }
 
   isRelayBehind(): boolean {
-    return !this.isPaced() && this.#isInputBehind?.() === true;
+    return !this.isPaced() && this.#input?.isBackedUp() === true;
+  }
+
+  isUrgent(): boolean {
+    return !this.isPaced() && (this.#isCancelable || this.#input?.isHandler === true);
   }
 
   /** Fails the unsent messages of a bulk command, and all later ones. */

@@ -31,6 +31,8 @@ export interface GateState {
   isPaced(): boolean;
   /** Whether the sends forward messages that are piling up in another topic. A wait would make that one overflow. */
   isRelayBehind(): boolean;
+  /** Whether a wait could fail a send with a signal, or hold up a handler, which may even be waiting for itself. */
+  isUrgent(): boolean;
 }
 
 export interface GrantSource {

@@ -1,6 +1,6 @@
 // Decides how many messages a producer may send to one partition before it reads the broker's metrics again.
 
-import { BacklogEstimate, brokerLimit, gaugeDelayMs } from "../../backlog/estimate.ts";
+import { BacklogEstimate, brokerLimit, gaugeDelayMs, mayBeFilter } from "../../backlog/estimate.ts";
 import type { SubscriptionSample } from "../../backlog/metrics-page.ts";
 import { witnessedSubscriptionOf } from "../../protocol/witness-name.ts";
 import { type GateState, type Grant, idleGrant } from "./grant.ts";
@@ -122,14 +122,15 @@ export class SendPolicy {
     // Another producer may have started a moment earlier. The gauge soon shows that.
     const size = estimate.size + (keepsUp(estimate) ? 0 : Math.min(estimate.unknown, pauseAt - 2 * initialCredit));
     const isRelayBehind = size + unseen >= pauseAt / 2 && state.isRelayBehind();
-    const ceiling = isRelayBehind ? brokerLimit : watched.ceiling;
+    const ceiling = isRelayBehind || state.isUrgent() ? brokerLimit : watched.ceiling;
     const room = Math.floor(ceiling - size - unseen);
     watched.isLimiting = !watched.isIgnored && room < initialCredit && size >= pauseAt / 2 && estimate.isCertain;
     const isBlocking = watched.isLimiting && room <= 0;
     const idleLimitMs =
       estimate.hasReceived || this.#options.listed.includes(name) ? patienceMs.expected : patienceMs.unknown;
     if (isBlocking && time - estimate.progressedAt > idleLimitMs) {
-      this.#ignore(watched, `it has received nothing for ${idleLimitMs / 1_000} s`);
+      const caveat = mayBeFilter(estimate.latest) ? " (a key filter that rarely matches looks the same)" : "";
+      this.#ignore(watched, `it has received nothing for ${idleLimitMs / 1_000} s${caveat}`);
     } else if (isBlocking && isRelayBehind && estimate.size >= brokerLimit) {
       this.#ignore(watched, "the messages that this process consumes are piling up");
     }

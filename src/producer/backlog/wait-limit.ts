@@ -1,5 +1,6 @@
 import { now } from "../../lib/time.ts";
 import { delay } from "../../lib/timers.ts";
+import type { Timeout } from "../hooks.ts";
 import type { QueueEntry } from "../pipeline/queue-entry.ts";
 
 /** The estimate of how long a queue takes to send changes during a wait. */
@@ -12,12 +13,13 @@ export interface WaitingMessages {
 }
 
 /**
- * Ends a wait before it can make a send fail: when a message has used half of the time that its timeout or `close()`
- * allows, or when the queue needs half of the remaining time to be sent.
+ * Ends a wait before it can make a send fail: when a message has used half of the time that its timeout, its handler's
+ * timeout or `close()` allows, or when the queue needs half of the remaining time to be sent.
  */
 export class WaitLimit {
   readonly #messages: WaitingMessages;
   readonly #onExpired: () => void;
+  readonly #handlerTimeouts = new WeakMap<QueueEntry, readonly Timeout[]>();
   /** No pending message has used half of its time before this. It spares most waits a search of the queue. */
   #halfTimeAt = Number.POSITIVE_INFINITY;
   #closing = { halfTimeAt: Number.POSITIVE_INFINITY, deadline: Number.POSITIVE_INFINITY };
@@ -28,8 +30,12 @@ export class WaitLimit {
     this.#onExpired = onExpired;
   }
 
-  add(entry: QueueEntry): void {
+  add(entry: QueueEntry, handlerTimeouts: readonly Timeout[] | undefined): void {
     this.#advanceTo(halfTimeOf(entry));
+    if (handlerTimeouts?.length) {
+      this.#handlerTimeouts.set(entry, handlerTimeouts);
+      this.#advanceTo(Math.min(...handlerTimeouts.map(halfTimeOf)));
+    }
   }
 
   closeWithin(ms: number): void {
@@ -66,8 +72,10 @@ export class WaitLimit {
   #check(): void {
     let { halfTimeAt, deadline } = this.#closing;
     for (const entry of this.#messages.list()) {
-      halfTimeAt = Math.min(halfTimeAt, halfTimeOf(entry));
-      deadline = Math.min(deadline, entry.deadline);
+      for (const timeout of [entry, ...(this.#handlerTimeouts.get(entry) ?? [])]) {
+        halfTimeAt = Math.min(halfTimeAt, halfTimeOf(timeout));
+        deadline = Math.min(deadline, timeout.deadline);
+      }
     }
     this.#halfTimeAt = halfTimeAt;
     const expiresAt = Math.min(halfTimeAt, deadline - 2 * this.#messages.drainMs());
@@ -80,6 +88,6 @@ export class WaitLimit {
   }
 }
 
-function halfTimeOf({ deadline, limitMs }: QueueEntry): number {
+function halfTimeOf({ deadline, limitMs }: Timeout): number {
   return deadline - limitMs / 2;
 }

@@ -58,6 +58,19 @@ describe("a producer stops waiting", () => {
     expect(importer.longestWaitMs()).toBeCloseTo(2_000, -2);
   });
 
+  scenario("after half of the timeout of the handler that sends", async (sim) => {
+    const { cluster, produce, consume, sent } = await start(sim);
+    const [{ danube, loop, warnings }] = [await produce(), await consume("mail", 300)];
+    const jobs = await danube.subscribe({
+      topic: "/default/jobs",
+      subscription: "s",
+      create: { dispatch: "reliable" },
+    });
+    await cluster.publish("/default/jobs", "fan out");
+    await jobs.run(() => loop(400), { limit: 1, handlerTimeoutMs: 10_000 });
+    expect([sent.size, warnings()]).toEqual([400, [expect.stringMatching(gaveUp("mail", "a send would otherwise"))]]);
+  });
+
   scenario("once a signal has canceled a waiting send", async (sim) => {
     const { produce } = await start(sim);
     const { app, loop, send, warnings } = await produce(listing("reports"));
@@ -172,6 +185,36 @@ describe("nothing waits long, or warns,", () => {
     await importer.loop(50, 20).then(nightly.stop);
     await importer.loop(240);
     expect([importer.longestWaitMs() < 1_000, importer.warnings()]).toEqual([true, []]);
+  });
+
+  scenario("for a handler whose messages fit within the broker's limit", async (sim) => {
+    const { cluster, produce, consume } = await start(sim);
+    const [{ danube, loop, longestWaitMs, warnings }, mail] = [await produce(), await consume("mail", 300)];
+    const jobs = await danube.subscribe({
+      topic: "/default/jobs",
+      subscription: "s",
+      create: { dispatch: "reliable" },
+    });
+    await cluster.publish("/default/jobs", "fan out");
+    await jobs.run(() => loop(240), { limit: 1, handlerTimeoutMs: 30_000 });
+    expect([longestWaitMs() < 100, warnings(), await mail.missing()]).toEqual([true, [], 0]);
+  });
+
+  scenario("for sends with a signal that fit within the broker's limit", async (sim) => {
+    const { produce, consume } = await start(sim);
+    const [{ app, send, warnings }, mail] = [await produce(), await consume("mail", 100)];
+    await Promise.all(Array.from({ length: 240 }, () => send({ signal: app.timeoutSignal(3_000) })));
+    expect([warnings(), await mail.missing()]).toEqual([[], 0]);
+  });
+
+  scenario("for a handler that sends to its own topic", async (sim) => {
+    const { produce } = await start(sim);
+    const { danube, loop, send, longestWaitMs, warnings } = await produce();
+    const crawler = await danube.subscribe({ topic, subscription: "s" });
+    await loop(200);
+    const startedAt = sim.now();
+    await crawler.run(() => send(), { limit: 2_000 });
+    expect([sim.now() - startedAt < 10_000, longestWaitMs() < 1_000, warnings()]).toEqual([true, true, []]);
   });
 
   scenario("for a key filter", async (sim) => {

@@ -177,6 +177,26 @@ scenario("a job that sends many messages waits while its own input is idle", asy
   expect([await billing.missing(), warnings()]).toEqual([0, []]);
 });
 
+scenario("a backfill whose sends have a signal still waits", async (sim) => {
+  const { produce, consume } = await start(sim);
+  const [billing, { app, send, warnings }] = [await consume("billing", 20), await produce()];
+  const signal = app.timeoutSignal(600_000);
+  for (let i = 0; i < 1_000; i++) {
+    await send({ signal });
+  }
+  expect([await billing.missing(), warnings()]).toEqual([0, []]);
+});
+
+scenario("the warning mentions a key filter only if the metrics cannot rule it out", async (sim) => {
+  const { produce, consume } = await start(sim);
+  const [{ loop, warnings }, stopped] = [await produce(), await consume("billing")];
+  await consume("vip", 0, { type: "key-shared", keys: ["vip-*"] });
+  await loop(20, 50).then(stopped.stop);
+  await loop(400);
+  const mentions = warnings().map((warning) => [warning.split(" ")[2], warning.includes("key filter")]);
+  expect(Object.fromEntries(mentions)).toEqual({ billing: false, vip: true });
+});
+
 scenario("a client that also consumes the topic waits for itself", async (sim) => {
   const { produce } = await start(sim);
   const { danube, loop, warnings } = await produce();
